@@ -108,7 +108,12 @@ data:
       headers: { authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8').trim()}` },
       timeout: 5_000,
     }
-    const asked = request(options, async (response) => {
+    // A failure ends this program with its message, which Kubernetes shows as an event of the pod.
+    const asked = request(options, (response) => void leaveIfShrunk(response))
+    asked.on('timeout', () => asked.destroy(new Error('the API of Kubernetes does not respond')))
+    asked.end()
+    
+    async function leaveIfShrunk(response) {
       const text = (await response.toArray()).join('')
       if (response.statusCode !== 200) throw new Error(`the StatefulSet cannot be read: ${text}`)
       const { metadata, spec } = JSON.parse(text)
@@ -119,9 +124,7 @@ data:
       const words = ['cluster', 'remove', POD_NAME, '--control', 'https://127.0.0.1:7400']
       const command = ['/usr/bin/raftway', ...words, '--token-file', ADMIN_TOKEN]
       execFileSync(process.execPath, command, { stdio: 'inherit', timeout: 30_000 })
-    })
-    asked.on('timeout', () => asked.destroy(new Error('the API of Kubernetes does not respond')))
-    asked.end()
+    }
 ---
 # A node that stops asks how many there should be.
 apiVersion: rbac.authorization.k8s.io/v1

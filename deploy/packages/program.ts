@@ -31,7 +31,7 @@ type Manifest = {
 /** package.json of the checkout. */
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
 
-export const PROGRAM_DIR = 'usr/lib/raftway'
+const PROGRAM_DIR = 'usr/lib/raftway'
 export const DOC_DIR = 'usr/share/doc/raftway'
 
 /** Files that only development needs. Libraries bring types, source maps, and C++ to compile. */

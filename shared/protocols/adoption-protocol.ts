@@ -14,6 +14,3 @@ export const adoptionSchema = z.strictObject({
 })
 
 export type Adoption = z.infer<typeof adoptionSchema>
-
-/** The response: gateways that have this revision know the key. */
-export type AdoptionResponse = { readonly revision: number }

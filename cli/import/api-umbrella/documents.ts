@@ -96,9 +96,9 @@ const documentSchema = z.looseObject({
 export type Placed<T> = { readonly place: string; readonly value: T }
 
 export type Backend = Readonly<z.infer<typeof backendSchema>>
-export type Website = Readonly<z.infer<typeof websiteSchema>>
+type Website = Readonly<z.infer<typeof websiteSchema>>
 export type Rewrite = Readonly<z.infer<typeof rewriteSchema>>
-export type HostOptions = NonNullable<z.infer<typeof documentSchema>['hosts']>[number]
+type HostOptions = NonNullable<z.infer<typeof documentSchema>['hosts']>[number]
 type Document = z.infer<typeof documentSchema>
 
 /** Everything that the files say together. */

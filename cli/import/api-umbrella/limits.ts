@@ -24,7 +24,7 @@ export type UmbrellaLimit = z.infer<typeof limitSchema>
 const DISTRIBUTED_FROM_MS = 10_000
 
 /** Converts a limit. Limits of one name count together, as those with one window and `limit_by` do there. */
-export function limitOf({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
+function limitOf({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
   const isByAddress = limit.limit_by === 'ip'
   return {
     name: `${isByAddress ? 'ip' : 'key'}-${duration / 1_000}s`,

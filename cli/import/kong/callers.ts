@@ -150,6 +150,6 @@ export class Callers {
 }
 
 /** The name of a consumer as targets know it. */
-export function titleOf({ value }: KongConsumer): string {
+function titleOf({ value }: KongConsumer): string {
   return textAt(value, 'username') || textAt(value, 'custom_id') || textAt(value, 'id')
 }

@@ -24,7 +24,7 @@ export type Site = {
   readonly plain: readonly Placed<Piece>[]
 }
 
-export type Body = readonly Placed<Piece>[]
+type Body = readonly Placed<Piece>[]
 
 /** Returns the sites of all hosts that servers name, and that of all other hosts. */
 export function sitesOf(servers: readonly ServerBlock[], shared: Shared): readonly Site[] {

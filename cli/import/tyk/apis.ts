@@ -63,7 +63,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
   return { read, made, definitions }
 }
 
-export function isOas(field: Field): boolean {
+function isOas(field: Field): boolean {
   return !field.at('x-tyk-api-gateway').isEmpty
 }
 

@@ -2,7 +2,6 @@ import { isNetwork } from '../../../shared/addresses/networks.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
-import type { Report } from './report.ts'
 
 type Cors = Exclude<Plugins['cors'], false | undefined>
 
@@ -78,12 +77,4 @@ export function secondsOf(duration: string): number {
       seconds += Number(count) * units[unit]
   }
   return seconds
-}
-
-/** Reports settings that are on and that have no counterpart, without harm to protection. */
-export function reportLost(
-  report: Report,
-  fields: readonly (readonly [field: Field, text: string])[],
-): void {
-  for (const [field, text] of fields) if (!field.isEmpty) report.lost(field, text)
 }

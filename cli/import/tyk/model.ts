@@ -89,7 +89,7 @@ export type Effect =
   | { readonly type: 'timeout'; readonly requestMs: number }
   | { readonly type: 'breaker'; readonly breaker: NonNullable<UpstreamSpec['breaker']> }
 
-export type ReplyOptions = Exclude<Plugins['reply'], false | undefined>
+type ReplyOptions = Exclude<Plugins['reply'], false | undefined>
 
 /** A new address for the target. */
 export type UrlRewrite = {

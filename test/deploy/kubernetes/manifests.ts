@@ -6,7 +6,7 @@ import { parseAllDocuments } from 'yaml'
 export const FOLDER = join(import.meta.dirname, '../../../deploy/kubernetes')
 export const FILES = ['raftway.yaml', 'gateway-daemonset.yaml', 'sidecar.yaml'] as const
 
-export type Container = { readonly name: string; readonly args?: readonly string[] }
+type Container = { readonly name: string; readonly args?: readonly string[] }
 export type Resource = {
   readonly kind: string
   readonly metadata: { readonly name: string }

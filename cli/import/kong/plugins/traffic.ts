@@ -61,7 +61,7 @@ export const readTermination: PluginReader = (config, draft) => {
 }
 
 /** The JSON that Kong sends with a message. */
-export function messageBody(message: string): string {
+function messageBody(message: string): string {
   return JSON.stringify({ message })
 }
 

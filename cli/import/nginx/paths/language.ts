@@ -12,7 +12,7 @@ export type Node =
   | { readonly type: 'choice'; readonly options: readonly Node[] }
   | { readonly type: 'repeat'; readonly of: Node; readonly min: number; readonly max: number }
 
-export const NOTHING: Node = { type: 'nothing' }
+const NOTHING: Node = { type: 'nothing' }
 export const EMPTY: Node = { type: 'empty' }
 export const ANY: Node = { type: 'set', source: '.', has: () => true }
 export const ANYTHING: Node = { type: 'repeat', of: ANY, min: 0, max: Infinity }

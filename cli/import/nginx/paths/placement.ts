@@ -20,7 +20,7 @@ export type Item<T> = {
 }
 
 /** Where a route stands: everything but what it does. */
-export type Spot = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
+type Spot = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 
 export type Placed<T> = { readonly spot: Spot; readonly value: T }
 

@@ -107,7 +107,7 @@ function preparedExpression(source: string, { isPrefix, isSuffix }: PathReading)
 }
 
 /** Splits an expression, or a plain path, at slashes that are in no group or class. */
-export function segmentsOf(expression: string): readonly Segment[] {
+function segmentsOf(expression: string): readonly Segment[] {
   const pieces = splitAtSlashes(expression.replace(/^\.\*(?=\/)/, ''))
   const [first = '', ...others] = pieces
   // Without a slash at its beginning, an expression may begin within a segment.

@@ -111,7 +111,7 @@ export function pathOfRegion(
 }
 
 /** Whether the region can be a template such as `/books/{id}`. */
-export function isTemplate({ segments, end }: Region): boolean {
+function isTemplate({ segments, end }: Region): boolean {
   return end === 'alone' && segments.every((each) => each.text !== null || isAnySegment(each))
 }
 

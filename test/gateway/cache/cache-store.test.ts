@@ -3,6 +3,7 @@ import { makeCacheMemory } from '../../../gateway/cache/cache-memory.ts'
 import { CacheStore } from '../../../gateway/cache/cache-store.ts'
 import { releaseCache } from '../../../gateway/cache/release-cache.ts'
 import { Random } from '../../../shared/random.ts'
+import { SEED } from '../../seed.ts'
 
 const MIB = 1_048_576
 
@@ -50,10 +51,9 @@ test('an entry that a worker knows is found again without its key, until it chan
 })
 
 test('whatever is stored and dropped, a key never gives what another key or an earlier time had', () => {
-  const seed = Number(process.env['SEED'] ?? Math.floor(Math.random() * 2 ** 31))
-  const random = new Random(seed)
+  const random = new Random(SEED)
   const below = (count: number): number => random.next() % count
-  const memory = makeCacheMemory(MIB, [seed, 2])
+  const memory = makeCacheMemory(MIB, [SEED, 2])
   const stores = [0, 1, 2].map((worker) => new CacheStore(memory, worker))
   const latest = new Map<string, string>()
   let found = 0
@@ -74,7 +74,7 @@ test('whatever is stored and dropped, a key never gives what another key or an e
       const { text, body } = entry
       const isRight =
         text === latest.get(key) && body === text.repeat(body.length).slice(0, body.length)
-      if (!isRight) throw new Error(`seed ${seed}, step ${step}: ${key} gave ${text}`)
+      if (!isRight) throw new Error(`seed ${SEED}, step ${step}: ${key} gave ${text}`)
     }
   }
   expect(found).toBeGreaterThan(3_000)

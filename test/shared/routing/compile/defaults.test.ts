@@ -60,7 +60,15 @@ describe('the plugins of a route', () => {
       { headers: { request: { set: { b: '2', C: '2' } } } },
       { headers: { request: { set: { c: '3' } } } },
       {
-        headers: { request: { set: { A: '1', b: '2', c: '3' }, add: {}, default: {}, remove: [] } },
+        headers: {
+          request: {
+            set: { A: '1', b: '2', c: '3' },
+            add: {},
+            default: {},
+            replace: {},
+            remove: [],
+          },
+        },
       },
     ],
     [

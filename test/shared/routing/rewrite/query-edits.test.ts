@@ -80,7 +80,7 @@ test('parameters that no edit names keep their bytes and their order', () => {
   fc.assert(
     fc.property(query, edits, (given, wanted) => {
       const named = new Set([
-        ...Object.keys({ ...wanted.set, ...wanted.default }),
+        ...Object.keys({ ...wanted.replace, ...wanted.set, ...wanted.default }),
         ...(wanted.remove ?? []),
       ])
       const others = (text: string): readonly string[] =>

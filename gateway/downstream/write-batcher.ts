@@ -2,19 +2,10 @@ import type { Socket } from 'node:net'
 import {
   GATHERED_CHARS_MAX,
   GATHERED_WRITES_MAX,
-  READ_BYTES,
   SMALL_PIECE_BYTES_MAX,
 } from '../../shared/limits/limits.ts'
 import { chunkStart } from '../../shared/http1/serialise.ts'
-
-/** Room for the text before a piece, its chunk frame, and the piece. */
-const SCRATCH_BYTES = READ_BYTES + GATHERED_CHARS_MAX + 64
-
-/**
- * Joins larger pieces with the text before them. One buffer for the whole thread. It is reused if the system took the
- * write at once, and replaced otherwise.
- */
-let scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
+import { takeWriteBuffer, writeAndReuse } from './write-memory.ts'
 
 /** Batches to write at the end of this turn of the event loop. */
 const due: WriteBatcher[] = []
@@ -85,16 +76,11 @@ export class WriteBatcher {
   #large(bytes: Buffer, from: number, to: number, isChunked: boolean): boolean {
     const before = isChunked ? this.#text + chunkStart(to - from) : this.#text
     this.#text = ''
-    const size = before.length + (to - from) + 2
-    const isShared = size <= SCRATCH_BYTES
-    const target = isShared ? scratch : Buffer.allocUnsafeSlow(size)
+    const target = takeWriteBuffer(before.length + (to - from) + 2)
     let end = target.write(before, 0, 'latin1')
     end += bytes.copy(target, end, from, to)
     if (isChunked) end += target.write('\r\n', end, 'latin1')
-    const isFree = this.#socket.write(target.subarray(0, end))
-    // The system still reads from this buffer, so take a new one.
-    if (isShared && this.#socket.writableLength > 0) scratch = Buffer.allocUnsafeSlow(SCRATCH_BYTES)
-    return isFree
+    return writeAndReuse(this.#socket, target, end)
   }
 }
 

@@ -332,8 +332,12 @@ export const SMALL_PIECE_BYTES_MAX = 4 * KIB
 export const GATHERED_CHARS_MAX = 16 * KIB
 /** Sockets written in one batch. The bound keeps the first from waiting long. */
 export const GATHERED_WRITES_MAX = 64
-/** Size of one read from a target. */
+/** Memory that a worker keeps for later writes of large pieces. */
+export const SPARE_WRITE_BYTES_MAX = 8 * MIB
+/** Size of one read from a client. */
 export const READ_BYTES = 64 * KIB
+/** Size of one read from a target. A response that needs a second read waits for a turn of the event loop. */
+export const TARGET_READ_BYTES = 128 * KIB
 /** Deadlines of connections pass up to this late. */
 export const DEADLINE_STEP_MS = 20
 /** How often long requests check whether their route still exists, if the config has changed. */

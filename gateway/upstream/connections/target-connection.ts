@@ -1,5 +1,9 @@
 import type { Socket } from 'node:net'
-import { CONTINUE_MS, INTERIM_RESPONSES_MAX, READ_BYTES } from '../../../shared/limits/limits.ts'
+import {
+  CONTINUE_MS,
+  INTERIM_RESPONSES_MAX,
+  TARGET_READ_BYTES,
+} from '../../../shared/limits/limits.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { Deadline } from '../../process/deadlines.ts'
 import { BODY, BodyReader } from '../../../shared/http1/body-reader.ts'
@@ -15,10 +19,10 @@ import type { UpstreamFailure } from './upstream-connection.ts'
 
 /**
  * One read buffer for all connections of the thread. Each read is processed before the next one, and kept parts are
- * copied. A buffer for each connection would cost 64 KiB of memory. A new buffer for each read would cost most of the
+ * copied. A buffer for each connection would cost 128 KiB of memory. A new buffer for each read would cost most of the
  * time of a small response.
  */
-const READ_BUFFER = Buffer.allocUnsafeSlow(READ_BYTES)
+const READ_BUFFER = Buffer.allocUnsafeSlow(TARGET_READ_BYTES)
 
 /** `sending`: the response is complete, and the rest of the request is still being sent. */
 type Step = 'connecting' | 'idle' | 'head' | 'body' | 'sending' | 'gone'

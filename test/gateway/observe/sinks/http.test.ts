@@ -4,6 +4,7 @@
  */
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { RECORD_FIELD_NAMES } from '../../../../shared/definitions/sinks/places.ts'
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { batchOf, manyRecords, openTestSink, type LineRecord, type TestSender } from './support.ts'
@@ -91,7 +92,7 @@ test('only selected records are sent, without the fields to leave out', async ()
     ),
   )
   expect(taken()).toEqual(['r0', 'r1'])
-  expect(Object.keys(calls[0]?.records[0] ?? {})).toHaveLength(27)
+  expect(Object.keys(calls[0]?.records[0] ?? {})).toHaveLength(RECORD_FIELD_NAMES.length - 2)
   expect(calls[0]?.records[0]).not.toHaveProperty('client')
   await sender.deliver(batchOf({ api: 'b' }))
   expect(calls).toHaveLength(1)

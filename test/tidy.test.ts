@@ -25,6 +25,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'shared/routing/': ['shared/', 'shared/definitions/', 'plugins/'],
   // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
   'shared/http1/': ['shared/'],
+  // The only engine of HTTP/2: frames, HPACK, streams and flow control, for any transport.
+  'shared/http2/': ['shared/'],
   'control-plane/': [
     'shared/',
     'shared/definitions/',
@@ -95,8 +97,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'gateway/request/errors/': ['shared/', 'shared/definitions/', 'shared/routing/'],
   // Verifies signatures of requests, for any transport.
   'gateway/callers/signatures/': ['shared/', 'gateway/'],
-  // Converts between HTTP/2 header lists and HTTP/1.1. node:http2 handles the frames.
-  'gateway/downstream/http2/': ['shared/', 'shared/http1/'],
+  // Converts between HTTP/2 header lists and HTTP/1.1.
+  'gateway/downstream/http2/': ['shared/', 'shared/http1/', 'shared/http2/'],
   'gateway/': [
     'shared/',
     'shared/definitions/',
@@ -105,6 +107,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'shared/documents/',
     'shared/http1/',
+    'shared/http2/',
     'gateway/downstream/http2/',
     'gateway/request/errors/',
     'gateway/callers/signatures/',

@@ -24,7 +24,7 @@ import {
   NGHTTP2_NO_ERROR,
 } from './http2/codes.ts'
 import { addLines } from './http2/outgoing-fields.ts'
-import { AbuseBudget } from './http2/abuse-budget.ts'
+import { AbuseBudget } from '../../shared/http2/abuse-budget.ts'
 import type { RawFields } from './http2/raw-fields.ts'
 import { messageReply, refusedRequest, replyLines } from '../request/reply.ts'
 import type { ConnectionFacts } from './client-facts.ts'

@@ -7,8 +7,11 @@ import {
 import { chunkStart } from '../../shared/http1/serialise.ts'
 import { takeWriteBuffer, writeAndReuse } from './write-memory.ts'
 
+/** The output of one socket. `onDue` writes it, and must not add output to any socket. */
+type Batch = { onDue(): void }
+
 /** Batches to write at the end of this turn of the event loop. */
-const due: WriteBatcher[] = []
+const due: Batch[] = []
 
 /**
  * Batches the output of one socket into few writes. Heads and small pieces are collected as text, one character per
@@ -47,9 +50,7 @@ export class WriteBatcher {
     if (this.#text.length > GATHERED_CHARS_MAX) return this.write()
     if (!this.#isDue && this.#text !== '') {
       this.#isDue = true
-      if (due.length === 0) setImmediate(writeDue)
-      due.push(this)
-      if (due.length >= GATHERED_WRITES_MAX) writeDue()
+      writeAtEndOfTurn(this)
     }
     return !this.#socket.writableNeedDrain
   }
@@ -82,6 +83,13 @@ export class WriteBatcher {
     if (isChunked) end += target.write('\r\n', end, 'latin1')
     return writeAndReuse(this.#socket, target, end)
   }
+}
+
+/** Calls `batch.onDue` once: at the end of this turn, or at once if many sockets wait. */
+export function writeAtEndOfTurn(batch: Batch): void {
+  if (due.length === 0) setImmediate(writeDue)
+  due.push(batch)
+  if (due.length >= GATHERED_WRITES_MAX) writeDue()
 }
 
 function writeDue(): void {

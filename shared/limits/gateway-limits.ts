@@ -305,9 +305,14 @@ export const HTTP2_HEAD_FIELDS_MAX = 256
  * let in.
  */
 export const HTTP2_SENT_HEAD_BYTES_MAX = 8 * MIB
-/** Flow-control windows of one stream and of one connection. */
+/** The first flow-control window of an HTTP/2 stream. */
 export const HTTP2_STREAM_WINDOW_BYTES = 128 * KIB
+/** The window of a stream grows up to this size while its data comes fast and is passed on fast. */
+export const HTTP2_STREAM_WINDOW_BYTES_MAX = 16 * MIB
+/** The flow-control window of an HTTP/2 connection. It grows with the windows of its streams. */
 export const HTTP2_CONNECTION_WINDOW_BYTES = 1 * MIB
+/** Request bytes that wait for slow targets, in all HTTP/2 connections of a worker together. */
+export const HTTP2_UNREAD_BYTES_MAX = 128 * MIB
 /** Memory of one HTTP/2 connection with all its streams, in MiB. Beyond this, new streams are refused. */
 export const HTTP2_CONNECTION_MIB_MAX = 32
 /** How much useless work one HTTP/2 connection may cause at once, and then per second. See AbuseBudget. */

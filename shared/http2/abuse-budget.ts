@@ -1,10 +1,21 @@
-import {
-  HTTP2_ABUSE_BUDGET_MAX,
-  HTTP2_ABUSE_BUDGET_PER_SECOND,
-} from '../../../shared/limits/limits.ts'
+import { HTTP2_ABUSE_BUDGET_MAX, HTTP2_ABUSE_BUDGET_PER_SECOND } from '../limits/limits.ts'
+
+/** The ways in which a peer can waste our time or memory (RFC 9113 10.5). */
+export type Abuse =
+  | 'resets'
+  | 'pings'
+  | 'settings'
+  | 'empty-frames'
+  | 'continuations'
+  | 'tiny-windows'
+  | 'large-heads'
+  | 'unread-bytes'
+
+/** Cost of a frame that asks for no reply. Browsers send several PRIORITY frames for each request. */
+export const SMALL_COST = 0.1
 
 /**
- * Limits the useless work that one connection may cause: streams reset before their response, pings and settings. The
+ * Limits the useless work that one connection may cause, such as resets, pings and settings (RFC 9113 10.5). The
  * budget refills with time and with every response that the client reads to its end. So a busy client may cancel now
  * and then, and a client that does nothing else is soon cut off.
  */

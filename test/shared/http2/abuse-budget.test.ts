@@ -1,9 +1,9 @@
 import { expect, test } from 'vitest'
-import { AbuseBudget } from '../../../../gateway/downstream/http2/abuse-budget.ts'
+import { AbuseBudget } from '../../../shared/http2/abuse-budget.ts'
 import {
   HTTP2_ABUSE_BUDGET_MAX,
   HTTP2_ABUSE_BUDGET_PER_SECOND,
-} from '../../../../shared/limits/limits.ts'
+} from '../../../shared/limits/limits.ts'
 
 test('the budget can be used up, and refills with time', () => {
   const budget = new AbuseBudget(0)

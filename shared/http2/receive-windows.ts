@@ -1,0 +1,98 @@
+// How much a peer may send (RFC 9113 5.2 and 6.9). The RFC leaves the sizes to the receiver.
+import {
+  HTTP2_CONNECTION_WINDOW_BYTES,
+  HTTP2_STREAM_WINDOW_BYTES,
+  HTTP2_STREAM_WINDOW_BYTES_MAX,
+} from '../limits/limits.ts'
+import { WINDOW_BYTES_DEFAULT } from './frames.ts'
+import type { UnreadBytes } from './unread-bytes.ts'
+
+/** The pace of a stream is measured over this time: about one long round trip. */
+const PERIOD_MS = 100
+/** Window bytes for each byte that was read in a period. A first window that is read at once earns the largest. */
+const GROWTH = HTTP2_STREAM_WINDOW_BYTES_MAX / HTTP2_STREAM_WINDOW_BYTES
+/** WINDOW_UPDATE is sent when it adds at least this share of a window. */
+const UPDATE_SHARE = 1 / 4
+
+/**
+ * The receive window of a connection. It opens again as bytes arrive, whether they are read or not. So slow streams
+ * do not stop a fast one. Only when memory is tight do unread bytes count against it.
+ */
+export class ConnectionWindow {
+  /** Bytes that the peer may send. */
+  open = WINDOW_BYTES_DEFAULT
+  /** Bytes by which the windows of its streams have grown. */
+  grown = 0
+  /** Bytes that wait in its streams. */
+  unread = 0
+  readonly shared: UnreadBytes
+
+  constructor(shared: UnreadBytes) {
+    this.shared = shared
+  }
+
+  /** Opens the window if that is worth a frame. Returns the increment, or 0. */
+  refill(): number {
+    const size = HTTP2_CONNECTION_WINDOW_BYTES + this.grown
+    const increment = size - this.open - (this.shared.isTight ? this.unread : 0)
+    if (increment < size * UPDATE_SHARE) return 0
+    this.open += increment
+    return increment
+  }
+}
+
+/** The receive window of a stream. It opens again as bytes are read. Its size follows the pace of sender and reader. */
+export class StreamWindow {
+  /** Bytes that the peer may send. */
+  open = HTTP2_STREAM_WINDOW_BYTES
+  readonly #connection: ConnectionWindow
+  /** Bytes beyond the first size that are open or unread. */
+  #grown = 0
+  #readBytes = 0
+  #periodBytes = 0
+  #periodEndMs = -Infinity
+
+  constructor(connection: ConnectionWindow) {
+    this.#connection = connection
+  }
+
+  /** Counts bytes that were read. Returns whether `refill` is due. */
+  noteRead(size: number): boolean {
+    this.#readBytes += size
+    return this.#readBytes >= HTTP2_STREAM_WINDOW_BYTES * UPDATE_SHARE
+  }
+
+  /**
+   * Opens the window if that is worth a frame. Returns the increment, or 0. `unread` bytes wait in the stream, and
+   * `expected` bytes are still to come (Infinity if unknown).
+   */
+  refill(unread: number, expected: number, nowMs: number): number {
+    if (nowMs >= this.#periodEndMs) {
+      this.#periodEndMs = nowMs + PERIOD_MS
+      this.#periodBytes = 0
+    }
+    this.#periodBytes += this.#readBytes
+    this.#readBytes = 0
+    const earned = Math.min(GROWTH * this.#periodBytes, HTTP2_STREAM_WINDOW_BYTES_MAX)
+    // A stream gets at most half of what the others have left.
+    const share = Math.floor((this.#grown + this.#connection.shared.growthLeft) / 2)
+    const growth = Math.min(earned - HTTP2_STREAM_WINDOW_BYTES, share, expected + unread)
+    const size = HTTP2_STREAM_WINDOW_BYTES + growth
+    const missing = size - this.open - unread
+    const increment = missing < size * UPDATE_SHARE ? 0 : missing
+    this.open += increment
+    this.#setGrown(Math.max(0, this.open + unread - HTTP2_STREAM_WINDOW_BYTES))
+    return increment
+  }
+
+  /** Gives the growth back to other streams. */
+  close(): void {
+    this.#setGrown(0)
+  }
+
+  #setGrown(grown: number): void {
+    this.#connection.grown += grown - this.#grown
+    this.#connection.shared.growthLeft -= grown - this.#grown
+    this.#grown = grown
+  }
+}

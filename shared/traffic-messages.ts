@@ -46,11 +46,16 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.no-authority': 'there is neither :authority nor Host',
   'BAD_REQUEST.other-authority': ':authority and Host differ',
   'BAD_REQUEST.field-name': 'a field has no name, or one that is no token',
-  'BAD_REQUEST.field-name-http2': 'a field has no name, or one that is no lower-case token',
+  'BAD_REQUEST.field-name-http2': ({ name }: Values<'name'>) =>
+    `the field name "${name}" is not a lower-case token`,
   'BAD_REQUEST.field-value':
     'a field value has a control character, or a line does not end in CRLF',
-  'BAD_REQUEST.field-value-http2': 'a field value has a control character',
-  'BAD_REQUEST.field-of-connection': 'a field of one connection has no place in HTTP/2',
+  'BAD_REQUEST.field-value-http2': ({ name }: Values<'name'>) =>
+    `the value of the field "${name}" has a control character`,
+  'BAD_REQUEST.field-of-connection': ({ name }: Values<'name'>) =>
+    `the field "${name}" is about one connection, and HTTP/2 forbids it`,
+  'BAD_REQUEST.pseudo-field': 'a pseudo-field is unknown, repeated, or follows a regular field',
+  'BAD_REQUEST.length-without-body': 'Content-Length announces a body, but the stream has ended',
   'BAD_REQUEST.trailer': 'a pseudo-field of HTTP/2 stands behind the body',
   'BAD_REQUEST.length': 'Content-Length is not a number of bytes',
   'BAD_REQUEST.two-lengths': 'there is more than one Content-Length',

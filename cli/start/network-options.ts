@@ -26,6 +26,12 @@ export const NETWORK_OPTIONS = {
     default: 'off',
     describe: 'whether trusted proxies send PROXY headers (v1, v2) on the HTTP port',
   },
+  http2: {
+    type: 'string',
+    choices: ['on', 'off', 'http-only', 'https-only'],
+    default: 'on',
+    describe: 'whether clients may use HTTP/2: on both listeners, on none, or on one',
+  },
   'stream-ports': {
     type: 'string',
     describe: 'ports that Streams may use, such as 8443,5000-5999; default none',
@@ -52,6 +58,7 @@ export function readNetworkArguments(args: NetworkArguments): NetworkOptions {
     trustedProxies: listOf(args['trusted-proxies']),
     clientAddressFrom: args['client-address-from'],
     proxyProtocol: args['proxy-protocol'],
+    http2: args.http2,
     streamPorts: listOf(args['stream-ports']),
     streamHost: args['stream-host'],
     statusHosts: listOf(args['status-hosts']),

@@ -17,12 +17,12 @@ import { WriteBatcher } from './write-batcher.ts'
 import { messageReply, refusedRequest, replyLines } from '../request/reply.ts'
 import type { ClientFacts } from './client-facts.ts'
 import type { ConnectionParts } from './connection-parts.ts'
-import type { DirectReads } from './direct-reads.ts'
+import type { DirectReads, ReadTaker, SocketInput } from './direct-reads.ts'
 import { LingeringClose } from './lingering-close.ts'
 import { Http1Exchange } from './http1-exchange.ts'
 import { HostCache } from './host-cache.ts'
 import { prefaceIn } from './preface.ts'
-import { free } from './read-memory.ts'
+import { free, FREED_BYTES_MIN } from './read-memory.ts'
 import { readTargetFor, type Scheme } from './request-target.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
 
@@ -32,12 +32,9 @@ type Step = 'head' | 'serving' | 'gone'
 /** The listener that owns a connection. */
 type ConnectionOwner = {
   readonly onClosed: (connection: ClientConnection) => void
-  /** The client speaks HTTP/2. Hands over the socket, including the bytes already read. */
-  readonly speakHttp2: (socket: ByteStream, connection: ClientConnection) => void
+  /** The client speaks HTTP/2. Hands over the socket. Null: the listener does not offer HTTP/2. */
+  readonly speakHttp2: ((input: SocketInput, connection: ClientConnection) => ReadTaker) | null
 }
-
-/** Smaller reads are left to the garbage collector: freeing them costs more than it saves. */
-const FREED_BYTES_MIN = 16_384
 
 const UNCLEAR = errorMessage('BAD_REQUEST')
 
@@ -251,11 +248,19 @@ export class ClientConnection {
 
   /** Checks the first bytes for the HTTP/2 preface. False: they were kept or handed over. */
   #isHttp1(bytes: Buffer, end: number): boolean {
-    const preface = prefaceIn(bytes, end)
-    this.#isFirst = preface === 'part'
-    if (preface === 'none') return true
-    this.#held = Buffer.from(bytes.subarray(0, end))
-    if (preface === 'whole') this.#parts.speakHttp2(this.handOver(''), this)
+    const { speakHttp2 } = this.#parts
+    const socket = this.#socket
+    // RFC 9113 3.2: once TLS has agreed on HTTP/2, a wrong preface is an error of HTTP/2.
+    const isAgreed = 'alpnProtocol' in socket && socket.alpnProtocol === 'h2'
+    const preface = isAgreed ? 'whole' : prefaceIn(bytes, end)
+    this.#isFirst = preface === 'part' && speakHttp2 !== null
+    if (preface === 'none' || speakHttp2 === null) return true
+    if (preface === 'part') this.#held = Buffer.from(bytes.subarray(0, end))
+    else {
+      this.#leave()
+      this.#stopListening()
+      speakHttp2({ socket, reads: this.#reads }, this).onBytes(bytes, end)
+    }
     return false
   }
 

@@ -8,7 +8,10 @@ import { READ_BYTES } from '../../shared/limits/limits.ts'
 const READ_BUFFER = Buffer.allocUnsafeSlow(READ_BYTES)
 
 /** Takes the first `size` bytes. The buffer is reused afterwards. */
-type ReadTaker = { onBytes(bytes: Buffer, size: number): void }
+export type ReadTaker = { onBytes(bytes: Buffer, size: number): void }
+
+/** A socket and the way to read it. `reads` is null if the socket emits `data` events. */
+export type SocketInput = { readonly socket: Socket; readonly reads: DirectReads | null }
 
 /**
  * An accepted connection that reads into one shared buffer. Otherwise each read gets its own 64 KiB, which costs an

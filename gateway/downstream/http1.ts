@@ -7,7 +7,7 @@ import {
 import { carriedBy } from './break-off.ts'
 import type { ClientBounds } from './client-bounds.ts'
 import type { Deadlines } from '../process/deadlines.ts'
-import type { ByteStream, ServeExchange } from '../request/exchange.ts'
+import type { ServeExchange } from '../request/exchange.ts'
 import { headBounds } from '../../shared/http1/head-bounds.ts'
 import { keepAliveLines } from '../../shared/http1/serialise.ts'
 import type { ClientCount } from '../observe/metrics/client-count.ts'
@@ -16,9 +16,10 @@ import type { ProxyProtocol, TrustedProxies } from './trusted-proxies.ts'
 import type { TlsAcceptor } from './tls/tls-acceptor.ts'
 import { ClientConnection } from './client-connection.ts'
 import type { ClientFacts } from './client-facts.ts'
-import { DirectReads } from './direct-reads.ts'
+import { DirectReads, type SocketInput } from './direct-reads.ts'
 import type { ConnectionParts, KeepAlive } from './connection-parts.ts'
 import { Http2Connection } from './http2-connection.ts'
+import type { Http2Parts } from './http2-parts.ts'
 
 /** What a listener needs from its owner. */
 export type ListenerParts = {
@@ -36,6 +37,8 @@ export type ListenerParts = {
   readonly clients: ClientCount
   /** Called when a connection was closed at once because there were too many. */
   readonly onTooMany: () => void
+  /** Null: the listener speaks only HTTP/1.1. */
+  readonly http2: Http2Parts | null
   /** Peers that may name a client's address. Default: none. */
   readonly trusted?: TrustedProxies | null
   /** Default `off`. */
@@ -76,6 +79,7 @@ export class Http1Listener {
   constructor(parts: ListenerParts) {
     this.#clients = parts.clients
     this.#onTooMany = parts.onTooMany
+    const { http2 } = parts
     const { idleMs, bodyRateMin, keepAliveMs } = parts.bounds
     // Clients start to count when the response arrives. So the gateway waits a little longer than it promised.
     const ms = keepAliveMs < 1_000 ? keepAliveMs : keepAliveMs + KEEP_ALIVE_MARGIN_MS
@@ -91,10 +95,11 @@ export class Http1Listener {
       trusted: parts.trusted ?? null,
       keepAlive: this.#keepAlive,
       onClosed: (connection) => this.#onClosed(connection),
-      speakHttp2: (socket, connection) => this.#speakHttp2(socket, connection),
+      speakHttp2: http2 && ((input, connection) => this.#speakHttp2(input, connection, http2)),
     }
     this.#proxyProtocol = parts.proxyProtocol ?? 'off'
     this.#tls = parts.tls ?? null
+    if (this.#tls !== null) this.#tls.certificates.offersHttp2 = http2 !== null
     // A client may close its side and still wait for its response.
     const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: this.#isDirect }
     this.#server = createServer(options, (socket) => this.#accept(socket))
@@ -176,10 +181,11 @@ export class Http1Listener {
   }
 
   /** Every connection starts as HTTP/1.1, plain or TLS, and counts once. HTTP/2 connections are handed over here. */
-  #speakHttp2(socket: ByteStream, client: ClientConnection): void {
-    const connection = new Http2Connection(socket, client, this.#parts)
+  #speakHttp2(input: SocketInput, client: ClientConnection, http2: Http2Parts): Http2Connection {
+    const connection = new Http2Connection(input, client, this.#parts, http2)
     this.#http2.set(client, connection)
     if (this.#keepAlive.isDraining) connection.endSoon()
+    return connection
   }
 
   #accept(accepted: Socket): void {

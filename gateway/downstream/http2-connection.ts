@@ -1,115 +1,98 @@
-import type {
-  IncomingHttpHeaders,
-  ServerHttp2Session,
-  ServerHttp2Stream,
-  ServerSessionOptions,
-} from 'node:http2'
-import {
-  CLIENT_LINGER_MS,
-  HTTP2_CONNECTION_MIB_MAX,
-  HTTP2_CONNECTION_WINDOW_BYTES,
-  HTTP2_HEAD_BYTES_MAX,
-  HTTP2_SENT_HEAD_BYTES_MAX,
-  HTTP2_HEAD_FIELDS_MAX,
-  HTTP2_RESET_COST,
-  HTTP2_STREAM_WINDOW_BYTES,
-  HTTP2_STREAMS_MAX,
-} from '../../shared/limits/limits.ts'
+import type { Socket } from 'node:net'
+import type { Abuse } from '../../shared/http2/abuse-budget.ts'
+import type { EngineEvents, Http2Engine } from '../../shared/http2/connection.ts'
+import { ERROR, type RawFields } from '../../shared/http2/frames.ts'
+import type { Http2Stream } from '../../shared/http2/stream.ts'
+import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX } from '../../shared/limits/limits.ts'
+import { FrameSocket } from '../http2/frame-socket.ts'
+import { UNREAD } from '../http2/unread.ts'
 import type { Deadline, Deadlines } from '../process/deadlines.ts'
-import type { ByteStream } from '../request/exchange.ts'
-import type { HeadBounds, Refusal } from '../../shared/http1/head-bounds.ts'
-import {
-  NGHTTP2_ENHANCE_YOUR_CALM,
-  NGHTTP2_FLAG_END_STREAM,
-  NGHTTP2_NO_ERROR,
-} from './http2/codes.ts'
-import { addLines } from './http2/outgoing-fields.ts'
-import { AbuseBudget } from '../../shared/http2/abuse-budget.ts'
-import type { RawFields } from './http2/raw-fields.ts'
 import { messageReply, refusedRequest, replyLines } from '../request/reply.ts'
 import type { ConnectionFacts } from './client-facts.ts'
 import type { ConnectionParts } from './connection-parts.ts'
+import type { SocketInput } from './direct-reads.ts'
 import { Http2Exchange } from './http2-exchange.ts'
-import { isRefusedRequest, readHttp2Request } from './http2-request.ts'
-
-/** The largest stream id. In GOAWAY it means that all streams so far are still accepted (RFC 9113 6.8). */
-const LAST_STREAM_ID = 2 ** 31 - 1
-
-/** Twice the head limits. A head slightly over the limit still reaches our code, which can respond with an error. */
-function sessionOptions({ headBytesMax, headFieldsMax }: HeadBounds): ServerSessionOptions {
-  return {
-    maxSessionMemory: HTTP2_CONNECTION_MIB_MAX,
-    maxHeaderListPairs: Math.max(HTTP2_HEAD_FIELDS_MAX, 2 * headFieldsMax),
-    maxSendHeaderBlockLength: HTTP2_SENT_HEAD_BYTES_MAX,
-    strictSingleValueFields: false,
-    // Our parser trims the same whitespace as in HTTP/1.1. Node would drop such fields silently.
-    strictFieldWhitespaceValidation: false,
-    settings: {
-      enableConnectProtocol: true,
-      maxConcurrentStreams: HTTP2_STREAMS_MAX,
-      maxHeaderListSize: Math.max(HTTP2_HEAD_BYTES_MAX, 2 * headBytesMax),
-      initialWindowSize: HTTP2_STREAM_WINDOW_BYTES,
-    },
-  }
-}
+import type { Http2Parts } from './http2-parts.ts'
+import { readHttp2Request, requestLineOf, type Http2Refusal } from './http2-request.ts'
+import { addLines } from './http2/outgoing-fields.ts'
+import { free, FREED_BYTES_MIN } from './read-memory.ts'
 
 /**
- * One HTTP/2 client connection. Node's session handles frames and HPACK. This class limits what a client may cost:
- * concurrent streams, useless streams, pings and settings, idle time, and total requests.
+ * - `ending`: the connection closes as soon as no stream is open.
+ * - `closing`: the final GOAWAY was sent.
+ * - `ended`: our side of the socket is closed, or will be after the output.
  */
-export class Http2Connection {
+type Step = 'open' | 'ending' | 'closing' | 'ended'
+
+/**
+ * One HTTP/2 client connection. The engine (`shared/http2/`) speaks the protocol. This class turns streams into
+ * exchanges, and decides how long the connection lives.
+ */
+export class Http2Connection implements EngineEvents {
   readonly client: ConnectionFacts
   readonly deadlines: Deadlines
   readonly idleMs: number
   readonly bodyBytesMin: number
+  readonly exchanges = new Set<Http2Exchange>()
   readonly #parts: ConnectionParts
-  readonly #socket: ByteStream
-  readonly #session: ServerHttp2Session
+  readonly #http2: Http2Parts
+  readonly #socket: Socket
+  readonly #frames: FrameSocket
+  readonly #engine: Http2Engine
   readonly #deadline: Deadline
-  readonly #abuseBudget: AbuseBudget
-  /** Open streams, at most HTTP2_STREAMS_MAX. */
-  #streams = 0
-  readonly #exchanges = new Set<Http2Exchange>()
+  /** Requests of the current read that were not served yet. */
+  readonly #arrived: Http2Exchange[] = []
+  #step: Step = 'open'
   #requests = 0
-  /** Bytes received from the client at the last idle check. */
-  #bytesRead = 0
+  /** The client has sent something since the last idle check. */
+  #isHeard = false
   /** An idle check has sent a PING. */
   #isAsked = false
-  /** The connection closes as soon as no stream is open. */
-  #isEnding = false
-  /** GOAWAY was sent. */
-  #isTold = false
-  /** No stream is open, and the session is closed. */
-  #isEnded = false
 
-  constructor(socket: ByteStream, client: ConnectionFacts, parts: ConnectionParts) {
+  /** Takes over the socket. Pass the bytes that were already read to `onBytes`. */
+  constructor(
+    { socket, reads }: SocketInput,
+    client: ConnectionFacts,
+    parts: ConnectionParts,
+    http2: Http2Parts,
+  ) {
     this.#parts = parts
+    this.#http2 = http2
     this.#socket = socket
     this.client = client
     this.deadlines = parts.deadlines
     this.idleMs = parts.bounds.idleMs
     this.bodyBytesMin = parts.bodyBytesMin
-    this.#abuseBudget = new AbuseBudget(parts.deadlines.now())
     this.#deadline = parts.deadlines.create(this)
     this.#deadline.set(parts.bounds.headMs)
-    // RFC 9113 5.4: there are no half-closed connections. A client that closed its side is gone, with all its streams.
-    socket.allowHalfOpen = false
-    // Loaded with the first HTTP/2 client, because the module costs 3 MB per worker.
-    const { performServerHandshake } = process.getBuiltinModule('node:http2')
-    const session = performServerHandshake(socket, sessionOptions(parts.headBounds))
-    this.#session = session
-    session.on('stream', (...told) => this.#onStream(...told))
-    session.on('ping', () => this.#lose(1))
-    session.on('remoteSettings', () => this.#lose(1))
-    // `close` handles broken connections.
-    session.on('error', () => {})
-    session.on('close', () => this.#deadline.remove())
-    session.setLocalWindowSize(HTTP2_CONNECTION_WINDOW_BYTES)
+    // Twice the limit, so that a head slightly over it still gets a 431.
+    const headBytesMax = Math.max(HTTP2_HEAD_BYTES_MAX, 2 * parts.headBounds.headBytesMax)
+    const { now } = parts.deadlines
+    const options = { role: 'server', headBytesMax, unread: UNREAD, now } as const
+    this.#frames = new FrameSocket(socket, options, this)
+    this.#engine = this.#frames.engine
+    if (reads === null) socket.on('data', (bytes: Buffer) => this.#onData(bytes))
+    else reads.taker = this
+    // HTTP/2 has no half-closed connections. A client that closed its side is gone, with all its streams.
+    socket.on('end', () => this.destroy())
+    socket.on('close', () => this.destroy())
   }
 
   /** Whether no stream is open, so that the connection can close without loss. */
   get isIdle(): boolean {
-    return this.#streams === 0
+    return this.#engine.streamCount === 0
+  }
+
+  /** Bytes of response bodies so far. */
+  get sentBytes(): number {
+    return this.#engine.scheduler.sentBytes
+  }
+
+  /** Takes received bytes. Parts that are kept are copied. */
+  onBytes(bytes: Buffer, size: number): void {
+    this.#isHeard = true
+    this.#frames.onBytes(bytes, size)
+    this.#serveArrived()
   }
 
   /**
@@ -117,49 +100,36 @@ export class Http2Connection {
    * it (httpx, Java's HttpClient, undici). A new connection stays open, because its first request may be on its way.
    */
   endSoon(): void {
-    this.#isEnding = true
-    if (this.isIdle && this.#requests > 0) this.#endIdle()
+    if (this.#step !== 'open') return
+    this.#step = 'ending'
+    if (this.isIdle && this.#requests > 0) this.#rest()
   }
 
   /** Sends GOAWAY, so that the client sends further requests elsewhere. Requests already sent are still served. */
   announceEnd(): void {
-    if (this.#isTold || this.#session.destroyed) return
-    this.#isTold = true
-    this.#session.goaway(NGHTTP2_NO_ERROR, LAST_STREAM_ID)
-  }
-
-  #endIdle(): void {
-    this.announceEnd()
-    this.#deadline.set(CLIENT_LINGER_MS)
+    this.#engine.announceEnd()
   }
 
   /** The drain time is over. Every request gets an error response or is reset. */
   cutOff(): void {
-    for (const exchange of this.#exchanges) exchange.cutOff()
+    for (const exchange of this.exchanges) exchange.cutOff()
     this.close()
-  }
-
-  destroy(): void {
-    this.#session.destroy()
-    this.#socket.destroy()
   }
 
   /** Accepts no further streams, and closes after the last one. */
   close(): void {
-    this.#session.close()
-    if (this.#streams === 0) this.#deadline.set(CLIENT_LINGER_MS)
+    if (this.#step === 'closing' || this.#step === 'ended') return
+    this.#step = 'closing'
+    this.#engine.close()
+    if (this.isIdle) this.#rest()
   }
 
-  /** A stream closed. `isWhole`: its response was complete. */
-  onStreamClosed(exchange: Http2Exchange | null, isWhole: boolean): void {
-    this.#streams -= 1
-    if (exchange !== null) this.#exchanges.delete(exchange)
-    if (isWhole) this.#abuseBudget.refill(HTTP2_RESET_COST)
-    else this.#lose(HTTP2_RESET_COST)
-    if (this.#streams > 0 || this.#session.destroyed) return
-    if (this.#session.closed) this.#deadline.set(CLIENT_LINGER_MS)
-    else if (this.#isEnding) this.#endIdle()
-    else this.#deadline.set(this.#parts.bounds.keepAliveMs)
+  destroy(): void {
+    this.#step = 'ended'
+    this.#deadline.remove()
+    this.#frames.flush()
+    this.#engine.destroy()
+    this.#socket.destroy()
   }
 
   /**
@@ -167,21 +137,93 @@ export class Http2Connection {
    * Until then it runs in a busy loop.
    */
   wake(): void {
-    if (!this.#session.destroyed) this.#session.ping(() => {})
+    this.#engine.ping()
+  }
+
+  /**
+   * Responds with an error on one stream. The connection stays open, because streams are independent. `head` is null if
+   * an exchange reports the request.
+   */
+  refuse(
+    stream: Http2Stream,
+    { refusal, isMalformed }: Http2Refusal,
+    head: RawFields | null,
+  ): void {
+    const reply = messageReply(refusal)
+    const requestId = this.#parts.nextRequestId()
+    const line = head === null ? null : requestLineOf(head)
+    this.#parts.onRefused(line && refusedRequest(this.client, reply, { requestId, ...line }))
+    const fields = [':status', String(reply.status), 'content-length', String(reply.body.length)]
+    addLines(fields, replyLines(reply, requestId))
+    // RFC 9113 8.1.1: a malformed request is a stream error, and a response may come first.
+    stream.refuse(isMalformed ? ERROR.PROTOCOL_ERROR : ERROR.NO_ERROR)
+    stream.sendHeaders(fields, line?.method === 'HEAD')
+    stream.write(reply.body, 0, reply.body.length)
+    stream.end()
+    // The client gives us no window. Without an exchange, no deadline would free the stream.
+    if (!stream.isClosed && !stream.waitsForTurn) stream.reset(ERROR.PROTOCOL_ERROR)
+  }
+
+  onRequest(stream: Http2Stream, head: RawFields, isEnd: boolean): void {
+    this.#isAsked = false
+    this.#deadline.set(this.idleMs)
+    this.#requests += 1
+    if (this.#requests >= this.#parts.bounds.requestsMax) this.endSoon()
+    const request = readHttp2Request(head, isEnd, this.#parts.headBounds, this.client.hostCache)
+    if ('refusal' in request) return this.refuse(stream, request, head)
+    this.#arrived.push(new Http2Exchange(this, stream, request))
+    // A body may follow in this read. It is passed on without a copy if its request is served first.
+    if (!isEnd) this.#serveArrived()
+  }
+
+  onStreamClosed(): void {
+    if (this.isIdle) this.#rest()
+  }
+
+  onGoAway(): void {
+    this.close()
+  }
+
+  onAbuse(abuse: Abuse): void {
+    this.#http2.onAbuse(abuse)
+  }
+
+  onError(): void {
+    this.#end(CLIENT_LINGER_MS)
   }
 
   onDeadline(): void {
-    if (this.#streams > 0) this.#look()
-    else if (!this.#session.closed) this.close()
-    else if (this.#isEnded) this.#socket.destroy()
-    else this.#end()
+    if (this.#step === 'ended') this.destroy()
+    else if (this.isIdle) this.close()
+    else this.#look()
   }
 
-  /** Closes our side. Node would wait forever for the client to close its own. */
-  #end(): void {
-    this.#isEnded = true
-    this.#session.destroy()
-    this.#deadline.set(this.idleMs)
+  #onData(bytes: Buffer): void {
+    this.onBytes(bytes, bytes.length)
+    if (bytes.length >= FREED_BYTES_MIN) free(bytes)
+  }
+
+  /** A request that was reset within the same read is not served: its client does not wait for it. */
+  #serveArrived(): void {
+    for (const exchange of this.#arrived) if (!exchange.isOver) this.#parts.serve(exchange)
+    this.#arrived.length = 0
+  }
+
+  /** No stream is open. */
+  #rest(): void {
+    if (this.#step === 'open') this.#deadline.set(this.#parts.bounds.keepAliveMs)
+    else if (this.#step === 'closing') this.#end(this.idleMs)
+    else if (this.#step === 'ending') {
+      this.announceEnd()
+      this.#deadline.set(CLIENT_LINGER_MS)
+    }
+  }
+
+  /** Closes our side, and waits for the client to close its own. A reset could destroy what it has not read yet. */
+  #end(waitMs: number): void {
+    this.#step = 'ended'
+    this.#frames.end()
+    this.#deadline.set(waitMs)
   }
 
   /**
@@ -190,68 +232,16 @@ export class Http2Connection {
    * before the PING response.
    */
   #look(): void {
-    const session = this.#session
-    if (session.destroyed) return
-    const bytesRead = session.socket?.bytesRead ?? 0
-    if (bytesRead !== this.#bytesRead) {
-      this.#bytesRead = bytesRead
+    if (this.#isHeard) {
+      this.#isHeard = false
       this.#isAsked = false
       this.#deadline.set(this.idleMs)
     } else if (this.#isAsked) {
-      session.destroy()
+      this.destroy()
     } else {
       this.#isAsked = true
-      session.ping(() => {})
+      this.#engine.ping()
       this.#deadline.set(this.#parts.bounds.headMs)
     }
-  }
-
-  #onStream(
-    stream: ServerHttp2Stream,
-    headers: IncomingHttpHeaders,
-    flags: number,
-    raw: RawFields,
-  ): void {
-    // Reset within the same read: the client does not wait for a response, so ignore the request.
-    if (stream.closed || stream.destroyed) {
-      stream.on('error', () => {})
-      this.#lose(HTTP2_RESET_COST)
-      return
-    }
-    this.#streams += 1
-    this.#isAsked = false
-    this.#deadline.set(this.idleMs)
-    this.#requests += 1
-    if (this.#requests >= this.#parts.bounds.requestsMax) this.#isEnding = true
-    const isWhole = (flags & NGHTTP2_FLAG_END_STREAM) !== 0
-    const request = readHttp2Request(raw, isWhole, this.#parts.headBounds, this.client.hostCache)
-    if (isRefusedRequest(request)) {
-      this.#refuse(stream, headers, request)
-      return
-    }
-    const exchange = new Http2Exchange(this, stream, request)
-    this.#exchanges.add(exchange)
-    this.#parts.serve(exchange)
-  }
-
-  /** Responds to a malformed head with an error. The connection stays open, because streams are independent. */
-  #refuse(stream: ServerHttp2Stream, headers: IncomingHttpHeaders, refusal: Refusal): void {
-    stream.on('error', () => {})
-    stream.on('close', () => this.onStreamClosed(null, false))
-    const reply = messageReply(refusal)
-    const requestId = this.#parts.nextRequestId()
-    const head = [':status', String(reply.status), 'content-length', String(reply.body.length)]
-    addLines(head, replyLines(reply, requestId))
-    const { ':method': method = '', ':path': target = '' } = headers
-    const read = { protocol: 'HTTP/2', method, target } as const
-    this.#parts.onRefused(refusedRequest(this.client, reply, { requestId, ...read }))
-    stream.respond(head)
-    stream.end(reply.body)
-    stream.close(NGHTTP2_NO_ERROR)
-  }
-
-  #lose(cost: number): void {
-    if (this.#session.destroyed || this.#abuseBudget.take(cost, this.deadlines.now())) return
-    this.#session.destroy(new Error('too much useless work'), NGHTTP2_ENHANCE_YOUR_CALM)
   }
 }

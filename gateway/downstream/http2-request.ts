@@ -4,8 +4,9 @@ import { errorMessage } from '../../shared/traffic-messages.ts'
 import { TARGET_TEXT, TOKEN } from '../../shared/http1/bytes.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { HeadBounds, Refusal } from '../../shared/http1/head-bounds.ts'
+import type { RawFields } from '../../shared/http2/frames.ts'
 import { contentLength } from './http2/content-length.ts'
-import { isRefused, readFields, type RawFields } from './http2/raw-fields.ts'
+import { isRefused, readFields } from './http2/raw-fields.ts'
 import type { HostCache } from './host-cache.ts'
 import { isRefusal, readTargetFor, type RequestTarget } from './request-target.ts'
 
@@ -21,6 +22,11 @@ export type Http2Request = {
   readonly isWebSocket: boolean
 }
 
+/** Why a request is refused. `isMalformed`: it breaks a rule of HTTP/2 itself (RFC 9113 8.1.1). */
+export type Http2Refusal = { readonly refusal: Refusal; readonly isMalformed: boolean }
+
+const BAD_PSEUDO_FIELD = errorMessage('BAD_REQUEST.pseudo-field')
+const NO_BODY = errorMessage('BAD_REQUEST.length-without-body')
 const NO_METHOD = errorMessage('BAD_REQUEST.method')
 const NO_CONNECT = errorMessage('BAD_REQUEST.connect')
 const NO_PROTOCOL = errorMessage('BAD_REQUEST.connect-protocol')
@@ -32,39 +38,31 @@ const BAD_LENGTH = errorMessage('BAD_REQUEST.length')
 const UNEXPECTED_KEY = errorMessage('BAD_REQUEST.websocket-key')
 const OTHER_EXPECTATION = errorMessage('BAD_REQUEST.expectation')
 
-/** Whether a request was refused. */
-export function isRefusedRequest(read: Http2Request | Refusal): read is Refusal {
-  return 'code' in read
-}
-
-/** Reads the head of a request (RFC 9113 8.3.1). `isWhole`: no body follows. */
+/** Reads the head of a request (RFC 9113 8.3.1). `isEnd`: no body follows. */
 export function readHttp2Request(
   raw: RawFields,
-  isWhole: boolean,
+  isEnd: boolean,
   bounds: HeadBounds,
   cache: HostCache,
-): Http2Request | Refusal {
+): Http2Request | Http2Refusal {
   const pseudo = pseudoFields(raw)
-  const { method, scheme } = pseudo
-  if (!isMethod(method)) return NO_METHOD
-  const isWebSocket = method === 'CONNECT' && pseudo.protocol === 'websocket'
-  if (method === 'CONNECT' && !isWebSocket) {
-    return pseudo.protocol === null ? NO_CONNECT : NO_PROTOCOL
-  }
-  if (pseudo.path.length > bounds.targetBytesMax) return bounds.longTarget
-  if (scheme !== 'http' && scheme !== 'https') return NO_SCHEME
+  const fault = faultOf(pseudo, bounds)
+  if (fault !== null) return fault
+  const method = pseudo.method ?? ''
+  const isWebSocket = method === 'CONNECT'
   const fields = readFields(isWebSocket ? withHandshake(raw) : raw, bounds)
-  if (isRefused(fields)) return fields
-  if (isWebSocket && hasTwoKeys(fields)) return UNEXPECTED_KEY
+  if (isRefused(fields)) return refusalOfFields(fields)
+  const length = contentLength(fields)
+  if (length === null) return malformed(BAD_LENGTH)
+  if (isEnd && length !== undefined && length > 0) return malformed(NO_BODY)
+  if (isWebSocket && hasTwoKeys(fields)) return refused(UNEXPECTED_KEY)
   const target = targetOf(pseudo, fields, cache)
-  if (isRefusal(target)) return target
+  if (isRefusal(target)) return refused(target)
   const expectation = fields.get('expect')
   if (expectation !== undefined && expectation.toLowerCase() !== '100-continue') {
-    return OTHER_EXPECTATION
+    return refused(OTHER_EXPECTATION)
   }
-  const length = contentLength(fields)
-  if (length === null) return BAD_LENGTH
-  const bodyLength = isWebSocket || isWhole ? 0 : (length ?? null)
+  const bodyLength = isWebSocket || isEnd ? 0 : (length ?? null)
   return {
     method: isWebSocket ? 'GET' : method,
     target,
@@ -75,62 +73,107 @@ export function readHttp2Request(
   }
 }
 
-type PseudoFields = {
-  method: string
-  scheme: string
-  path: string
-  authority: string | null
-  protocol: string | null
+/** A wrong field makes a request malformed (RFC 9113 8.2). Too many fields do not. */
+export function refusalOfFields(refusal: Refusal): Http2Refusal {
+  return { refusal, isMalformed: refusal.code === 'BAD_REQUEST' }
 }
 
-/** nghttp2 guarantees that each pseudo-field occurs at most once, and before all other fields. */
-function pseudoFields(raw: RawFields): PseudoFields {
-  const found: PseudoFields = { method: '', scheme: '', path: '', authority: null, protocol: null }
-  for (let i = 0; i + 1 < raw.length; i += 2) {
-    const value = raw[i + 1] ?? ''
-    switch (raw[i]) {
-      case ':method':
-        found.method = value
-        break
-      case ':scheme':
-        found.scheme = value
-        break
-      case ':path':
-        found.path = value
-        break
-      case ':authority':
-        found.authority = value
-        break
-      case ':protocol':
-        found.protocol = value
-        break
-      default:
-        break
-    }
+/** Returns what the access record says of a refused head. A part that is not safe to print is empty. */
+export function requestLineOf(raw: RawFields): {
+  readonly protocol: 'HTTP/2'
+  readonly method: string
+  readonly target: string
+} {
+  const { method, path } = pseudoFields(raw)
+  return {
+    protocol: 'HTTP/2',
+    method: isMethod(method) ? method : '',
+    target: isTargetText(path) ? path : '',
   }
-  return found
+}
+
+function malformed(refusal: Refusal): Http2Refusal {
+  return { refusal, isMalformed: true }
+}
+
+function refused(refusal: Refusal): Http2Refusal {
+  return { refusal, isMalformed: false }
+}
+
+type PseudoFields = {
+  method: string | null
+  scheme: string | null
+  path: string | null
+  authority: string | null
+  protocol: string | null
+  /** Each is known, occurs once, and stands before all other fields (RFC 9113 8.3). */
+  isInOrder: boolean
+}
+
+function pseudoFields(raw: RawFields): PseudoFields {
+  let method: string | null = null
+  let scheme: string | null = null
+  let path: string | null = null
+  let authority: string | null = null
+  let protocol: string | null = null
+  let count = 0
+  let isInOrder = true
+  for (let i = 0; i + 1 < raw.length; i += 2) {
+    const name = raw[i] ?? ''
+    if (name.charCodeAt(0) !== 58) continue
+    const value = raw[i + 1] ?? ''
+    if (i !== 2 * count++) isInOrder = false
+    if (name === ':method' && method === null) method = value
+    else if (name === ':scheme' && scheme === null) scheme = value
+    else if (name === ':path' && path === null) path = value
+    else if (name === ':authority' && authority === null) authority = value
+    else if (name === ':protocol' && protocol === null) protocol = value
+    else isInOrder = false
+  }
+  return { method, scheme, path, authority, protocol, isInOrder }
+}
+
+/** RFC 9113 8.3.1 and 8.5, RFC 8441 4. */
+function faultOf(pseudo: PseudoFields, bounds: HeadBounds): Http2Refusal | null {
+  const { method, scheme, path, protocol } = pseudo
+  if (!pseudo.isInOrder) return malformed(BAD_PSEUDO_FIELD)
+  if (!isMethod(method)) return malformed(NO_METHOD)
+  if (method !== 'CONNECT' && protocol !== null) return malformed(BAD_PSEUDO_FIELD)
+  if (method === 'CONNECT' && protocol !== 'websocket') {
+    return refused(protocol === null ? NO_CONNECT : NO_PROTOCOL)
+  }
+  if (scheme === null) return malformed(NO_SCHEME)
+  if (scheme !== 'http' && scheme !== 'https') return refused(NO_SCHEME)
+  if (!isTargetText(path)) return malformed(NO_PATH)
+  // HTTP/2 allows `*` without a path. The absolute form exists only in HTTP/1.1.
+  const isStar = path === '*' && method === 'OPTIONS'
+  if (path.charCodeAt(0) !== 47 && !isStar) return malformed(NO_PATH)
+  return path.length > bounds.targetBytesMax ? refused(bounds.longTarget) : null
 }
 
 function targetOf(pseudo: PseudoFields, fields: Fields, cache: HostCache): RequestTarget | Refusal {
-  const { path, method } = pseudo
+  const method = pseudo.method ?? ''
   const host = fields.get('host')
   const authority = pseudo.authority ?? host ?? ''
   if (authority === '') return NO_HOST
   // RFC 9113 8.3.1: readers of either field must see the same host.
   if (host !== undefined && host.toLowerCase() !== authority.toLowerCase()) return TWO_HOSTS
-  // HTTP/2 allows `*` without a path. The absolute form exists only in HTTP/1.1.
-  const isStar = path === '*' && method === 'OPTIONS'
-  if (path.charCodeAt(0) !== 47 && !isStar) return NO_PATH
-  for (let i = 0; i < path.length; i++) {
-    if (TARGET_TEXT[path.charCodeAt(i)] !== 1) return NO_PATH
-  }
   // An extended CONNECT acts like a GET of HTTP/1.1. The scheme of the head is ignored: some proxies always write
   // https.
-  const line = { target: path, host: authority }
+  const line = { target: pseudo.path ?? '', host: authority }
   return readTargetFor(method === 'CONNECT' ? 'GET' : method, line, 'any', cache)
 }
 
-function isMethod(method: string): boolean {
+function isTargetText(path: string | null): path is string {
+  if (path === null) return false
+  for (let i = 0; i < path.length; i++) {
+    if (TARGET_TEXT[path.charCodeAt(i)] !== 1) return false
+  }
+  return true
+}
+
+function isMethod(method: string | null): method is string {
+  if (method === null) return false
   for (let i = 0; i < method.length; i++) {
     if (TOKEN[method.charCodeAt(i)] !== 1) return false
   }

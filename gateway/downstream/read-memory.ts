@@ -1,3 +1,6 @@
+/** Smaller reads are left to the garbage collector: freeing them costs more than it saves. */
+export const FREED_BYTES_MIN = 16_384
+
 /**
  * Frees the memory of a read at once. Node allocates new memory for every read. If that were left to the garbage
  * collector, an upload would hold some 50 MB (test/processes/large-bodies.test.ts).

@@ -43,9 +43,9 @@ export function duplexOf(stream: Http2Stream): Duplex {
     onDrain: goOn,
     onClose(code, cause) {
       const isClean = hasEnded && code === ERROR.NO_ERROR && cause !== 'lost'
-      if (!isClean) return void duplex.destroy()
+      if (!isClean) duplex.destroy()
+      else if (!duplex.writableEnded) duplex.end()
       goOn()
-      if (!duplex.writableEnded) duplex.end()
     },
   }
   if (hasEnded) duplex.push(null)

@@ -6,6 +6,7 @@ import {
   TRUSTED_NETWORKS_MAX,
 } from '../../shared/limits/limits.ts'
 import { CLIENT_FIELDS, type ClientField } from '../downstream/forwarded.ts'
+import { HTTP2_MODES, type Http2Mode } from '../downstream/http2-parts.ts'
 import { deniedNetworks, isDeniedNetwork } from '../../shared/addresses/denied-targets.ts'
 import { isNetwork, Networks } from '../../shared/addresses/networks.ts'
 import { isHostPattern } from '../../shared/addresses/own-hosts.ts'
@@ -24,6 +25,8 @@ export type NetworkOptions = {
   readonly clientAddressFrom?: ClientField
   /** Whether connections to the HTTP port start with a PROXY header. Default `off`. */
   readonly proxyProtocol?: ProxyProtocol
+  /** The listeners that speak HTTP/2. Default `on`: both. */
+  readonly http2?: Http2Mode
   /** Ports that Streams may use: `8443`, `5000-5999`. Default: none. */
   readonly streamPorts?: readonly string[]
   /** Address on which they listen. Default `0.0.0.0`. */
@@ -39,6 +42,7 @@ export type NetworkSettings = {
   readonly trustedProxies: readonly string[]
   readonly clientAddressFrom: ClientField
   readonly proxyProtocol: ProxyProtocol
+  readonly http2: Http2Mode
   readonly streamPorts: readonly PortRange[]
   readonly streamHost: string
   readonly statusHosts: readonly string[]
@@ -48,7 +52,7 @@ export type NetworkSettings = {
 /** Validates the options and adds defaults. Problems are added to `issues`. */
 export function readNetworkOptions(options: NetworkOptions, issues: Issue[]): NetworkSettings {
   const { trustedProxies = [], clientAddressFrom = 'x-forwarded-for' } = options
-  const { proxyProtocol = 'off' } = options
+  const { proxyProtocol = 'off', http2 = 'on' } = options
   if (trustedProxies.length > TRUSTED_NETWORKS_MAX) {
     const message = `at most ${TRUSTED_NETWORKS_MAX} networks (TRUSTED_NETWORKS_MAX)`
     issues.push({ path: 'trustedProxies', message })
@@ -69,6 +73,9 @@ export function readNetworkOptions(options: NetworkOptions, issues: Issue[]): Ne
     const message = 'needs trusted proxies: PROXY headers of others are not believed'
     issues.push({ path: 'proxyProtocol', message })
   }
+  if (!HTTP2_MODES.includes(http2)) {
+    issues.push({ path: 'http2', message: `must be one of ${HTTP2_MODES.join(', ')}` })
+  }
   const streams = readStreamOptions(options, issues)
   const statusHosts = readStatusHosts(options, issues)
   const denied = readDenyTargets(options, issues)
@@ -76,6 +83,7 @@ export function readNetworkOptions(options: NetworkOptions, issues: Issue[]): Ne
     trustedProxies,
     clientAddressFrom,
     proxyProtocol,
+    http2,
     ...streams,
     statusHosts,
     deniedNetworks: denied,

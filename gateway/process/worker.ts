@@ -29,6 +29,8 @@ import { readCounters } from '../callers/limits/readings.ts'
 import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { Shedding } from '../callers/limits/shedding.ts'
 import { Http1Listener, type ListenerParts } from '../downstream/http1.ts'
+import { http2PartsOf } from '../downstream/http2-parts.ts'
+import type { CounterSink } from '../observe/metrics/counters.ts'
 import { ClientCount } from '../observe/metrics/client-count.ts'
 import { lookTogether } from '../observe/metrics/looks.ts'
 import { WorkerMetrics } from '../observe/metrics/worker-metrics.ts'
@@ -133,7 +135,7 @@ function makeWorker(tell: Tell, optional: Optional) {
     now,
   }
   const pipeline = new Pipeline(live)
-  const listeners = listenersOf(tls, {
+  const listeners = listenersOf(tls, metrics, {
     serve: pipeline.serve,
     nextRequestId: () => requestIds.next(),
     onRefused: (refused) => {
@@ -305,9 +307,14 @@ function aboutClients(): Pick<ListenerParts, 'bounds' | 'clients' | 'trusted' | 
   }
 }
 
-function listenersOf(tls: TlsAcceptor | null, parts: ListenerParts): Listeners {
-  const https = tls === null ? null : new Http1Listener({ ...parts, tls })
-  return { http: new Http1Listener(parts), https }
+function listenersOf(
+  tls: TlsAcceptor | null,
+  counts: CounterSink,
+  parts: Omit<ListenerParts, 'http2'>,
+): Listeners {
+  const http2 = http2PartsOf(start.network.http2, counts)
+  const https = tls === null ? null : new Http1Listener({ ...parts, tls, http2: http2.https })
+  return { http: new Http1Listener({ ...parts, http2: http2.http }), https }
 }
 
 async function listen(

@@ -56,6 +56,8 @@ export type Exchange = {
   readonly protocol: 'HTTP/1.0' | 'HTTP/1.1' | 'HTTP/2'
   /** The header fields, as received and in order. The connection reuses them: do not read them after `end` or `abort`. */
   readonly fields: Fields
+  /** HTTP/2: the fields that the client marked as never indexed. A proxy must keep the mark (RFC 7541 7.1.3). */
+  readonly secretNames?: readonly string[] | null
   /** Bytes of the request body. 0: no body. Null: unknown until its end. */
   readonly bodyLength: number | null
   /** The client waits for `100 Continue` before it sends its body. */

@@ -24,7 +24,10 @@ export type StreamHandler = {
   onData(bytes: Buffer, from: number, to: number): boolean
   /** No more of the body for now. */
   onPause(): void
-  /** The body is complete. The trailers have no pseudo-field, but are not validated otherwise. */
+  /**
+   * The body is complete. Follows its last piece even if that paused the stream. The trailers have no pseudo-field, but
+   * are not validated otherwise.
+   */
   onEnd(trailers: RawFields | null): void
   /** `write` may be called again after it returned false. */
   onDrain(): void
@@ -91,6 +94,7 @@ export class Http2Stream {
   /** Bytes that Content-Length still promises. */
   #expected = Infinity
   #isPaused = true
+  #wasResumed = false
   #isDelivering = false
   #isPauseDue = false
 
@@ -184,6 +188,7 @@ export class Http2Stream {
   resume(): void {
     if (!this.#isPaused) return
     this.#isPaused = false
+    this.#wasResumed = true
     if (!this.#isDelivering) this.#deliver()
   }
 
@@ -313,7 +318,7 @@ export class Http2Stream {
 
   #onPeerEnd(): void {
     this.#receiving = 'ending'
-    if (!this.#isPaused) this.#deliver()
+    if (this.#wasResumed && this.#unread === null) this.#deliver()
     if (this.#sending === 'ended') this.#close(ERROR.NO_ERROR, 'complete')
   }
 
@@ -349,7 +354,7 @@ export class Http2Stream {
       this.#noteRead(to - from)
       this.#link.refill()
     }
-    if (this.#receiving !== 'ending' || this.#isPaused) return this.#pauseSoon()
+    if (this.#receiving !== 'ending' || this.#unread !== null) return this.#pauseSoon()
     this.#receiving = 'ended'
     this.handler?.onEnd(this.#trailers)
     this.#finish()

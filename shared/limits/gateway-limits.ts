@@ -311,7 +311,7 @@ export const HTTP2_STREAM_WINDOW_BYTES = 128 * KIB
 export const HTTP2_STREAM_WINDOW_BYTES_MAX = 16 * MIB
 /** The flow-control window of an HTTP/2 connection. It grows with the windows of its streams. */
 export const HTTP2_CONNECTION_WINDOW_BYTES = 1 * MIB
-/** Request bytes that wait for slow targets, in all HTTP/2 connections of a worker together. */
+/** Received bytes that wait for slow targets or clients, in all HTTP/2 connections of a worker together. */
 export const HTTP2_UNREAD_BYTES_MAX = 128 * MIB
 /** Memory of one HTTP/2 connection with all its streams, in MiB. Beyond this, new streams are refused. */
 export const HTTP2_CONNECTION_MIB_MAX = 32

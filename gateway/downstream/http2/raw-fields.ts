@@ -13,9 +13,8 @@ import {
 /** HTTP/2 fields as a flat list: name, value, name, value, … */
 export type RawFields = readonly string[]
 
-const BAD_NAME = errorMessage('BAD_REQUEST.field-name-http2')
-const BAD_VALUE = errorMessage('BAD_REQUEST.field-value-http2')
-const OF_CONNECTION = errorMessage('BAD_REQUEST.field-of-connection')
+/** A message shows at most this much of a field's name. */
+const SHOWN_CHARS_MAX = 64
 const PSEUDO_FIELD = errorMessage('BAD_REQUEST.trailer')
 
 /** Fields that HTTP/2 forbids (RFC 9113 8.2.2). So is `te`, unless it is `trailers`. */
@@ -88,11 +87,16 @@ class FieldLines {
 }
 
 function faultOf(name: string, value: string, id: FieldId): Refusal | null {
-  if (!isName(name)) return BAD_NAME
-  if (!isValue(value)) return BAD_VALUE
+  if (!isName(name)) return errorMessage('BAD_REQUEST.field-name-http2', shown(name))
+  if (!isValue(value)) return errorMessage('BAD_REQUEST.field-value-http2', shown(name))
   if (id === FIELD.OTHER) return null
-  if (CONNECTION_FIELDS.has(id) || (id === FIELD.TE && value !== 'trailers')) return OF_CONNECTION
-  return null
+  const isForbidden = CONNECTION_FIELDS.has(id) || (id === FIELD.TE && value !== 'trailers')
+  return isForbidden ? errorMessage('BAD_REQUEST.field-of-connection', shown(name)) : null
+}
+
+/** Makes a name safe for responses and logs. The value is never shown. */
+function shown(name: string): { readonly name: string } {
+  return { name: name.slice(0, SHOWN_CHARS_MAX).replaceAll(/[^\w.-]/g, '?') }
 }
 
 function isName(name: string): boolean {

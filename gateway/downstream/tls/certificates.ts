@@ -38,6 +38,8 @@ type Entry = ShownCertificate & {
  * renewals. They cannot be resumed with another Certificate, or after the rules for client certificates changed.
  */
 export class Certificates {
+  /** Whether handshakes offer HTTP/2. The listener sets it before the first one. */
+  offersHttp2 = true
   readonly #keys: SealKeys
   readonly #ticketKeys: TicketKeys
   readonly #onSecure: (socket: TLSSocket) => void
@@ -167,7 +169,7 @@ export class Certificates {
         cert: spec.certificate,
         key,
         minVersion: spec.minVersion === '1.3' ? 'TLSv1.3' : 'TLSv1.2',
-        ALPNProtocols: ['h2', 'http/1.1'],
+        ALPNProtocols: this.offersHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'],
         // A client may close its side and still wait for its response.
         allowHalfOpen: true,
         handshakeTimeout: TLS_HANDSHAKE_MS_MAX,

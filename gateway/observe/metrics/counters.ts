@@ -25,6 +25,35 @@ export const COUNTERS = {
   handshakes: ['tls_handshakes_total', 'TLS connections of clients.'],
   handshakesResumed: ['tls_resumed_total', 'TLS connections that resumed an earlier session.'],
   handshakesFailed: ['tls_failures_total', 'Connections whose TLS handshake failed.'],
+  http2ResetFloods: [
+    'http2_reset_floods_total',
+    'HTTP/2 connections closed for too many reset or refused streams.',
+  ],
+  http2PingFloods: ['http2_ping_floods_total', 'HTTP/2 connections closed for too many pings.'],
+  http2SettingsFloods: [
+    'http2_settings_floods_total',
+    'HTTP/2 connections closed for too many settings.',
+  ],
+  http2EmptyFrameFloods: [
+    'http2_empty_frame_floods_total',
+    'HTTP/2 connections closed for too many frames that carry nothing.',
+  ],
+  http2ContinuationFloods: [
+    'http2_continuation_floods_total',
+    'HTTP/2 connections closed for a head that did not end.',
+  ],
+  http2TinyWindows: [
+    'http2_tiny_windows_total',
+    'HTTP/2 connections closed for taking responses a few bytes at a time.',
+  ],
+  http2LargeHeads: [
+    'http2_large_heads_total',
+    'HTTP/2 streams reset because their head expanded too far.',
+  ],
+  http2Evictions: [
+    'http2_evictions_total',
+    'HTTP/2 streams reset because too many request bytes waited for targets.',
+  ],
   shed: ['shed_total', 'Requests refused because a worker was overloaded.'],
   keysAdopted: [
     'keys_adopted_total',

@@ -6,6 +6,7 @@ import { USUAL_CLIENTS, type ClientBounds } from '../../../gateway/downstream/cl
 import { Deadlines } from '../../../gateway/process/deadlines.ts'
 import type { Exchange } from '../../../gateway/request/exchange.ts'
 import { Http1Listener } from '../../../gateway/downstream/http1.ts'
+import { http2PartsOf } from '../../../gateway/downstream/http2-parts.ts'
 import { ClientCount } from '../../../gateway/observe/metrics/client-count.ts'
 import { makeMetrics } from '../../../gateway/observe/metrics/slots.ts'
 import { CLIENT_LINGER_MS } from '../../../shared/limits/limits.ts'
@@ -37,6 +38,7 @@ async function serve(bounds: Partial<ClientBounds>): Promise<Served> {
     nextRequestId: () => 'id',
     onRefused: () => {},
     onTooMany: () => {},
+    http2: http2PartsOf('on', { count: () => {} }).http,
     clients,
     deadlines,
     bounds: { ...USUAL_CLIENTS, ...bounds },

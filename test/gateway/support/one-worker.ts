@@ -31,6 +31,7 @@ import {
 } from '../../../gateway/downstream/http1.ts'
 import { DRAIN_MS_DEFAULT, TICKET_KEY_MS } from '../../../shared/limits/limits.ts'
 import { makeMetrics, slotsOf } from '../../../gateway/observe/metrics/slots.ts'
+import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-parts.ts'
 import { ClientCount } from '../../../gateway/observe/metrics/client-count.ts'
 import { WorkerMetrics } from '../../../gateway/observe/metrics/worker-metrics.ts'
 import { loadPluginCode } from '../../../plugins/code.ts'
@@ -110,6 +111,7 @@ export async function startImpatientWorker(
     readonly traces?: TraceSettings
     /** Adds an https port. */
     readonly https?: { readonly ticketKeys?: TicketMemory }
+    readonly http2?: Http2Mode
     readonly sealKeys?: SealKeys
     /** The key of the cluster for sessions of clients. */
     readonly affinityKey?: AffinityMemory
@@ -139,6 +141,7 @@ export async function startImpatientWorker(
     guard = OPEN_GUARD,
     trusted,
     proxyProtocol,
+    http2: http2Mode = 'on',
     ...bounds
   } = patience
   const now = (): number => performance.now()
@@ -265,8 +268,10 @@ export async function startImpatientWorker(
     trusted: trusted ?? null,
     proxyProtocol: proxyProtocol ?? 'off',
   }
-  const listener = new Http1Listener(listenerParts)
-  const https = tls === null ? null : new Http1Listener({ ...listenerParts, tls })
+  const http2 = http2PartsOf(http2Mode, metrics)
+  const listener = new Http1Listener({ ...listenerParts, http2: http2.http })
+  const https =
+    tls === null ? null : new Http1Listener({ ...listenerParts, tls, http2: http2.https })
   let revision = 0
   const adopt = (...given: readonly DefinitionInput[]): void => {
     revision += 1

@@ -1,0 +1,38 @@
+import type { Abuse } from '../../shared/http2/abuse-budget.ts'
+import type { Counter, CounterSink } from '../observe/metrics/counters.ts'
+
+/** The values of `--http2`: the listeners that speak HTTP/2. */
+export const HTTP2_MODES = ['on', 'off', 'http-only', 'https-only'] as const
+
+export type Http2Mode = (typeof HTTP2_MODES)[number]
+
+/** What the HTTP/2 connections of a worker's clients share. */
+export type Http2Parts = {
+  /** Called when a bound ends a stream or a connection. */
+  readonly onAbuse: (abuse: Abuse) => void
+}
+
+const ABUSE_COUNTERS: Readonly<Record<Abuse, Counter>> = {
+  resets: 'http2ResetFloods',
+  pings: 'http2PingFloods',
+  settings: 'http2SettingsFloods',
+  'empty-frames': 'http2EmptyFrameFloods',
+  continuations: 'http2ContinuationFloods',
+  'tiny-windows': 'http2TinyWindows',
+  'large-heads': 'http2LargeHeads',
+  'unread-bytes': 'http2Evictions',
+}
+
+/** Returns the parts for both listeners of a worker. Null: that listener speaks only HTTP/1.1. */
+export function http2PartsOf(
+  mode: Http2Mode,
+  counts: CounterSink,
+): { readonly http: Http2Parts | null; readonly https: Http2Parts | null } {
+  const parts: Http2Parts = {
+    onAbuse: (abuse) => counts.count(ABUSE_COUNTERS[abuse]),
+  }
+  return {
+    http: mode === 'on' || mode === 'http-only' ? parts : null,
+    https: mode === 'on' || mode === 'https-only' ? parts : null,
+  }
+}

@@ -57,6 +57,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
   #isOver = false
   #isStarted = false
   #hasResponded = false
+  #hasLength = false
   #hasSentContinue = false
   /** The response head, held back until the first data or the end. */
   #head: string[] | null = null
@@ -150,6 +151,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
     if (this.#isOver) return
     assert(!this.#isStarted, 'a reply is started once')
     this.#isStarted = true
+    this.#hasLength = length !== null
     // nghttp2 refuses a status above 599. Clients must treat such a status as a 5xx (RFC 9110 15).
     this.#head = headOf(status > 599 ? 500 : status, lines)
     if (length !== null && status !== 204) this.#head.push('content-length', String(length))
@@ -269,6 +271,8 @@ export class Http2Exchange implements Exchange, StreamHandler {
 
   #endStream(trailers: string): void {
     this.#hasResponded = true
+    // As over HTTP/1.1, no trailers follow a body with a length. Clients may stop reading at its last byte.
+    if (this.#hasLength && this.#head === null) return this.#stream.end()
     // Without trailers the head itself ends the stream. gRPC clients recognise errors by that.
     this.#sendHead(trailers === '')
     if (trailers === '') return this.#stream.end()

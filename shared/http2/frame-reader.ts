@@ -25,6 +25,7 @@ export type Frame = {
 
 /** Receives frames that have the right size, and a stream id of the right sort. */
 export type FrameSink = {
+  /** A frame that spans reads comes as several frames. Only the last has END_STREAM. */
   onData(frame: Frame): void
   /** The frame holds a whole field block, with all its CONTINUATION frames. */
   onHeaders(frame: Frame, dependsOnItself: boolean): void
@@ -58,7 +59,8 @@ const FRAGMENT_BYTES_MIN = 1_024
 
 /**
  * Splits the bytes of a connection into frames, and checks the form of each (RFC 9113 4 and 6). It knows nothing of
- * streams. Frames are read in place. Only a frame that spans two reads is copied.
+ * streams. Frames are read in place. A frame that spans reads is copied, unless it is DATA without
+ * padding.
  */
 export class FrameReader {
   readonly #sink: FrameSink
@@ -70,6 +72,9 @@ export class FrameReader {
   /** Holds the first `#partSize` bytes of an incomplete frame. */
   #part: Buffer = NOTHING
   #partSize = 0
+  /** The DATA frame in progress: the bytes that are still to come, and its flags. */
+  #dataLeft = 0
+  #dataFlags = 0
   #block: OpenBlock | null = null
 
   /** `role` is ours. `blockBytesMax` bounds an encoded field block. */
@@ -83,10 +88,9 @@ export class FrameReader {
   read(bytes: Buffer, end: number): void {
     let at = this.#prefaceAt < PREFACE.length ? this.#readPreface(bytes, end) : 0
     while (at < end && !this.#isStopped) {
-      const isHeadHere = this.#partSize === 0 && end - at >= FRAME_HEAD_BYTES
-      const next = isHeadHere ? at + this.#frameSize(bytes, at) : Infinity
-      if (next <= end) this.#readFrame(bytes, at)
-      at = next <= end ? next : this.#gather(bytes, at, end)
+      if (this.#dataLeft > 0) at = this.#readDataPiece(bytes, at, end)
+      else if (this.#partSize > 0 || end - at < FRAME_HEAD_BYTES) at = this.#gather(bytes, at, end)
+      else at = this.#readInPlace(bytes, at, end)
     }
     // An idle connection holds no buffer.
     if (this.#partSize === 0) this.#part = NOTHING
@@ -117,6 +121,39 @@ export class FrameReader {
     return FRAME_HEAD_BYTES
   }
 
+  /** Reads a frame whose head is at `at`. Returns where to continue. */
+  #readInPlace(bytes: Buffer, at: number, end: number): number {
+    const next = at + this.#frameSize(bytes, at)
+    if (next <= end) {
+      if (this.#readHead(bytes, at)) this.#dispatch(bytes[at + 3] ?? 0, this.#frame)
+      return next
+    }
+    return this.#beginData(bytes, at) ? at + FRAME_HEAD_BYTES : this.#gather(bytes, at, end)
+  }
+
+  /** Returns whether the frame is DATA that can be passed on piece by piece. A slow sender then shows progress. */
+  #beginData(bytes: Buffer, at: number): boolean {
+    if (bytes[at + 3] !== FRAME.DATA || ((bytes[at + 4] ?? 0) & FLAG.PADDED) !== 0) return false
+    if (this.#readHead(bytes, at) && this.#isOnStream(this.#frame)) {
+      this.#dataLeft = this.#frame.length
+      this.#dataFlags = this.#frame.flags
+    }
+    return true
+  }
+
+  #readDataPiece(bytes: Buffer, at: number, end: number): number {
+    const frame = this.#frame
+    const size = Math.min(this.#dataLeft, end - at)
+    this.#dataLeft -= size
+    frame.flags = this.#dataLeft === 0 ? this.#dataFlags : 0
+    frame.length = size
+    frame.bytes = bytes
+    frame.from = at
+    frame.to = at + size
+    this.#sink.onData(frame)
+    return at + size
+  }
+
   /** Copies the next part of an incomplete frame: first its head, then its payload. Returns where to continue. */
   #gather(bytes: Buffer, at: number, end: number): number {
     if (this.#part === NOTHING)
@@ -125,16 +162,17 @@ export class FrameReader {
     const wanted = this.#partSize < FRAME_HEAD_BYTES ? FRAME_HEAD_BYTES : this.#frameSize(part, 0)
     const size = bytes.copy(part, this.#partSize, at, Math.min(end, at + wanted - this.#partSize))
     this.#partSize += size
-    if (this.#partSize >= FRAME_HEAD_BYTES && this.#partSize === this.#frameSize(part, 0)) {
+    if (this.#partSize < FRAME_HEAD_BYTES) return at + size
+    if (this.#partSize === this.#frameSize(part, 0)) {
+      this.#readInPlace(part, 0, this.#partSize)
       this.#partSize = 0
-      this.#readFrame(part, 0)
-    }
+    } else if (this.#beginData(part, 0)) this.#partSize = 0
     return at + size
   }
 
-  /** RFC 9113 4.1. Unknown flags and the reserved bit are ignored. */
-  #readFrame(bytes: Buffer, at: number): void {
-    if (this.#isStopped) return
+  /** RFC 9113 4.1. Unknown flags and the reserved bit are ignored. Returns whether the frame may come now. */
+  #readHead(bytes: Buffer, at: number): boolean {
+    if (this.#isStopped) return false
     const frame = this.#frame
     const type = bytes[at + 3] ?? 0
     frame.length = ((bytes[at + 1] ?? 0) << 8) | (bytes[at + 2] ?? 0)
@@ -148,7 +186,8 @@ export class FrameReader {
     } else if (this.#block !== null && type !== FRAME.CONTINUATION) {
       // RFC 9113 4.3 and 5.5.
       this.#refuse('a frame interrupts a field block')
-    } else this.#dispatch(type, frame)
+    }
+    return !this.#isStopped
   }
 
   #dispatch(type: number, frame: Frame): void {

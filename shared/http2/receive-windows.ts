@@ -57,7 +57,12 @@ export class StreamWindow {
   }
 
   /** Counts bytes that were read. Returns whether `refill` is due. */
-  noteRead(size: number): boolean {
+  noteRead(size: number, nowMs: number): boolean {
+    if (nowMs >= this.#periodEndMs) {
+      this.#periodEndMs = nowMs + PERIOD_MS
+      this.#periodBytes = 0
+    }
+    this.#periodBytes += size
     this.#readBytes += size
     return this.#readBytes >= HTTP2_STREAM_WINDOW_BYTES * UPDATE_SHARE
   }
@@ -66,18 +71,13 @@ export class StreamWindow {
    * Opens the window if that is worth a frame. Returns the increment, or 0. `unread` bytes wait in the stream, and
    * `expected` bytes are still to come (Infinity if unknown).
    */
-  refill(unread: number, expected: number, nowMs: number): number {
-    if (nowMs >= this.#periodEndMs) {
-      this.#periodEndMs = nowMs + PERIOD_MS
-      this.#periodBytes = 0
-    }
-    this.#periodBytes += this.#readBytes
+  refill(unread: number, expected: number): number {
     this.#readBytes = 0
     const earned = Math.min(GROWTH * this.#periodBytes, HTTP2_STREAM_WINDOW_BYTES_MAX)
     // A stream gets at most half of what the others have left.
     const share = Math.floor((this.#grown + this.#connection.shared.growthLeft) / 2)
     const growth = Math.min(earned - HTTP2_STREAM_WINDOW_BYTES, share, expected + unread)
-    const size = HTTP2_STREAM_WINDOW_BYTES + growth
+    const size = HTTP2_STREAM_WINDOW_BYTES + Math.max(0, growth)
     const missing = size - this.open - unread
     const increment = missing < size * UPDATE_SHARE ? 0 : missing
     this.open += increment

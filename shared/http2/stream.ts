@@ -368,8 +368,9 @@ export class Http2Stream {
 
   #noteRead(size: number): void {
     const window = this.#window
-    if (this.#receiving !== 'body' || this.#isClosed || window?.noteRead(size) !== true) return
-    const increment = window.refill(this.#unread?.size ?? 0, this.#expected, this.#link.now())
+    if (this.#receiving !== 'body' || this.#isClosed) return
+    if (window?.noteRead(size, this.#link.now()) !== true) return
+    const increment = window.refill(this.#unread?.size ?? 0, this.#expected)
     if (increment > 0) this.#link.writer.windowUpdate(this.id, increment)
   }
 

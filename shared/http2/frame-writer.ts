@@ -12,12 +12,16 @@ import { SETTING_BYTES } from './settings.ts'
 /** With this much output, DATA frames wait in their streams. There, priorities still decide their order. */
 export const OUTPUT_BYTES_FULL = 64 * 1_024
 
-const BUFFER_BYTES = OUTPUT_BYTES_FULL + 2 * PAYLOAD_BYTES_MAX
-const SPARE_BUFFERS_MAX = 64
 const NOTHING = Buffer.alloc(0)
 
-/** Buffers that no connection uses. A connection borrows one only while it has output. */
-const spare: Buffer[] = []
+/** Buffers of one size that no connection uses. A connection borrows one only while it has output. */
+type Pool = { readonly size: number; readonly countMax: number; readonly spare: Buffer[] }
+
+/** Over TLS, every busy connection has a write in flight. So the small pool is long. */
+const POOLS: readonly Pool[] = [
+  { size: 8 * 1_024, countMax: 512, spare: [] },
+  { size: OUTPUT_BYTES_FULL + 2 * PAYLOAD_BYTES_MAX, countMax: 64, spare: [] },
+]
 
 /** Serialises the frames of one connection into one buffer (RFC 9113 4.1 and 6). */
 export class FrameWriter {
@@ -49,8 +53,7 @@ export class FrameWriter {
 
   /** Takes back the buffer of the last `take`. */
   release(): void {
-    if (this.#lent.length === BUFFER_BYTES && spare.length < SPARE_BUFFERS_MAX)
-      spare.push(this.#lent)
+    giveBack(this.#lent)
     this.#lent = NOTHING
   }
 
@@ -159,10 +162,23 @@ export class FrameWriter {
   }
 
   #reserve(more: number): void {
-    if (this.#bytes === NOTHING) this.#bytes = spare.pop() ?? Buffer.allocUnsafeSlow(BUFFER_BYTES)
     if (this.size + more <= this.#bytes.length) return
-    const larger = Buffer.allocUnsafeSlow(2 * (this.size + more))
-    this.#bytes.copy(larger, 0, 0, this.size)
+    const larger = borrow(this.size + more)
+    if (this.size > 0) this.#bytes.copy(larger, 0, 0, this.size)
+    giveBack(this.#bytes)
     this.#bytes = larger
+  }
+}
+
+function borrow(sizeMin: number): Buffer {
+  for (const { size, spare } of POOLS) {
+    if (size >= sizeMin) return spare.pop() ?? Buffer.allocUnsafeSlow(size)
+  }
+  return Buffer.allocUnsafeSlow(2 * sizeMin)
+}
+
+function giveBack(buffer: Buffer): void {
+  for (const { size, countMax, spare } of POOLS) {
+    if (size === buffer.length && spare.length < countMax) spare.push(buffer)
   }
 }

@@ -27,12 +27,36 @@ describe('5.1: DATA, HEADERS, WINDOW_UPDATE, RST_STREAM and PRIORITY on a stream
   const STATES: readonly (readonly [string, (peer: Peer) => unknown, readonly string[]])[] = [
     ['idle', () => {}, [PROTOCOL, NONE, PROTOCOL, PROTOCOL, NONE]],
     ['open', (peer) => peer.send(headers(1)), [NONE, NONE, NONE, NONE, NONE]],
-    ['half-closed (local)', (peer) => peer.send(headers(1)).respond(1, 1), [NONE, NONE, NONE, NONE, NONE]],
-    ['half-closed (remote)', (peer) => peer.send(headers(1, WHOLE)), [STREAM, STREAM, NONE, NONE, NONE]],
-    ['closed by both', (peer) => peer.send(headers(1, WHOLE)).respond(1, 1), [STREAM, CONNECTION, NONE, NONE, NONE]],
-    ['reset by the peer', (peer) => peer.send(headers(1), reset(1)), [STREAM, CONNECTION, NONE, NONE, NONE]],
-    ['reset by us', (peer) => peer.send(headers(1)).stream(1).reset(ERROR.CANCEL), [NONE, NONE, NONE, NONE, NONE]],
-    ['closed by a higher id (5.1.1)', (peer) => peer.send(headers(3)), [STREAM, PROTOCOL, NONE, NONE, NONE]],
+    [
+      'half-closed (local)',
+      (peer) => peer.send(headers(1)).respond(1, 1),
+      [NONE, NONE, NONE, NONE, NONE],
+    ],
+    [
+      'half-closed (remote)',
+      (peer) => peer.send(headers(1, WHOLE)),
+      [STREAM, STREAM, NONE, NONE, NONE],
+    ],
+    [
+      'closed by both',
+      (peer) => peer.send(headers(1, WHOLE)).respond(1, 1),
+      [STREAM, CONNECTION, NONE, NONE, NONE],
+    ],
+    [
+      'reset by the peer',
+      (peer) => peer.send(headers(1), reset(1)),
+      [STREAM, CONNECTION, NONE, NONE, NONE],
+    ],
+    [
+      'reset by us',
+      (peer) => peer.send(headers(1)).stream(1).reset(ERROR.CANCEL),
+      [NONE, NONE, NONE, NONE, NONE],
+    ],
+    [
+      'closed by a higher id (5.1.1)',
+      (peer) => peer.send(headers(3)),
+      [STREAM, PROTOCOL, NONE, NONE, NONE],
+    ],
   ]
 
   test.each(STATES)('%s', (_state, prepare, expected) => {
@@ -50,7 +74,10 @@ describe('a server', () => {
   test('4.3: decodes the block of a stream that it ignores', () => {
     const peer = new Peer().send(headers(1))
     peer.stream(1).reset(ERROR.CANCEL)
-    peer.send(headers(1, WHOLE, literals([['x-a', 'b']], true)), headers(3, WHOLE, Buffer.of(0x80 | 62)))
+    peer.send(
+      headers(1, WHOLE, literals([['x-a', 'b']], true)),
+      headers(3, WHOLE, Buffer.of(0x80 | 62)),
+    )
     expect([peer.errors, peer.events.at(-1)]).toEqual(['stream CANCEL', '3 request 1 end'])
   })
 
@@ -60,7 +87,9 @@ describe('a server', () => {
     peer.collect().frames.length = 0
     peer.stream(1).sendHeaders(fields, true)
     const { frames } = peer.collect()
-    expect(frames.map(({ type, flags }) => `${type}/${flags}`).join(' ')).toBe(`1/1 ${'9/0 '.repeat(6)}9/4`)
+    expect(frames.map(({ type, flags }) => `${type}/${flags}`).join(' ')).toBe(
+      `1/1 ${'9/0 '.repeat(6)}9/4`,
+    )
     const block = Buffer.concat(frames.map(({ payload }) => payload))
     expect(new HpackDecoder(2 ** 20).decode(block, 0, block.length)).toEqual(fields)
   })
@@ -97,8 +126,13 @@ describe('a server', () => {
   })
 
   test('6.7: returns the payload of a PING, but not of an ACK', () => {
-    const peer = new Peer().send(frame(FRAME.PING, 0, 0, words(1, 2)), frame(FRAME.PING, 1, 0, words(3, 4)))
-    expect(peer.ofType(FRAME.PING)).toEqual([{ type: 6, flags: 1, stream: 0, payload: words(1, 2) }])
+    const peer = new Peer().send(
+      frame(FRAME.PING, 0, 0, words(1, 2)),
+      frame(FRAME.PING, 1, 0, words(3, 4)),
+    )
+    expect(peer.ofType(FRAME.PING)).toEqual([
+      { type: 6, flags: 1, stream: 0, payload: words(1, 2) },
+    ])
   })
 
   test('6.8: serves streams until its final GOAWAY, ignores later ones, and never raises the last id', () => {
@@ -107,7 +141,10 @@ describe('a server', () => {
     peer.send(headers(1, WHOLE)).engine.close()
     peer.send(headers(3), data(3, 'a')).respond(1, 2).engine.announceEnd()
     expect(peer.events).toEqual(['1 request 3 end', '1 close NO_ERROR complete'])
-    const lastIds = peer.send(data(0, 'a')).ofType(FRAME.GOAWAY).map(({ payload }) => payload.readUInt32BE(0))
+    const lastIds = peer
+      .send(data(0, 'a'))
+      .ofType(FRAME.GOAWAY)
+      .map(({ payload }) => payload.readUInt32BE(0))
     expect(lastIds).toEqual([STREAM_ID_MAX, 1, 1])
   })
 
@@ -117,7 +154,11 @@ describe('a server', () => {
     peer.send(headers(1), data(1, 'ab'), headers(1, WHOLE, TRAILERS)).respond(1, 0)
     expect(peer.events).toEqual(['1 request 3'])
     peer.stream(1).resume()
-    expect(peer.events.slice(1)).toEqual(['1 data ab', '1 end x-sum 7', '1 close NO_ERROR complete'])
+    expect(peer.events.slice(1)).toEqual([
+      '1 data ab',
+      '1 end x-sum 7',
+      '1 close NO_ERROR complete',
+    ])
   })
 
   test('8.1: sends trailers behind data that waits', () => {
@@ -136,7 +177,10 @@ describe('a server', () => {
     ['8.1: a pseudo-field in trailers', [data(1, 3), headers(1, WHOLE)]],
     ['8.1.1: more bytes than Content-Length', [data(1, 2), data(1, 2)]],
     ['8.1.1: fewer bytes than Content-Length', [data(1, 2, FLAG.END_STREAM)]],
-    ['8.1.1: trailers before all bytes of Content-Length', [data(1, 2), headers(1, WHOLE, TRAILERS)]],
+    [
+      '8.1.1: trailers before all bytes of Content-Length',
+      [data(1, 2), headers(1, WHOLE, TRAILERS)],
+    ],
   ])('%s make a request malformed', (_rule, frames) => {
     const peer = new Peer().send(headers(1))
     peer.stream(1).expectLength(3)
@@ -151,7 +195,11 @@ describe('a server', () => {
   ])('%s after a refusal', (_rule, flags, code, errors) => {
     const peer = new Peer().send(headers(1, flags))
     peer.stream(1).refuse(code)
-    expect([peer.respond(1, 5).errors, peer.sentOn(1), peer.engine.streamCount]).toEqual([errors, 5, 0])
+    expect([peer.respond(1, 5).errors, peer.sentOn(1), peer.engine.streamCount]).toEqual([
+      errors,
+      5,
+      0,
+    ])
   })
 })
 
@@ -183,7 +231,11 @@ describe('a client', () => {
     ['5.1.1: a stream of the server', headers(2, WHOLE, status(200)), PROTOCOL],
     ['6.5.2: ENABLE_PUSH of 1', settings([SETTING.ENABLE_PUSH, 1]), PROTOCOL],
     ['8.1: DATA before the response head', data(1, 'a'), 'stream PROTOCOL_ERROR'],
-    ['8.1: an interim response that ends the stream', headers(1, WHOLE, status(100)), 'stream PROTOCOL_ERROR'],
+    [
+      '8.1: an interim response that ends the stream',
+      headers(1, WHOLE, status(100)),
+      'stream PROTOCOL_ERROR',
+    ],
     ['RFC 9218 7.1: PRIORITY_UPDATE', frame(FRAME.PRIORITY_UPDATE, 0, 0, words(1)), PROTOCOL],
   ])('%s is an error', (_rule, sent, errors) => {
     expect(client().send(sent).errors).toBe(errors)
@@ -203,7 +255,11 @@ describe('a client', () => {
   })
 
   test.each([
-    ['8.1: keeps a complete response', FLAG.END_STREAM, ['1 data a', '1 end', '1 close NO_ERROR peer']],
+    [
+      '8.1: keeps a complete response',
+      FLAG.END_STREAM,
+      ['1 data a', '1 end', '1 close NO_ERROR peer'],
+    ],
     ['8.1: never takes half a response for a whole one', 0, ['1 close NO_ERROR peer']],
   ])('%s after RST_STREAM with NO_ERROR', (_rule, flags, events) => {
     const peer = new Peer({ role: 'client' })

@@ -6,7 +6,10 @@ import { ByteQueue } from '../../../shared/http2/byte-queue.ts'
 import { ERROR, FLAG, FRAME, WINDOW_BYTES_MAX } from '../../../shared/http2/frames.ts'
 import { SETTING } from '../../../shared/http2/settings.ts'
 import { UnreadBytes } from '../../../shared/http2/unread-bytes.ts'
-import { HTTP2_STREAM_WINDOW_BYTES, HTTP2_STREAM_WINDOW_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import {
+  HTTP2_STREAM_WINDOW_BYTES,
+  HTTP2_STREAM_WINDOW_BYTES_MAX,
+} from '../../../shared/limits/limits.ts'
 import { data, frame, headers, Peer, reset, settings, WHOLE, windowUpdate } from './peer.ts'
 
 const MIB = 1024 * 1024
@@ -23,7 +26,12 @@ describe('sending', () => {
   })
 
   test('5.2.1: a stream without window holds up neither other streams nor heads', () => {
-    const peer = new Peer().send(firstWindow(0), headers(1, WHOLE), headers(3, WHOLE), windowUpdate(3, 9))
+    const peer = new Peer().send(
+      firstWindow(0),
+      headers(1, WHOLE),
+      headers(3, WHOLE),
+      windowUpdate(3, 9),
+    )
     peer.respond(1, 9).respond(3, 9)
     expect([peer.sentOn(1), peer.sentOn(3), peer.ofType(FRAME.HEADERS).length]).toEqual([0, 9, 2])
   })
@@ -137,7 +145,8 @@ describe('receiving', () => {
 
   test('a hundred streams that stand still do not stop a fast one', () => {
     const sender = new Sender()
-    for (let id = 1; id < 200; id += 2) expect(sender.open(id, 'stands still').flight(id)).toBe(FIRST)
+    for (let id = 1; id < 200; id += 2)
+      expect(sender.open(id, 'stands still').flight(id)).toBe(FIRST)
     sender.open(201, 'reads').flight(201)
     expect(sender.flight(201, 4 * MIB)).toBe(4 * MIB)
   })
@@ -156,7 +165,11 @@ describe('receiving', () => {
     const unread = new UnreadBytes(8 * MIB)
     const sender = new Sender(unread)
     for (let id = 1; id < 200; id += 2) sender.open(id, 'stands still').flight(id)
-    expect([sender.windowOf(0), sender.peer.errors, unread.held > 6 * MIB]).toEqual([0, 'none', true])
+    expect([sender.windowOf(0), sender.peer.errors, unread.held > 6 * MIB]).toEqual([
+      0,
+      'none',
+      true,
+    ])
     for (let id = 1; id < 200; id += 2) sender.peer.stream(id).resume()
     expect([sender.windowOf(0) > 0, unread.held]).toEqual([true, 0])
   })
@@ -165,7 +178,11 @@ describe('receiving', () => {
     const unread = new UnreadBytes(2 * FIRST)
     const senders = [1, 2, 3].map(() => new Sender(unread).open(1, 'stands still'))
     for (const sender of senders) sender.flight(1)
-    expect(senders.map(({ peer }) => peer.errors)).toEqual(['stream ENHANCE_YOUR_CALM', 'none', 'none'])
+    expect(senders.map(({ peer }) => peer.errors)).toEqual([
+      'stream ENHANCE_YOUR_CALM',
+      'none',
+      'none',
+    ])
     expect([senders[0]?.peer.abuses, unread.held]).toEqual([['unread-bytes'], 2 * FIRST])
     for (const { peer } of senders) peer.engine.destroy()
     expect(unread.held).toBe(0)

@@ -3,7 +3,17 @@
 import { describe, expect, test } from 'vitest'
 import { FLAG, FRAME, PREFACE } from '../../../shared/http2/frames.ts'
 import { SETTING } from '../../../shared/http2/settings.ts'
-import { data, frame, headers, Peer, REQUEST, settings, WHOLE, windowUpdate, words } from './peer.ts'
+import {
+  data,
+  frame,
+  headers,
+  Peer,
+  REQUEST,
+  settings,
+  WHOLE,
+  windowUpdate,
+  words,
+} from './peer.ts'
 
 const { CONTINUATION, DATA, GOAWAY, PING, PRIORITY, PRIORITY_UPDATE, RST_STREAM, SETTINGS } = FRAME
 const PROTOCOL = 'connection PROTOCOL_ERROR'
@@ -16,7 +26,11 @@ const UNFINISHED = headers(3, 0)
 const WRONG: readonly (readonly [rule: string, frames: readonly Buffer[], errors: string])[] = [
   ['4.2: DATA above the frame size', [data(1, 16_385)], SIZE],
   ['4.2: HEADERS above the frame size', [headers(3, WHOLE, zeros(16_385))], SIZE],
-  ['4.3: a block that HPACK cannot decode', [headers(3, WHOLE, Buffer.of(0x80))], 'connection COMPRESSION_ERROR'],
+  [
+    '4.3: a block that HPACK cannot decode',
+    [headers(3, WHOLE, Buffer.of(0x80))],
+    'connection COMPRESSION_ERROR',
+  ],
   ['4.3: another frame inside a block', [UNFINISHED, frame(PING, 0, 0, zeros(8))], PROTOCOL],
   ['4.3: another block inside a block', [UNFINISHED, headers(5)], PROTOCOL],
   ['5.5: an unknown frame inside a block', [UNFINISHED, frame(0xfe, 0, 3)], PROTOCOL],
@@ -24,14 +38,22 @@ const WRONG: readonly (readonly [rule: string, frames: readonly Buffer[], errors
   ['6.1: padding as long as the payload', [frame(DATA, FLAG.PADDED, 1, Buffer.of(2, 0))], PROTOCOL],
   ['6.1: PADDED without a length', [frame(DATA, FLAG.PADDED, 1)], SIZE],
   ['6.2: HEADERS on stream 0', [headers(0)], PROTOCOL],
-  ['6.2: padding longer than the block', [headers(3, WHOLE | FLAG.PADDED, Buffer.of(2, 0x82))], PROTOCOL],
+  [
+    '6.2: padding longer than the block',
+    [headers(3, WHOLE | FLAG.PADDED, Buffer.of(2, 0x82))],
+    PROTOCOL,
+  ],
   ['6.2: priority fields cut off', [headers(3, WHOLE | FLAG.PRIORITY, zeros(4))], SIZE],
   [
     '5.3.2: HEADERS that depends on itself',
     [headers(3, WHOLE | FLAG.PRIORITY, joined(words(3), zeros(1), REQUEST))],
     'stream PROTOCOL_ERROR',
   ],
-  ['5.3.2: PRIORITY that depends on itself', [frame(PRIORITY, 0, 1, joined(words(1), zeros(1)))], 'stream PROTOCOL_ERROR'],
+  [
+    '5.3.2: PRIORITY that depends on itself',
+    [frame(PRIORITY, 0, 1, joined(words(1), zeros(1)))],
+    'stream PROTOCOL_ERROR',
+  ],
   ['6.3: PRIORITY on stream 0', [frame(PRIORITY, 0, 0, zeros(5))], PROTOCOL],
   ['6.3: PRIORITY of 4 bytes', [frame(PRIORITY, 0, 1, zeros(4))], 'stream FRAME_SIZE_ERROR'],
   ['6.4: a stream error on an idle stream', [frame(PRIORITY, 0, 9, zeros(4))], SIZE],
@@ -41,10 +63,18 @@ const WRONG: readonly (readonly [rule: string, frames: readonly Buffer[], errors
   ['6.5: SETTINGS on a stream', [frame(SETTINGS, 0, 1)], PROTOCOL],
   ['6.5: SETTINGS of 5 bytes', [frame(SETTINGS, 0, 0, zeros(5))], SIZE],
   ['6.5.2: ENABLE_PUSH of 2', [settings([SETTING.ENABLE_PUSH, 2])], PROTOCOL],
-  ['6.5.2: a first window of 2^31', [settings([SETTING.INITIAL_WINDOW_SIZE, 2 ** 31])], 'connection FLOW_CONTROL_ERROR'],
+  [
+    '6.5.2: a first window of 2^31',
+    [settings([SETTING.INITIAL_WINDOW_SIZE, 2 ** 31])],
+    'connection FLOW_CONTROL_ERROR',
+  ],
   ['6.5.2: a frame size below 2^14', [settings([SETTING.MAX_FRAME_SIZE, 16_383])], PROTOCOL],
   ['6.5.2: a frame size of 2^24', [settings([SETTING.MAX_FRAME_SIZE, 2 ** 24])], PROTOCOL],
-  ['6.6 and 8.4: PUSH_PROMISE', [frame(FRAME.PUSH_PROMISE, FLAG.END_HEADERS, 1, words(2))], PROTOCOL],
+  [
+    '6.6 and 8.4: PUSH_PROMISE',
+    [frame(FRAME.PUSH_PROMISE, FLAG.END_HEADERS, 1, words(2))],
+    PROTOCOL,
+  ],
   ['6.7: PING on a stream', [frame(PING, 0, 1, zeros(8))], PROTOCOL],
   ['6.7: PING of 7 bytes', [frame(PING, 0, 0, zeros(7))], SIZE],
   ['6.8: GOAWAY on a stream', [frame(GOAWAY, 0, 1, zeros(8))], PROTOCOL],
@@ -59,23 +89,53 @@ const WRONG: readonly (readonly [rule: string, frames: readonly Buffer[], errors
   ['RFC 8441 3: ENABLE_CONNECT_PROTOCOL taken back', [settings([8, 1], [8, 0])], PROTOCOL],
   ['RFC 9218 2.1: NO_RFC7540_PRIORITIES of 2', [settings([9, 2])], PROTOCOL],
   ['RFC 9218 7.1: PRIORITY_UPDATE on a stream', [frame(PRIORITY_UPDATE, 0, 1, words(1))], PROTOCOL],
-  ['RFC 9218 7.1: PRIORITY_UPDATE for stream 0', [frame(PRIORITY_UPDATE, 0, 0, words(0))], PROTOCOL],
+  [
+    'RFC 9218 7.1: PRIORITY_UPDATE for stream 0',
+    [frame(PRIORITY_UPDATE, 0, 0, words(0))],
+    PROTOCOL,
+  ],
   ['RFC 9218 7.1: PRIORITY_UPDATE of 3 bytes', [frame(PRIORITY_UPDATE, 0, 0, zeros(3))], SIZE],
 ]
 
-const RIGHT: readonly (readonly [rule: string, frames: readonly Buffer[], events: readonly string[]])[] = [
+const RIGHT: readonly (readonly [
+  rule: string,
+  frames: readonly Buffer[],
+  events: readonly string[],
+])[] = [
   ['4.1: unknown flags are ignored', [data(1, 'a', 0xf6)], ['1 data a']],
   ['4.1: the reserved bit is ignored', [data(2 ** 31 + 1, 'a')], ['1 data a']],
-  ['4.2: a frame may have 2^14 bytes', [data(1, 'a'.repeat(16_384), FLAG.END_STREAM)], [`1 data ${'a'.repeat(16_384)}`, '1 end']],
+  [
+    '4.2: a frame may have 2^14 bytes',
+    [data(1, 'a'.repeat(16_384), FLAG.END_STREAM)],
+    [`1 data ${'a'.repeat(16_384)}`, '1 end'],
+  ],
   ['5.5: unknown frames are ignored', [frame(0xfe, 0xff, 7, zeros(9)), data(1, 'a')], ['1 data a']],
-  ['6.1: padding is removed', [frame(DATA, FLAG.PADDED, 1, Buffer.from('\x02ab\0\0'))], ['1 data ab']],
-  ['6.1: a frame may be all padding', [frame(DATA, FLAG.PADDED | FLAG.END_STREAM, 1, Buffer.of(1, 0))], ['1 end']],
+  [
+    '6.1: padding is removed',
+    [frame(DATA, FLAG.PADDED, 1, Buffer.from('\x02ab\0\0'))],
+    ['1 data ab'],
+  ],
+  [
+    '6.1: a frame may be all padding',
+    [frame(DATA, FLAG.PADDED | FLAG.END_STREAM, 1, Buffer.of(1, 0))],
+    ['1 end'],
+  ],
   [
     '6.2: padding and priority fields are removed',
-    [headers(3, WHOLE | FLAG.PADDED | FLAG.PRIORITY, joined(Buffer.of(3), zeros(5), REQUEST, zeros(3)))],
+    [
+      headers(
+        3,
+        WHOLE | FLAG.PADDED | FLAG.PRIORITY,
+        joined(Buffer.of(3), zeros(5), REQUEST, zeros(3)),
+      ),
+    ],
     ['3 request 3 end'],
   ],
-  ['6.3: PRIORITY leaves an idle stream idle', [frame(PRIORITY, 0, 9, zeros(5)), headers(3)], ['3 request 3']],
+  [
+    '6.3: PRIORITY leaves an idle stream idle',
+    [frame(PRIORITY, 0, 9, zeros(5)), headers(3)],
+    ['3 request 3'],
+  ],
   ['6.5.2: unknown settings are ignored', [settings([0xff, 7])], []],
   [
     '6.10: a block may be cut anywhere',
@@ -87,7 +147,11 @@ const RIGHT: readonly (readonly [rule: string, frames: readonly Buffer[], events
     ['3 request 3 end'],
   ],
   ['7: an unknown code resets a stream', [frame(RST_STREAM, 0, 1, words(99))], ['1 close 99 peer']],
-  ['7: GOAWAY may have an unknown code and debug data', [frame(GOAWAY, 0, 0, words(0, 99, 1))], ['goaway 99']],
+  [
+    '7: GOAWAY may have an unknown code and debug data',
+    [frame(GOAWAY, 0, 0, words(0, 99, 1))],
+    ['goaway 99'],
+  ],
 ]
 
 describe.each([

@@ -32,7 +32,12 @@ export function headers(id: number, flags: number = FLAG.END_HEADERS, block = RE
 }
 
 export function data(id: number, body: string | number, flags = 0): Buffer {
-  return frame(FRAME.DATA, flags, id, typeof body === 'string' ? Buffer.from(body) : Buffer.alloc(body))
+  return frame(
+    FRAME.DATA,
+    flags,
+    id,
+    typeof body === 'string' ? Buffer.from(body) : Buffer.alloc(body),
+  )
 }
 
 export function windowUpdate(id: number, increment: number): Buffer {

@@ -24,7 +24,11 @@ function update(id: number, value: string): Buffer {
 }
 
 /** Streams 3, 5, … get two frames each, the last stream first. Returns the streams of the frames as they leave. */
-function order(values: readonly (string | null)[], early: readonly Buffer[] = [], late: readonly Buffer[] = []): string {
+function order(
+  values: readonly (string | null)[],
+  early: readonly Buffer[] = [],
+  late: readonly Buffer[] = [],
+): string {
   const peer = new Peer().send(headers(1, WHOLE), ...early).respond(1, 65_535)
   const ids = values.map((value, i) => {
     peer.send(headers(2 * i + 3, WHOLE, literals(value === null ? [] : [['priority', value]])))
@@ -38,7 +42,11 @@ function order(values: readonly (string | null)[], early: readonly Buffer[] = []
 
 test.each([
   ['more urgent responses go first', ['u=5', 'u=1', null], '5 5 7 7 3 3'],
-  ['responses that are not incremental go in the order of their requests', ['u=3', 'u=3', 'u=3'], '3 3 5 5 7 7'],
+  [
+    'responses that are not incremental go in the order of their requests',
+    ['u=3', 'u=3', 'u=3'],
+    '3 3 5 5 7 7',
+  ],
   ['incremental responses take turns', ['i', 'i', 'i'], '7 5 3 7 5 3'],
   ['responses without a signal take turns', [null, null], '5 3 5 3'],
   ['neither sort starves the other', ['u=3', 'i'], '5 3 5 3'],

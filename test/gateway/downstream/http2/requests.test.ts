@@ -1,0 +1,168 @@
+// Goal: a malformed HTTP/2 request gets 400 with its reason on its own stream (RFC 9113 8), abuse is counted, and
+// `--http2` switches the protocol off. Method: hand-written frames to a real gateway with a real target.
+import { connect } from 'node:tls'
+import { afterEach, expect, test } from 'vitest'
+import type { Http2Mode } from '../../../../gateway/downstream/http2-parts.ts'
+import { SLOT } from '../../../../gateway/observe/metrics/slots.ts'
+import { ERROR } from '../../../../shared/http2/frames.ts'
+import { api, targets } from '../../support/definitions.ts'
+import {
+  END_HEADERS,
+  END_STREAM,
+  FRAME,
+  frame,
+  FrameClient,
+  literals,
+} from '../../support/frames.ts'
+import { startImpatientWorker } from '../../support/one-worker.ts'
+import { openRaw, readUntil } from '../../support/raw-client.ts'
+import { startTarget } from '../../support/target.ts'
+import { TestAuthority } from '../../support/test-authority.ts'
+import { until } from '../../support/until.ts'
+
+type Head = readonly (readonly [string, string])[]
+
+const WHOLE = END_HEADERS | END_STREAM
+const METHOD = [':method', 'GET'] as const
+const SCHEME = [':scheme', 'http'] as const
+const PATH = [':path', '/'] as const
+const HOST = [':authority', 'a.test'] as const
+const GET: Head = [METHOD, SCHEME, PATH, HOST]
+const POST: Head = [[':method', 'POST'], SCHEME, PATH, HOST]
+const closing: (() => void | Promise<void>)[] = []
+
+afterEach(async () => {
+  for (const close of closing.splice(0).toReversed()) await close()
+})
+
+/** A gateway whose target responds with the field `x-a`, once the request is complete. */
+async function stage(http2: Http2Mode = 'on') {
+  const target = await startTarget((request, response) => {
+    request.resume().on('end', () => response.end(`<${String(request.headers['x-a'])}>`))
+  })
+  closing.push(() => target.close())
+  const gateway = await startImpatientWorker(
+    { http2, https: {} },
+    api('a', '/', targets(target.url)),
+  )
+  closing.push(() => gateway.stop())
+  return { gateway, target }
+}
+
+async function open(port: number): Promise<FrameClient> {
+  const client = await FrameClient.open(port)
+  closing.push(() => void client.socket.destroy())
+  return client
+}
+
+function headers(stream: number, head: Head, flags = WHOLE): Buffer {
+  return frame(FRAME.HEADERS, flags, stream, literals(head))
+}
+
+async function bodyOf(client: FrameClient, stream: number): Promise<string> {
+  const pieces = () => client.ofType(FRAME.DATA).filter((piece) => piece.stream === stream)
+  await until('the response', () => pieces().at(-1)?.flags === END_STREAM)
+  return pieces()
+    .map(({ payload }) => payload.toString())
+    .join('')
+}
+
+/** Returns the message of the refusal. Stream 1 must get 400 and then PROTOCOL_ERROR. Stream 3 must be served. */
+async function refusalOf(...frames: readonly Buffer[]): Promise<unknown> {
+  const { gateway } = await stage()
+  const client = await open(gateway.port)
+  await client.send(Buffer.concat([...frames, headers(3, [...GET, ['x-a', 'b']])]))
+  const { error } = JSON.parse(await bodyOf(client, 1))
+  expect(error.code).toBe('BAD_REQUEST')
+  // `:status: 400` in the static table (RFC 7541 A).
+  expect(client.ofType(FRAME.HEADERS).find(({ stream }) => stream === 1)?.payload[0]).toBe(
+    0x80 | 12,
+  )
+  expect(await bodyOf(client, 3)).toBe('<b>')
+  expect(gateway.slots[SLOT.refused]).toBe(1)
+  const reset = await until('the reset', () => client.ofType(FRAME.RST_STREAM)[0])
+  expect([reset.stream, reset.payload.readUInt32BE(0)]).toEqual([1, ERROR.PROTOCOL_ERROR])
+  return error.message
+}
+
+test.each<readonly [string, Head, string]>([
+  ['8.1.1: Content-Length without a body', [...POST, ['content-length', '3']], 'announces a body'],
+  ['8.1.1: Content-Length that is no number', [...POST, ['content-length', '+0']], 'not a number'],
+  ['8.2.1: an upper-case name', [...GET, ['X-Up', 'a']], '"X-Up" is not a lower-case token'],
+  ['8.2.1: a space in a name', [...GET, ['x <a', 'a']], '"x??a"'],
+  ['8.2.1: a line break in a value', [...GET, ['x-a', 'a\r\nb']], '"x-a" has a control character'],
+  ['8.2.1: a line break in the path', [METHOD, SCHEME, [':path', '/a\nb'], HOST], 'path'],
+  ['8.2.2: a field of one connection', [...GET, ['connection', 'close']], '"connection"'],
+  ['8.2.2: TE other than trailers', [...GET, ['te', 'gzip']], '"te"'],
+  ['8.3: an unknown pseudo-field', [...GET, [':other', 'a']], 'pseudo-field'],
+  ['8.3: a pseudo-field of responses', [...GET, [':status', '200']], 'pseudo-field'],
+  ['8.3: a repeated pseudo-field', [...GET, PATH], 'pseudo-field'],
+  [
+    '8.3: a pseudo-field after a regular one',
+    [METHOD, SCHEME, HOST, ['x-a', 'b'], PATH],
+    'pseudo-field',
+  ],
+  ['8.3.1: no method', [SCHEME, PATH, HOST], 'method'],
+  ['8.3.1: no scheme', [METHOD, PATH, HOST], 'scheme'],
+  ['8.3.1: no path', [METHOD, SCHEME, HOST], 'path'],
+  ['8.3.1: an empty path', [METHOD, SCHEME, [':path', ''], HOST], 'path'],
+  ['8.3.1: `*` without OPTIONS', [METHOD, SCHEME, [':path', '*'], HOST], 'path'],
+  ['RFC 8441 4: :protocol without CONNECT', [...GET, [':protocol', 'websocket']], 'pseudo-field'],
+])('%s gets 400', async (_rule, head, reason) => {
+  expect(await refusalOf(headers(1, head))).toContain(reason)
+})
+
+test('8.2.1: a malformed trailer gets 400', async () => {
+  const trailers = headers(1, [['X-Sum', '7']])
+  expect(await refusalOf(headers(1, POST, END_HEADERS), trailers)).toContain('"X-Sum"')
+})
+
+test('white space around a value is trimmed, as over HTTP/1.1', async () => {
+  const client = await open((await stage()).gateway.port)
+  await client.send(headers(1, [...GET, ['x-a', ' b c\t']]))
+  expect(await bodyOf(client, 1)).toBe('<b c>')
+})
+
+test('a request with Content-Length 0 may end with an empty DATA frame', async () => {
+  const client = await open((await stage()).gateway.port)
+  await client.send(headers(1, [...POST, ['content-length', '0'], ['x-a', 'b']], END_HEADERS))
+  await client.send(frame(FRAME.DATA, END_STREAM, 1))
+  expect(await bodyOf(client, 1)).toBe('<b>')
+})
+
+test('a connection that is closed for abuse is counted by its cause', async () => {
+  const { gateway } = await stage()
+  const client = await open(gateway.port)
+  const ping = frame(FRAME.PING, 0, 0, Buffer.alloc(8))
+  await client.send(Buffer.concat(Array.from({ length: 20_000 }, () => ping)))
+  await until('the end', () => client.isClosed)
+  expect([gateway.slots[SLOT.http2PingFloods], gateway.slots[SLOT.http2ResetFloods]]).toEqual([
+    1, 0,
+  ])
+})
+
+test.each([
+  ['on', true, 'h2'],
+  ['off', false, 'http/1.1'],
+  ['http-only', true, 'http/1.1'],
+  ['https-only', false, 'h2'],
+] as const)(
+  'with --http2 %s, plain HTTP/2 is %s and TLS agrees on %s',
+  async (mode, isPlain, agreed) => {
+    const { gateway } = await stage(mode)
+    const authority = await TestAuthority.make('servers')
+    gateway.adopt({ kind: 'Certificate', name: 'a', spec: await authority.issue(['a.test']) })
+    const plain = await openRaw(gateway.port)
+    const options = { servername: 'a.test', ca: authority.pem, ALPNProtocols: ['h2', 'http/1.1'] }
+    const secure = connect({ port: gateway.httpsPort ?? 0, host: '127.0.0.1', ...options })
+    closing.push(
+      () => void plain.destroy(),
+      () => void secure.destroy(),
+    )
+    await new Promise((resolve) => secure.once('secureConnect', resolve))
+    expect(secure.alpnProtocol).toBe(agreed)
+    plain.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n')
+    const response = await readUntil(plain, (text) => text.length >= 9)
+    expect(response.startsWith('HTTP/1.1 ')).toBe(!isPlain)
+  },
+)

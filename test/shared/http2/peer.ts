@@ -48,7 +48,7 @@ export function reset(id: number, code: number = ERROR.CANCEL): Buffer {
   return frame(FRAME.RST_STREAM, 0, id, words(code))
 }
 
-export function nameOf(code: number): string {
+function nameOf(code: number): string {
   return Object.entries(ERROR).find(([, value]) => value === code)?.[0] ?? String(code)
 }
 

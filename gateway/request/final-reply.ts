@@ -1,6 +1,6 @@
 import type { CompiledErrors } from './errors/compile-errors.ts'
 import { compileErrors } from './errors/compile-errors.ts'
-import { formatOf } from './errors/format-of.ts'
+import { fixedFormat, formatOf } from './errors/format-of.ts'
 import { writeError } from './errors/write-error.ts'
 import type { ApiErrors } from '../../shared/definitions/api-errors.ts'
 import { isGrpc } from './grpc.ts'
@@ -53,8 +53,11 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const { exchange, route } = context
   const { code } = reply
   if (code === null || isGrpc(exchange)) return reply
-  const format = formatOf(exchange.path, exchange.query, exchange.header('accept'))
   const given = route?.traits.ownErrors ?? current.table.defaults.errors
+  const format =
+    given?.format === undefined
+      ? formatOf(exchange.path, exchange.query, exchange.header('accept'))
+      : fixedFormat(given.format)
   const errors = given === null ? null : compiledOf(given)
   const vary = format.isNegotiated ? VARY_LINE : ''
   // Most errors are JSON. Their body is already there.
@@ -76,7 +79,16 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const typed = reply.lines.replace(JSON_LINE, `Content-Type: ${format.type}${charset}\r\n`) + vary
   const lines =
     cacheControl === null ? typed : `${typed}Cache-Control: ${fieldText(cacheControl)}\r\n`
-  return { ...reply, status, message, lines, body: bytes }
+  return { ...reply, status, message, lines: withHeaders(lines, given?.headers), body: bytes }
+}
+
+/** Adds the headers that the lines do not have yet. */
+function withHeaders(lines: string, headers: ApiErrors['headers']): string {
+  let all = lines
+  for (const [name, value] of Object.entries(headers ?? {})) {
+    if (valueIn(all, name.toLowerCase()) === undefined) all += `${name}: ${value}\r\n`
+  }
+  return all
 }
 
 const UTF_8 = '; charset=utf-8'

@@ -35,7 +35,8 @@ const headersSchema = z.strictObject({
     .optional()
     .describe(
       'What the target gets. Values may have {{client.address}}, {{consumer.name}}, {{consumer.labels.NAME}}, {{claims.NAME}}, ' +
-        '{{claims}} (all of them, as JSON in base64url), {{header.NAME}}, {{query.NAME}}, {{path.NAME}}, {{request.id}}, {{request.origin}} (scheme and host), {{request.uri}} (path and query) and {{secret.NAME}}. A header whose variables are all ' +
+        '{{claims}} (all of them, as JSON in base64url), {{header.NAME}}, {{query.NAME}}, {{path.NAME}}, {{request.id}}, ' +
+        '{{request.method}}, {{request.scheme}}, {{request.origin}} (scheme and host), {{request.path}}, {{request.uri}} (path and query) and {{secret.NAME}}. A header whose variables are all ' +
         'empty is not sent.',
     ),
   response: editsOf(openTemplateSchema)

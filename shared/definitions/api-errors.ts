@@ -7,11 +7,16 @@ import {
   ERROR_TEMPLATE_CHARS_MAX,
 } from '../limits/access-limits.ts'
 import { TRAFFIC_MESSAGES } from '../traffic-messages.ts'
+import { headerNameSchema } from './key-source.ts'
 
 /** Codes of the errors that gateways send. Each has a message. */
 const CODES = [
   ...new Set(Object.keys(TRAFFIC_MESSAGES).map((name) => name.split('.', 1)[0])),
 ] as readonly ErrorCode[] // Names of messages begin with their code.
+
+/** Headers that describe the body or the connection. */
+const OWN_HEADERS =
+  /^(?:content-(?:length|type|encoding)|transfer-encoding|connection|keep-alive|upgrade|trailer|te|date)$/i
 
 const codeSchema = z.enum(CODES)
 const templateSchema = z.string().max(ERROR_TEMPLATE_CHARS_MAX)
@@ -19,6 +24,27 @@ const templateSchema = z.string().max(ERROR_TEMPLATE_CHARS_MAX)
 /** How an Api changes the errors that the gateway sends to its clients. */
 export const apiErrorsSchema = z
   .strictObject({
+    format: z
+      .enum(['json', 'xml', 'csv', 'html'])
+      .optional()
+      .describe(
+        'Every error has this format. Omitted: the client chooses, and the default is JSON.',
+      ),
+    headers: z
+      .record(
+        headerNameSchema.refine((name) => !OWN_HEADERS.test(name), 'is set by the gateway alone'),
+        z
+          .string()
+          .max(ERROR_DATA_CHARS_MAX)
+          .regex(/^[\x20-\x7e]+$/, 'must be plain ASCII'),
+      )
+      .refine((headers) => Object.keys(headers).length <= ERROR_DATA_MAX, {
+        message: `at most ${ERROR_DATA_MAX} headers (ERROR_DATA_MAX)`,
+      })
+      .optional()
+      .describe(
+        'Headers for errors that have none of the name: {"Access-Control-Allow-Origin": "*"}.',
+      ),
     templates: z
       .strictObject({
         json: templateSchema.optional(),

@@ -170,6 +170,10 @@ const routeSchema = z
       .optional()
       .describe('Sends a copy of requests to another upstream. Its responses are dropped.'),
     records: recordsSchema.optional().describe('Replaces the setting of the Api for this route.'),
+    ambiguousPaths: z
+      .enum(AMBIGUOUS_PATHS)
+      .optional()
+      .describe('Replaces the setting of the Api for this route.'),
     bodyBytesMax: z
       .int()
       .min(0)

@@ -32,8 +32,10 @@ function levelOfFields(definition: DefinitionInput): number {
   if (upstreamsIn(definition).some(isLater)) return FEATURES.trust
   if (definition.kind !== 'Api') return FEATURES.base
   const { errors, routes, ambiguousPaths, version } = definition.spec
-  if (version !== undefined || ambiguousPaths !== undefined || errors?.codes !== undefined)
+  const { codes, format, headers } = errors ?? {}
+  if ([version, ambiguousPaths, codes, format, headers].some((field) => field !== undefined))
     return FEATURES.trust
+  if (routes.some((route) => route.ambiguousPaths !== undefined)) return FEATURES.trust
   // An older gateway would serve it to everybody.
   if (definition.spec.internal !== undefined) return FEATURES.trust
   // The first release knew no Defaults, so an Api had nothing to switch off.

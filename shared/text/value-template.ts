@@ -10,7 +10,10 @@ const PLAIN = [
   'consumer.name',
   'claims',
   'request.id',
+  'request.method',
   'request.origin',
+  'request.path',
+  'request.scheme',
   'request.uri',
 ]
 /** Variables that a name follows. */

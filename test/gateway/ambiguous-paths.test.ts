@@ -80,6 +80,24 @@ test('an Api may count ambiguous requests, or let them pass', async () => {
   expect(ROUTE_SLOT.ambiguousPaths).toBeGreaterThan(0)
 })
 
+const ADMIN = { path: '/admin/', match: 'text-prefix', plugins: KEY } as const
+
+test('a route may count ambiguous requests while the others refuse them', async () => {
+  const docs = { ...ADMIN, path: '/docs/', ambiguousPaths: 'count' } as const
+  await serve({ routes: [{ path: '/' }, ADMIN, docs] })
+  expect([await ask('/docs'), await ask('/admin')]).toEqual(['200', '400 AMBIGUOUS_PATH'])
+})
+
+test('a redirect may lead to a protected path, because no target gets its request', async () => {
+  const redirect = {
+    path: '/admin',
+    match: 'exact',
+    plugins: { reply: { redirect: '/admin/' } },
+  } as const
+  await serve({ routes: [{ path: '/' }, ADMIN, redirect] })
+  expect([await ask('/admin'), await ask('//admin')]).toEqual(['307', '400 AMBIGUOUS_PATH'])
+})
+
 test('routes that a Plan excludes are excluded in every spelling', async () => {
   const key = 'a-key-that-somebody-brought-along'
   await serve(

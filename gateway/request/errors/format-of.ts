@@ -40,6 +40,11 @@ export function formatOf(path: string, query: string, accept: string | undefined
   return { ...(accepted(accept) ?? JSON_FORMAT), isNegotiated: true }
 }
 
+/** Returns the format of an Api whose errors all have the same one. */
+export function fixedFormat(format: ErrorFormat): ChosenFormat {
+  return { ...(named(format) ?? JSON_FORMAT), isNegotiated: false }
+}
+
 function named(format: string): Media | undefined {
   return MEDIA.find((media) => media.format === format)
 }

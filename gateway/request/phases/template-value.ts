@@ -68,6 +68,12 @@ export function variableValue({ name, of }: Variable, context: RequestContext): 
         : pathValue(route.path, exchange.path, of)
     case 'request.id':
       return context.requestId
+    case 'request.method':
+      return exchange.method
+    case 'request.path':
+      return exchange.path
+    case 'request.scheme':
+      return exchange.isTls ? 'https' : 'http'
     case 'request.origin':
       return `${exchange.isTls ? 'https' : 'http'}://${exchange.authority}`
     case 'request.uri':

@@ -237,7 +237,7 @@ function reused(
     old.upstreamKey === upstreamKey &&
     old.traits.recordSample === (route.records?.sample ?? api.recordSample) &&
     old.traits.isHttpsOnly === api.isHttpsOnly &&
-    old.traits.ambiguousPaths === api.ambiguousPaths &&
+    old.traits.ambiguousPaths === (route.ambiguousPaths ?? api.ambiguousPaths) &&
     old.ownPlugins === ownPlugins &&
     old.traits.ownErrors === api.ownErrors &&
     sameJson(before.definition.spec.version, api.version) &&

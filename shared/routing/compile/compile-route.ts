@@ -101,7 +101,7 @@ function compileTraits(
     recordSample: spec.records?.sample ?? api.recordSample,
     isHttpsOnly: api.isHttpsOnly,
     varyLine: version?.header === undefined ? null : `Vary: ${version.header}\r\n`,
-    ambiguousPaths: api.ambiguousPaths,
+    ambiguousPaths: spec.ambiguousPaths ?? api.ambiguousPaths,
     ownErrors: api.ownErrors,
     ...rewritten,
     priority: spec.priority ?? 0,

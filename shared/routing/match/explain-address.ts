@@ -51,6 +51,10 @@ function valueOf(
       return request.header(of.toLowerCase()) ?? null
     case 'query':
       return queryValues(request.query, of)[0] ?? null
+    case 'request.method':
+      return request.method
+    case 'request.path':
+      return request.path
     case 'request.uri':
       return request.query === '' ? request.path : `${request.path}?${request.query}`
     case 'path':

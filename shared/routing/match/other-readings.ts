@@ -87,6 +87,9 @@ export function isStricter(
   chosen: CompiledRoute,
   defaults: CompiledDefaults,
 ): boolean {
+  const own = pluginsOf(defaults, chosen)
+  // A redirect lets no request pass. So `/admin` may lead to a protected `/admin/`.
+  if (own?.reply?.redirect !== undefined) return false
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (
     other.traits.bodyBytesMax !== null &&
@@ -94,7 +97,7 @@ export function isStricter(
   )
     return true
   const plugins = pluginsOf(defaults, other)
-  const others: Readonly<Record<string, unknown>> = pluginsOf(defaults, chosen) ?? {}
+  const others: Readonly<Record<string, unknown>> = own ?? {}
   if (plugins === null || plugins === others) return false
   return REFUSING.some((name) => {
     const options = refusalOf(plugins, name)

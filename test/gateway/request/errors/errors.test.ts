@@ -103,6 +103,15 @@ describe('without templates of the Api', () => {
 })
 
 describe('with templates of the Api', () => {
+  test('the Api fixes the format, and adds headers that the error does not have', async () => {
+    const headers = { 'Access-Control-Allow-Origin': '*', 'WWW-Authenticate': 'Other' }
+    const bench = await benchWith({ format: 'html', headers })
+    const { head } = await bench.ask('GET /a.json HTTP/1.1\r\nAccept: application/json\r\n')
+    expect(head).toContain('\r\nContent-Type: text/html\r\n')
+    expect(head).toContain('\r\nAccess-Control-Allow-Origin: *\r\n')
+    expect(head).not.toMatch(/Other|Vary/)
+  })
+
   test('the Api sets statuses, messages, templates and variables', async () => {
     const bench = await benchWith({
       statuses: { API_KEY_MISSING: 403 },

@@ -19,7 +19,7 @@ export const SOURCES: Readonly<Record<string, SourceEntry>> = {
     load: async () => (await import('./kong/import.ts')).importKong,
   },
   nginx: {
-    files: /\.conf$/i,
+    files: /\.conf(?:\.template)?$/i,
     load: async () => (await import('./nginx/import.ts')).importNginx,
   },
 }

@@ -7,12 +7,15 @@ import { textOf, type Known, type Value } from './values.ts'
 
 type Rewrite = NonNullable<RouteSpec['rewrite']>
 
-/** Returns the `rewrite` of a route that gives targets a new address. */
+/** Variables that stand for the whole path of the client. */
+const OWN_PATH = /^(?:request_uri|uri|document_uri)$/
+
+/** Returns the `rewrite` of a route that gives targets a new address. Undefined: the address stays. */
 export function rewriteOf(
   { from, path, query, keepsQuery }: Address,
   known: Known,
   place: string,
-): Rewrite {
+): Rewrite | undefined {
   const names = from?.groups ?? []
   const write = (value: Value): string =>
     value
@@ -28,9 +31,20 @@ export function rewriteOf(
         return text
       })
       .join('')
+  const parameters = query.length === 0 ? '' : `?${write(query)}`
+  const last = path.at(-1)
+  if (typeof last === 'object' && OWN_PATH.test(last.variable)) {
+    const to = `${write(path.slice(0, -1))}/${parameters}`
+    if (/\$\d/.test(to)) throw new Untold(place, `needs $${last.variable} beside a group`)
+    const rewrite = {
+      ...(to !== '/' && { regex: '^/', to }),
+      ...(!keepsQuery && last.variable !== 'request_uri' && { query: { remove: ['*'] } }),
+    }
+    return Object.keys(rewrite).length === 0 ? undefined : rewrite
+  }
   const target = write(path)
-  const parameters = write(query)
-  const to = `${target.startsWith('/') ? target : `/${target}`}${parameters === '' ? '' : `?${parameters}`}`
+  // A group may begin with a slash. If it does not, the gateway adds one.
+  const to = `${/^[/$]/.test(target) ? target : `/${target}`}${parameters}`
   const hasGroups = /\$\d/.test(to)
   return {
     // Without groups, the whole path is replaced anyway.
@@ -58,7 +72,7 @@ export function wholePath({ source }: Expression): string {
 /** Where a redirect leads: `reply.redirect`, and the `rewrite` that it needs. `https`: to the same address over TLS. */
 export type Redirect =
   | { readonly type: 'https' }
-  | { readonly type: 'to'; readonly redirect: string; readonly rewrite?: Rewrite }
+  | { readonly type: 'to'; readonly redirect: string; readonly rewrite?: Rewrite | undefined }
 
 /** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may name. Null: it is no address. */
 export function redirectTo(
@@ -66,7 +80,7 @@ export function redirectTo(
   captured: Expression | null,
   { known, place }: { readonly known: Known; readonly place: string },
 ): Redirect | null {
-  const text = writtenValue(value)
+  const text = writtenValue(value).replaceAll('$server_name', known.serverName)
   const [, scheme, host, rest = ''] =
     /^(?:(https?|\$scheme|\$http_x_forwarded_proto):\/\/([^/?$]+|\$\w+(?::\$?\w+)?))?([^]*)$/.exec(
       text,
@@ -77,11 +91,16 @@ export function redirectTo(
   const isSame = /^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(rest)
   if (origin === 'https') {
     if (isSame) return { type: 'https' }
-    if (known.host === null)
-      throw new Untold(place, 'leads to https on any host, with another path')
-    return target(`https://${known.host}`, rest, captured, { known, place })
+    return target(`https://${namedHost(known, place)}`, rest, captured, { known, place })
   }
   return target(origin, rest, captured, { known, place })
+}
+
+/** The host for a redirect to another scheme. Clients that call an unknown host go to the first name of the server. */
+export function namedHost({ host, serverName }: Known, place: string): string {
+  if (host !== null) return host
+  if (/^[a-z\d][a-z\d.-]*$/i.test(serverName)) return serverName
+  throw new Untold(place, 'redirects any host to another scheme and path. Name the host')
 }
 
 /** `https`: the host that the client called, over TLS. */
@@ -96,7 +115,10 @@ function originOf(
   const isTls = scheme === 'https' || (scheme !== 'http' && known.isTls)
   const isCalled = /^\$(?:http_)?host\b/.test(host) || host.toLowerCase() === known.host
   if (isCalled)
-    return isTls === known.isTls ? called : isTls ? 'https' : `http://${known.host ?? ''}`
+    return isTls === known.isTls ? called : isTls ? 'https' : `http://${namedHost(known, place)}`
+  // Such as `$1` for the host without `www`.
+  if (host.startsWith('$') && known.isUnknownHost && /^\$\d$/.test(host))
+    return `${isTls ? 'https' : 'http'}://${namedHost(known, place)}`
   if (host.startsWith('$'))
     throw new Untold(place, `leads to a host that the request decides: ${host}`)
   return `${isTls ? 'https' : 'http'}://${host}`
@@ -138,7 +160,7 @@ export function writtenValue(value: Value): string {
 
 function read(text: string): Value {
   return text
-    .split(/\$(\w+)/)
+    .split(/\$(\d|\w+)/)
     .map((part, at) => (at % 2 === 0 ? part : { variable: part }))
     .filter((part) => part !== '')
 }

@@ -63,7 +63,9 @@ export function apisOf(sites: readonly Site[], file: string, names: Names): read
       })
       return apis
     }
-    for (const pattern of keys.length > 1 ? keys.filter(isPattern) : []) {
+    // The only Api takes every host anyway.
+    const isOnly = group === fallback && groups.length === 1
+    for (const pattern of keys.length > 1 && !isOnly ? keys.filter(isPattern) : []) {
       const own = { keys: [pattern], site }
       apis.push(
         ...apisFor(own, names.take(`${name}-${pattern.text}`, 'site'), {
@@ -188,9 +190,11 @@ function isSameSpot(a: DraftRoute, b: DraftRoute): boolean {
   )
 }
 
-/** Without a broader Api, requests without a route get 404 anyway. */
+/** Without a broader Api, requests without a route get 404 anyway. Other routes with 404 keep requests from broader ones. */
 function withoutIdle(placed: readonly Placed<Piece>[], isAlone: boolean): readonly Placed<Piece>[] {
-  const busy = placed.filter(({ value }) => value.special !== 'missing')
+  const busy = placed.filter(
+    ({ spot, value }) => value.special !== 'missing' || !same(spot, { path: '/' }),
+  )
   return isAlone && busy.length > 0 ? busy : placed
 }
 

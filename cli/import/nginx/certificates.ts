@@ -35,12 +35,6 @@ export function certificatesOf(
     if (!found.has(key)) {
       const spec = readCertificate(server, read)
       const isDefault = defaultOf(tls.port, servers) === server && servers.length > 1
-      if (spec === null) {
-        remarks.lost(
-          file.place,
-          `${file.args[0]} and its key cannot be read. Write a Certificate with them`,
-        )
-      }
       const name =
         server.names.find(({ type }) => type !== ANY.type)?.text.replace(/^\*?\./, '') ?? ''
       const whole =
@@ -52,6 +46,12 @@ export function certificatesOf(
         whole === null
           ? null
           : { kind: 'Certificate', name: names.take(name, 'default'), spec: whole },
+      )
+    }
+    if (found.get(key) === null) {
+      remarks.lost(
+        file.place,
+        `${file.args[0]} and its key cannot be read. Write a Certificate with them`,
       )
     }
     const [verify] = closest(server.scope, 'ssl_verify_client')

@@ -2,17 +2,18 @@ import type { PluginSet } from '../../../plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { unreachable } from '../../../shared/assert.ts'
 import { refusal } from '../parts/refusal.ts'
-import { addressIn, redirectTo, rewriteOf, writtenValue } from './address.ts'
+import { namedHost, redirectTo, rewriteOf } from './address.ts'
 import { Untold } from './conditions.ts'
 import { meaningOf } from './read/directives.ts'
-import { responseHeaders, savings, templateOf, type ForTarget } from './headers.ts'
+import { responseHeaders, savings, templateOf } from './headers.ts'
 import type { Placed } from './paths/placement.ts'
+import { proxied } from './proxy-pass.ts'
 import type { Directive } from './read/parse.ts'
-import { protectionOf, sizeLimit, type Context } from './protection.ts'
+import { bothProtections, protectionOf, sizeLimit, type Context } from './protection.ts'
 import { closest, holding, ofLocation, setting, type Scope } from './read/scope.ts'
-import { beginning, type Address, type Decision, type Region } from './script.ts'
-import { upstreamFor, type NamedUpstream } from './upstreams.ts'
-import { expand, textOf, type Run, type Value } from './values.ts'
+import type { Address, Decision, Region } from './script.ts'
+import type { NamedUpstream } from './upstreams.ts'
+import type { Run, Value } from './values.ts'
 
 /** What a route does with its requests. */
 export type Piece = {
@@ -21,6 +22,8 @@ export type Piece = {
   readonly upstream?: NamedUpstream
   /** `https`: to the same address over TLS. `closed`: lost. `missing`: 404 because nothing serves the path. */
   readonly special?: 'https' | 'closed' | 'missing'
+  /** Nothing of the location is left: what served its requests has no counterpart. */
+  readonly isUnserved?: true
   /** These routes decide further, about the address that `rewrite` gives. */
   readonly nested?: readonly Placed<Piece>[]
 }
@@ -34,6 +37,8 @@ export type Search = {
 export type Server = Context & {
   readonly blocks: ReadonlyMap<string, Directive>
   readonly search: Search
+  /** The requests come from a `rewrite`, through an internal Api. */
+  readonly isRewritten: boolean
 }
 
 /** What stands for a path whose original did not carry over. */
@@ -67,8 +72,8 @@ function redirectPiece(
   const to = redirectTo([...origin, { variable: 'request_uri' }], null, { known, place })
   if (to?.type === 'to')
     return reply({ redirect: to.redirect, status }, scope, run, server, rewrite)
-  if (known.host === null) throw new Untold(place, 'leads to https on any host, with another path')
-  const redirect = `https://${known.host}{{request.uri}}`
+  if (rewrite === undefined) return { special: 'https' }
+  const redirect = `https://${namedHost(known, place)}{{request.uri}}`
   return reply({ redirect, status }, scope, run, server, rewrite)
 }
 
@@ -82,7 +87,13 @@ function reply(
   { remarks }: Context,
   rewrite?: RouteSpec['rewrite'],
 ): Piece {
-  const headers = responseHeaders(scope, run, remarks)
+  // The body has its type already.
+  const headers = responseHeaders(
+    scope,
+    run,
+    remarks,
+    options.body === undefined ? [] : ['content-type'],
+  )
   return {
     ...(rewrite && { rewrite }),
     plugins: {
@@ -162,7 +173,7 @@ function isValidJson(text: string): boolean {
 }
 
 const HANDLERS =
-  /^(?:(?:proxy|grpc|fastcgi|uwsgi|scgi|memcached)_pass|(?:content|rewrite|access)_by_lua\w*|js_content|perl|stub_status|empty_gif|mp4|flv|random_index|dav_methods|api|secure_link_secret)$/
+  /^(?:(?:proxy|grpc|fastcgi|uwsgi|scgi|memcached)_pass|content_by_lua\w*|js_content|perl|stub_status|empty_gif|mp4|flv|random_index|dav_methods|api)$/
 
 function servedPiece(
   decision: Extract<Decision, { type: 'serve' }>,
@@ -172,7 +183,7 @@ function servedPiece(
 ): Piece {
   const { scope } = decision
   const internal = ofLocation(scope, (name) => name === 'internal')
-  if (internal !== undefined && decision.address === null) {
+  if (internal !== undefined && decision.address === null && !server.isRewritten) {
     return { special: 'missing', plugins: { reply: { status: 404 } } }
   }
   const unknown = unknownIn(scope, server)
@@ -180,12 +191,14 @@ function servedPiece(
   const protection = protectionOf(scope, server)
   if (protection === 'nobody') return reply({ status: 403 }, scope, run, server)
   const handler = ofLocation(scope, (name) => HANDLERS.test(name))
-  if (handler === undefined) return filesPiece(scope, decision.address, server)
+  if (handler === undefined) return filesPiece(decision, protection, server)
   if (!/^(?:proxy|grpc)_pass$/.test(handler.name)) {
     server.remarks.lost(handler.place, `${handler.name} has no counterpart`)
-    return closed(handler.name)
+    return { ...closed(handler.name), isUnserved: true }
   }
-  const { rewrite, upstream, request } = proxied(handler, decision, region, run, server)
+  const { rewrite: address, upstream, request } = proxied(handler, decision, region, run, server)
+  const method = methodOf(scope, server)
+  const rewrite = method === null ? address : { ...address, method }
   const headers = {
     ...(Object.keys(request).length > 0 && { request }),
     ...responseHeaders(scope, run, server.remarks),
@@ -197,9 +210,23 @@ function servedPiece(
       ...protection,
       ...sizeLimit(scope),
       ...(Object.keys(headers).length > 0 && { headers }),
-      ...savings(scope, server.remarks),
+      ...savings(scope, run, server.remarks),
     },
   }
+}
+
+/** Returns the method that `proxy_method` names. Reports the other changes of requests, which have no counterpart. */
+function methodOf(scope: Scope, { remarks }: Server): string | null {
+  for (const part of ['headers', 'body']) {
+    const [passed] = closest(scope, `proxy_pass_request_${part}`)
+    if (passed?.args[0] === 'off')
+      remarks.changed(passed.place, `targets get the ${part} of requests`)
+  }
+  const [given] = closest(scope, 'proxy_method')
+  const method = given?.args[0] ?? '$request_method'
+  if (given === undefined || method === '$request_method') return null
+  if (/^(?!(?:CONNECT|HEAD|TRACE)$)[A-Z]+$/.test(method)) return method
+  throw new Untold(given.place, `sends the method ${method}, which no route can do`)
 }
 
 /** Names the first directive that may have refused requests. */
@@ -225,8 +252,14 @@ function unknownIn(scope: Scope, { remarks, unverified }: Server): string | null
 }
 
 /** Files do not carry over. If others serve what is no file, they get all requests. */
-function filesPiece(scope: Scope, address: Address | null, { remarks, search }: Server): Piece {
-  const tried = ofLocation(scope, (name) => name === 'try_files')
+function filesPiece(
+  { address, scope }: Extract<Decision, { type: 'serve' }>,
+  protection: PluginSet,
+  { remarks, search }: Server,
+): Piece {
+  // The blocks of `if` and `limit_except` do not inherit it.
+  const isInBlock = scope.isPart && scope.directives.length > 0
+  const tried = isInBlock ? undefined : ofLocation(scope, (name) => name === 'try_files')
   const last = tried?.args.at(-1) ?? ''
   const page = tried === undefined ? errorPage(404, scope) : undefined
   const named = last.startsWith('@') ? last : page
@@ -234,82 +267,15 @@ function filesPiece(scope: Scope, address: Address | null, { remarks, search }: 
     if (tried !== undefined && tried.args.length > 1) {
       remarks.note(`${tried.place}: files are no longer looked for; ${named} gets all requests`)
     }
-    return search.location(named, address, tried?.place ?? '')
+    const place = (tried ?? closest(scope, 'error_page')[0])?.place ?? ''
+    const piece = search.location(named, address, place)
+    if (piece.special !== undefined) return piece
+    // nginx checks the size in the first location only.
+    const { 'size-limit': _, ...inner } = piece.plugins ?? {}
+    return {
+      ...piece,
+      plugins: { ...bothProtections(protection, inner, place), ...sizeLimit(scope) },
+    }
   }
   return { special: 'missing' }
-}
-
-type Proxied = {
-  readonly rewrite?: RouteSpec['rewrite']
-  readonly upstream: NamedUpstream
-  readonly request: ForTarget['request']
-}
-
-function proxied(
-  { args: [url = ''], place }: Directive,
-  decision: Extract<Decision, { type: 'serve' }>,
-  region: Region,
-  run: Run,
-  { blocks, remarks }: Server,
-): Proxied {
-  const { scheme, host, path } = targetOf(expand(url, run, place), run, place)
-  const isVariable = url.includes('$')
-  const rewrite = pathFor({ path, isVariable, place }, decision, region, run)
-  const { name, request, spec } = upstreamFor(
-    { scheme, host, place },
-    { scope: decision.scope, run, remarks, blocks, isPathChanged: rewrite?.prefix !== undefined },
-  )
-  return { ...(rewrite && { rewrite }), upstream: { name, spec }, request }
-}
-
-/** Takes the value of `proxy_pass` apart. `path` is empty if it has none. */
-function targetOf(
-  value: Value,
-  run: Run,
-  place: string,
-): { readonly scheme: string; readonly host: string; readonly path: Value } {
-  const whole = textOf(value, run.known)
-  const start = whole ?? beginning(value)
-  const [, scheme = 'http', host = '', path = ''] =
-    /^(?:(https?|grpcs?):\/\/)?(unix:[^:]*|[^/?]+)([^]*)$/.exec(start) ?? []
-  const [, next] = value
-  const isPath =
-    typeof next === 'object' && /^(?:request_uri|uri|document_uri)$/.test(next.variable)
-  if (host === '' || (whole === null && path === '' && !isPath)) {
-    throw new Untold(place, 'names a target that only the request decides')
-  }
-  const fixed = path === '' ? [] : [path]
-  return { scheme, host, path: whole === null ? [...fixed, ...value.slice(1)] : fixed }
-}
-
-/** The path in `proxy_pass`. `isVariable`: it has one, or the host does. */
-type PassedPath = { readonly path: Value; readonly isVariable: boolean; readonly place: string }
-
-/** The address for the target: a path in `proxy_pass` replaces that of the location, or with a variable all of it. */
-function pathFor(
-  { path, isVariable, place }: PassedPath,
-  { address, captured, isFound }: Extract<Decision, { type: 'serve' }>,
-  region: Region,
-  run: Run,
-): RouteSpec['rewrite'] {
-  if (address !== null && (!isFound || path.length === 0 || isVariable)) {
-    return rewriteOf(address, run.known, place)
-  }
-  if (path.length === 0) return undefined
-  const written = writtenValue(path)
-  // The address stays as it is.
-  if (/^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(written)) return undefined
-  if (address !== null) {
-    const [first, ...rest] = address.path
-    const length = region.type === 'matching' ? 0 : (region.location ?? '').length || 1
-    const left = typeof first === 'string' ? first.slice(length) : ''
-    return rewriteOf({ ...address, path: [...path, left, ...rest] }, run.known, place)
-  }
-  const isPrefix = region.type !== 'matching' && !isVariable
-  if (isPrefix && !written.includes('?')) {
-    // `location /` is a prefix of whole segments here. nginx replaces just the slash.
-    const isRoot = region.type === 'below' && region.text === ''
-    return isRoot && !written.endsWith('/') ? { regex: '^/', to: written } : { prefix: written }
-  }
-  return rewriteOf(addressIn(written, captured, !isVariable), run.known, place)
 }

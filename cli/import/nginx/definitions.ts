@@ -2,9 +2,11 @@ import type { PluginSet } from '../../../plugins/schema.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { Names } from '../parts/names.ts'
+import { reachableRoutes } from '../parts/reachable-routes.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { DraftApi, DraftRoute } from './apis.ts'
 import { same } from './conditions.ts'
+import { withErrors } from './errors.ts'
 import type { NamedUpstream } from './upstreams.ts'
 
 /** Writes Apis as a person would: what all routes share stands in the Api, and shared targets are Upstreams. */
@@ -12,7 +14,8 @@ export function definitionsOf(
   drafts: readonly DraftApi[],
   errors: ApiSpec['errors'] | null,
 ): readonly ImportedDefinition[] {
-  const settled = withOneWay(drafts)
+  const reachable = drafts.map((draft) => ({ ...draft, routes: reachableRoutes(draft.routes) }))
+  const settled = withOwnTimeouts(withOneWay(reachable))
   const shared = sharedUpstreams(settled)
   const apis = settled.map((draft) => ({ draft, ...written(draft, shared) }))
   nameBuckets(apis.map(({ spec }) => spec))
@@ -21,7 +24,7 @@ export function definitionsOf(
     ...apis.map(({ draft, spec }) => ({
       kind: 'Api',
       name: draft.name,
-      spec: errors === null ? spec : { ...spec, errors },
+      spec: errors === null ? spec : withErrors(spec, errors),
     })),
   ]
 }
@@ -56,6 +59,29 @@ function withOneWay(drafts: readonly DraftApi[]): readonly DraftApi[] {
       route.upstream === undefined ? route : { ...route, upstream: settle(route.upstream) },
     ),
   }))
+}
+
+/** Upstreams that differ only in how long they wait for a response are one. Their routes say the time. */
+function withOwnTimeouts(drafts: readonly DraftApi[]): readonly DraftApi[] {
+  const all = drafts.flatMap(({ routes }) => routes.flatMap(({ upstream }) => upstream?.spec ?? []))
+  const rest = ({ timeouts, ...others }: UpstreamSpec): unknown => [
+    timeouts?.connectMs,
+    sorted(others),
+  ]
+  const alike = Map.groupBy(all, (spec) => JSON.stringify(rest(spec)))
+  const usual = new Map([...alike].map(([key, specs]) => [key, mostCommon(specs)]))
+  const settle = (route: DraftRoute): DraftRoute => {
+    if (route.upstream === undefined) return route
+    const { name, spec: own } = route.upstream
+    const spec = usual.get(JSON.stringify(rest(own))) ?? own
+    const { connectMs: _, ...timeouts } = own.timeouts ?? {}
+    return {
+      ...route,
+      upstream: { name, spec },
+      ...(!same(spec.timeouts, own.timeouts) && { timeouts }),
+    }
+  }
+  return drafts.map((draft) => ({ ...draft, routes: draft.routes.map(settle) }))
 }
 
 function sorted(spec: UpstreamSpec): unknown {
@@ -99,8 +125,8 @@ function written(
 }
 
 function mostCommon<T>(list: readonly T[]): T | undefined {
-  const counts = list.map((each) => list.filter((other) => same(other, each)).length)
-  return list[counts.indexOf(Math.max(...counts))]
+  const groups = [...Map.groupBy(list, (each) => JSON.stringify(each)).values()]
+  return groups.toSorted((a, b) => b.length - a.length)[0]?.[0]
 }
 
 /** Plugins that all routes have alike. A route of the gateway's own may have none of those that change nothing for it. */

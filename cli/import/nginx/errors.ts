@@ -1,10 +1,27 @@
+import { STATUS_CODES } from 'node:http'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { ServerBlock } from './read/listeners.ts'
 import { setting, type Scope } from './read/scope.ts'
 
 const PAGE =
   '<html>\r\n<head><title>{{status}} {{message}}</title></head>\r\n<body>\r\n<center><h1>{{status}} {{message}}</h1></center>\r\n' +
-  '<hr><center>nginx</center>\r\n</body>\r\n</html>\r\n'
+  '<hr><center>nginx</center>\r\n</body>\r\n</html>'
+
+/** Gives an Api the errors of nginx. Replies with an error status and no body get its page, too. */
+export function withErrors(spec: ApiSpec, errors: ApiSpec['errors']): ApiSpec {
+  const paged = <T extends Pick<ApiSpec, 'plugins'>>(holder: T): T => {
+    const reply = holder.plugins?.reply
+    if (reply === undefined || reply === false || reply.body !== undefined) return holder
+    const { status = 200 } = reply
+    if (status < 400) return holder
+    const body = PAGE.replaceAll(
+      '{{status}} {{message}}',
+      `${status} ${STATUS_CODES[status] ?? ''}`.trim(),
+    )
+    return { ...holder, plugins: { ...holder.plugins, reply: { ...reply, body } } }
+  }
+  return { ...paged(spec), routes: spec.routes.map(paged), errors }
+}
 
 /** Errors as clients of nginx know them: its statuses, reasons and pages. */
 export function errorsOf(http: Scope, servers: readonly ServerBlock[]): ApiSpec['errors'] {
@@ -13,6 +30,7 @@ export function errorsOf(http: Scope, servers: readonly ServerBlock[]): ApiSpec[
     http
   const overLimit = Number(setting(scope, 'limit_req_status') ?? 503)
   return {
+    format: 'html',
     templates: { html: PAGE },
     statuses: { OVER_RATE_LIMIT: overLimit },
     messages: {

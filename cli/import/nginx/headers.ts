@@ -1,8 +1,9 @@
 import type { HeadersOptions } from '../../../plugins/headers/options.ts'
 import type { PluginSet } from '../../../plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
+import { Untold } from './conditions.ts'
 import type { Remarks } from './read/remarks.ts'
-import { closest, milliseconds, setting, type Scope } from './read/scope.ts'
+import { bytes, closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import { expand, textOf, type Known, type Run, type Value } from './values.ts'
 
 type Edits = NonNullable<HeadersOptions['request']>
@@ -14,7 +15,11 @@ const VARIABLES: Readonly<Record<string, string>> = {
   realip_remote_addr: 'client.address',
   remote_user: 'consumer.name',
   request_id: 'request.id',
+  request_method: 'request.method',
   request_uri: 'request.uri',
+  uri: 'request.path',
+  document_uri: 'request.path',
+  scheme: 'request.scheme',
   host: 'header.host',
   http_host: 'header.host',
 }
@@ -32,7 +37,9 @@ export function templateOf(value: Value, known: Known): string | null {
     return textOf([part], known)
   })
   if (pieces.includes(null)) return null
-  return pieces.join('').replace(/^https?:\/\/\{\{header\.host\}\}/, '{{request.origin}}')
+  return pieces
+    .join('')
+    .replace(/^\{\{request\.scheme\}\}:\/\/\{\{header\.host\}\}/, '{{request.origin}}')
 }
 
 /** What the gateway tells targets by itself. */
@@ -42,8 +49,13 @@ const OWN: Readonly<Record<string, readonly string[]>> = {
   'x-forwarded-proto': ['scheme', 'http_x_forwarded_proto'],
   'x-forwarded-host': ['host', 'http_host'],
   'x-forwarded-port': ['server_port'],
+  'content-type': ['content_type'],
   'x-request-id': ['request_id', 'http_x_request_id'],
 }
+
+/** Variables that targets only record. */
+const FOR_STATISTICS =
+  /\$\{?(?:msec|time_\w+|request_time|remote_port|connection|hostname|server_addr)\b/
 
 /** What targets get: the Host header as an Upstream says it, and changes of other headers. */
 export type ForTarget = {
@@ -58,7 +70,8 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
   let host: string | undefined
   for (const { args, place } of closest(scope, 'proxy_set_header', 'grpc_set_header')) {
     const [name = '', text = ''] = args
-    const value = expand(text, run, place)
+    // The Host of a client has its port already.
+    const value = expand(text.replace(/^\$host:\$server_port$/, '$host'), run, place)
     const [first, second] = value
     if (name.toLowerCase() === 'host') {
       host = hostOf(value, run.known)
@@ -73,8 +86,12 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
     const isOwn = isOnly && OWN[name.toLowerCase()]?.includes(first.variable) === true
     if (isOwn || !isEditable(name)) continue
     const template = templateOf(value, run.known)
+    // The header of the client passes anyway.
+    if (template === `{{header.${name.toLowerCase()}}}`) continue
     if (template === null) {
-      remarks.lost(place, `targets no longer get ${name}: no variable of Raftway has its value`)
+      const remark = `targets no longer get ${name}: no variable of Raftway has its value`
+      if (FOR_STATISTICS.test(text)) remarks.note(`${place}: ${remark}`)
+      else remarks.lost(place, remark)
     }
     if (template === null || template === '') remove.push(name)
     else set[name] = template
@@ -106,25 +123,33 @@ export function hostNamedLike(name: string): string {
   return name === 'client' || name === 'target' ? `=${name}` : name
 }
 
-/** What clients get. `always` counts for errors, too. */
-export function responseHeaders(scope: Scope, run: Run, remarks: Remarks): HeadersOptions {
+/** What clients get. `always` counts for errors, too. `without`: names in lower case that are left out. */
+export function responseHeaders(
+  scope: Scope,
+  run: Run,
+  remarks: Remarks,
+  without: readonly string[] = [],
+): HeadersOptions {
   const response: Record<string, string> = {}
   const success: Record<string, string> = {}
   for (const { args, place } of closest(scope, 'add_header')) {
     const [name = '', text = '', always] = args
-    const value = expand(text, run, place)
-    const template = templateOf(value, run.known)
-    if (template === '' || !isEditable(name)) continue
+    const template = responseValue(text, run, place)
+    if (template === '' || !isEditable(name) || without.includes(name.toLowerCase())) continue
     if (template === null) {
       remarks.note(`${place}: clients no longer get ${name}: no variable of Raftway has its value`)
       continue
     }
     const list = always === 'always' ? response : success
+    if (list[name] !== undefined && /^set-cookie$/i.test(name)) {
+      remarks.lost(place, 'a route adds one cookie at most')
+      continue
+    }
     list[name] = list[name] === undefined ? template : `${list[name]}, ${template}`
   }
-  const hidden = closest(scope, 'proxy_hide_header', 'grpc_hide_header').map(
-    ({ args }) => args[0] ?? '',
-  )
+  const hidden = closest(scope, 'proxy_hide_header', 'grpc_hide_header')
+    .map(({ args }) => args[0] ?? '')
+    .filter(isEditable)
   const age = expiryOf(scope)
   return {
     ...((Object.keys(response).length > 0 || hidden.length > 0) && {
@@ -142,6 +167,16 @@ export function responseHeaders(scope: Scope, run: Run, remarks: Remarks): Heade
   }
 }
 
+/** Null: the value depends on something that no route knows, such as a header of the response. The path works without it. */
+function responseValue(text: string, run: Run, place: string): string | null {
+  try {
+    return templateOf(expand(text, run, place), run.known)
+  } catch (error) {
+    if (error instanceof Untold) return null
+    throw error
+  }
+}
+
 function expiryOf(scope: Scope): string | null {
   const args = closest(scope, 'expires').at(-1)?.args
   const text = args?.at(-1)
@@ -153,11 +188,11 @@ function expiryOf(scope: Scope): string | null {
 }
 
 /** `gzip` and `proxy_cache`. */
-export function savings(scope: Scope, remarks: Remarks): PluginSet {
+export function savings(scope: Scope, run: Run, remarks: Remarks): PluginSet {
   const types = closest(scope, 'gzip_types').flatMap(({ args }) => args)
   const listed = [...new Set(['text/html', ...types])]
-  const smallest = Number(setting(scope, 'gzip_min_length') ?? 20)
-  const cache = cacheOf(scope, remarks)
+  const smallest = bytes(setting(scope, 'gzip_min_length') ?? '') ?? 20
+  const cache = cacheOf(scope, run, remarks)
   return {
     ...(setting(scope, 'gzip') === 'on' && {
       compress: { types: types.includes('*') ? ['*/*'] : listed, bytesMin: Math.max(1, smallest) },
@@ -166,7 +201,7 @@ export function savings(scope: Scope, remarks: Remarks): PluginSet {
   }
 }
 
-function cacheOf(scope: Scope, remarks: Remarks): PluginSet['cache'] | null {
+function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] | null {
   const [zone] = closest(scope, 'proxy_cache')
   if (zone === undefined || zone.args[0] === 'off') return null
   const unless = closest(scope, 'proxy_no_cache', 'proxy_cache_bypass').find(({ args }) =>
@@ -174,6 +209,15 @@ function cacheOf(scope: Scope, remarks: Remarks): PluginSet['cache'] | null {
   )
   if (unless !== undefined) {
     remarks.note(`${unless.place}: responses are not cached, because no route knows this condition`)
+    return null
+  }
+  const [keyed] = closest(scope, 'proxy_cache_key')
+  const key =
+    keyed === undefined ? [] : keyOf(expand(keyed.args[0] ?? '', run, keyed.place), run.known)
+  if (key === null) {
+    remarks.note(
+      `${keyed?.place}: responses are not cached, because Raftway lacks a part of this key`,
+    )
     return null
   }
   const valid = closest(scope, 'proxy_cache_valid').find(
@@ -184,7 +228,20 @@ function cacheOf(scope: Scope, remarks: Remarks): PluginSet['cache'] | null {
   const isStaleUsed = stale !== undefined && stale !== 'off'
   return {
     ...(time !== null && time > 0 && { defaultSeconds: Math.round(time / 1_000) }),
+    ...(key.length > 0 && { key }),
     // nginx drops what nobody asked for in ten minutes.
     ...(isStaleUsed && { staleIfErrorSeconds: 600 }),
   }
+}
+
+/** Every key of the cache has these. */
+const IN_EVERY_KEY =
+  /^(?:scheme|request_method|(?:http_|proxy_)?host|server_name|(?:request_)?uri|is_args|args|query_string|arg_\w+)$/
+
+/** Returns the other parts of a `proxy_cache_key` as templates. Null: one has no counterpart. */
+function keyOf(value: Value, known: Known): string[] | null {
+  const parts = value
+    .filter((part) => typeof part === 'object' && !IN_EVERY_KEY.test(part.variable))
+    .map((part) => templateOf([part], known))
+  return parts.includes(null) ? null : parts.filter((part) => part !== null)
 }

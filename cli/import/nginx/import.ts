@@ -1,4 +1,5 @@
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
+import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { ImportFault, type ImportInput, type ImportOutput } from '../source.ts'
 import { apisOf } from './apis.ts'
@@ -23,6 +24,7 @@ export function importNginx(input: ImportInput): ImportOutput {
     const http = top.find(({ name }) => name === 'http')
     const directives = http?.block ?? top
     sayOthers(top, remarks)
+    sayOptions(directives, remarks)
     const outer = within(
       null,
       directives.filter(({ name }) => name !== 'server'),
@@ -39,8 +41,9 @@ export function importNginx(input: ImportInput): ImportOutput {
     const errors: ApiSpec['errors'] | null = input.options.keepErrors
       ? errorsOf(outer, servers)
       : null
+    const definitions = [...certificates.definitions, ...definitionsOf(drafts, errors)]
     return {
-      definitions: [...certificates.definitions, ...definitionsOf(drafts, errors)],
+      definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
       losses: remarks.losses,
       notes: remarks.notes,
     }
@@ -57,13 +60,15 @@ function sharedOf(
 ): Omit<Shared, 'unverified'> {
   const named = (wanted: string): readonly Directive[] =>
     directives.filter(({ name }) => name === wanted)
+  const maps = new Map(named('map').map(readMap))
+  const zones = [...named('limit_req_zone'), ...named('limit_conn_zone')]
   return {
     remarks,
     read,
     blocks: new Map(named('upstream').map((block) => [block.args[0] ?? '', block])),
-    maps: new Map(named('map').map(readMap)),
+    maps,
     declared: new Set(variablesIn(directives)),
-    zones: new Map([...named('limit_req_zone'), ...named('limit_conn_zone')].map(readZone)),
+    zones: new Map(zones.map((zone) => readZone(zone, maps))),
   }
 }
 
@@ -71,6 +76,21 @@ function* variablesIn(directives: readonly Directive[]): Generator<string> {
   for (const { args, block, name } of directives) {
     if (name === 'set') yield (args[0] ?? '').replace(/^\$/, '')
     yield* variablesIn(block ?? [])
+  }
+}
+
+/** Names what holds for all requests and no definition can say. */
+function sayOptions(directives: readonly Directive[], remarks: Remarks): void {
+  for (const { args, block, name, place } of directives) {
+    if (name === 'set_real_ip_from') {
+      remarks.note(
+        `${place}: start gateways with --trusted-proxies ${args[0]}, or its clients count as one`,
+      )
+    }
+    if (name === 'error_page')
+      remarks.note('errors of the gateway do not use `error_page`; see `errors` of an Api')
+    if (name === 'geo') remarks.lost(place, 'geo has no counterpart. Use ip-allow or ip-deny')
+    if (name === 'server' || name === 'location') sayOptions(block ?? [], remarks)
   }
 }
 

@@ -1,12 +1,14 @@
 import type { PluginSet } from '../../../plugins/schema.ts'
 import { allowedName } from '../parts/names.ts'
-import { Untold } from './conditions.ts'
+import { same, Untold } from './conditions.ts'
 import { accessOf } from './read/networks.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from './read/remarks.ts'
 import { bytes, closest, setting, type Scope } from './read/scope.ts'
+import type { MapBlock } from './values.ts'
 
 const BODY_BYTES_DEFAULT = 2 ** 20
+const EVERYBODY = 'the limit now also counts the requests that its `map` exempts'
 
 type Limits = NonNullable<NonNullable<PluginSet['rate-limit']>['limits']>
 type Limit = Limits[number]
@@ -15,6 +17,8 @@ type Limit = Limits[number]
 export type Zone = {
   readonly by: Limit['by'] | null
   readonly rate: string
+  /** A `map` gives the key, and exempts some clients. */
+  readonly hasExceptions: boolean
   readonly place: string
 }
 
@@ -48,6 +52,21 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
   }
 }
 
+/** Joins the checks of two locations that one request passes. Throws Untold if both have other lists of allowed addresses. */
+export function bothProtections(first: PluginSet, second: PluginSet, place: string): PluginSet {
+  const [allowed, others] = [first['ip-allow'], second['ip-allow']]
+  if (allowed !== undefined && others !== undefined && !same(allowed, others)) {
+    throw new Untold(place, 'leads to a location with another list of allowed addresses')
+  }
+  const denied = [first, second].flatMap((plugins) => plugins['ip-deny']?.networks ?? [])
+  // nginx counts a request in the first location that has limits.
+  return {
+    ...second,
+    ...first,
+    ...(denied.length > 0 && { 'ip-deny': { networks: [...new Set(denied)] } }),
+  }
+}
+
 /** The largest body. nginx allows 1 MiB where nothing is said. */
 export function sizeLimit(scope: Scope): PluginSet {
   const text = setting(scope, 'client_max_body_size')
@@ -72,11 +91,21 @@ function loginOf(scope: Scope, { read, remarks }: Context): PluginSet['basic-aut
   return { ...(isPlain && { realm }), keep: true }
 }
 
-export function readZone({ args, place }: Directive): readonly [string, Zone] {
+/** Reads a zone, with its name. If a `map` gives the key or nothing, the zone counts everybody by that key. */
+export function readZone(
+  { args, place }: Directive,
+  maps: ReadonlyMap<string, MapBlock>,
+): readonly [string, Zone] {
   const named = args.find((arg) => arg.startsWith('zone='))
   const name = named?.slice('zone='.length).split(':')[0] ?? ''
   const rate = args.find((arg) => arg.startsWith('rate='))?.slice('rate='.length) ?? ''
-  return [name, { by: keyOf(args[0] ?? ''), rate, place }]
+  const [key = ''] = args
+  const map = maps.get(key.replaceAll(/[${}]/g, ''))
+  if (map === undefined) return [name, { by: keyOf(key), rate, hasExceptions: false, place }]
+  const values = new Set([map.other, ...map.lines.map(({ value }) => value)])
+  const hasExceptions = values.delete('')
+  const [only = ''] = values
+  return [name, { by: values.size === 1 ? keyOf(only) : null, rate, hasExceptions, place }]
 }
 
 /** Null: no limit of Raftway counts by this. */
@@ -99,6 +128,7 @@ function keyOf(text: string): Limit['by'] | null {
 }
 
 function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
+  if (setting(scope, 'limit_req_dry_run') === 'on') return []
   return closest(scope, 'limit_req').map(({ args, place }) => {
     const name = args.find((arg) => arg.startsWith('zone='))?.slice('zone='.length) ?? ''
     const burst = Number(args.find((arg) => arg.startsWith('burst='))?.slice('burst='.length) ?? 0)
@@ -110,6 +140,7 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
         `counts by something that no limit of Raftway counts by`,
       )
     }
+    if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     if (burst > 0 && !args.includes('nodelay')) {
       remarks.note(`${place}: requests within the burst pass at once; nginx let them wait`)
     }
@@ -125,7 +156,8 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
   })
 }
 
-function connections(scope: Scope, { zones }: Context): readonly Limit[] {
+function connections(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
+  if (setting(scope, 'limit_conn_dry_run') === 'on') return []
   return closest(scope, 'limit_conn').map(({ args: [name = '', count = ''], place }) => {
     const zone = zones.get(name)
     if (zone === undefined || zone.by === null || !/^\d+$/.test(count)) {
@@ -134,6 +166,7 @@ function connections(scope: Scope, { zones }: Context): readonly Limit[] {
         'counts by something that no limit of Raftway counts by',
       )
     }
+    if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     return {
       name: `${allowedName(name) || 'connections'}-at-once`.slice(0, 63),
       limit: Number(count),

@@ -11,7 +11,7 @@ import {
 import type { Directive } from './read/parse.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import type { Context } from './protection.ts'
-import { closest, partOf, type Scope } from './read/scope.ts'
+import { holding, partOf, type Scope } from './read/scope.ts'
 import { beginning, runScript, type Address, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 
@@ -128,9 +128,12 @@ export class ServerRoutes {
     const items = cases.map(({ conditions: { path, ...conditions }, value }) => {
       return { path: path ?? expression, conditions, value, place: at }
     })
-    if (expression === null || items.every(({ path }) => path === expression)) return items
+    if (expression === null) return items
+    const inner = this.#locations.filter(({ outer }) => outer === location)
+    if (inner.length === 0 && items.every(({ path }) => path === expression)) return items
     // Two expressions for one path need two steps.
-    const nested = place('', cases.map(asItem), () => true)
+    const both = [...inner.flatMap((each) => this.#items(each)), ...cases.map(asItem)]
+    const nested = place('', both, () => true)
     return [{ path: expression, conditions: {}, value: { nested }, place: at }]
   }
 
@@ -146,7 +149,13 @@ export class ServerRoutes {
       except === null
         ? runScript(location.scope, region, run, address)
         : { type: 'serve', address, isFound: address !== null, captured: null, scope: except }
-    const piece = pieceOf(decision, region, run, server)
+    const { isUnserved, ...piece } = pieceOf(decision, region, run, server)
+    if (isUnserved === true && location.directive !== null) {
+      server.remarks.lost(
+        location.directive.place,
+        'the location responds with 503. Name a target that speaks HTTP',
+      )
+    }
     return piece.special === 'missing' && piece.plugins === undefined
       ? this.#files(location)
       : piece
@@ -159,9 +168,13 @@ export class ServerRoutes {
       remarks.note(`${directive.place}: pages for errors are left out; see \`errors\` of an Api`)
       return { special: 'missing', plugins: { reply: { status: 404 } } }
     }
-    const root = directive ?? closest(scope, 'root', 'try_files')[0]
+    const root = [...holding(scope)].find(({ args, name }) =>
+      name === 'try_files'
+        ? args.at(-1)?.startsWith('@') !== true
+        : (directive === null ? /^root$/ : /^(?:root|alias|index|autoindex)$/).test(name),
+    )
     if (root === undefined) return { special: 'missing', plugins: { reply: { status: 404 } } }
-    remarks.lost(root.place, 'Raftway serves no files. Name a target that does')
+    remarks.lost((directive ?? root).place, 'Raftway serves no files. Name a target that does')
     return closed('files')
   }
 
@@ -181,7 +194,7 @@ export class ServerRoutes {
             { type: 'below', text: '' },
             run,
           )
-          return decide(run, { ...this.#shared, search: this.#search(run) })
+          return decide(run, this.#server(this.#search(run)))
         } catch (error) {
           return this.#lost(error)
         }
@@ -189,6 +202,10 @@ export class ServerRoutes {
     } catch (error) {
       return [{ conditions: {}, value: this.#lost(error) }]
     }
+  }
+
+  #server(search: Search): Server {
+    return { ...this.#shared, search, isRewritten: this.#depth > 0 }
   }
 
   #lost(error: unknown): Piece {
@@ -208,7 +225,7 @@ export class ServerRoutes {
       if (location === undefined || ++searches > SEARCHES_MAX) {
         throw new Untold(at, 'leads to no location, or in a circle')
       }
-      return this.#serve(location, { region, address }, run, { ...this.#shared, search })
+      return this.#serve(location, { region, address }, run, this.#server(search))
     }
     const search: Search = {
       location: (name, address, at) =>

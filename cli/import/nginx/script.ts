@@ -137,9 +137,16 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
   const expression = parseExpression(source, false)
   if (!takes(expression, state, place)) return null
   const { address: before, region, run, scope } = state
+  for (const name of run.variables.keys()) if (/^\d$/.test(name)) run.variables.delete(name)
   const isKnown = before !== null || region.type === 'exact'
-  const target = isKnown ? filledIn(to, expression, state, place) : to
-  const [, origin = '', rest = ''] = /^((?:https?|\$scheme):\/\/[^/?]*)?([^]*)$/.exec(target) ?? []
+  const isRedirect =
+    /^(?:https?|\$scheme):\/\//.test(to) || flag === 'redirect' || flag === 'permanent'
+  if (before !== null && /\$(?:document_)?uri\b/.test(to)) {
+    throw new Untold(place, 'rewrites a path that was rewritten before')
+  }
+  const written = isRedirect && !isKnown ? withOwnPath(source, to) : to
+  const target = isKnown ? filledIn(written, expression, state, place) : written
+  const [, origin = '', rest = ''] = ORIGIN.exec(target) ?? []
   const question = rest.indexOf('?')
   const path = question < 0 ? rest : rest.slice(0, question)
   const query = question < 0 ? '' : rest.slice(question + 1)
@@ -150,13 +157,22 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
     keepsQuery: !rest.endsWith('?'),
   }
   state.captured = expression
-  if (origin !== '' || flag === 'redirect' || flag === 'permanent') {
+  if (isRedirect) {
     const status = flag === 'permanent' ? 301 : 302
     return { type: 'redirect', status, origin: expand(origin, run, place), address, scope, place }
   }
   state.address = address
   if (flag === 'last') return { type: 'search', address, place }
   return flag === 'break' ? 'break' : null
+}
+
+/** Scheme and host of an address, and the rest. A variable may follow the host without a slash: `https://$host$1`. */
+const ORIGIN = /^((?:https?|\$scheme):\/\/(?:\$\{?\w+\}?)?[^/?$]*(?:(?<=:)\$\w+)?)?([^]*)$/
+
+/** Writes a group that takes the whole path as `$uri`. */
+function withOwnPath(source: string, to: string): string {
+  const slash = /^\^?(\/?)\(\.\*\)\$?$/.exec(source)?.[1]
+  return slash === undefined ? to : to.replace(new RegExp(`${slash}\\$1(?=\\?|$)`), '$uri')
 }
 
 /** The replacement for a path that is known already, or one whose groups are those of an earlier expression. */
@@ -188,7 +204,7 @@ function takes(expression: Expression, { address, region, run }: State, place: s
   }
   if (region.type === 'exact') return scriptPattern(expression, place).test(region.text)
   if (region.type === 'matching' && region.expression.source === expression.source) return true
-  const found = region.type === 'below' ? below(expression, region.text).takes : 'some'
+  const found = region.type === 'below' ? below(expression, region.text || '/').takes : 'some'
   if (found !== 'some') return found === 'all'
   return run.choose(`path ${expression.source}`, [{ path: expression }, {}]) === 0
 }
@@ -228,5 +244,14 @@ function isMet({ args, place }: Directive, state: State): boolean {
     if (isTaken && expression.groups.length > 0) state.captured = expression
     return isTaken !== isNot
   }
+  const known = textOf(value, run.known)
+  if (known !== null) keepGroups(scriptPattern(expression, place).exec(known), run)
   return isEqual(value, { type: 'matches', expression }, run, place) !== isNot
+}
+
+/** The groups of a match in a known text are variables, until the next `rewrite` matches. */
+function keepGroups(found: RegExpExecArray | null, { variables }: Run): void {
+  for (const [at, text] of found?.entries() ?? []) variables.set(String(at), text ? [text] : [])
+  for (const [name, text] of Object.entries(found?.groups ?? {}))
+    variables.set(name, text ? [text] : [])
 }

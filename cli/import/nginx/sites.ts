@@ -1,7 +1,8 @@
-import { same } from './conditions.ts'
+import { same, type Case } from './conditions.ts'
 import type { Piece } from './content.ts'
 import {
   ANY,
+  covers,
   defaultOf,
   isSameKey,
   serverFor,
@@ -9,6 +10,7 @@ import {
   type ServerBlock,
 } from './read/listeners.ts'
 import type { Directive } from './read/parse.ts'
+import type { Remarks } from './read/remarks.ts'
 import { place, type Placed } from './paths/placement.ts'
 import { asItem, ServerRoutes, type Shared } from './routes.ts'
 import type { Known } from './values.ts'
@@ -41,6 +43,7 @@ export function sitesOf(servers: readonly ServerBlock[], shared: Shared): readon
       ({ key, body }, _, { length }) => length === 1 || key.type !== 'any' || !isError(body, 404),
     )
   for (const server of servers) sayUnused(server, servers, used, shared)
+  sayPorts([...used], shared.remarks)
   return sites
 }
 
@@ -50,55 +53,142 @@ type Among = {
   readonly used: Set<ServerBlock>
 }
 
-function siteOf(
-  key: HostKey,
-  servers: readonly ServerBlock[],
-  { shared, named, used }: Among,
-): readonly Site[] {
+type Chosen = { readonly server: ServerBlock; readonly port: number }
+
+function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): readonly Site[] {
   const [plain, tls] = [false, true].map((isTls) => chosen(key, isTls, servers))
   const main = tls ?? plain
   if (main === undefined) return []
-  const bodyOf = (
-    found: { readonly server: ServerBlock; readonly port: number },
-    isTls: boolean,
-  ): Body => {
-    used.add(found.server)
-    const known: Known = {
-      host: key.type === 'exact' ? key.text : null,
-      otherHosts:
-        key.type === 'exact'
-          ? []
-          : named.filter(({ type }) => type === 'exact').map(({ text }) => text),
-      isTls,
-      port: found.port,
-      serverName: found.server.firstName,
-    }
-    return bodyFor(new ServerRoutes(found.server.scope, known, shared))
+  const bodyOf = (found: Chosen, isTls: boolean): Body => {
+    among.used.add(found.server)
+    const known = knownOf(key, { ...found, isTls }, among.named)
+    const body = bodyFor(new ServerRoutes(found.server.scope, known, among.shared))
+    return isLocal(found.server) && !servers.every(isLocal) ? onlyLocal(body) : body
   }
   const site = { key, server: main.server, isHttpsOnly: false, plain: [] }
   if (plain === undefined) return [{ ...site, isHttpsOnly: true, body: bodyOf(main, true) }]
-  const before = bodyOf(plain, false)
+  const given = bodyOf(plain, false)
   // Behind a proxy that ends TLS, one port has both kinds of requests.
   const isBehind = tls === undefined && asksForProto(plain.server)
-  if (tls === undefined && !isBehind) return withoutTls(site, before)
+  if (tls === undefined && !isBehind) return withoutTls(site, given)
   const body = bodyOf(main, true)
-  if (same(before, body)) return [{ ...site, body }]
+  if (isAlikeButForScheme(given, body)) return [{ ...site, body }]
   // An unknown host is refused on one port. So it is on all of them.
-  if (key.type === 'any' && isError(before)) return []
-  const rest = before.filter(({ value }) => !isToHttps(value))
-  if (rest.length < before.length) {
+  if (key.type === 'any' && isError(given)) return []
+  const { remarks } = among.shared
+  const before = withOwnRedirects(given, { key, plain, main }, remarks)
+  if (before.some(({ value }) => isToHttps(value))) {
     const mixed = plain.server === main.server ? withRedirects(before, body) : null
     if (mixed !== null) return [{ ...site, body: mixed }]
-    return [{ ...site, isHttpsOnly: true, body, plain: rest }]
+    return [{ ...site, isHttpsOnly: true, body, plain: withoutRedirect(before, plain, remarks) }]
   }
-  if (!isError(before) && plain.server !== main.server) {
-    const { directive } = plain.server
-    shared.remarks.lost(
-      directive.place,
+  // A port's default server also gets hosts that it does not name. The server that names the host counts.
+  if (!isMeantFor(key, main.server) && plain.server !== main.server) {
+    return [{ ...site, server: plain.server, body: before }]
+  }
+  if (plain.server === main.server) {
+    remarks.changed(
+      plain.server.directive.place,
+      'requests without TLS were served in another way. Now they are redirected to https',
+    )
+  } else if (!isError(before) && isMeantFor(key, plain.server)) {
+    remarks.lost(
+      plain.server.directive.place,
       `the server on port ${plain.port}: an Api has no port, and port ${main.port} serves the same hosts`,
     )
   }
   return [{ ...site, isHttpsOnly: true, body }]
+}
+
+function knownOf(
+  key: HostKey,
+  { server, port, isTls }: Chosen & { readonly isTls: boolean },
+  named: readonly HostKey[],
+): Known {
+  const isExact = key.type === 'exact'
+  const otherHosts = isExact
+    ? []
+    : named.filter(({ type }) => type === 'exact').map(({ text }) => text)
+  return {
+    host: isExact ? key.text : null,
+    otherHosts,
+    isUnknownHost: key.type === 'any',
+    isTls,
+    port,
+    serverName: server.firstName,
+  }
+}
+
+/** Whether a server names the host. A server without names is meant for unknown hosts. */
+function isMeantFor(key: HostKey, { names }: ServerBlock): boolean {
+  return key.type === 'any' ? names.length === 0 : names.some((name) => covers(name, key))
+}
+
+function isLocal({ ports }: ServerBlock): boolean {
+  return ports.every((port) => port.isLocal)
+}
+
+/** A server on loopback shares the port of the gateway now. So its routes allow clients on loopback only. */
+function onlyLocal(body: Body): Body {
+  return body.map(({ spot, value }) => {
+    if (value.special !== undefined) return { spot, value }
+    const allowed = value.plugins?.['ip-allow']?.networks ?? ['127.0.0.0/8', '::1']
+    const networks = allowed.filter((network) => /^(?:127\.|::1$)/.test(network))
+    if (networks.length === 0) return { spot, value: { plugins: { reply: { status: 403 } } } }
+    return { spot, value: { ...value, plugins: { ...value.plugins, 'ip-allow': { networks } } } }
+  })
+}
+
+/** `$scheme://a.example` is two addresses, and a route has one. The one with TLS is good for all clients. */
+function isAlikeButForScheme(plain: Body, tls: Body): boolean {
+  const [a, b] = [plain, tls].map((body) =>
+    JSON.stringify(body).replaceAll('"redirect":"http://', '"redirect":"https://'),
+  )
+  return a === b
+}
+
+/** A redirect to https with another name counts as one with the same name, because no route can ask for the scheme. */
+function withOwnRedirects(
+  before: Body,
+  { key, plain, main }: { readonly key: HostKey; readonly plain: Chosen; readonly main: Chosen },
+  remarks: Remarks,
+): Body {
+  if (key.type !== 'any' && !isMeantFor(key, main.server)) return before
+  return before.map(({ spot, value }) => {
+    const host = /^https:\/\/([^/{]+)\{\{request\.uri\}\}$/.exec(
+      value.plugins?.reply?.redirect ?? '',
+    )?.[1]
+    if (host === undefined || value.rewrite !== undefined) return { spot, value }
+    if (key.type === 'any') {
+      const isOwn = isMeantFor({ type: 'exact', text: host.toLowerCase() }, main.server)
+      if (!isOwn) return { spot, value }
+    } else {
+      remarks.note(
+        `${plain.server.directive.place}: http://${key.text} now leads to https://${key.text}, not to ${host}`,
+      )
+    }
+    return { spot, value: { special: 'https' } }
+  })
+}
+
+/** Returns the routes that stay open without TLS. A route that lies above a redirect would take its requests, so it does not stay. */
+function withoutRedirect(before: Body, { server }: Chosen, remarks: Remarks): Body {
+  const redirects = before.filter(({ value }) => isToHttps(value))
+  const rest = before.filter(({ value }) => !isToHttps(value))
+  const open = rest.filter(
+    ({ spot }) =>
+      spot.match === 'exact' ||
+      !redirects.some(
+        (other) => other.spot.match === 'regex' || other.spot.path.startsWith(spot.path),
+      ),
+  )
+  if (rest.some((route) => !open.includes(route) && route.value.special !== 'missing')) {
+    remarks.changed(
+      server.directive.place,
+      'more paths are redirected to https, because no route can ask for the scheme',
+    )
+  }
+  return open
 }
 
 /** Without a server for TLS in the configuration, a redirect to https leads to one elsewhere. */
@@ -150,11 +240,7 @@ function asksForProto({ scope }: ServerBlock): boolean {
 }
 
 /** Decides which server gets a host without or with TLS: one that names it, on the usual port if there are several. */
-function chosen(
-  key: HostKey,
-  isTls: boolean,
-  servers: readonly ServerBlock[],
-): { readonly server: ServerBlock; readonly port: number } | undefined {
+function chosen(key: HostKey, isTls: boolean, servers: readonly ServerBlock[]): Chosen | undefined {
   const ports = servers.flatMap((server) => server.ports).filter((port) => port.isTls === isTls)
   const usual = isTls ? 443 : 80
   const ordered = [...new Set(ports.map(({ port }) => port))].toSorted(
@@ -171,6 +257,24 @@ function chosen(
   if (main === undefined) return undefined
   const server = key.type === 'any' ? defaultOf(main, servers) : serverFor(key, main, servers)
   return server === undefined ? undefined : { server, port: main }
+}
+
+/** A firewall may have kept clients away from some ports. A gateway serves all Apis on the same ones. */
+function sayPorts(servers: readonly ServerBlock[], remarks: Remarks): void {
+  if (servers.every(isLocal)) {
+    remarks.note(
+      'nginx listened on loopback only. Let gateways do the same, with --http 127.0.0.1:8080',
+    )
+  }
+  const isUsual = ({ ports }: ServerBlock): boolean =>
+    ports.some(({ port }) => port === 80 || port === 443)
+  for (const { directive, ports } of servers.some(isUsual)
+    ? servers.filter((each) => !isUsual(each) && !isLocal(each))
+    : []) {
+    remarks.note(
+      `${directive.place}: the server of port ${ports[0]?.port} now shares the ports of all others. If a firewall protected it, add ip-allow`,
+    )
+  }
 }
 
 function sayUnused(
@@ -190,6 +294,11 @@ function sayUnused(
       `no pattern for hosts says ${text}. Name the hosts`,
     )
   }
+  const unset = directive.block?.find(
+    ({ name, args }) => name === 'server_name' && args.some((arg) => /^[^~]*\$\{?[A-Z]/.test(arg)),
+  )
+  if (unset !== undefined)
+    remarks.lost(unset.place, 'has a placeholder. Set it in the environment of the import')
   if (used.has(server)) return
   const isReached = ports.some(({ port }) => defaultOf(port, servers) === server)
   if (names.length > 0 && names.every(({ type }) => type === 'expression')) return
@@ -206,5 +315,14 @@ function bodyFor(server: ServerRoutes): Body {
   const fronts = server.front()
   const { nested, ...others } = fronts[0]?.value ?? {}
   const isAll = fronts.length === 1 && nested !== undefined && Object.keys(others).length === 0
-  return isAll ? nested : place('', fronts.map(asItem), () => true)
+  return isAll ? nested : place('', fronts.map(inlined).map(asItem), () => true)
+}
+
+/** A single location for all paths needs no Api of its own. */
+function inlined({ conditions, value }: Case<Piece>): Case<Piece> {
+  const [only, second] = value.nested ?? []
+  const isPlain = only !== undefined && second === undefined && same(only.spot, { path: '/' })
+  if (!isPlain || (value.rewrite !== undefined && only.value.rewrite !== undefined))
+    return { conditions, value }
+  return { conditions, value: { ...(value.rewrite && { rewrite: value.rewrite }), ...only.value } }
 }

@@ -53,7 +53,8 @@ export function upstreamFor(
         milliseconds(setting(scope, `${prefix}_${name}_timeout`) ?? TIME_DEFAULT) ?? 60_000,
       ),
     )
-  const redirects = redirectsOf(scope, isPathChanged)
+  const redirects = redirectsOf(scope, isPathChanged, remarks)
+  sayIntercepted(scope, remarks)
   return {
     // An address alone is no name that people know.
     name: /^[\d.]+:|^\[|^localhost:/.test(host) ? host : host.replace(/:\d+$/, ''),
@@ -71,11 +72,41 @@ export function upstreamFor(
 }
 
 /** nginx translates whole addresses only, and none with `off` or with a variable in `proxy_pass`. */
-function redirectsOf(scope: Scope, isPathChanged: boolean): 'absolute' | 'keep' | null {
+function redirectsOf(
+  scope: Scope,
+  isPathChanged: boolean,
+  remarks: Remarks,
+): 'absolute' | 'keep' | null {
+  const own = ['proxy_redirect', 'proxy_cookie_path', 'proxy_cookie_domain']
+    .flatMap((name) => closest(scope, name))
+    .filter(({ args }) => args.length > 1)
+  for (const { name, place } of own) {
+    remarks.note(
+      `${place}: ${name} is not read. Raftway translates the target's own host and prefix by itself`,
+    )
+  }
+  if (own.length > 0) return null
   if (setting(scope, 'proxy_redirect') === 'off') return 'keep'
   const pass = closest(scope, 'proxy_pass').at(-1)?.args[0] ?? ''
   if (pass.includes('$')) return 'keep'
   return isPathChanged ? 'absolute' : null
+}
+
+/** With `proxy_intercept_errors`, another location may take requests that the target refuses. */
+function sayIntercepted(scope: Scope, remarks: Remarks): void {
+  if (setting(scope, 'proxy_intercept_errors') !== 'on') return
+  for (const { args, place } of closest(scope, 'error_page')) {
+    const text = 'clients get the errors of the target as they are'
+    if (args.at(-1)?.startsWith('@') === true) remarks.lost(place, text)
+    else remarks.note(`${place}: ${text}`)
+  }
+}
+
+/** Throws Untold if an address still has a placeholder of a template, such as `${APP_HOST}`. */
+export function refuseUnset(address: string, place: string): void {
+  const name = /\$\{?([A-Z][A-Z\d_]*)\b/.exec(address)?.[1]
+  if (name !== undefined)
+    throw new Untold(place, `needs $${name}. Set it in the environment of the import`)
 }
 
 function tlsOf(scope: Scope, remarks: Remarks, place: string): UpstreamSpec['tls'] {
@@ -130,6 +161,7 @@ function poolOf(
   const targets = used.map(({ args: [address = '', ...options], place: at }) => {
     if (address.startsWith('unix:'))
       throw new Untold(at, 'names a Unix socket, which is no target of Raftway')
+    refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
     const hasPort = /:\d+$/.test(address)
     // Without a port nginx uses 80, whatever the scheme.

@@ -21,6 +21,8 @@ export type Known = {
   readonly host: string | null
   /** Then these are not among them. */
   readonly otherHosts: readonly string[]
+  /** No server names the hosts. */
+  readonly isUnknownHost: boolean
   readonly isTls: boolean
   readonly port: number
   readonly serverName: string
@@ -83,7 +85,7 @@ function hostPattern(key: string): string {
 /** Fills in variables of `set` and `map`, and leaves those that differ from request to request. */
 export function expand(text: string, run: Run, place: string): Value {
   const parts: (string | { readonly variable: string })[] = []
-  const pattern = /\$(?:\{(\w+)\}|(\w+))/g
+  const pattern = /\$(?:\{(\w+)\}|(\d|\w+))/g
   let at = 0
   for (const found of text.matchAll(pattern)) {
     parts.push(text.slice(at, found.index), ...valueOf(found[1] ?? found[2] ?? '', run, place))

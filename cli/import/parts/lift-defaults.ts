@@ -2,18 +2,23 @@ import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { sameJson } from '../../../shared/routing/same-json.ts'
 import type { ImportedDefinition } from '../source.ts'
 
-/** Moves plugins and errors that all Apis have alike into `Defaults`. Without any, the definitions stay as they are. */
+/**
+ * Moves plugins and errors that all Apis have alike into `Defaults`. Without any, the definitions stay as they are. Internal Apis
+ * get nothing from `Defaults`, so they keep theirs.
+ */
 export function liftDefaults(
   definitions: readonly ImportedDefinition[],
 ): readonly ImportedDefinition[] {
-  const apis = definitions.flatMap(({ kind, spec }) => (kind === 'Api' ? [spec as ApiSpec] : []))
+  const apis = definitions.filter(isPublicApi).map(({ spec }) => spec as ApiSpec)
   const [first] = apis
   if (first === undefined) return definitions
-  const plugins = Object.entries(first.plugins ?? {}).filter(([name, value]) =>
-    apis.every(({ plugins: others }) =>
-      sameJson((others as Readonly<Record<string, unknown>> | undefined)?.[name], value),
-    ),
-  )
+  const plugins = Object.entries(first.plugins ?? {})
+    .filter(mayBeDefault)
+    .filter(([name, value]) =>
+      apis.every(({ plugins: others }) =>
+        sameJson((others as Readonly<Record<string, unknown>> | undefined)?.[name], value),
+      ),
+    )
   const hasErrors =
     first.errors !== undefined && apis.every(({ errors }) => sameJson(errors, first.errors))
   if (plugins.length === 0 && !hasErrors) return definitions
@@ -34,9 +39,18 @@ export function liftDefaults(
   return [
     { kind: 'Defaults', name: 'default', spec },
     ...definitions.map((definition) =>
-      definition.kind === 'Api'
+      isPublicApi(definition)
         ? { ...definition, spec: without(definition.spec as ApiSpec) }
         : definition,
     ),
   ]
+}
+
+function isPublicApi({ kind, spec }: ImportedDefinition): boolean {
+  return kind === 'Api' && (spec as ApiSpec).internal !== true
+}
+
+/** In `Defaults`, a reply would take the requests of all other Apis, and their targets would get a Secret. */
+function mayBeDefault([name, options]: readonly [string, unknown]): boolean {
+  return name !== 'reply' && !JSON.stringify(options).includes('{{secret.')
 }

@@ -35,6 +35,8 @@ export function locationsOf(server: Scope): readonly Location[] {
     for (const directive of directives) {
       if (directive.name !== 'location') continue
       const location = readLocation(directive, outer)
+      // Within an expression, nginx only tries other expressions.
+      if (outer.kind === 'expression' && location.kind !== 'expression') continue
       all.push(location)
       add(directive.block ?? [], location)
     }
@@ -113,7 +115,7 @@ export function locate(
     if (expression === null) continue
     const { takes } = isWhole ? whole(expression, path) : below(expression, path)
     if (takes === 'some') return null
-    if (takes === 'all') return location
+    if (takes === 'all') return all.some(({ outer }) => outer === location) ? null : location
   }
   return prefix
 }

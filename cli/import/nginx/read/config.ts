@@ -28,6 +28,8 @@ const FOR_TARGETS = /^(?:proxy|reverse-?proxy|common-?proxy)/i
 
 const DEPTH_MAX = 20
 
+type File = ImportInput['files'][number]
+
 /** Reads the configuration with everything that it includes. */
 export function readConfig(input: ImportInput, remarks: Remarks): readonly Directive[] {
   const { files } = input
@@ -36,7 +38,7 @@ export function readConfig(input: ImportInput, remarks: Remarks): readonly Direc
   const reader = new IncludeReader(input, remarks, included)
   const read = (whole.length > 0 ? whole : files).map(({ name, text }) => ({
     name,
-    directives: reader.resolve(parseNginx(text, name), 0),
+    directives: reader.read({ name, text }, []),
   }))
   // In a folder, files that others include are no files of their own.
   return read.filter(({ name }) => !included.has(name)).flatMap(({ directives }) => directives)
@@ -53,19 +55,36 @@ class IncludeReader {
     this.#included = included
   }
 
-  /** Replaces each `include` by what the files hold. One that is missing, and may refuse requests, stays. */
-  resolve(directives: readonly Directive[], depth: number): readonly Directive[] {
+  /** Reads a file with its includes. `outer` are the names of the files that include it. */
+  read({ name, text }: File, outer: readonly string[]): readonly Directive[] {
+    return this.#resolve(parseNginx(this.#filledIn(text), name), [...outer, name])
+  }
+
+  /** Fills in `${APP_PORT}` from the environment, as the Docker image of nginx does with templates. */
+  #filledIn(text: string): string {
+    return text.replaceAll(
+      /\$\{([A-Z][A-Z\d_]*)\}|\$([A-Z][A-Z\d_]*)\b/g,
+      (whole, braced, plain) => {
+        const name = String(braced ?? plain)
+        const value = this.#input.env[name]
+        if (value === undefined || text.includes(`set $${name} `)) return whole
+        this.#remarks.note(`$${name} was filled in from the environment`)
+        return value
+      },
+    )
+  }
+
+  /** Replaces each `include` by what the files hold. A missing file that may refuse requests becomes `missing_file`. */
+  #resolve(directives: readonly Directive[], open: readonly string[]): readonly Directive[] {
     return directives.flatMap((directive): readonly Directive[] => {
       const { args, block, name, place } = directive
       if (name !== 'include') {
-        return [block === null ? directive : { ...directive, block: this.resolve(block, depth) }]
+        return [block === null ? directive : { ...directive, block: this.#resolve(block, open) }]
       }
       const [path = ''] = args
-      const found = depth < DEPTH_MAX ? this.#find(path) : []
-      if (found.length > 0) {
-        return found.flatMap((file) => this.resolve(parseNginx(file.text, file.name), depth + 1))
-      }
-      return this.#missing(path, place)
+      const found = open.length < DEPTH_MAX ? this.#find(path, open) : []
+      if (found.length === 0) return this.#missing(path, place)
+      return found.flatMap((file) => this.read(file, open))
     })
   }
 
@@ -85,12 +104,13 @@ class IncludeReader {
   }
 
   /** A configuration is often copied without its folder, so the end of an absolute path may be enough. */
-  #find(path: string): readonly { readonly name: string; readonly text: string }[] {
+  #find(path: string, open: readonly string[]): readonly File[] {
     const parts = path.split('/').filter((part) => part !== '')
     const ends = path.startsWith('/') ? parts.map((_, at) => parts.slice(at).join('/')) : [path]
     for (const end of [...ends, path]) {
-      const names = /[*?[]/.test(end) ? this.#fitting(end) : [end]
+      const names = /[*?[]/.test(end) ? this.#fitting(end, path) : [end]
       const found = names.flatMap((name) => {
+        if (open.includes(name)) return []
         const text =
           this.#input.files.find((file) => file.name === name)?.text ?? this.#input.read(name)
         return text === undefined ? [] : [{ name, text }]
@@ -101,13 +121,19 @@ class IncludeReader {
     return []
   }
 
-  #fitting(pattern: string): readonly string[] {
+  /** Returns the files that fit `pattern`, which is the end of the path `whole`. */
+  #fitting(pattern: string, whole: string): readonly string[] {
     const source = pattern
       .replaceAll(/[.+^${}()|\\]/g, '\\$&')
       .replaceAll('*', '[^/]*')
       .replaceAll('?', '[^/]')
     const test = new RegExp(`^${source}$`)
     const named = this.#input.files.map(({ name }) => name).filter((name) => test.test(name))
+    // Without its folder, `conf.d/*.conf` fits any file. Then only the files that the user named count, and only once.
+    if (pattern !== whole && !pattern.includes('/')) {
+      const isForServers = /\/(?:conf\.d|http\.d|sites-enabled)\/[^/]*$/.test(whole)
+      return isForServers ? named.filter((name) => !this.#included.has(name)) : []
+    }
     return named.length > 0 ? named : (this.#input.find?.(pattern) ?? [])
   }
 }

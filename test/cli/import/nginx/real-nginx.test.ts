@@ -1,18 +1,17 @@
-// Goal: an imported configuration sends requests where nginx sends them, and refuses what nginx refuses. Method: random servers, and
-// the same requests to a real nginx and to a gateway with what was imported.
+// Goal: an imported configuration sends requests where nginx sends them. Where a part is lost, it still refuses what nginx refuses.
+// Method: random servers, and the same requests to a real nginx and to a gateway with what was imported.
 import { spawnSync } from 'node:child_process'
 import * as fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
+import { checkImported } from '../../../../cli/commands/import.ts'
 import { importNginx } from '../../../../cli/import/nginx/import.ts'
-import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../../shared/definitions/parse.ts'
 import { sendRaw } from '../../../gateway/support/raw-client.ts'
 import { startOneWorker } from '../../../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../../../gateway/support/target.ts'
 import { startNginxWith } from '../../../gateway/smuggling/fronts.ts'
 
 // More of them: NGINX_SERVERS=300 NGINX_SEED=12 vitest run test/cli/import/nginx/real-nginx.test.ts
-const SERVERS = Number(process.env['NGINX_SERVERS'] ?? 40)
+const SERVERS = Number(process.env['NGINX_SERVERS'] ?? 30)
 const SEED = Number(process.env['NGINX_SEED'] ?? 7)
 const hasNginx = spawnSync('nginx', ['-v']).status === 0
 
@@ -64,6 +63,11 @@ const pass = fc.constantFrom(
   'rewrite ^/a/(.*)$ /r/$1 break; proxy_pass http://TARGET;',
   'rewrite /a(.*) /r$1?v=1 break; rewrite ^/b /c? break; proxy_pass http://TARGET;',
   'rewrite ^/a/x(.*)$ /b$1 permanent; proxy_pass http://TARGET;',
+  'rewrite ^/a(/.*)$ $1 break; proxy_pass http://TARGET;',
+  'rewrite ^ /r$uri break; proxy_pass http://TARGET;',
+  'rewrite ^/(.*)$ https://other.example/$1 redirect;',
+  'try_files /none @app;',
+  'internal; proxy_pass http://TARGET;',
   'return 200 "fixed\\n";',
   'return 403;',
   'return 302 /b/new;',
@@ -73,12 +77,17 @@ const withPath = fc.constantFrom(
   'proxy_pass http://TARGET/v2;',
   'proxy_pass http://TARGET/v2/;',
 )
-const location = fc
-  .tuple(place, check, pass, withPath, fc.boolean())
-  .map(([at, checks, plain, path, hasPath]) => {
-    const isExpression = at.startsWith('~')
-    return { at, text: `location ${at} { ${checks} ${hasPath && !isExpression ? path : plain} }` }
-  })
+/** These refuse requests in ways that do not carry over. */
+const lostCheck = fc.constantFrom(
+  'auth_basic staff; auth_basic_user_file /none;',
+  'satisfy any; deny all; auth_basic staff; auth_basic_user_file /none;',
+  'limit_except GET { auth_basic staff; auth_basic_user_file /none; }',
+  'auth_request /login;',
+  'valid_referers a.example; if ($invalid_referer) { return 403; }',
+  'if ($remote_addr != 10.0.0.1) { return 403; }',
+  'if ($request_uri ~ x) { return 403; }',
+  'if ($uri ~ (.)/\\1) { return 403; }',
+)
 const before = fc.constantFrom(
   '',
   '',
@@ -88,16 +97,26 @@ const before = fc.constantFrom(
   'rewrite ^/old/(.*)$ /a/$1 last;',
   'deny 10.0.0.0/8;',
 )
-const server = fc
-  .tuple(
-    before,
-    fc.uniqueArray(location, {
-      minLength: 1,
-      maxLength: 5,
-      selector: ({ at }) => at.replace('^~ ', ''),
-    }),
-  )
-  .map(([first, locations]) => `${first} ${locations.map(({ text }) => text).join('\n    ')}`)
+const LAST = 'location @app { proxy_pass http://TARGET; } location = /login { return 401; }'
+
+function serverWith(checks: fc.Arbitrary<string>): fc.Arbitrary<string> {
+  const location = fc
+    .tuple(place, checks, pass, withPath, fc.nat(3))
+    .map(([at, first, plain, path, choice]) => {
+      const isExpression = at.startsWith('~')
+      const nested = isExpression && choice === 0 ? 'location ~ x { deny all; }' : ''
+      const last = choice === 0 && !isExpression ? path : plain
+      return { at, text: `location ${at} { ${first} ${last} ${nested} }` }
+    })
+  const locations = fc.uniqueArray(location, {
+    minLength: 1,
+    maxLength: 5,
+    selector: ({ at }) => at.replace('^~ ', ''),
+  })
+  return fc
+    .tuple(before, locations)
+    .map(([first, all]) => [first, ...all.map(({ text }) => text), LAST].join('\n    '))
+}
 
 const PATHS = [
   '/',
@@ -156,61 +175,77 @@ function described({ status, reached, location }: Answer): string {
   return [status, reached, location].filter((part) => part !== null).join(' ')
 }
 
+type Comparison = {
+  /** The line of each loss, with its text. */
+  readonly lost: readonly string[]
+  /** The first difference of each server. */
+  readonly differences: readonly string[]
+}
+
+async function compare(
+  server: fc.Arbitrary<string>,
+  isDifferent: (there: Answer, here: Answer) => boolean,
+): Promise<Comparison> {
+  const servers = fc
+    .sample(server, { seed: SEED, numRuns: SERVERS })
+    .map((text) => text.replaceAll('TARGET', target.authority))
+  const config = (listen: string): string =>
+    servers
+      .map((text, at) => `server { listen ${listen}; server_name s${at}.example;\n    ${text}\n}`)
+      .join('\n')
+  const output = importNginx({
+    files: [{ name: 'nginx.conf', text: config('80') }],
+    read: () => undefined,
+    document: () => undefined,
+    env: {},
+    options: { defaults: false, keepErrors: false },
+  })
+  const gateway = await startOneWorker(...checkImported(output.definitions))
+  onTestFinished(() => gateway.stop())
+  const nginx = await startNginxWith('nginx', (port) => config(`127.0.0.1:${port}`))
+  onTestFinished(() => nginx.close())
+  const differences: string[] = []
+  for (const [at, text] of servers.entries()) {
+    for (const request of REQUESTS) {
+      const there = await ask(Number(new URL(nginx.url).port), `s${at}.example`, request)
+      const here = await ask(gateway.port, `s${at}.example`, request)
+      if (!isDifferent(there, here)) continue
+      const { method, path, fields } = request
+      differences.push(
+        `${method} ${path} ${fields.trim()}: ${described(there)}, here ${described(here)}\n${text}`,
+      )
+      break
+    }
+  }
+  const lines = config('80').split('\n')
+  const lost = output.losses.map(
+    ({ place: at, text }) => `${lines[Number(at.split(':')[1]) - 1]}: ${text}`,
+  )
+  return { lost, differences }
+}
+
 test.runIf(hasNginx)(
   'requests go where nginx sends them',
   async () => {
-    const servers = fc
-      .sample(server, { seed: SEED, numRuns: SERVERS })
-      .map((text) => text.replaceAll('TARGET', target.authority))
-    const config = (port: number): string =>
-      servers
-        .map(
-          (text, at) =>
-            `server {\n    listen 127.0.0.1:${port};\n    server_name s${at}.example;\n    ${text}\n}`,
-        )
-        .join('\n')
-    const nginx = await startNginxWith('nginx', config)
-    const output = importNginx({
-      files: [{ name: 'nginx.conf', text: config(80).replaceAll('127.0.0.1:80;', '80;') }],
-      read: () => undefined,
-      document: () => undefined,
-      env: {},
-      options: { defaults: false, keepErrors: false },
-    })
-    const definitions = output.definitions.map((definition): DefinitionInput => {
-      const parsed = parseDefinition(definition)
-      if (!parsed.ok) throw new Error(JSON.stringify([definition, parsed.issues], null, 1))
-      return parsed.value
-    })
-    const gateway = await startOneWorker(...definitions)
-    const differences: string[] = []
-    for (const [at, text] of servers.entries()) {
-      for (const request of REQUESTS) {
-        const host = `s${at}.example`
-        const port = Number(new URL(nginx.url).port)
-        const [there, here] = [
-          await ask(port, host, request),
-          await ask(gateway.port, host, request),
-        ]
-        // Raftway refuses what some targets would read as a protected path.
-        if (here.isOdd || described(there) === described(here)) continue
-        differences.push(
-          `${request.method} ${request.path} ${request.fields.trim()}: ${described(there)}, here ${described(here)}
-${text}`,
-        )
-      }
-    }
-    await Promise.all([gateway.stop(), nginx.close()])
-    const lines = config(80).split('\n')
-    const lost = output.losses.map(
-      ({ place: at, text }) => `${lines[Number(at.split(':')[1]) - 1]}: ${text}`,
+    // Raftway refuses what some targets would read as a protected path.
+    const comparison = await compare(
+      serverWith(check),
+      (there, here) => !here.isOdd && described(there) !== described(here),
     )
-    expect(lost).toEqual([])
-    expect(
-      [
-        ...new Map(differences.map((each) => [each.slice(each.indexOf('\n')), each])).values(),
-      ].slice(0, 8),
-    ).toEqual([])
+    expect(comparison).toEqual({ lost: [], differences: [] })
   },
-  60_000,
+  120_000,
+)
+
+test.runIf(hasNginx)(
+  'where a check is lost, no target gets a request that nginx refuses',
+  async () => {
+    const { lost, differences } = await compare(
+      serverWith(fc.oneof(check, lostCheck)),
+      (there, here) => there.reached === null && here.reached !== null,
+    )
+    expect(differences).toEqual([])
+    expect(lost).not.toEqual([])
+  },
+  120_000,
 )

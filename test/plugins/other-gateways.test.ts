@@ -247,7 +247,7 @@ function rowsOfGuides(): readonly string[] {
     return table.split('\n').map((line) => line.split(' | ')[0]?.replace(/^\| /, '') ?? '')
   }
   return [
-    ...rowsIn('from-other-gateways.md'),
+    ...rowsIn('move-from-api-umbrella.md'),
     ...rowsIn('move-from-tyk.md').map((row) => `Tyk: ${row}`),
   ]
 }

@@ -1,4 +1,5 @@
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
+import { reachableRoutes } from '../parts/reachable-routes.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Loss } from '../source.ts'
 import type { Backend, Placed } from './documents.ts'
@@ -25,9 +26,9 @@ export function apiOf(
 ): RoutesAndPlugins {
   const base = pluginsOf(read.protection, read.settings, parts)
   if (read.unknown !== null) {
-    const routes = prefixes.map(({ frontend }): RouteSpec => ({
+    const routes = prefixes.map(({ frontend, isExact }): RouteSpec => ({
       path: frontend,
-      match: 'text-prefix',
+      match: isExact ? 'exact' : 'text-prefix',
     }))
     return { routes, plugins: { ...base, ...refusal(read.unknown) } }
   }
@@ -40,11 +41,17 @@ export function apiOf(
     for (const at of rewrites.lost) {
       say({ place: `${place}.rewrites.${at}`, kind: 'lost', text: LOST_REWRITE })
     }
-    return routesOf({ prefix, plan, read, parts, base }, rewrites.routes)
+    const own = routesOf({ prefix, plan, read, parts, base }, rewrites.routes)
+    for (const { stricterRewrite: at } of own) {
+      if (at !== undefined)
+        say({ place: `${place}.rewrites.${at}`, kind: 'changed', text: STRICTER })
+    }
+    return own
   })
   return withSharedPlugins(routes, base)
 }
 
+const STRICTER = 'rules fit some of its paths, and now protect all of them'
 const LOST_REWRITE =
   'another rewrite touches the same paths, or no route can say it: the path stays as it is'
 
@@ -57,10 +64,12 @@ function withSharedPlugins(routes: readonly FullRoute[], base: Plugins): RoutesA
   )
   const common = isShared || headers === undefined ? base : others
   return {
-    routes: routes.map(({ route, plugins }) => {
-      const own = differences(common, plugins)
-      return Object.keys(own).length === 0 ? route : { ...route, plugins: own }
-    }),
+    routes: reachableRoutes(
+      routes.map(({ route, plugins }) => {
+        const own = differences(common, plugins)
+        return Object.keys(own).length === 0 ? route : { ...route, plugins: own }
+      }),
+    ),
     plugins: common,
   }
 }

@@ -96,7 +96,7 @@ const documentSchema = z.looseObject({
 export type Placed<T> = { readonly place: string; readonly value: T }
 
 export type Backend = Readonly<z.infer<typeof backendSchema>>
-type Website = Readonly<z.infer<typeof websiteSchema>>
+export type Website = Readonly<z.infer<typeof websiteSchema>>
 export type Rewrite = Readonly<z.infer<typeof rewriteSchema>>
 type HostOptions = NonNullable<z.infer<typeof documentSchema>['hosts']>[number]
 type Document = z.infer<typeof documentSchema>
@@ -137,6 +137,10 @@ export function readOriginal({ files }: Pick<ImportInput, 'files'>): Original {
         ]
       : [],
   )
+  if (options.every(({ value }) => !(value.apis ?? value.website_backends ?? value.users))) {
+    const cure = 'has no `apis`, `website_backends` or `users`. Export them from the admin API'
+    throw new ImportFault(files[0]?.name ?? '', cure)
+  }
   return {
     backends: all('apis', ({ apis }) => apis).filter(isThere),
     websites: all('website_backends', (document) => document.website_backends).filter(isThere),

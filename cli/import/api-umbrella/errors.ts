@@ -84,7 +84,7 @@ const ERRORS: Readonly<
 export function errorsOf(
   settings: Settings,
   keepErrors: boolean,
-): { readonly errors: ApiErrors | null; readonly lost: readonly string[] } {
+): { readonly errors: ApiErrors; readonly lost: readonly string[] } {
   const lost: string[] = []
   const given = (settings.error_data ?? {}) as Readonly<Record<string, Members | undefined>>
   const common = textsOf(given['common'])
@@ -117,7 +117,8 @@ export function errorsOf(
   }
   const all = { data, templates, messages, codes, statuses }
   const errors = Object.fromEntries(Object.entries(all).filter(([, members]) => says(members)))
-  return { errors: says(errors) ? errors : null, lost }
+  // Pages read errors such as 429 by this header.
+  return { errors: { headers: { 'Access-Control-Allow-Origin': '*' }, ...errors }, lost }
 }
 
 type Escaping = Parameters<typeof errorTemplateFault>[1]

@@ -16,6 +16,21 @@ export function hostOf(host: string | null | undefined): string {
   return text === '' ? '*' : text
 }
 
+/**
+ * Returns the hosts that a backend or website of `host` serves, with what adds to its order there. Those of the default host
+ * also serve all other hosts, but lose against backends that name them. `all` are the hosts of all backends and websites.
+ */
+export function servedHosts(
+  host: string,
+  defaultHost: string | null,
+  all: readonly string[],
+): readonly { readonly host: string; readonly delay: number }[] {
+  if (host !== defaultHost || host === '*') return [{ host, delay: 0 }]
+  const any = { host: '*', delay: 2 ** 40 }
+  const hasRivals = all.some((other) => other !== host && takesHost(other, host))
+  return hasRivals ? [{ host, delay: 0 }, any] : [any]
+}
+
 /** Whether a host pattern takes every host that another one takes. */
 export function takesHost(wide: string, narrow: string): boolean {
   if (wide === '*' || wide === narrow) return true

@@ -1,6 +1,8 @@
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
+import { shareUpstreams } from '../parts/share-upstreams.ts'
 import type {
   ImportedComment,
   ImportedDefinition,
@@ -12,9 +14,16 @@ import { apiOf } from './backend.ts'
 import { readBackend } from './read-backend.ts'
 import type { Prefix } from './routes.ts'
 import { targetUrl, upstreamOf } from './upstream.ts'
-import { readOriginal, type Backend, type Original, type Placed } from './documents.ts'
+import {
+  readOriginal,
+  type Backend,
+  type Original,
+  type Placed,
+  type Website,
+} from './documents.ts'
 import { errorsOf } from './errors.ts'
-import { hostOf, placesOf, takesHost, type Entry } from './hosts.ts'
+import { certificatesOf, withHostOptions } from './host-options.ts'
+import { hostOf, placesOf, servedHosts, takesHost, type Entry } from './hosts.ts'
 import { keyPlacesOf, timeoutsOf } from './options.ts'
 import type { PluginParts } from './plugins.ts'
 import { DEFAULT_SETTINGS, inherit } from './settings.ts'
@@ -31,17 +40,23 @@ export function importApiUmbrella(input: ImportInput): ImportOutput {
     keyPlaces: keyPlacesOf(original, say),
     secretFor: (value) => secrets.nameFor(value),
   }
-  const context: Context = { original, input, names, parts, say }
-  const apis = [...backendApis(context), ...websiteApis(context)]
+  const context: Context = { original, input, names, parts, say, ...placedOf(original) }
+  const certificates = certificatesOf(original, input, say)
+  const apis = shareUpstreams(
+    [...backendApis(context), ...websiteApis(context)].map((api) => withHostOptions(api, original)),
+  )
   const users = consumersOf(original.users, say)
+  const definitions = [...certificates, ...secrets.definitions(), ...apis, ...users]
   return {
-    definitions: [...secrets.definitions(), ...apis, ...users],
+    definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
     losses: [...losses.values()],
     notes: notesOf(original),
   }
 }
 
 type Context = {
+  readonly entries: readonly BackendEntry[]
+  readonly sites: readonly Site[]
   readonly original: Original
   readonly input: ImportInput
   readonly names: Names
@@ -72,32 +87,51 @@ class Secrets {
   }
 }
 
-/** A prefix of a backend, and where it stands. */
-type BackendEntry = Entry & { readonly backend: Placed<Backend>; readonly target: string }
+/** A prefix of a backend, and where it stands. `at` is its index in `url_matches`. */
+type BackendEntry = Entry & {
+  readonly backend: Placed<Backend>
+  readonly target: string
+  readonly at: number
+}
 
-function entriesOf({ backends }: Original): readonly BackendEntry[] {
-  return backends.flatMap((backend, at) => {
+/** A website on one host. */
+type Site = Placed<Website> & { readonly host: string }
+
+function placedOf({ backends, hosts, websites }: Original): Pick<Context, 'entries' | 'sites'> {
+  const usual = hosts.find(({ value }) => value.default === true)?.value.hostname
+  const all = [...backends, ...websites].map(({ value }) => hostOf(value.frontend_host))
+  const hostsOf = (value: Backend | Website): ReturnType<typeof servedHosts> =>
+    servedHosts(hostOf(value.frontend_host), usual === undefined ? null : hostOf(usual), all)
+  const entries = backends.flatMap((backend, index) => {
     const { value } = backend
-    return (value.url_matches ?? []).map((match) => ({
-      host: hostOf(value.frontend_host),
-      prefix: match.frontend_prefix,
-      target: match.backend_prefix ?? match.frontend_prefix,
-      isExact: match.exact_match === true,
-      order: value.created_order ?? value.sort_order ?? at,
-      backend,
-    }))
+    return hostsOf(value).flatMap(({ host, delay }) =>
+      (value.url_matches ?? []).map((match, at) => ({
+        host,
+        prefix: match.frontend_prefix,
+        target: match.backend_prefix ?? match.frontend_prefix,
+        isExact: match.exact_match === true,
+        order: (value.created_order ?? value.sort_order ?? index) + delay,
+        backend,
+        at,
+      })),
+    )
   })
+  const sites = websites.flatMap((site) =>
+    hostsOf(site.value).map(({ host }) => ({ ...site, host })),
+  )
+  return { entries, sites }
 }
 
 function backendApis(context: Context): readonly ImportedDefinition[] {
-  const { original, say } = context
-  const entries = entriesOf(original)
-  const websites = original.websites.map(({ value }) => hostOf(value.frontend_host))
-  const places = placesOf(entries, websites)
+  const { entries, original, say, sites } = context
+  const places = placesOf(
+    entries,
+    sites.map(({ host }) => host),
+  )
   return original.backends.flatMap((backend) => {
     const own = entries.filter((entry) => entry.backend === backend)
     const reached = own.filter((entry) => places.get(entry)?.length !== 0)
-    if (reached.length === 0) {
+    if (own.length > 0 && reached.length === 0) {
       say({
         place: backend.place,
         kind: 'lost',
@@ -105,14 +139,10 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
       })
       return []
     }
-    for (const [at, entry] of own.entries()) {
-      if (reached.includes(entry)) continue
-      const place = `${backend.place}.url_matches.${at}`
-      say({
-        place,
-        kind: 'lost',
-        text: 'an older backend has the same prefix, and takes its requests',
-      })
+    for (const { at } of own) {
+      if (reached.some((entry) => entry.at === at)) continue
+      const text = 'an older backend has the same prefix, and takes its requests'
+      say({ place: `${backend.place}.url_matches.${at}`, kind: 'lost', text })
     }
     // Prefixes that stand on the same hosts are one Api. Nearly always that is the whole backend.
     const byHosts = Map.groupBy(reached, (entry) => [...(places.get(entry) ?? [])].sort().join())
@@ -129,14 +159,16 @@ function apisOnHosts(
   backend: Placed<Backend>,
   entries: readonly BackendEntry[],
   hosts: readonly string[],
-  { original, input, names, parts, say }: Context,
+  context: Context,
 ): readonly ImportedDefinition[] {
+  const { original, input, names, parts, say } = context
   const defaults = inherit(DEFAULT_SETTINGS, original.defaults?.value)
   const read = readBackend(backend, defaults, say)
-  const prefixes = entries.map(({ prefix, target, isExact }): Prefix => ({
-    frontend: prefix,
-    backend: target,
-    isExact,
+  const prefixes = entries.map((entry): Prefix => ({
+    frontend: entry.prefix,
+    backend: entry.target,
+    isExact: entry.isExact,
+    isShared: isShared(entry, context),
   }))
   const { routes, plugins } = apiOf(backend, read, prefixes, { parts, say })
   const { errors, lost } = errorsOf(read.settings, input.options.keepErrors)
@@ -150,61 +182,80 @@ function apisOnHosts(
   }
   const upstream = upstreamOf(backend, timeoutsOf(original), say)
   const named = hosts.filter((host) => host !== '*')
-  const isShared = sharesPaths(entries, original)
   const lists = [...(hosts.includes('*') ? [null] : []), ...(named.length === 0 ? [] : [named])]
   return lists.map((list): ImportedDefinition => {
     const whole: Omit<ApiSpec, 'upstream'> & { readonly upstream: UpstreamSpec } = {
       ...(list === null ? {} : { hosts: list }),
       routes,
-      ...(isShared ? { ambiguousPaths: 'count' as const } : {}),
       upstream,
       plugins,
-      ...(errors === null ? {} : { errors }),
+      errors,
     }
     const name = names.take(backend.value.name ?? '', 'api')
     return {
       kind: 'Api',
       name,
       spec: whole,
-      comments: isShared ? [SHARED_PATHS] : [],
+      comments: commentsOn(routes),
     }
   })
 }
 
-const SHARED_PATHS: ImportedComment = {
-  path: ['spec', 'ambiguousPaths'],
-  text: 'Another backend or website takes the path without its final slash. "refuse" would close it.',
+/** Comments on the routes that say `ambiguousPaths`. */
+function commentsOn(routes: ApiSpec['routes']): readonly ImportedComment[] {
+  const text =
+    'Another backend or website takes the path without its final slash. "refuse" would close it.'
+  return routes.flatMap(({ ambiguousPaths }, at) =>
+    ambiguousPaths === undefined ? [] : [{ path: ['spec', 'routes', at, 'ambiguousPaths'], text }],
+  )
 }
 
-/** Whether something else takes `/a` on the hosts of a backend that takes `/a/`. */
-function sharesPaths(entries: readonly BackendEntry[], original: Original): boolean {
-  const others = [
-    ...entriesOf(original).filter(({ backend }) => backend !== entries[0]?.backend),
-    ...original.websites.map(({ value }) => ({ host: hostOf(value.frontend_host), prefix: '/' })),
-  ]
-  return entries.some(({ host, prefix }) =>
-    others.some(
-      (other) =>
-        prefix.endsWith('/') &&
-        prefix.slice(0, -1).startsWith(other.prefix) &&
-        (takesHost(other.host, host) || takesHost(host, other.host)),
-    ),
+/**
+ * Whether another server takes `/a` where a backend takes `/a/`. If its own server does, odd spellings must stay refused: they
+ * would get past its checks.
+ */
+function isShared({ backend, host, prefix }: BackendEntry, { entries, sites }: Context): boolean {
+  const takers = [
+    ...entries.map((entry) => ({ ...entry, servers: serversOf(entry.backend.value) })),
+    ...sites.map((site) => ({
+      ...site,
+      prefix: '/',
+      servers: [`${site.value.server_host}:${site.value.server_port}`],
+    })),
+  ].filter(
+    (other) =>
+      prefix.endsWith('/') &&
+      prefix.slice(0, -1).startsWith(other.prefix) &&
+      (takesHost(other.host, host) || takesHost(host, other.host)),
   )
+  const own = serversOf(backend.value)
+  return (
+    takers.length > 0 &&
+    !takers.some(({ servers }) => servers.some((server) => own.includes(server)))
+  )
+}
+
+function serversOf({ servers }: Backend): readonly string[] {
+  return (servers ?? []).map(({ host, port }) => `${host}:${port}`)
 }
 
 /** Websites get what no backend takes. */
-function websiteApis({ original, names, say }: Context): readonly ImportedDefinition[] {
-  const wholeHosts = entriesOf(original).flatMap(({ host, prefix, isExact }) =>
+function websiteApis({
+  entries,
+  names,
+  original,
+  say,
+  sites,
+}: Context): readonly ImportedDefinition[] {
+  const wholeHosts = entries.flatMap(({ host, prefix, isExact }) =>
     prefix === '/' && !isExact ? [host] : [],
   )
-  const hosts = original.websites.map(({ value }) => hostOf(value.frontend_host))
-  return original.websites.flatMap(({ place, value }, at) => {
-    const host = hosts[at] ?? '*'
+  return sites.flatMap(({ host, place, value }, at) => {
     // The one with the longest text wins, and of equal ones the first.
     const isHidden =
       wholeHosts.some((wide) => takesHost(wide, host)) ||
-      hosts.some(
-        (other, by) =>
+      sites.some(
+        ({ host: other }, by) =>
           takesHost(other, host) && (other.length > host.length || (other === host && by < at)),
       )
     if (isHidden) {
@@ -233,11 +284,15 @@ function websiteApis({ original, names, say }: Context): readonly ImportedDefini
   })
 }
 
-function notesOf({ backends, websites, users }: Original): readonly string[] {
+function notesOf({ backends, options, websites, users }: Original): readonly string[] {
+  const proxies = options.flatMap(({ value }) => value.router?.trusted_proxies ?? [])
   const isTls = backends.filter(({ value }) => value.backend_protocol === 'https')
   return [
     'the admin API also shows edits that nobody has published; compare if some are waiting',
-    'name the load balancer in --trusted-proxies of the gateways, or its requests count as http',
+    proxies.length === 0
+      ? 'name the load balancer in --trusted-proxies of the gateways, or its requests count as http'
+      : `start gateways with --trusted-proxies ${proxies.join(',')}`,
+    'admins, analytics, the sign-up form and its mails do not carry over. Targets now also get cookies of web analytics',
     ...(isTls.length === 0
       ? []
       : [

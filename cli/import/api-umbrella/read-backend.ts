@@ -4,7 +4,7 @@ import { lostHeaders } from './headers.ts'
 import { protectionOf, type Protection } from './protection.ts'
 import { queryEdits } from './query.ts'
 import type { Rule } from './rules.ts'
-import { inherit, unknownMembers, type Settings } from './settings.ts'
+import { inherit, says, unknownMembers, type Settings } from './settings.ts'
 
 /** A backend, read for all of its Apis. */
 export type ReadBackend = {
@@ -26,6 +26,11 @@ export function readBackend(
   sayLost(`${place}.settings`, value.settings, say)
   const rules = (value.sub_settings ?? []).map((rule, at): Rule => {
     sayLost(`${place}.sub_settings.${at}.settings`, rule.settings, say)
+    for (const member of ['error_data', 'error_templates'] as const) {
+      if (!says(rule.settings?.[member])) continue
+      const text = 'errors are the same for all paths of an Api'
+      say({ place: `${place}.sub_settings.${at}.settings.${member}`, kind: 'lost', text })
+    }
     const own = inherit(settings, rule.settings)
     const method = (rule.http_method ?? 'any').toUpperCase()
     return {

@@ -2,7 +2,7 @@ import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { REWRITE_REGEX_SIZE_MAX } from '../../../shared/limits/limits.ts'
 import type { Rewrite } from './documents.ts'
-import { parsePattern } from './pattern.ts'
+import { parsePattern, printPattern, sequenceOf, type Pattern } from './pattern.ts'
 import { fitBelow } from './rest-of-path.ts'
 import { quoted } from './rules.ts'
 
@@ -14,7 +14,7 @@ export type RewriteRoute = {
   readonly head: string
 }
 
-type Prefixes = { readonly frontend: string; readonly backend: string }
+type Prefixes = { readonly frontend: string; readonly backend: string; readonly isExact: boolean }
 
 /**
  * Turns rewrites into routes below a prefix. They see the path after the prefix was replaced, one after the other. So a route
@@ -73,27 +73,72 @@ function routeOf(rewrite: Rewrite, at: number, prefixes: Prefixes): RewriteRoute
     rewrite.matcher_type === 'regex'
       ? byExpression(rewrite, prefixes)
       : byTemplate(rewrite, prefixes)
-  return typeof read === 'string'
-    ? read
-    : { at, head: read.head, route: { ...read.route, ...methods } }
+  if (typeof read === 'string') return read
+  // The route would take longer paths than the prefix does.
+  if (prefixes.isExact) return read.head === '' ? 'lost' : 'idle'
+  return { at, head: read.head, route: { ...read.route, ...methods } }
 }
 
 type Read = Omit<RewriteRoute, 'at'> | 'lost' | 'idle'
 
-function byExpression(rewrite: Rewrite, { frontend, backend }: Prefixes): Read {
+function byExpression(rewrite: Rewrite, prefixes: Prefixes): Read {
+  const { frontend, backend } = prefixes
   const { frontend_matcher: source, backend_replacement: replacement } = rewrite
   const parsed = parsePattern(source)
   if (parsed.pattern === null) return 'lost'
   const fit = fitBelow(parsed.pattern, backend)
   if (fit.rest.type === 'never') return fit.isTight ? 'idle' : 'lost'
-  const rest = behindPrefix(source, backend)
-  if (rest === null) return 'lost'
-  const path = `^${quoted(frontend)}(?i:${rest})`
   const to = replacement.replaceAll(/\$\{(\d+)\}/g, '$$$1')
+  const rest = behindPrefix(source, backend)
+  if (rest === null) {
+    const changed = anywhere({ source, pattern: parsed.pattern, to }, prefixes)
+    const path = `^${quoted(frontend)}(?i:${printPattern(fit.rest)})`
+    return changed === null
+      ? 'lost'
+      : { route: { path, match: 'regex', rewrite: changed }, head: '' }
+  }
+  const path = `^${quoted(frontend)}(?i:${rest})`
   const compiled = compileRegex(path, REWRITE_REGEX_SIZE_MAX)
   if (!compiled.ok || !to.startsWith('/') || to.includes('{{')) return 'lost'
   const head = /^[^\\()[\]{}.*+?^$|]*(?![*?{])/.exec(rest)?.[0] ?? ''
   return { route: { path, match: 'regex', rewrite: { regex: path, to } }, head }
+}
+
+/**
+ * Returns the `rewrite` for an expression that may match anywhere in the path. Null: it may match in the part of the backend's
+ * prefix that clients do not send, or it is about the query.
+ */
+function anywhere(
+  {
+    source,
+    pattern,
+    to,
+  }: { readonly source: string; readonly pattern: Pattern; readonly to: string },
+  { frontend, backend }: Prefixes,
+): { readonly regex: string; readonly to: string } | null {
+  let shared = 0
+  while (shared < frontend.length && frontend.at(-1 - shared) === backend.at(-1 - shared)) shared++
+  const [front = '', back = ''] = [frontend, backend].map((text) =>
+    text.slice(0, text.length - shared),
+  )
+  const atStart = sequenceOf([{ type: 'begin' }, pattern])
+  const isInPrefix = Array.from(back).some(
+    (_, at) => fitBelow(atStart, backend.slice(at)).rest.type !== 'never',
+  )
+  const isAnchored = /(?<![[\\])\^/.test(source)
+  if (
+    isInPrefix ||
+    (isAnchored && back + front !== '') ||
+    /[=&]|\\\?/.test(source) ||
+    /^\d|\$[09]|\{\{/.test(to)
+  )
+    return null
+  const regex = `^${quoted(front)}(.*?)(?i:${source})`
+  if (!compileRegex(regex, REWRITE_REGEX_SIZE_MAX).ok) return null
+  return {
+    regex,
+    to: `${back}$1${to.replaceAll(/\$(\d)/g, (_, group: string) => `$${Number(group) + 1}`)}`,
+  }
 }
 
 /** Returns what follows a text in an expression that begins with it. Null: it does not, or not plainly. */

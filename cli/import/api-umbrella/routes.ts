@@ -3,7 +3,7 @@ import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { ReadBackend } from './read-backend.ts'
 import { pluginsOf, type PluginParts, type Plugins } from './plugins.ts'
-import { bothOf, type Protection } from './protection.ts'
+import { bothOf, covers, type Protection } from './protection.ts'
 import { queryEdits } from './query.ts'
 import type { RewriteRoute } from './rewrites.ts'
 import { areApart, headOf, quoted, type PlannedRule, type RulePlan } from './rules.ts'
@@ -14,10 +14,17 @@ export type Prefix = {
   readonly frontend: string
   readonly backend: string
   readonly isExact: boolean
+  /** Another server takes the prefix without its final slash. */
+  readonly isShared: boolean
 }
 
 /** A route with every plugin that holds for it. */
-export type FullRoute = { readonly route: RouteSpec; readonly plugins: Plugins }
+export type FullRoute = {
+  readonly route: RouteSpec
+  readonly plugins: Plugins
+  /** Index of the route's rewrite, if the route protects some paths more than the original. */
+  readonly stricterRewrite?: number
+}
 
 export type PrefixContext = {
   readonly prefix: Prefix
@@ -35,7 +42,7 @@ export function routesOf(
   return [
     baseRoute(context),
     ...ruleRoutes(context),
-    ...rewrites.map((route) => rewriteRoute(route, context)),
+    ...rewrites.flatMap((route) => rewriteRoutes(route, context)),
   ]
 }
 
@@ -45,6 +52,7 @@ function baseRoute({ prefix, plan, read, base }: PrefixContext): FullRoute {
   const route: RouteSpec = {
     path: frontend,
     ...(match === 'text-prefix' && frontend === '/' ? {} : { match }),
+    ...(prefix.isShared && { ambiguousPaths: 'count' }),
     ...rewriteOf(prefix, read.settings, 'prefix'),
   }
   return { route, plugins: { ...base, ...guardOf(plan, read, Infinity, prefix) } }
@@ -77,7 +85,8 @@ function ruleRoutes(context: PrefixContext): readonly FullRoute[] {
     }),
   )
   return plan.routes.flatMap((rule, at) => {
-    const order = isOrdered ? {} : { priority: plan.routes.length - at }
+    if (prefix.isExact && !new RegExp(`^(?:${rule.rest})`).test('')) return []
+    const order = isOrdered && !prefix.isExact ? {} : { priority: plan.routes.length - at }
     // A route with methods goes before one without. So a rule for all methods needs a route for those of later rules.
     const later = plan.routes
       .slice(at + 1)
@@ -90,8 +99,7 @@ function ruleRoutes(context: PrefixContext): readonly FullRoute[] {
     ]
     return variants.map((variant): FullRoute => ({
       route: {
-        path,
-        match: 'regex',
+        ...(prefix.isExact ? { path: prefix.frontend, match: 'exact' } : { path, match: 'regex' }),
         ...variant,
         ...order,
         ...rewriteOf(prefix, rule.settings, 'regex'),
@@ -123,36 +131,53 @@ function pathOf(frontend: string, rest: string): string {
   return isLonger ? `${start}(?:\\b|\\B)(?i:${rest})` : path
 }
 
-/** A route for a rewrite. It gets the protection of every rule that may hold for its paths. */
-function rewriteRoute({ head, route }: RewriteRoute, context: PrefixContext): FullRoute {
-  const { plan, read } = context
-  const [method = null] = route.methods ?? []
+/** The routes of a rewrite: one for each method that has rules of its own for these paths. */
+function rewriteRoutes(rewrite: RewriteRoute, context: PrefixContext): readonly FullRoute[] {
+  const { head, route } = rewrite
   const text = head.toLowerCase()
-  const base = { at: Infinity, ...read }
-  const candidates: Pick<PlannedRule, 'at' | 'protection' | 'settings'>[] = []
-  for (const rule of [...plan.routes, null]) {
-    if (rule === null) {
-      candidates.push(base)
-      break
-    }
-    const rest = headOf(rule.rest)
-    const isOther = rule.method !== null && method !== null && rule.method !== method
-    if (isOther || (!rest.startsWith(text) && !text.startsWith(rest))) continue
-    candidates.push(rule)
-    const takesAll = text.startsWith(rest) && rest === rule.rest.toLowerCase()
-    if (takesAll && (rule.method === null || rule.method === method)) break
-  }
+  const rules = context.plan.routes.filter(
+    ({ rest }) => headOf(rest).startsWith(text) || text.startsWith(headOf(rest)),
+  )
+  const methods = route.methods ?? [...new Set([...rules.map(({ method }) => method), null])]
+  // An expression for a rule has the same fixed text as one for a rewrite.
+  const order =
+    rules.length > 0 && route.match === 'regex' ? { priority: context.plan.routes.length + 1 } : {}
+  return methods.map((method) => {
+    const own = rules.filter((rule) => rule.method === null || rule.method === method)
+    const variant = { ...route, ...(method !== null && { methods: [method] }), ...order }
+    return rewriteRoute({ ...rewrite, route: variant }, own, context)
+  })
+}
+
+/** A route for a rewrite. It gets the protection of every rule that may hold for its paths. */
+function rewriteRoute(
+  { at, head, route }: RewriteRoute,
+  rules: readonly PlannedRule[],
+  context: PrefixContext,
+): FullRoute {
+  const base = { at: Infinity, ...context.read }
+  const last = rules.findIndex(
+    ({ rest }) =>
+      headOf(rest) === rest.toLowerCase() && head.toLowerCase().startsWith(headOf(rest)),
+  )
+  const candidates = last < 0 ? [...rules, base] : rules.slice(0, last + 1)
   const [first = base] = candidates
   const protection = candidates.reduce<Protection | null>(
     (all, each) => all && each.protection && bothOf(all, each.protection),
     first.protection,
   )
+  const isSame = candidates.every(
+    (each) => each.protection && protection && covers(each.protection, protection),
+  )
   // Templates replace the whole address, with what was appended.
   const query = route.match === 'regex' ? queryEdits(first.settings.append_query_string) : null
-  const rewrite = { ...route.rewrite, ...query }
   return {
-    route: { ...route, rewrite },
-    plugins: pluginsOfRule({ ...first, at: Infinity, protection }, context),
+    route: { ...route, rewrite: { ...route.rewrite, ...query } },
+    plugins: pluginsOfRule(
+      { ...first, at: candidates.at(-1)?.at ?? Infinity, protection },
+      context,
+    ),
+    ...(!isSame && { stricterRewrite: at }),
   }
 }
 

@@ -35,8 +35,6 @@ export type RulePlan = {
     readonly kind: 'lost' | 'changed'
     readonly text: string
   }[]
-  /** Rules that never fit below this prefix. */
-  readonly idle: readonly number[]
 }
 
 /**
@@ -51,14 +49,10 @@ export function planRules(
   const routes: PlannedRule[] = []
   const byQuery: number[] = []
   const losses: RulePlan['losses'][number][] = []
-  const idle: number[] = []
   // From the last to the first, so that it is known which ones a rule would leave its requests to.
   for (const [at, rule] of [...rules.entries()].reverse()) {
     const fit = fitOf(rule.expression, backendPrefix)
-    if (fit.rest === null && fit.isTight) {
-      idle.unshift(at)
-      continue
-    }
+    if (fit.rest === null && fit.isTight) continue
     const { rest } = fit
     const others = routes.filter((other) => rest === null || !areApart(other, { ...rule, rest }))
     const behind = [base, ...others.map(({ protection }) => protection)]
@@ -82,7 +76,7 @@ export function planRules(
       losses.push({ at, kind: 'changed', text: fit.isParsed ? MORE_END : MORE_LOOKAHEAD })
     }
   }
-  return { routes, byQuery, losses: losses.reverse(), idle }
+  return { routes, byQuery, losses: losses.reverse() }
 }
 
 const LOST_END =

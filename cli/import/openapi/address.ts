@@ -4,6 +4,8 @@ export type Address = {
   readonly origin: string
   /** Without a slash at its end: empty, or `/api/v1`. */
   readonly path: string
+  /** As written, for addresses that are whole: `/`, or `/api/v1/`. */
+  readonly wholePath: string
   /** Without the question mark. */
   readonly query: string
   readonly isHttp2: boolean
@@ -28,6 +30,7 @@ export function addressOf(text: string): Address | null {
   return {
     origin: url.origin,
     path: withoutFinalSlash(url.pathname),
+    wholePath: url.pathname,
     query: url.search.slice(1),
     isHttp2: scheme.startsWith('grpc'),
   }

@@ -1,6 +1,9 @@
+import { methodSchema } from '../../../shared/definitions/common.ts'
 import { memberOf } from '../../../shared/openapi/json.ts'
+import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
-import type { ImportInput, ImportOutput, Loss } from '../source.ts'
+import { shareUpstreams } from '../parts/share-upstreams.ts'
+import { ImportFault, type ImportInput, type ImportOutput, type Loss } from '../source.ts'
 import { isForAmazon, readAmazon } from './amazon/amazon.ts'
 import { apisOf } from './api.ts'
 import type { Fault } from './checks.ts'
@@ -27,6 +30,12 @@ export function importOpenapi(input: ImportInput): ImportOutput {
   const routes = new Map<string, string>()
   const outputs = documents.map((document): ImportOutput => {
     const { operations, faults } = listedOperations(document, input)
+    if (operations.length + faults.length === 0 && documents.length === 1) {
+      throw new ImportFault(
+        document.placeOf('paths'),
+        'has no operation, so there is nothing to serve',
+      )
+    }
     const title = textOf(membersOf(document.root['info'])['title'])
     const whole = read(document, operations, { input, api: title })
     // A single Api needs no host to be told from others.
@@ -43,8 +52,9 @@ export function importOpenapi(input: ImportInput): ImportOutput {
       notes: reading.notes,
     }
   })
+  const definitions = shareUpstreams(outputs.flatMap((output) => output.definitions))
   return {
-    definitions: outputs.flatMap(({ definitions }) => definitions),
+    definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
     losses: outputs.flatMap(({ losses }) => losses),
     notes: [...new Set(outputs.flatMap(({ notes }) => notes))],
   }
@@ -103,7 +113,14 @@ function listedOperations(
           : other === undefined
             ? null
             : `no request can be told from one to ${other}`
-    if (text === null && item !== null) return operationsOf(path, item, document)
+    if (text === null && item !== null) {
+      return operationsOf(path, item, document).filter((operation) => {
+        const isValid = methodSchema.safeParse(operation.method ?? 'GET').success
+        if (!isValid)
+          faults.push({ place: operation.place, text: 'routes have methods in upper case only' })
+        return isValid
+      })
+    }
     faults.push({ place, text: text ?? '' })
     return [{ path, method: null, item: {}, value: {}, place, isLost: true }]
   })

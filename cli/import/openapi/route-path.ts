@@ -16,7 +16,8 @@ type Piece = { readonly text: string } | { readonly name: string; readonly isRes
 
 /** Returns the path of a route for `base` and a path template. Null: the template is malformed. */
 export function routePath(base: string, template: string): RoutePath | null {
-  const [path = '', ...query] = template.split('?')
+  // Some documents tell operations apart by a fragment, which no request has.
+  const [path = '', ...query] = template.replace(/#.*/, '').split('?')
   const pieces = piecesOf(base, path)
   if (pieces === null) return null
   const conditions = queryOf(query.join('?'))

@@ -100,10 +100,12 @@ export function urlOf(server: unknown): string {
   const url = textOf(memberOf(server, 'url'))
   // Some write `localhost:8080/v1`.
   const whole = /^[\w.-]+:\d+(\/|$)/.test(url) ? `//${url}` : url
-  return whole.replaceAll(/\{([^{}]+)\}/g, (variable, name: string) => {
+  const filled = whole.replaceAll(/\{([^{}]+)\}/g, (variable, name: string) => {
     const usual = memberOf(memberOf(variables, name), 'default')
     return usual === undefined ? variable : textOf(usual)
   })
+  // Amazon exports `/{basePath}` with the default `/prod`.
+  return filled.replaceAll(/(?<=[^:/])\/\/+/g, '/')
 }
 
 function isRelative(url: string): boolean {

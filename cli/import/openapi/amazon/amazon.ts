@@ -68,7 +68,7 @@ export function readAmazon(
     losses.push(...checks.faults)
     const name = `${PREFIX}integration`
     const given = followed(value[name], document, input) ?? {}
-    const integration = integrationOf(given, path, `${place}.${name}`)
+    const integration = integrationOf(given, path, method, `${place}.${name}`)
     if ('text' in integration) return lost([integration], integration.place)
     const { address, rewrite } = integration
     const upstream = upstreamOf(address, { timeouts: { requestMs: integration.timeoutMs } })

@@ -12,8 +12,13 @@ type Integration = {
 
 const TIMEOUT_MS = 29_000
 
-/** Returns where an operation leads: a URL, with parameters of the path in it. Or why it leads nowhere. */
-export function integrationOf(given: Members, path: RoutePath, place: string): Integration | Fault {
+/** Returns where an operation leads: a URL, with parameters of the path in it. Or why it leads nowhere. `own` is the operation's method. */
+export function integrationOf(
+  given: Members,
+  path: RoutePath,
+  own: string | null,
+  place: string,
+): Integration | Fault {
   const type = textOf(given['type']).toLowerCase()
   if (type !== 'http_proxy') {
     const text =
@@ -40,12 +45,12 @@ export function integrationOf(given: Members, path: RoutePath, place: string): I
     return { place: `${place}.uri`, text }
   }
   const query = address.query === '' ? '' : `?${address.query}`
-  const to = `${address.path || '/'}${query}`.replaceAll(
+  const to = `${address.wholePath}${query}`.replaceAll(
     /~(\d+)~/g,
     (_, at: string) => `{{path.${names[Number(at)] ?? ''}}}`,
   )
   const method = textOf(given['httpMethod']).toUpperCase()
-  const isOther = !['', 'ANY', 'HEAD'].includes(method)
+  const isOther = !['', 'ANY', 'HEAD', own].includes(method)
   const timeoutMs = Number(given['timeoutInMillis'] ?? TIMEOUT_MS)
   return { address, rewrite: { to, ...(isOther && { method }) }, timeoutMs }
 }

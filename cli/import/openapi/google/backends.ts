@@ -18,6 +18,8 @@ export type Backend = {
 }
 
 const DEADLINE_SECONDS = 15
+/** The name of the parameters that stand for `*` and `**`. */
+const WILDCARD = '_any'
 /** What our gateways wait for the head of a response, unless they are told. */
 const FIRST_BYTE_MS = 30_000
 
@@ -37,7 +39,8 @@ export function backendOf(
     typeof given === 'string' ? placeOf(`x-google-api-management.backends.${given}`) : place
   const backend = membersOf(typeof given === 'string' ? named : given)
   const text = textOf(backend['address'])
-  const address = addressOf(text)
+  // A backend without an address runs beside the gateway.
+  const address = addressOf(text || (target ?? ''))
   if (address === null) {
     const why =
       text === '' ? 'there is no address' : `${text} is no address that requests can be sent to`
@@ -45,7 +48,11 @@ export function backendOf(
   }
   const translation = backend['path_translation'] ?? backend['pathTranslation']
   const isConstant =
-    translation === undefined ? own !== undefined : translation !== 'APPEND_PATH_TO_ADDRESS'
+    text === ''
+      ? false
+      : translation === undefined
+        ? own !== undefined
+        : translation !== 'APPEND_PATH_TO_ADDRESS'
   const deadline = Number(backend['deadline'] ?? 0) || DEADLINE_SECONDS
   return {
     address: { ...address, isHttp2: address.isHttp2 || backend['protocol'] === 'h2' },
@@ -71,11 +78,20 @@ export function upstreamOfBackend({ address, deadlineMs }: Backend): object {
   return upstreamOf(address, { timeouts })
 }
 
+/** Writes the segments `*` and `**` of a path as parameters. */
+export function withWildcards(path: string): string {
+  return path.replaceAll(
+    /(?<=\/)\*(\*?)(?=\/|$)/g,
+    (_, more: string) => `{${WILDCARD}${more === '' ? '' : '=**'}}`,
+  )
+}
+
 /** The path for the target. With a constant address, parameters of the path go into the query. */
 export function rewriteFor({ address, isConstant }: Backend, path: RoutePath): Members | undefined {
   if (!isConstant) return withFront(address.path, path)
-  const to = `${address.path || '/'}${address.query === '' ? '' : `?${address.query}`}`
-  if (path.parameters.length === 0) return { to }
-  const set = path.parameters.map(({ name, as }) => [name, `{{path.${as}}}`])
+  const to = `${address.wholePath}${address.query === '' ? '' : `?${address.query}`}`
+  const named = path.parameters.filter(({ name }) => name !== WILDCARD)
+  if (named.length === 0) return { to }
+  const set = named.map(({ name, as }) => [name, `{{path.${as}}}`])
   return { to, query: { set: Object.fromEntries(set) } }
 }

@@ -5,7 +5,13 @@ import type { ApiDocument, Operation } from '../document.ts'
 import { routePath, type RoutePath } from '../route-path.ts'
 import { withFront, type Reading, type Served } from '../served.ts'
 import { listOf, membersOf, pathOfServer, textOf, urlOf } from '../servers.ts'
-import { backendOf, rewriteFor, upstreamOfBackend, type Backend } from './backends.ts'
+import {
+  backendOf,
+  rewriteFor,
+  upstreamOfBackend,
+  withWildcards,
+  type Backend,
+} from './backends.ts'
 import { googleErrors, wrongMethods } from './errors.ts'
 import { quotasOf } from './quotas.ts'
 import { googleScheme } from './schemes.ts'
@@ -84,7 +90,7 @@ export function readGoogle(
   }
 
   const asked = operations.flatMap((operation): Asked[] => {
-    const path = routePath(base, operation.path)
+    const path = routePath(base, withWildcards(operation.path))
     return path === null ? [] : [{ operation, path }]
   })
   const all = asked.map(({ operation, path }) => served(operation, path, pluginsOf(operation)))

@@ -129,8 +129,8 @@ test('a document with more paths than an Api takes becomes several', () => {
     servers: [{ url: 'http://x.example' }],
     info: { title: 'Big' },
   })
-  expect(output.definitions.map(({ name }) => name)).toEqual(['big', 'big-2'])
-  expect(specOf(output, 1).routes).toHaveLength(1)
+  expect(output.definitions.map(({ name }) => name)).toEqual(['x.example', 'big', 'big-2'])
+  expect(specOf(output, 2).routes).toHaveLength(1)
 })
 
 test('a path that a plugin of Kong may have protected responds with 503', () => {

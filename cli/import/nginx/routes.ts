@@ -10,7 +10,7 @@ import {
 } from './paths/locations.ts'
 import type { Directive } from './read/parse.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
-import type { Context } from './protection.ts'
+import { sizeLimit, type Context } from './protection.ts'
 import { holding, partOf, type Scope } from './read/scope.ts'
 import { beginning, runScript, type Address, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
@@ -102,8 +102,12 @@ export class ServerRoutes {
       (other) => (other.kind === 'exact' || other.kind === 'prefix') && other.text === short,
     )
     if (!text.endsWith('/') || short === '' || !isProxied || isTaken) return []
-    const plugins = { reply: { redirect: '{{request.origin}}{{request.uri}}', status: 301 } }
-    return [{ spot: { path: short, match: 'exact' }, value: { rewrite: { to: text }, plugins } }]
+    const spot = { path: short, match: 'exact' } as const
+    if (scope.directives.some(({ name }) => name === 'internal')) {
+      return [{ spot, value: { plugins: { reply: { status: 404 } } } }]
+    }
+    const reply = { redirect: '{{request.origin}}{{request.uri}}', status: 301 }
+    return [{ spot, value: { rewrite: { to: text }, plugins: { ...sizeLimit(scope), reply } } }]
   }
 
   #items(location: Location): readonly Item<Piece>[] {

@@ -96,7 +96,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.#events = events
     this.writer = new FrameWriter(output)
     this.scheduler = new SendScheduler(this.writer)
-    this.window = new ConnectionWindow(options.unread)
+    this.window = new ConnectionWindow(options.unread, options.role)
     this.#reader = new FrameReader(this, options.role, 2 * options.headBytesMax)
     this.#decoder = new HpackDecoder(options.headBytesMax)
     this.#budget = new AbuseBudget(options.now())

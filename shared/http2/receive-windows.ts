@@ -3,8 +3,9 @@ import {
   HTTP2_CONNECTION_WINDOW_BYTES,
   HTTP2_STREAM_WINDOW_BYTES,
   HTTP2_STREAM_WINDOW_BYTES_MAX,
+  HTTP2_TARGET_WINDOW_BYTES_MAX,
 } from '../limits/limits.ts'
-import { WINDOW_BYTES_DEFAULT } from './frames.ts'
+import { WINDOW_BYTES_DEFAULT, type Role } from './frames.ts'
 import type { UnreadBytes } from './unread-bytes.ts'
 
 /** The pace of a stream is measured over this time: about one long round trip. */
@@ -26,9 +27,13 @@ export class ConnectionWindow {
   /** Bytes that wait in its streams. */
   unread = 0
   readonly shared: UnreadBytes
+  /** The size that the window of a stream may reach. */
+  readonly streamBytesMax: number
 
-  constructor(shared: UnreadBytes) {
+  constructor(shared: UnreadBytes, role: Role) {
     this.shared = shared
+    this.streamBytesMax =
+      role === 'server' ? HTTP2_STREAM_WINDOW_BYTES_MAX : HTTP2_TARGET_WINDOW_BYTES_MAX
   }
 
   /** Opens the window if that is worth a frame. Returns the increment, or 0. */
@@ -73,7 +78,7 @@ export class StreamWindow {
    */
   refill(unread: number, expected: number): number {
     this.#readBytes = 0
-    const earned = Math.min(GROWTH * this.#periodBytes, HTTP2_STREAM_WINDOW_BYTES_MAX)
+    const earned = Math.min(GROWTH * this.#periodBytes, this.#connection.streamBytesMax)
     // A stream gets at most half of what the others have left.
     const share = Math.floor((this.#grown + this.#connection.shared.growthLeft) / 2)
     const growth = Math.min(earned - HTTP2_STREAM_WINDOW_BYTES, share, expected + unread)

@@ -293,28 +293,20 @@ export const PROXY_HEADER_MS_MAX = 5_000
 /** Concurrent requests on one HTTP/2 connection. Further ones are refused, and the client may retry them. */
 export const HTTP2_STREAMS_MAX = 128
 /**
- * Largest HTTP/2 head in HPACK's measure, and its most fields. Beyond this, a stream is reset while its head is still
- * being decoded.
- *
- * Both are larger than HEAD_BYTES_MAX and HEAD_FIELDS_MAX, so that a slightly oversized head still gets a 431.
+ * Largest HTTP/2 head in HPACK's measure. A larger one resets its stream. It is above HEAD_BYTES_MAX, so that a slightly
+ * oversized head still gets a 431.
  */
 export const HTTP2_HEAD_BYTES_MAX = 64 * KIB
-export const HTTP2_HEAD_FIELDS_MAX = 256
-/**
- * Largest HTTP/2 head that we send, encoded with HPACK. It is large enough for every head that the other side's limits
- * let in.
- */
-export const HTTP2_SENT_HEAD_BYTES_MAX = 8 * MIB
 /** The first flow-control window of an HTTP/2 stream. */
 export const HTTP2_STREAM_WINDOW_BYTES = 128 * KIB
 /** The window of a stream grows up to this size while its data comes fast and is passed on fast. */
 export const HTTP2_STREAM_WINDOW_BYTES_MAX = 16 * MIB
+/** The same for a response of a target. It is smaller, because a client that stops reading leaves that much in memory. */
+export const HTTP2_TARGET_WINDOW_BYTES_MAX = 1 * MIB
 /** The flow-control window of an HTTP/2 connection. It grows with the windows of its streams. */
 export const HTTP2_CONNECTION_WINDOW_BYTES = 1 * MIB
 /** Received bytes that wait for slow targets or clients, in all HTTP/2 connections of a worker together. */
 export const HTTP2_UNREAD_BYTES_MAX = 128 * MIB
-/** Memory of one HTTP/2 connection with all its streams, in MiB. Beyond this, new streams are refused. */
-export const HTTP2_CONNECTION_MIB_MAX = 32
 /** How much useless work one HTTP/2 connection may cause at once, and then per second. See AbuseBudget. */
 export const HTTP2_ABUSE_BUDGET_MAX = 1_000
 export const HTTP2_ABUSE_BUDGET_PER_SECOND = 100

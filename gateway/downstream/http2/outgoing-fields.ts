@@ -1,6 +1,6 @@
 /**
  * Fields that have no place in HTTP/2, because they concern one connection or were replaced (RFC 9113 8.2.2, RFC 7540
- * 3.2.1). Node throws if it gets one.
+ * 3.2.1).
  */
 const LEFT_OUT: ReadonlySet<string> = new Set([
   'connection',
@@ -21,25 +21,6 @@ export function addLines(into: string[], lines: string): void {
     if (!LEFT_OUT.has(name)) into.push(name, valueIn(lines, colon + 1, end))
     at = end + 2
   }
-}
-
-/**
- * Returns header lines as an object, for functions that take no list. Fields with the same name become an array.
- * `constructor` is a name like any other.
- */
-export function fieldObject(lines: string): Record<string, string | string[]> {
-  const list: string[] = []
-  addLines(list, lines)
-  const object = Object.create(null) as Record<string, string | string[]> // The object is empty.
-  for (let i = 0; i + 1 < list.length; i += 2) {
-    const name = list[i] ?? ''
-    const value = list[i + 1] ?? ''
-    const before = object[name]
-    if (before === undefined) object[name] = value
-    else if (typeof before === 'string') object[name] = [before, value]
-    else before.push(value)
-  }
-  return object
 }
 
 function valueIn(lines: string, from: number, to: number): string {

@@ -1,28 +1,18 @@
-import type { ClientHttp2Stream } from 'node:http2'
 import { CONTINUE_MS, INTERIM_RESPONSES_MAX } from '../../../shared/limits/limits.ts'
-import type { ErrorCode } from '../../../shared/errors.ts'
 import type { Deadline } from '../../process/deadlines.ts'
 import { NO_FIELDS, type Fields } from '../../../shared/http1/fields.ts'
-import {
-  NGHTTP2_FLAG_END_STREAM,
-  NGHTTP2_HTTP_1_1_REQUIRED,
-  NGHTTP2_NO_ERROR,
-  NGHTTP2_REFUSED_STREAM,
-} from '../../downstream/http2/codes.ts'
+import { ERROR, type RawFields } from '../../../shared/http2/frames.ts'
+import type { CloseCause, Http2Stream, StreamHandler } from '../../../shared/http2/stream.ts'
 import { contentLength } from '../../downstream/http2/content-length.ts'
-import { addLines, fieldObject } from '../../downstream/http2/outgoing-fields.ts'
-import {
-  isRefused,
-  readFields,
-  readTrailers,
-  type RawFields,
-} from '../../downstream/http2/raw-fields.ts'
-import { StreamEnd } from '../../downstream/http2/stream-end.ts'
+import { addLines } from '../../downstream/http2/outgoing-fields.ts'
+import { isRefused, readFields, readTrailers } from '../../downstream/http2/raw-fields.ts'
 import { acceptOf, isWebSocket, takeKey } from '../../downstream/http2/websocket.ts'
+import { duplexOf } from '../../http2/stream-duplex.ts'
+import { statusOf } from './http2-status.ts'
 import type { PoolSettings } from './pool-settings.ts'
 import { KeptBody } from './kept-body.ts'
 import { isIdempotent } from '../retry-policy.ts'
-import { cancelStream, type TargetSession } from './target-session.ts'
+import type { TargetSession } from './target-session.ts'
 import type {
   UpstreamCall,
   UpstreamFailure,
@@ -38,8 +28,13 @@ type CallPool = {
   readonly forget: (call: Http2Call) => void
 }
 
+const EVICTED: UpstreamFailure = {
+  code: 'UPSTREAM_BUSY',
+  detail: 'too many bytes wait for slow clients',
+}
+
 /** One call to a target over HTTP/2, and its stream. */
-export class Http2Call implements UpstreamCall {
+export class Http2Call implements UpstreamCall, StreamHandler {
   readonly request: UpstreamRequest
   /** When the call began to wait for a connection, by the worker's clock. */
   waitingSince = 0
@@ -49,7 +44,7 @@ export class Http2Call implements UpstreamCall {
   readonly #handler: UpstreamHandler
   readonly #deadline: Deadline
   #session: TargetSession | null = null
-  #stream: ClientHttp2Stream | null = null
+  #stream: Http2Stream | null = null
   /** `uploading`: the response is complete, and the rest of the request body is still being sent. */
   #phase: 'waiting' | 'ready' | 'started' | 'uploading' | 'over' = 'waiting'
   #interims = 0
@@ -60,8 +55,7 @@ export class Http2Call implements UpstreamCall {
   #isContinueDue: boolean
   /** The Sec-WebSocket-Key of a WebSocket handshake. The gateway responds to it, because HTTP/2 has no such field. */
   #key: string | null = null
-  #trailers = ''
-  #received: Fields | null = null
+  #trailers: RawFields | null = null
 
   constructor(pool: CallPool, request: UpstreamRequest, handler: UpstreamHandler) {
     this.#pool = pool
@@ -82,17 +76,16 @@ export class Http2Call implements UpstreamCall {
   write(bytes: Buffer, from: number, to: number): boolean {
     const stream = this.#stream
     if (this.#phase === 'over') return true
-    const copy = Buffer.from(bytes.subarray(from, to))
     if (stream === null) {
-      this.#kept?.hold(copy)
+      this.#kept?.hold(Buffer.from(bytes.subarray(from, to)))
       return false
     }
     this.#isContinueDue = false
     // While the body moves, the target need not respond, nor continue its response.
     if (this.#phase === 'ready') this.#deadline.set(this.request.firstByteMs)
-    else if (!stream.isPaused()) this.#deadline.set(this.request.idleMs)
-    this.#kept?.add(copy)
-    return isWritable(stream) ? stream.write(copy) : true
+    else if (!stream.isPaused) this.#deadline.set(this.request.idleMs)
+    if (this.#kept?.isComplete === true) this.#kept.add(Buffer.from(bytes.subarray(from, to)))
+    return stream.write(bytes, from, to)
   }
 
   /** Every piece was already written. While the client owes more of the body, the target's timeout pauses. */
@@ -100,23 +93,23 @@ export class Http2Call implements UpstreamCall {
     const isClientsTurn = this.#phase === 'ready' || this.#phase === 'uploading'
     if (!isClientsTurn || this.#isRequestWhole) return
     // A client that waits for `100 Continue` waits for the target.
-    if (!this.#isContinueDue && this.#stream?.writableNeedDrain === false) this.#deadline.clear()
+    if (!this.#isContinueDue && this.#stream?.needsDrain === false) this.#deadline.clear()
   }
 
   end(trailers: string): void {
     if (this.#phase === 'over' || this.#isRequestWhole) return
     this.#isRequestWhole = true
-    this.#trailers = trailers
-    const stream = this.#stream
-    if (stream !== null && isWritable(stream)) stream.end()
-    if (this.#phase === 'uploading') {
-      this.#phase = 'over'
-      this.#deadline.set(this.request.idleMs)
-      return
+    // gRPC requests have no trailers.
+    if (trailers !== '' && this.request.bodyLength === null && !this.request.needsHttp2) {
+      const list: string[] = []
+      addLines(list, trailers)
+      if (list.length > 0) this.#trailers = list
     }
     const isTurn = this.#phase === 'ready' && (this.#isContinueDue || !this.#deadline.isSet)
     this.#isContinueDue = false
-    if (isTurn) this.#deadline.set(this.request.firstByteMs)
+    if (isTurn && this.#stream !== null) this.#deadline.set(this.request.firstByteMs)
+    if (this.#phase === 'uploading') this.#complete()
+    this.#stream?.end(this.#trailers)
   }
 
   resume(): void {
@@ -127,36 +120,36 @@ export class Http2Call implements UpstreamCall {
 
   abort(): void {
     if (this.#phase === 'over') return
-    this.#become('over')
+    this.#stop()
     if (this.#stream === null) this.#pool.forget(this)
-    else cancelStream(this.#stream)
+    else this.#cancel()
   }
 
   /** A connection takes the call. This happens again for a replay, unnoticed by the handler. */
   onTaken(session: TargetSession): void {
-    if (this.request.upgrade !== null && !session.takesWebSocket) {
+    const { upgrade, firstByteMs } = this.request
+    if (upgrade !== null && !session.takesWebSocket) {
       this.onError({ code: 'UPSTREAM_PROTOCOL', detail: 'the target has no extended CONNECT' })
       return
     }
-    const stream = session.take(this.request, this.#head())
-    if (stream === null) return
+    const stream = session.take(this, this.#head(), this.request)
     this.#session = session
     this.#stream = stream
-    this.#listen(stream)
-    this.#deadline.set(this.#isContinueDue ? CONTINUE_MS : this.request.firstByteMs)
+    this.#deadline.set(this.#isContinueDue ? CONTINUE_MS : firstByteMs)
     if (this.#phase === 'waiting') {
       this.#phase = 'ready'
       this.#handler.onReady()
       return
     }
-    for (const piece of this.#kept?.pieces ?? []) stream.write(piece)
-    if (this.#isRequestWhole && this.request.bodyLength !== 0) stream.end()
-    else this.#onWritable()
+    for (const piece of this.#kept?.pieces ?? []) stream.write(piece, 0, piece.length)
+    if (this.#isRequestWhole) stream.end(this.#trailers)
+    else if (!stream.needsDrain) this.onDrain()
   }
 
   onError(failure: UpstreamFailure): void {
     if (this.#phase === 'over') return
-    this.#become('over')
+    this.#stop()
+    this.#cancel()
     this.#handler.onError(failure)
   }
 
@@ -165,11 +158,79 @@ export class Http2Call implements UpstreamCall {
       this.#sendContinue()
       return
     }
-    const isIdle = this.#phase === 'started'
-    if (this.#stream !== null) cancelStream(this.#stream)
     this.#session?.ask()
-    const detail = isIdle ? 'nothing came in time (body)' : 'nothing came in time (head)'
-    this.onError({ code: 'UPSTREAM_TIMEOUT', detail })
+    const part = this.#phase === 'started' ? 'body' : 'head'
+    if (this.#phase === 'over') this.#cancel()
+    else this.onError({ code: 'UPSTREAM_TIMEOUT', detail: `nothing came in time (${part})` })
+  }
+
+  onHeaders(raw: RawFields, isEnd: boolean): void {
+    const status = statusOf(raw)
+    const fields = readFields(raw, this.#pool.settings.responses.bounds)
+    if (status === null) this.#refuse('the response has no valid :status')
+    else if (isRefused(fields)) this.#refuse(fields.message)
+    else if (status < 200) this.#onInterim(status, fields)
+    else if (this.request.upgrade !== null && status < 300) this.#upgrade(raw)
+    else this.#onResponse(status, fields, isEnd)
+  }
+
+  onData(bytes: Buffer, from: number, to: number): boolean {
+    const isFlowing = this.#handler.onData(bytes, from, to)
+    if (this.#phase !== 'started') return true
+    // While we wait for the client, its connection has its own timeout.
+    if (isFlowing) this.#deadline.set(this.request.idleMs)
+    else this.#deadline.clear()
+    return isFlowing
+  }
+
+  onPause(): void {
+    if (this.#phase === 'started') this.#handler.onPause()
+  }
+
+  onEnd(raw: RawFields | null): void {
+    if (this.#phase !== 'started') return
+    const trailers = raw === null ? null : readTrailers(raw)
+    if (trailers !== null && isRefused(trailers)) {
+      this.#refuse(trailers.message)
+      return
+    }
+    if (this.request.upgrade !== null) {
+      // The response to a refused upgrade ends the call.
+      this.abort()
+    } else if (this.#isRequestWhole) {
+      this.#complete()
+    } else {
+      this.#phase = 'uploading'
+      if (this.#stream?.needsDrain !== true) this.#deadline.clear()
+    }
+    this.#handler.onEnd(trailers)
+  }
+
+  onDrain(): void {
+    if (this.#phase === 'over' || this.#isRequestWhole) return
+    this.#handler.onWritable()
+    this.flush()
+  }
+
+  onClose(code: number, cause: CloseCause): void {
+    this.#stream = null
+    this.#deadline.remove()
+    if (this.#phase === 'over') return
+    // RFC 9113 8.7: the target has not processed the stream.
+    const isUnseen = cause === 'peer' && code === ERROR.REFUSED_STREAM
+    // RFC 9110 9.2.2: like an idle HTTP/1.1 connection that the target closed.
+    const isStale =
+      cause === 'lost' &&
+      this.#session?.isUsed === true &&
+      this.request.upgrade === null &&
+      isIdempotent(this.request.method)
+    const isKept = this.#kept?.isComplete !== false
+    const mayReplay = this.#phase === 'ready' && isKept && (isUnseen || isStale)
+    if (mayReplay && this.#pool.replay(this)) return
+    // A client that reads nothing must not count against the health of the target.
+    const isEvicted =
+      this.#phase === 'started' && cause === 'reset' && code === ERROR.ENHANCE_YOUR_CALM
+    this.onError(isEvicted ? EVICTED : failureOfClose(code, cause))
   }
 
   /** RFC 9110 10.1.1: a proxy may send `100 Continue` itself. */
@@ -199,77 +260,43 @@ export class Http2Call implements UpstreamCall {
     return head
   }
 
-  #listen(stream: ClientHttp2Stream): void {
-    const end = new StreamEnd(stream)
-    stream.on('headers', (fields, _flags, raw) => this.#onInterim(fields[':status'] ?? 0, raw))
-    stream.on('response', (fields, flags, raw) => {
-      this.#onResponse(stream, { status: fields[':status'] ?? 0, flags, raw })
-    })
-    stream.on('trailers', (_fields, _flags, raw) => this.#onTrailers(raw))
-    stream.on('wantTrailers', () => stream.sendTrailers(fieldObject(this.#trailers)))
-    stream.on('end', () => {
-      if (!end.isReset) this.#finish(stream)
-    })
-    stream.on('drain', () => {
-      if (this.#phase !== 'over' && !this.#isRequestWhole) this.#onWritable()
-    })
-    // `close` handles stream errors.
-    stream.on('error', () => {})
-    stream.on('close', () => this.#onClose(stream))
-  }
-
-  #onInterim(status: number, raw: RawFields): void {
-    if (this.#phase !== 'ready') return
+  #onInterim(status: number, fields: Fields): void {
     this.#interims += 1
     if (status === 100) this.#isContinueDue = false
-    const fields = readFields(raw, this.#pool.settings.responses.bounds)
-    if (isRefused(fields)) this.#refuse(fields.message)
-    else if (this.#interims > INTERIM_RESPONSES_MAX)
+    if (this.#interims > INTERIM_RESPONSES_MAX) {
       this.#refuse('there are too many interim responses')
-    else {
-      this.#handler.onInterim(status, fields)
-      this.flush()
+      return
     }
-  }
-
-  #onWritable(): void {
-    this.#handler.onWritable()
+    this.#handler.onInterim(status, fields)
     this.flush()
   }
 
-  #onResponse(
-    stream: ClientHttp2Stream,
-    response: { readonly status: number; readonly flags: number; readonly raw: RawFields },
-  ): void {
-    if (this.#phase !== 'ready' || stream !== this.#stream) return
-    const fields = readFields(response.raw, this.#pool.settings.responses.bounds)
-    const length = isRefused(fields) ? null : contentLength(fields)
-    if (isRefused(fields)) this.#refuse(fields.message)
-    else if (length === null) this.#refuse('Content-Length is no number')
-    else if (response.status < 200 || response.status > 999) this.#refuse('there is no such status')
-    else if (this.request.upgrade !== null && response.status < 300)
-      this.#upgrade(stream, response.raw)
-    else {
-      this.#phase = 'started'
-      this.#kept?.drop()
-      this.#deadline.set(this.request.idleMs)
-      const isWhole = (response.flags & NGHTTP2_FLAG_END_STREAM) !== 0
-      // The client gets trailers only after a body without Content-Length.
-      const hasTrailers =
-        !isWhole && (this.request.needsHttp2 || fields.get('trailer') !== undefined)
-      this.#handler.onStart(response.status, fields, hasTrailers ? null : (length ?? null))
-      if (this.#isOver()) return
-      // If the response has no body, the client's response ends with its head too.
-      if (isWhole) this.#finish(stream)
-      else this.#receive(stream)
+  #onResponse(status: number, fields: Fields, isEnd: boolean): void {
+    const length = contentLength(fields)
+    // RFC 9113 8.1.1: these responses have no content, whatever length they state.
+    const isEmpty = status === 204 || status === 304 || this.request.method === 'HEAD'
+    const expected = isEmpty ? 0 : length
+    if (length === null || (isEnd && (expected ?? 0) > 0)) {
+      this.#refuse('Content-Length is not the length of the body')
+      return
     }
+    this.#stream?.expectLength(expected ?? Infinity)
+    this.#phase = 'started'
+    this.#kept?.drop()
+    this.#deadline.set(this.request.idleMs)
+    // The client gets trailers only after a body without Content-Length.
+    const hasTrailers = !isEnd && (this.request.needsHttp2 || fields.get('trailer') !== undefined)
+    this.#handler.onStart(status, fields, hasTrailers ? null : (length ?? null))
+    // If the response has no body, the client's response ends with its head too.
+    if (isEnd) this.onEnd(null)
+    else this.#stream?.resume()
   }
 
   /**
    * RFC 8441 5: a 2xx stands for the 101 of HTTP/1.1. The gateway adds Sec-WebSocket-Accept, since the target never got
    * the key.
    */
-  #upgrade(stream: ClientHttp2Stream, raw: RawFields): void {
+  #upgrade(raw: RawFields): void {
     const list = raw.filter((_, i) => raw[i - (i % 2)] !== 'sec-websocket-accept')
     if (this.#key !== null) list.push('sec-websocket-accept', acceptOf(this.#key))
     const fields = readFields(list, this.#pool.settings.responses.bounds)
@@ -277,93 +304,39 @@ export class Http2Call implements UpstreamCall {
       this.#refuse(fields.message)
       return
     }
-    this.#become('over')
-    this.#handler.onUpgrade(fields, stream)
-  }
-
-  #receive(stream: ClientHttp2Stream): void {
-    stream.on('data', (bytes: Buffer) => this.#onData(stream, bytes))
-    // The body is still to come: flush the head.
-    if (stream.readableLength === 0) this.#handler.onPause()
-  }
-
-  #onData(stream: ClientHttp2Stream, bytes: Buffer): void {
-    if (this.#phase !== 'started') return
-    const isFlowing = this.#handler.onData(bytes, 0, bytes.length)
-    if (this.#isOver()) return
-    if (isFlowing) {
-      this.#deadline.set(this.request.idleMs)
-    } else {
-      // From here on we wait for the client. Its connection has its own timeout.
-      stream.pause()
-      this.#deadline.clear()
-    }
-    this.#handler.onPause()
-  }
-
-  #onTrailers(raw: RawFields): void {
-    const read = readTrailers(raw)
-    if (isRefused(read)) this.#refuse(read.message)
-    else this.#received = read
-  }
-
-  #finish(stream: ClientHttp2Stream): void {
-    if (this.#phase !== 'started') return
-    // The response to a refused upgrade ends the call.
-    const isRefusal = this.request.upgrade !== null
-    if (this.#isRequestWhole || isRefusal) {
-      this.#become('over')
-      if (isRefusal) cancelStream(stream)
-    } else {
-      this.#phase = 'uploading'
-      this.#deadline.clear()
-    }
-    this.#handler.onEnd(this.#received)
+    this.#stop()
+    if (this.#stream !== null) this.#handler.onUpgrade(fields, duplexOf(this.#stream))
   }
 
   #refuse(detail: string): void {
-    if (this.#stream !== null) cancelStream(this.#stream)
     this.onError({ code: 'UPSTREAM_BAD_RESPONSE', detail })
   }
 
-  #onClose(stream: ClientHttp2Stream): void {
-    const session = this.#session
-    if (this.#phase === 'over') this.#deadline.remove()
-    if (this.#phase === 'over' || stream !== this.#stream || session === null) return
-    const code = stream.rstCode ?? NGHTTP2_NO_ERROR
-    // RFC 9113 8.7: the target has not processed the stream.
-    const isUnseen = code === NGHTTP2_REFUSED_STREAM || session.isUnseen(stream)
-    // RFC 9110 9.2.2: like an idle HTTP/1.1 connection that the target closed.
-    const isStale =
-      session.isGone &&
-      session.isUsed &&
-      this.request.upgrade === null &&
-      isIdempotent(this.request.method)
-    const isKept = this.#kept?.isComplete !== false
-    const mayReplay = this.#phase === 'ready' && isKept && (isUnseen || isStale)
-    this.#stream = null
-    if (mayReplay && this.#pool.replay(this)) return
-    this.onError({ code: codeOf(code, session), detail: `the stream was closed with ${code}` })
+  /** Both messages are whole. The rest of the request may still wait for the target's window, but not for ever. */
+  #complete(): void {
+    this.#stop()
+    if (this.#stream?.isSent === false) this.#deadline.set(this.request.idleMs)
   }
 
-  /** Check this after each handler call, which may have cancelled the call. */
-  #isOver(): boolean {
-    return this.#phase === 'over'
-  }
-
-  #become(phase: 'over'): void {
-    this.#phase = phase
+  /** The handler gets no further event from the stream. */
+  #stop(): void {
+    this.#phase = 'over'
     this.#kept?.drop()
     this.#deadline.remove()
   }
+
+  #cancel(): void {
+    this.#stream?.reset(ERROR.CANCEL)
+  }
 }
 
-function codeOf(code: number, session: TargetSession): ErrorCode {
-  if (code === NGHTTP2_HTTP_1_1_REQUIRED) return 'UPSTREAM_PROTOCOL'
-  const isRefused = code === NGHTTP2_REFUSED_STREAM || session.isGone
-  return isRefused || code === NGHTTP2_NO_ERROR ? 'UPSTREAM_UNREACHABLE' : 'UPSTREAM_BAD_RESPONSE'
-}
-
-function isWritable(stream: ClientHttp2Stream): boolean {
-  return !stream.closed && !stream.destroyed && !stream.writableEnded
+function failureOfClose(code: number, cause: CloseCause): UpstreamFailure {
+  if (cause === 'lost') return { code: 'UPSTREAM_UNREACHABLE', detail: 'the connection closed' }
+  if (cause === 'reset') {
+    return { code: 'UPSTREAM_BAD_RESPONSE', detail: `the gateway reset the stream with ${code}` }
+  }
+  const detail = `the stream was closed with ${code}`
+  if (code === ERROR.HTTP_1_1_REQUIRED) return { code: 'UPSTREAM_PROTOCOL', detail }
+  const isRefusal = code === ERROR.REFUSED_STREAM || code === ERROR.NO_ERROR
+  return { code: isRefusal ? 'UPSTREAM_UNREACHABLE' : 'UPSTREAM_BAD_RESPONSE', detail }
 }

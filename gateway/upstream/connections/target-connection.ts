@@ -22,7 +22,7 @@ import type { UpstreamFailure } from './upstream-connection.ts'
  * copied. A buffer for each connection would cost 128 KiB of memory. A new buffer for each read would cost most of the
  * time of a small response.
  */
-const READ_BUFFER = Buffer.allocUnsafeSlow(TARGET_READ_BYTES)
+export const READ_BUFFER = Buffer.allocUnsafeSlow(TARGET_READ_BYTES)
 
 /** `sending`: the response is complete, and the rest of the request is still being sent. */
 type Step = 'connecting' | 'idle' | 'head' | 'body' | 'sending' | 'gone'

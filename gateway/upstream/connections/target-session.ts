@@ -1,39 +1,21 @@
-import type { ClientHttp2Session, ClientHttp2Stream } from 'node:http2'
 import type { Socket } from 'node:net'
-import {
-  HTTP2_CONNECTION_MIB_MAX,
-  HTTP2_CONNECTION_WINDOW_BYTES,
-  HTTP2_SENT_HEAD_BYTES_MAX,
-  HTTP2_STREAM_WINDOW_BYTES,
-  HTTP2_TARGET_STREAMS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { assert } from '../../../shared/assert.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
+import type { EngineEvents, Http2Engine } from '../../../shared/http2/connection.ts'
+import type { RawFields } from '../../../shared/http2/frames.ts'
+import type { Http2Stream, StreamHandler } from '../../../shared/http2/stream.ts'
+import { HTTP2_TARGET_STREAMS_MAX } from '../../../shared/limits/limits.ts'
+import { FrameSocket } from '../../http2/frame-socket.ts'
+import { UNREAD } from '../../http2/unread.ts'
 import type { Deadline } from '../../process/deadlines.ts'
-import type { HeadBounds } from '../../../shared/http1/head-bounds.ts'
-import { NGHTTP2_CANCEL } from '../../downstream/http2/codes.ts'
 import { dial, failureOf, readyEvent } from './dial.ts'
+import { outliveFailedWrites } from './failed-writes.ts'
 import type { PoolSettings } from './pool-settings.ts'
+import { READ_BUFFER } from './target-connection.ts'
 import type { UpstreamFailure, UpstreamRequest } from './upstream-connection.ts'
 
-/** Twice the head limits. A head slightly over the limit still reaches our code, which can say what was wrong. */
-function sessionOptions({ headBytesMax, headFieldsMax }: HeadBounds) {
-  return {
-    maxSessionMemory: HTTP2_CONNECTION_MIB_MAX,
-    maxHeaderListPairs: 2 * headFieldsMax,
-    maxSendHeaderBlockLength: HTTP2_SENT_HEAD_BYTES_MAX,
-    strictSingleValueFields: false,
-    // Our parser trims the same whitespace as in HTTP/1.1. Node would drop such fields silently.
-    strictFieldWhitespaceValidation: false,
-    settings: {
-      enablePush: false,
-      maxHeaderListSize: 2 * headBytesMax,
-      initialWindowSize: HTTP2_STREAM_WINDOW_BYTES,
-    },
-  }
-}
-
-/** `leaving`: takes no further calls, and closes after the last one. */
-type Step = 'connecting' | 'ready' | 'leaving' | 'gone'
+/** `leaving`: takes no further calls, and closes after the last one. `closing`: waits for the target to close too. */
+type Step = 'connecting' | 'ready' | 'leaving' | 'closing' | 'gone'
 
 /** What a connection uses of its pool. */
 type SessionPool = {
@@ -48,20 +30,15 @@ type SessionPool = {
 }
 
 /** One HTTP/2 connection to a target. Carries as many concurrent calls as the target allows. */
-export class TargetSession {
+export class TargetSession implements EngineEvents {
   readonly #pool: SessionPool
   readonly #socket: Socket
   readonly #deadline: Deadline
   readonly #age: Deadline
-  #session: ClientHttp2Session | null = null
+  /** Null until the socket is open. */
+  #link: FrameSocket | null = null
   #step: Step = 'connecting'
-  /** Calls in flight, at least 0. */
-  #streams = 0
-  #carried = 0
-  #streamsMax = 0
-  #takesWebSocket = false
-  /** From GOAWAY: the target did not process streams with a higher id. */
-  #lastStream = Number.POSITIVE_INFINITY
+  #isUsed = false
   /** A PING is in flight. */
   #isAsked = false
   #error: Error | null = null
@@ -73,7 +50,7 @@ export class TargetSession {
     const protocols = pool.onHttp1 === null ? (['h2'] as const) : (['h2', 'http/1.1'] as const)
     const socket = dial(pool.settings.target, {
       guard,
-      onread: null,
+      onread: { buffer: READ_BUFFER, callback: (size) => this.#onBytes(size) },
       session,
       tls,
       protocols,
@@ -83,52 +60,47 @@ export class TargetSession {
     this.#deadline.set(pool.settings.connectMs)
     this.#age = pool.settings.deadlines.create({ onDeadline: () => this.release() })
     this.#socket = socket
-    // RFC 9113 has no half-closed connections.
-    socket.allowHalfOpen = false
     socket.once(readyEvent(pool.settings.target), () => this.#onConnected())
     socket.on('session', (made: Buffer) => {
       pool.settings.session = made
     })
-    socket.on('error', (error) => this.#noteError(error))
-    socket.on('close', () => this.#leave('the connection closed'))
+    socket.on('error', (error) => {
+      this.#error ??= error
+    })
+    // RFC 9113 has no half-closed connections.
+    socket.on('end', () => this.#destroy('the connection closed'))
+    socket.on('close', () => this.#destroy('the connection closed'))
   }
 
   /** Whether it can carry another call. */
   get hasRoom(): boolean {
-    return this.#step === 'ready' && !this.isGone && this.#streams < this.#streamsMax
+    if (this.#step !== 'ready') return false
+    const { streamCount, peer } = this.#engine
+    return streamCount < Math.min(peer.streamsMax, HTTP2_TARGET_STREAMS_MAX)
   }
 
   /** Whether the target takes WebSocket on a stream (RFC 8441 3). */
   get takesWebSocket(): boolean {
-    return this.#takesWebSocket
+    return this.#engine.peer.takesConnectProtocol
   }
 
   /** Whether it has finished at least one call. */
   get isUsed(): boolean {
-    return this.#carried > 0
+    return this.#isUsed
   }
 
-  get isGone(): boolean {
-    return this.#step === 'gone' || this.#session?.destroyed === true
-  }
-
-  /** Whether the target said in GOAWAY that it did not process this stream. */
-  isUnseen(stream: ClientHttp2Stream): boolean {
-    return (stream.id ?? 0) > this.#lastStream
-  }
-
-  /** Opens the stream of a call. The call owns the stream from here on. */
-  take(request: UpstreamRequest, head: readonly string[]): ClientHttp2Stream | null {
-    if (this.#session === null) return null
-    const { bodyLength, needsHttp2, upgrade } = request
-    this.#streams += 1
-    this.#deadline.clear()
-    const stream = this.#session.request(head, {
-      endStream: bodyLength === 0 && upgrade === null,
-      // gRPC requests have no trailers.
-      waitForTrailers: bodyLength === null && !needsHttp2,
-    })
-    stream.on('close', () => this.#onStreamClosed())
+  /** Opens the stream of a call and sends its head. Needs `hasRoom`. The call owns the stream from here on. */
+  take(
+    handler: StreamHandler,
+    head: RawFields,
+    { bodyLength, upgrade, context }: UpstreamRequest,
+  ): Http2Stream {
+    const engine = this.#engine
+    const stream = engine.openStream(handler)
+    stream.sendHeaders(head, bodyLength === 0 && upgrade === null, context?.exchange.secretNames)
+    if (!this.#isAsked) this.#deadline.clear()
+    // RFC 9113 5.1.1: the stream ids are used up.
+    if (!engine.mayOpen) this.release()
     return stream
   }
 
@@ -136,77 +108,29 @@ export class TargetSession {
    * Sends a PING after a response timed out. If the target is dead, further calls must not wait for this connection.
    */
   ask(): void {
-    if (this.#session === null || this.#isAsked || this.#session.destroyed) return
+    if (this.#isAsked || !this.#isOpen) return
     this.#isAsked = true
     this.#deadline.set(this.#pool.settings.connectMs)
-    this.#session.ping((error) => {
-      this.#isAsked = false
-      if (error === null) this.#rest()
-    })
+    this.#engine.ping()
   }
 
   /** Takes no further calls. Calls in flight may finish. */
   release(): void {
-    if (this.#step === 'connecting') {
-      this.destroy()
-      return
-    }
+    if (this.#step === 'connecting') this.#destroy('given up')
     if (this.#step !== 'ready') return
     this.#step = 'leaving'
     this.#pool.onLeaving(this)
-    this.#session?.close()
-  }
-
-  destroy(): void {
-    if (this.#session === null) this.#socket.destroy()
-    else this.#session.destroy()
-    this.#leave('given up')
+    this.#rest()
   }
 
   onDeadline(): void {
-    if (this.#step === 'connecting') {
-      this.#fail('UPSTREAM_TIMEOUT', 'the connection took too long')
-      this.destroy()
-    } else if (this.#isAsked) {
-      this.destroy()
-    } else {
-      this.release()
-    }
-  }
-
-  #onConnected(): void {
-    const socket = this.#socket
-    if (this.#step !== 'connecting') return
-    const { isTls } = this.#pool.settings.target
-    if (isTls && 'alpnProtocol' in socket && socket.alpnProtocol !== 'h2') {
-      this.#pool.onHttp1?.()
-      this.#fail('UPSTREAM_PROTOCOL', 'the target did not agree to speak HTTP/2')
-      socket.destroy()
-      return
-    }
-    const authority = isTls ? 'https://target' : 'http://target'
-    const { connect } = process.getBuiltinModule('node:http2')
-    const session = connect(authority, {
-      ...sessionOptions(this.#pool.settings.responses.bounds),
-      createConnection: () => socket,
-    })
-    this.#session = session
-    session.on('remoteSettings', ({ maxConcurrentStreams, enableConnectProtocol }) => {
-      this.#takesWebSocket = enableConnectProtocol === true
-      this.#onSettings(maxConcurrentStreams)
-    })
-    session.on('goaway', (_code, lastStream) => {
-      this.#lastStream = lastStream
-      this.release()
-    })
-    session.on('error', (error) => this.#noteError(error))
-    session.on('close', () => this.#leave('the connection closed'))
-    session.setLocalWindowSize(HTTP2_CONNECTION_WINDOW_BYTES)
+    if (this.#step === 'connecting') this.#fail('UPSTREAM_TIMEOUT', 'the connection took too long')
+    else if (this.#isAsked || this.#step === 'closing') this.#destroy('the target is silent')
+    else this.release()
   }
 
   /** The SETTINGS frame comes first. A target that sends none does not speak HTTP/2, and has not seen a request. */
-  #onSettings(streamsMax: number | undefined): void {
-    this.#streamsMax = Math.min(streamsMax ?? HTTP2_TARGET_STREAMS_MAX, HTTP2_TARGET_STREAMS_MAX)
+  onSettings(): void {
     if (this.#step === 'connecting') {
       this.#step = 'ready'
       this.#age.set(this.#pool.settings.nextAgeMs())
@@ -217,56 +141,98 @@ export class TargetSession {
     }
   }
 
-  #onStreamClosed(): void {
-    this.#streams -= 1
-    this.#carried += 1
+  onPingAck(): void {
+    this.#isAsked = false
+    this.#rest()
+  }
+
+  onGoAway(): void {
+    this.release()
+  }
+
+  onStreamClosed(): void {
+    if (!this.#isOpen) return
+    this.#isUsed = true
     this.#rest()
     if (this.hasRoom) this.#pool.onRoom()
   }
 
-  /** Sets the idle timeout while no call is in flight. */
+  onError(_code: number, reason: string): void {
+    this.#link?.flush()
+    this.#destroy(`the target does not speak valid HTTP/2: ${reason}`)
+  }
+
+  get #engine(): Http2Engine {
+    assert(this.#link !== null, 'the socket is open')
+    return this.#link.engine
+  }
+
+  get #isOpen(): boolean {
+    return this.#step === 'ready' || this.#step === 'leaving'
+  }
+
+  #onConnected(): void {
+    const socket = this.#socket
+    if (this.#step !== 'connecting') return
+    const { target, responses, deadlines } = this.#pool.settings
+    if (target.isTls && 'alpnProtocol' in socket && socket.alpnProtocol !== 'h2') {
+      this.#pool.onHttp1?.()
+      this.#fail('UPSTREAM_PROTOCOL', 'the target did not agree to speak HTTP/2')
+      return
+    }
+    // Twice the limits. A head slightly over them still reaches the call, which can say what was wrong.
+    const { headBytesMax, headFieldsMax } = responses.bounds
+    const listBytesMax = 2 * (headBytesMax + 32 * headFieldsMax)
+    const options = { headBytesMax: listBytesMax, unread: UNREAD, now: deadlines.now }
+    outliveFailedWrites(socket, () => this.release())
+    this.#link = new FrameSocket(socket, { role: 'client', ...options }, this)
+  }
+
+  #onBytes(size: number): boolean {
+    this.#link?.onBytes(READ_BUFFER, size)
+    return true
+  }
+
+  /** Without a call in flight, sets the idle timeout, or closes a connection that is leaving. */
   #rest(): void {
-    if (this.#isAsked || this.#step === 'gone') return
-    if (this.#streams === 0) this.#deadline.set(this.#pool.settings.keepAliveMs)
+    if (!this.#isOpen) return
+    const isIdle = this.#engine.streamCount === 0
+    if (isIdle && this.#step === 'leaving') this.#close()
+    else if (this.#isAsked) return
+    else if (isIdle) this.#deadline.set(this.#pool.settings.keepAliveMs)
     else this.#deadline.clear()
   }
 
-  #noteError(error: Error): void {
-    this.#error ??= error
+  #close(): void {
+    this.#step = 'closing'
+    this.#deadline.set(this.#pool.settings.connectMs)
+    this.#engine.close()
+    this.#link?.end()
   }
 
+  /** Ends a connection that never became ready. */
   #fail(code: ErrorCode, detail: string): void {
-    if (this.#step !== 'connecting') return
-    this.#step = 'gone'
-    this.#deadline.remove()
-    this.#age.remove()
+    this.#stop()
     this.#pool.onConnectFailed({ code, detail })
   }
 
-  #leave(reason: string): void {
-    const isDead = this.#step === 'connecting'
-    const { code, detail } = failureOf(this.#error ?? new Error(reason))
-    this.#fail(code, detail)
-    if (isDead || this.#step === 'gone') return
+  #destroy(reason: string): void {
+    if (this.#step === 'gone') return
+    if (this.#step === 'connecting') {
+      const { code, detail } = failureOf(this.#error ?? new Error(reason))
+      this.#fail(code, detail)
+      return
+    }
+    // Calls replay first, so that a closing pool does not take itself for empty.
+    this.#stop()
+    this.#pool.onGone(this)
+  }
+
+  #stop(): void {
     this.#step = 'gone'
     this.#deadline.remove()
     this.#age.remove()
-    this.#pool.onGone(this)
+    this.#socket.destroy()
+    this.#link?.engine.destroy()
   }
-}
-
-/**
- * Cancels a stream whose response is no longer needed. If the request is incomplete, the stream is destroyed: `close`
- * would first end the request as if it were complete. A stream that the target closed is destroyed too. It would
- * otherwise keep its slot until somebody reads the rest.
- *
- * Runs in the next turn, because callers are mostly inside an event of the same connection. There, Node's own assertion
- * can end the process (nodejs/node#41458) if the request has just ended and may have trailers.
- */
-export function cancelStream(stream: ClientHttp2Stream): void {
-  setImmediate(() => {
-    if (stream.destroyed) return
-    if (stream.writableEnded && !stream.closed) stream.close(NGHTTP2_CANCEL)
-    else stream.destroy(new Error('the request was given up'))
-  })
 }

@@ -1,6 +1,5 @@
-import type * as Http2 from 'node:http2'
-import { CHECK_RESPONSE_BYTES_MAX } from '../../../shared/limits/limits.ts'
-import { overHttp2, type Checked, type ProbeResult } from './probe-session.ts'
+import { askHttp2 } from './http2-probe.ts'
+import { connect, type Checked } from './probe-session.ts'
 
 const PATH = '/grpc.health.v1.Health/Check'
 /** `HealthCheckResponse.ServingStatus`. */
@@ -10,55 +9,19 @@ const STATUSES = ['UNKNOWN', 'SERVING', 'NOT_SERVING', 'SERVICE_UNKNOWN'] as con
  * Checks a target by the gRPC health checking protocol over HTTP/2. Returns null if the service is SERVING, or else the
  * reason.
  */
-export function probeGrpc(checked: Checked): Promise<string | null> {
-  const { target, check } = checked
-  const asked = { authority: check.host ?? target.authority, service: check.service }
-  return overHttp2(checked, null, (session, result) => {
-    call(session, asked, result)
+export async function probeGrpc(checked: Checked): Promise<string | null> {
+  const response = await askHttp2(checked, connect(checked, ['h2']), {
+    method: 'POST',
+    path: PATH,
+    fields: ['content-type', 'application/grpc', 'te', 'trailers'],
+    body: frameOf(checked.check.service),
   })
-}
-
-function call(
-  session: Http2.ClientHttp2Session,
-  asked: { readonly authority: string; readonly service: string },
-  result: ProbeResult,
-): void {
-  const stream = session.request({
-    ':method': 'POST',
-    ':path': PATH,
-    ':authority': asked.authority,
-    'content-type': 'application/grpc',
-    te: 'trailers',
-    'user-agent': 'raftway-health-check',
-  })
-  let response = Buffer.alloc(0)
-  let status: number | null = null
-  let grpcStatus: string | null = null
-  stream.on('response', (headers) => {
-    status = headers[':status'] ?? null
-    // A response without a message carries its trailers in the head.
-    grpcStatus = textOf(headers['grpc-status']) ?? grpcStatus
-  })
-  stream.on('trailers', (trailers) => {
-    grpcStatus = textOf(trailers['grpc-status']) ?? grpcStatus
-  })
-  stream.on('data', (chunk: Buffer) => {
-    response = Buffer.concat([response, chunk])
-    if (response.length > CHECK_RESPONSE_BYTES_MAX)
-      stream.destroy(new Error('too large a response'))
-  })
-  // The session's own error gives the reason. It comes in the same turn, so let it reject first.
-  stream.on('error', (error) => setImmediate(() => result.reject(error)))
-  stream.on('end', () => {
-    if (status !== 200) result.resolve(`status ${status ?? 0}`)
-    else if (grpcStatus !== '0') result.resolve(`grpc-status ${grpcStatus ?? 'missing'}`)
-    else result.resolve(verdictOf(response))
-  })
-  stream.end(frameOf(asked.service))
-}
-
-function textOf(value: string | string[] | undefined): string | null {
-  return typeof value === 'string' ? value : null
+  if (typeof response === 'string') return response
+  const { status, fields, body } = response
+  if (status !== 200) return `status ${status}`
+  // A response without a message carries its trailers in the head.
+  const grpcStatus = fields.findLast((_, i) => i % 2 === 1 && fields[i - 1] === 'grpc-status')
+  return grpcStatus === '0' ? verdictOf(body) : `grpc-status ${grpcStatus ?? 'missing'}`
 }
 
 /** Encodes `HealthCheckRequest { string service = 1 }` as a gRPC frame: no compression, length, message. */

@@ -2,6 +2,7 @@
 // Method: node:http2 servers as targets, which leave at chosen moments, and clients of both versions.
 import {
   constants,
+  sensitiveHeaders,
   type ServerHttp2Stream,
   type IncomingHttpHeaders,
   type ServerOptions,
@@ -57,6 +58,17 @@ test('an HTTP/1.1 client gets the response of an HTTP/2 target', async () => {
     via: '1.1 raftway',
   })
   expect(target.requests[0]?.['connection']).toBeUndefined()
+})
+
+test('RFC 7541 7.1.3: credentials, and fields that the client marks, reach the target as never indexed', async () => {
+  const { gateway, target } = await stage(echo)
+  const session = await connectHttp2(gateway.url)
+  closing.push(() => session.destroy())
+  const marked = { 'x-marked': 'a', 'x-plain': 'b', [sensitiveHeaders]: ['x-marked'] }
+  await fetchHttp2(session, { ':path': '/', ...marked })
+  await (await fetch(gateway.url, { headers: { 'x-api-key': 'a' } })).text()
+  const names = target.requests.map((head) => Reflect.get(head, sensitiveHeaders) as string[])
+  expect(names).toEqual([['x-marked'], ['x-api-key']])
 })
 
 test('field names that are special in JavaScript or HTTP/2 are forwarded or omitted, without harm', async () => {

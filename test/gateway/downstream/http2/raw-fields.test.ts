@@ -5,7 +5,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FIELD } from '../../../../shared/http1/field-names.ts'
 import type { Fields } from '../../../../shared/http1/fields.ts'
-import { addLines, fieldObject } from '../../../../gateway/downstream/http2/outgoing-fields.ts'
+import { addLines } from '../../../../gateway/downstream/http2/outgoing-fields.ts'
 import {
   isRefused,
   readFields,
@@ -69,7 +69,6 @@ test('fields that concern one HTTP/1.1 connection are omitted', () => {
   const list: string[] = []
   addLines(list, 'Connection: x\r\nX-A:  1\t\r\nKeep-Alive: 5\r\nUpgrade: y\r\nx-b:\r\n')
   expect(list).toEqual(['x-a', '1', 'x-b', ''])
-  expect(fieldObject('A: 1\r\nb: 2\r\na: 3\r\na: 4\r\n')).toEqual({ a: ['1', '3', '4'], b: '2' })
 })
 
 test('any fields can be written and read back', () => {

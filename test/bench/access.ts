@@ -136,7 +136,12 @@ export async function run(): Promise<void> {
     if (peer !== undefined) {
       const authority = await TestAuthority.make('bench')
       const pair = await authority.issue(['bench.test'])
-      const server = await startPeer(peer, { targetPort: target.port, routes: 1, ...pair })
+      const server = await startPeer(peer, {
+        targetPort: target.port,
+        targetProtocol: 'http1',
+        routes: 1,
+        ...pair,
+      })
       running.push(server)
       rows.push({ name: server.name, server, load: LOAD, consumers: 0 })
     }

@@ -9,8 +9,17 @@ import { programOf } from '../gateway/support/programs.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { percentile, printFigure } from './figures.ts'
 import type { BenchServer } from './proxy/bench-server.ts'
+import { measureFarUpload, UPLOAD_SCENE } from './proxy/far-upload.ts'
+import { IDLE_SCENE, measureIdleMemory } from './proxy/idle-memory.ts'
 import { apply, type Answered, type Pace } from './proxy/loads.ts'
-import { PEERS, startPeer, startTarget, type Peer, type Site } from './proxy/peers.ts'
+import {
+  PEERS,
+  startGrpcTarget,
+  startPeer,
+  startTarget,
+  type Peer,
+  type Site,
+} from './proxy/peers.ts'
 import { SCENES, type Scene } from './proxy/scenes.ts'
 
 /** How long V8 optimizes on the server's core. A long-running process does not. */
@@ -39,11 +48,23 @@ export async function run(): Promise<void> {
   try {
     const authority = await TestAuthority.make('bench')
     const pair = await authority.issue(['bench.test'])
-    for (const routes of new Set(scenes.map((scene) => scene.routes))) {
-      const site = { targetPort: target.port, routes, ...pair }
-      const own = scenes.filter((scene) => scene.routes === routes)
-      await measureAll(peers, site, { scenes: own, target, ...how })
+    const groups = Map.groupBy(scenes, (scene) => `${scene.routes} ${scene.targetProtocol}`)
+    for (const own of groups.values()) {
+      const { routes = 1, targetProtocol = 'http1' } = own[0] ?? {}
+      const grpc = targetProtocol === 'http2' ? await startGrpcTarget() : null
+      const targetPort = grpc?.tlsPort ?? target.port
+      const site = { targetPort, targetProtocol, routes, ...pair }
+      const able = peers.filter((peer) => peer.speaksHttp2 || grpc === null)
+      try {
+        await measureAll(able, site, { scenes: own, target, ...how })
+      } finally {
+        await grpc?.close()
+      }
     }
+    const site = { targetPort: target.port, targetProtocol: 'http1', routes: 1, ...pair } as const
+    const able = peers.filter((peer) => peer.speaksHttp2)
+    if (isWanted(IDLE_SCENE, env['BENCH_ONLY'])) await measureIdleMemory(able, site)
+    if (isWanted(UPLOAD_SCENE, env['BENCH_ONLY'])) await measureFarUpload(able, site, how.rounds)
   } finally {
     await target.close()
   }

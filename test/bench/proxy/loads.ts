@@ -20,7 +20,9 @@ export type Load = {
   readonly body: string
   /** Whether each request uses a new connection, with a new handshake. */
   readonly isFresh: boolean
-  /** Sent with each request over HTTP/1.1. */
+  /** Over HTTP/2, a response without this many bytes counts as failed. gRPC reports errors with status 200. */
+  readonly responseBytes?: number
+  /** Sent with each request. */
   readonly headers?: Readonly<Record<string, string>>
   /** A header whose value ends with a random number below `count`, drawn for each request. */
   readonly numbered?: { readonly name: string; readonly value: string; readonly count: number }
@@ -115,7 +117,7 @@ async function byH2load(
   { port, program, seconds }: Door,
 ): Promise<Answered> {
   return inDirectory(async (dir) => {
-    const { connections, body, paths } = load
+    const { connections, body, paths, headers = {}, responseBytes } = load
     const log = join(dir, 'log')
     const urls = join(dir, 'urls')
     await writeFile(urls, paths.map((path) => `https://127.0.0.1:${port}${path}\n`).join(''))
@@ -125,14 +127,18 @@ async function byH2load(
       await writeFile(join(dir, 'body'), body)
       args.push('-d', join(dir, 'body'))
     }
+    for (const [name, value] of Object.entries(headers)) args.push('-H', `${name}: ${value}`)
     if (pace.type === 'rate') args.push('--rps', String(pace.perSecond / connections))
-    await run('taskset', args)
+    // On an overloaded machine, h2load never stops a connection that opens after the time is over.
+    const { stdout } = await run('taskset', args, { timeout: (seconds + 30) * 1_000 })
+    const dataBytes = Number(/\((\d+)\) data/.exec(stdout)?.[1])
     const rows = (await readFile(log, 'utf8')).split('\n').filter((row) => row !== '')
     const answers = rows.map((row) => row.split('\t').map(Number))
     const times = answers.map(([, , us = Number.NaN]) => us)
+    const empty = responseBytes === undefined ? 0 : answers.length - dataBytes / responseBytes
     return {
       requests: answers.length,
-      failures: answers.filter(([, status]) => status !== 200).length,
+      failures: Math.max(empty, answers.filter(([, status]) => status !== 200).length),
       perSecond: answers.length / seconds,
       p50Us: percentile(times, 0.5),
       p99Us: percentile(times, 0.99),

@@ -9,9 +9,14 @@ const TEMPORARY = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
 const ROUTES_PER_API = 100
 const HUNDRED_BYTES = 'x'.repeat(100)
 
+/** One gRPC message of 100 bytes, with its prefix. */
+export const GRPC_MESSAGE = `\0\0\0\0\x64${HUNDRED_BYTES}`
+
 /** Settings shared by all servers of a run. */
 export type Site = {
   readonly targetPort: number
+  /** The protocol of `targetPort`. HTTP/2 is without TLS. */
+  readonly targetProtocol: 'http1' | 'http2'
   /** 1: everything goes to the target. More: as many prefixes, see `pathOfRoute`. */
   readonly routes: number
   /** PEM, for the TLS port. */
@@ -63,6 +68,17 @@ export function startTarget(program: string): Promise<BenchServer> {
   })
 }
 
+/** Starts a gRPC server on the second core. It listens on `tlsPort`, without TLS. */
+export function startGrpcTarget(): Promise<BenchServer> {
+  const file = join(ROOT, 'test/bench/grpc-target-child.ts')
+  return BenchServer.start('gRPC target', 1, '/', ({ port, tlsPort }) => [
+    process.execPath,
+    file,
+    `${port}`,
+    `${tlsPort}`,
+  ])
+}
+
 /** Starts one of PEERS. */
 export function startPeer(peer: Peer, site: Site): Promise<BenchServer> {
   const program = peer.program === null ? process.execPath : programOf(peer.program)
@@ -102,7 +118,10 @@ async function writeDefinitions(dir: string, site: Site): Promise<void> {
   }
   for (const kind of ['api', 'certificate', 'upstream'])
     await mkdir(join(dir, kind), { recursive: true })
-  await put('Upstream', 'target', { targets: [{ url: `http://127.0.0.1:${site.targetPort}` }] })
+  await put('Upstream', 'target', {
+    targets: [{ url: `http://127.0.0.1:${site.targetPort}` }],
+    ...(site.targetProtocol === 'http2' ? { protocol: 'http2' } : {}),
+  })
   const { certificate, key } = site
   await put('Certificate', 'bench', { certificate, key, default: true })
   const prefixes = prefixesOf(site)
@@ -125,21 +144,22 @@ function nodeChild(name: string, file: string): Peer {
 }
 
 function nginxProxy(site: Site, { dir, port, tlsPort }: Place, program: string) {
+  const [module, scheme] = site.targetProtocol === 'http2' ? ['grpc', 'grpc'] : ['proxy', 'http']
   const locations = prefixesOf(site).map(
-    (path) => `location ${path} { proxy_pass http://target; }\n`,
+    (path) => `location ${path} { ${module}_pass ${scheme}://target; }\n`,
   )
   return nginx(
     program,
     dir,
-    `upstream target { server 127.0.0.1:${site.targetPort}; keepalive 256; keepalive_requests 1000000; }
+    `upstream target { server 127.0.0.1:${site.targetPort}; keepalive ${module === 'grpc' ? 1024 : 256}; keepalive_requests 1000000; }
   server {
     listen 127.0.0.1:${port} backlog=4096; listen 127.0.0.1:${tlsPort} ssl http2 backlog=4096;
     ssl_certificate cert.pem; ssl_certificate_key key.pem;
-    proxy_http_version 1.1; proxy_set_header Connection "";
-    proxy_set_header Host $http_host; proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
-    proxy_set_header X-Forwarded-Proto $scheme; proxy_set_header X-Forwarded-Host $http_host;
-    proxy_set_header X-Forwarded-Port $server_port; proxy_set_header X-Request-Id $request_id;
-    proxy_set_header Via "1.1 nginx";
+    proxy_http_version 1.1; proxy_set_header Connection ""; client_max_body_size 0;
+    ${module}_set_header Host $http_host; ${module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
+    ${module}_set_header X-Forwarded-Proto $scheme; ${module}_set_header X-Forwarded-Host $http_host;
+    ${module}_set_header X-Forwarded-Port $server_port; ${module}_set_header X-Request-Id $request_id;
+    ${module}_set_header Via "1.1 nginx";
     ${locations.join('')}
   }`,
   )
@@ -149,7 +169,7 @@ async function nginx(program: string, dir: string, parts: string): Promise<reado
   const paths = TEMPORARY.map((name) => `${name}_temp_path ${dir}/${name};`).join(' ')
   const file = join(dir, 'nginx.conf')
   const text = `daemon off; master_process off; pid ${dir}/pid; error_log stderr error;
-events { worker_connections 4096; }
+events { worker_connections 8192; }
 http {
   access_log off; ${paths} sendfile on; tcp_nodelay on; keepalive_requests 1000000;
   ${parts}
@@ -182,7 +202,7 @@ frontend f
   bind 127.0.0.1:${tlsPort} ssl crt ${dir}/both.pem alpn h2,http/1.1
   ${choice}
 backend b
-  server target 127.0.0.1:${site.targetPort}
+  server target 127.0.0.1:${site.targetPort}${site.targetProtocol === 'http2' ? ' proto h2' : ''}
 `,
   )
   return [program, '-db', '-f', file]
@@ -190,7 +210,8 @@ backend b
 
 async function caddy(site: Site, { dir, port, tlsPort }: Place, program: string) {
   const file = join(dir, 'Caddyfile')
-  const proxy = `reverse_proxy 127.0.0.1:${site.targetPort} {\n transport http {\n keepalive_idle_conns_per_host 256\n }\n }`
+  const versions = site.targetProtocol === 'http2' ? 'h2c' : '1.1'
+  const proxy = `reverse_proxy 127.0.0.1:${site.targetPort} {\n transport http {\n versions ${versions}\n keepalive_idle_conns_per_host 256\n }\n }`
   const handles = prefixesOf(site).map((path) => `handle ${path}* {\n ${proxy}\n }\n`)
   const routes = site.routes === 1 ? proxy : handles.join('')
   await writeFile(

@@ -1,9 +1,9 @@
 // The scenes of the proxy bench.
 import type { Load } from './loads.ts'
-import { pathOfRoute } from './peers.ts'
+import { GRPC_MESSAGE, pathOfRoute, type Site } from './peers.ts'
 
-/** One load, and the number of routes in the servers. */
-export type Scene = Load & { readonly name: string; readonly routes: number }
+/** One load, and how the servers are set up for it. */
+export type Scene = Load & Pick<Site, 'routes' | 'targetProtocol'> & { readonly name: string }
 
 const POSTED = 'x'.repeat(4_096)
 /** Distinct routes that are requested in turn. */
@@ -15,7 +15,7 @@ const REQUESTS = [
   { what: 'POST 4 KiB', path: '/post', body: POSTED },
 ] as const
 
-/** Servers restart when the number of routes changes. */
+/** Servers restart when their routes or their target change. */
 export const SCENES: readonly Scene[] = [
   ...REQUESTS.flatMap(({ what, path, body }) =>
     [1, 64, 512].map((connections) =>
@@ -28,12 +28,19 @@ export const SCENES: readonly Scene[] = [
   scene('HTTP/2, GET 100 B, 1', 1, '/100', { protocol: 'h2' }),
   scene('HTTP/2, GET 100 B, 64', 64, '/100', { protocol: 'h2' }),
   scene('HTTP/2, POST 4 KiB, 64', 64, '/post', { protocol: 'h2', body: POSTED }),
+  scene('gRPC unary, 64', 64, '/bench.Echo/Unary', {
+    protocol: 'h2',
+    targetProtocol: 'http2',
+    body: GRPC_MESSAGE,
+    responseBytes: GRPC_MESSAGE.length,
+    headers: { 'content-type': 'application/grpc', te: 'trailers' },
+  }),
   withRoutes(1_000),
   withRoutes(100_000),
 ]
 
-function scene(name: string, connections: number, path: string, more: Partial<Load> = {}): Scene {
-  const plain = { protocol: 'http', body: '', isFresh: false } as const
+function scene(name: string, connections: number, path: string, more: Partial<Scene> = {}): Scene {
+  const plain = { protocol: 'http', targetProtocol: 'http1', body: '', isFresh: false } as const
   return { ...plain, name, connections, paths: [path], routes: 1, ...more }
 }
 

@@ -325,8 +325,9 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     this.#deadline.remove()
   }
 
+  /** After CANCEL, a target on node:http2 sees a normal end of the request. So half a request gets another code. */
   #cancel(): void {
-    this.#stream?.reset(ERROR.CANCEL)
+    this.#stream?.reset(this.#stream.isSent ? ERROR.CANCEL : ERROR.INTERNAL_ERROR)
   }
 }
 

@@ -245,7 +245,7 @@ test.each(['3', null])(
     socket.write(`POST / HTTP/1.1\r\nHost: x\r\n${framing}\r\n\r\n${body}`)
     await until('the request', () => target.requests.length === 1)
     socket.destroy()
-    expect(await until('the end', () => target.ends[0])).not.toBe(constants.NGHTTP2_NO_ERROR)
+    expect(await until('the end', () => target.ends[0])).toBe(constants.NGHTTP2_INTERNAL_ERROR)
   },
 )
 

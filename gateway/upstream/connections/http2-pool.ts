@@ -31,6 +31,7 @@ export class Http2Pool {
   #connecting: TargetSession | null = null
   readonly #waiting: WaitQueue<Http2Call>
   #isClosing = false
+  #isServing = false
 
   constructor(
     target: CompiledTarget,
@@ -103,13 +104,15 @@ export class Http2Pool {
 
   /** A connection has a free stream. */
   onRoom(): void {
-    for (const session of this.#ready) {
-      while (session.hasRoom) {
-        const call = this.#waiting.take()
-        if (call === undefined) return
-        call.onTaken(session)
-      }
+    // A call that ends while it starts frees its stream at once. The loop below takes care of that, without recursion.
+    if (this.#isServing) return
+    this.#isServing = true
+    while (this.#waiting.length > 0) {
+      const free = this.#ready.find((session) => session.hasRoom)
+      if (free === undefined) break
+      this.#waiting.take()?.onTaken(free)
     }
+    this.#isServing = false
     this.#connect()
   }
 

@@ -83,7 +83,8 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     this.#isContinueDue = false
     // While the body moves, the target need not respond, nor continue its response.
     if (this.#phase === 'ready') this.#deadline.set(this.request.firstByteMs)
-    else if (this.#phase === 'uploading' || !stream.isPaused) this.#deadline.set(this.request.idleMs)
+    else if (this.#phase === 'uploading' || !stream.isPaused)
+      this.#deadline.set(this.request.idleMs)
     if (this.#kept?.isComplete === true) this.#kept.add(Buffer.from(bytes.subarray(from, to)))
     return stream.write(bytes, from, to)
   }

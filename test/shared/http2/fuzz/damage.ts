@@ -79,10 +79,14 @@ export async function compareDamaged(role: Role, random: Random, tally: Tally): 
   tally.damaged += 1
   for (const id of ours.received.keys()) {
     if (sound.has(id) || textOf(ours, id) === textOf(theirs, id)) continue
-    const rule = theirs.received.has(id) ? null : ruleThatAllows(ours, id, frames)
+    const rule =
+      ruleOfFields(ours.received.get(id)!) ??
+      (theirs.received.has(id) ? null : ruleOfFrames(ours, frames))
     if (rule !== null) count(tally.allowed, rule)
     else {
-      const seen = both.map((end) => `${textOf(end, id)?.slice(0, 400)} ${end.failures.join('; ')}`)
+      const seen = both.map(
+        (end) => `${textOf(end, id)?.slice(0, 2_000)} ${end.failures.join('; ')}`,
+      )
       const heads = frames.map((bytes) => bytes.toString('hex', 0, 14)).join(' ')
       tally.differences.push(`as ${role}: frames ${heads}\n  ours: ${seen[0]}\n  node: ${seen[1]}`)
     }
@@ -96,16 +100,22 @@ export async function compareDamaged(role: Role, random: Random, tally: Tally): 
   for (const end of both) end.close()
 }
 
+/** Returns why node:http2 may drop a field of a message, or refuse it, or null. The gateway forwards none of these fields. */
+function ruleOfFields({ head, trailers }: Message): string | null {
+  if (trailers?.includes('content-length') || trailers?.includes('host'))
+    return 'RFC 9110 6.5.1: Content-Length and Host in trailers are dropped later'
+  const hasSpareLength = head[1] === '204' && head.includes('content-length')
+  return hasSpareLength ? 'RFC 9110 8.6: Content-Length of a 204 is dropped later' : null
+}
+
 /** Returns why we may take a message that node:http2 has not delivered, or null. */
-function ruleThatAllows(ours: Endpoint, id: number, frames: readonly Buffer[]): string | null {
+function ruleOfFrames(ours: Endpoint, frames: readonly Buffer[]): string | null {
   const has = (type: number, flags = 0): boolean =>
     frames.some((bytes) => bytes[3] === type && (bytes[4]! & flags) === flags)
   if (has(FRAME.GOAWAY)) return 'RFC 9113 6.8: streams may complete after GOAWAY'
   if (has(FRAME.SETTINGS, FLAG.ACK) || has(FRAME.PING, FLAG.ACK))
     return 'RFC 9113 6.5.3, 6.7: no error is defined for a spare ACK'
   if (has(ALTSVC)) return 'RFC 9113 5.5: we do not know ALTSVC, so we ignore it'
-  if (ours.received.get(id)?.trailers?.includes('content-length'))
-    return 'RFC 9110 6.5.1: Content-Length in trailers is dropped later'
   return ours.failures.length > 0 ? 'both fail, but we had the whole message by then' : null
 }
 

@@ -1,7 +1,6 @@
 // Goal: our engine and node:http2 understand each other, and agree on damaged messages. Method: random messages in both
-// roles, without sockets or clocks. `npm run fuzz:http2` runs the same for longer.
+// roles, without sockets or clocks. `npm run fuzz:http2` runs the same for longer, with new seeds.
 import { expect, test } from 'vitest'
-import { SEED } from '../../../seed.ts'
 import { newTally } from './messages.ts'
 import { runRound } from './round.ts'
 
@@ -10,7 +9,7 @@ const MESSAGES = process.env['CI'] === 'true' ? 300_000 : 20_000
 
 test('our engine and node:http2 agree on every message, or a stated rule allows the difference', async () => {
   const tally = newTally()
-  for (let seed = SEED; tally.messages < MESSAGES && tally.differences.length === 0; seed++) {
+  for (let seed = 1; tally.messages < MESSAGES && tally.differences.length === 0; seed++) {
     await runRound(seed, tally)
   }
   expect(tally.differences).toEqual([])

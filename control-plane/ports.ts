@@ -2,6 +2,7 @@ import type { Counted } from '../shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '../shared/definitions/kinds.ts'
 import type { TokenScope } from '../shared/definitions/token-scope.ts'
 import type { CounterName, GatewayReadings } from '../shared/protocols/reading-protocol.ts'
+import type { Progress } from '../shared/protocols/link-protocol.ts'
 import type { GatewayReport } from '../shared/protocols/watch-protocol.ts'
 import type { AskedOperation, OperationResult, Origin } from './ports/commands.ts'
 import type { BackupReport, OutgoingBackup, Room } from './ports/disk.ts'
@@ -132,6 +133,17 @@ export type GatewayStatus = {
   readonly report: GatewayReport | null
 }
 
+/** What has changed in a node's list of gateways since its last news. */
+export type GatewayNews = {
+  /** Counts the news of one process from 1. A gap shows that some were lost. */
+  readonly sequence: number
+  /** The sender has missed something, and asks all nodes for their whole lists. */
+  readonly wantsLists: boolean
+  readonly changed: readonly GatewayStatus[]
+  /** Connected gateways whose new report differs from the last one only in its progress. */
+  readonly progressed: readonly { readonly progress: Progress; readonly names: readonly string[] }[]
+}
+
 export type ReadCounters = (counters: readonly CounterName[]) => Promise<readonly GatewayReadings[]>
 
 /** Exchanges data about connected gateways between nodes. */
@@ -142,6 +154,10 @@ export type GatewayChannel = {
   onCounts(listener: (counts: readonly Counted[]) => void): () => void
   /** Sends the status of this node's gateways to the other nodes. The data never goes into the log. */
   publish(gateways: readonly GatewayStatus[]): void
+  /** Sends changes of that list to the other nodes. Older nodes ignore them. */
+  publishNews(news: GatewayNews): void
+  /** Called with the changes that another node published. */
+  onNews(listener: (node: string, news: GatewayNews) => void): () => void
   /** Sets the function that lists the gateways of this node for other nodes. */
   respondWith(read: () => readonly string[]): void
   /**

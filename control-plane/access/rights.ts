@@ -12,6 +12,7 @@ import { labelsText, type TokenScope } from '../../shared/definitions/token-scop
  * - watch: receive changes
  * - follow: watch as a gateway, with sealed secrets
  * - report: report what a gateway serves
+ * - relay: report usage for many gateways, as nodes do
  * - enrol: get a certificate
  * - write: write definitions
  * - replace: replace all definitions at once
@@ -26,6 +27,7 @@ export type Right =
   | 'watch'
   | 'follow'
   | 'report'
+  | 'relay'
   | 'enrol'
   | 'write'
   | 'replace'
@@ -54,6 +56,7 @@ const ROLE_RIGHTS: Readonly<Record<Role, readonly Right[]>> = {
     'watch',
     'follow',
     'report',
+    'relay',
     'write',
     'replace',
     'rollback',
@@ -120,6 +123,7 @@ function wordsFor({ right, kind }: Exclude<Need, 'open'>): string {
     watch: 'watch',
     follow: 'watch as a gateway',
     report: 'report as a gateway',
+    relay: 'report for many gateways',
     enrol: 'enrol a gateway',
     write: `write ${kind === undefined ? 'definitions' : `a ${kind}`}`,
     replace: 'replace the whole config',

@@ -1,11 +1,14 @@
+import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { takeTurn } from '../../shared/process/turns.ts'
 import { ANALYTICS_CALLS } from './analytics/calls.ts'
 import { exportCalls } from './analytics/export.ts'
 import { FORGET_CALLS } from './analytics/forget-call.ts'
 import { RECORDS_CALLS } from './analytics/records-calls.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
-import { mountCalls, type Call, type FastCall } from './calls.ts'
+import { guarded, mountCalls, type Call, type FastCall } from './calls.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
 import { CONFIG_CALLS } from './definitions/config.ts'
 import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
@@ -19,10 +22,10 @@ import type { ApiRequest, ApiResponse } from './gateways/exchange.ts'
 import { ENROLMENT_CALLS } from './cluster/enrolment.ts'
 import { EXPLAIN_CALLS } from './definitions/explain.ts'
 import { GATEWAY_ENROLMENT_CALLS } from './gateways/gateway-enrolment.ts'
-import { GATEWAY_CALLS } from './gateways/gateways.ts'
+import { GATEWAY_CALLS, REPORT_CALL } from './gateways/gateways.ts'
 import { HEALTH_CALLS } from './health.ts'
 import { HISTORY_CALLS } from './definitions/history.ts'
-import { FastCalls } from './fast-path/calls.ts'
+import { FastCalls, type CallFrame } from './fast-path/calls.ts'
 import { FastRequest } from './fast-path/request.ts'
 import { FastResponse } from './fast-path/response.ts'
 import { openApiCalls } from './openapi/openapi.ts'
@@ -34,8 +37,8 @@ import { TOKEN_CALLS } from './definitions/token-issue.ts'
 import { TRANSACTION_CALLS } from './definitions/transactions.ts'
 import { ADOPTION_CALLS } from './gateways/adoptions.ts'
 import { COUNTER_CALLS } from './gateways/counter-calls.ts'
-import { USAGE_CALLS } from './gateways/usage.ts'
-import { WATCH_CALLS } from './watch/watch.ts'
+import { USAGE_CALLS, USAGE_REPORT_CALLS } from './gateways/usage.ts'
+import { linkCall, WATCH_CALLS } from './watch/watch.ts'
 
 /** Paths that a node serves before it belongs to a cluster. */
 const ALWAYS_ANSWERED = new Set([
@@ -48,8 +51,14 @@ const ALWAYS_ANSWERED = new Set([
   '/v1/authority',
 ])
 
-/** Calls on single definitions and transactions: the most frequent ones on a busy cluster. */
-const FAST_CALLS: readonly FastCall[] = [...DEFINITION_CALLS, ...TRANSACTION_CALLS]
+/** The most frequent calls of a busy cluster: on single definitions, transactions, and reports of gateways. */
+const FAST_CALLS: readonly FastCall[] = [
+  ...DEFINITION_CALLS,
+  ...TRANSACTION_CALLS,
+  REPORT_CALL,
+  ...USAGE_REPORT_CALLS,
+  ...COUNTER_CALLS,
+]
 
 /** All calls of the API, the most frequent first. */
 export function apiCalls(api: ApiContext): Call[] {
@@ -62,7 +71,6 @@ export function apiCalls(api: ApiContext): Call[] {
     ...GATEWAY_ENROLMENT_CALLS,
     ...USAGE_CALLS,
     ...ADOPTION_CALLS,
-    ...COUNTER_CALLS,
     ...RECORDS_CALLS,
     ...ANALYTICS_CALLS,
     ...exportCalls(),
@@ -117,13 +125,35 @@ function otherNodes({ plane }: ApiContext): readonly string[] {
 
 /** Creates the handler for frequent calls, which bypass the web framework. */
 export function createFastCalls(api: ApiContext): FastCalls {
-  return new FastCalls(api, FAST_CALLS, {
+  return new FastCalls(api, FAST_CALLS, frameOf(api))
+}
+
+/** Creates the handler for watches of gateways that ask for a link. It gets their connections from node:http. */
+export function createUpgradeListener(
+  api: ApiContext,
+): (message: IncomingMessage, socket: Socket, first: Buffer) => void {
+  const frame = frameOf(api)
+  return ({ url: target = '', headers }, socket, first) => {
+    for (const event of ['error', 'end']) socket.on(event, () => socket.destroy())
+    const request = new FastRequest({ method: 'GET', target }, headers, Buffer.alloc(0), socket)
+    const refusal = new FastResponse((bytes) => void socket.end(bytes, () => socket.destroy()), 0)
+    const serve = async (): Promise<void> => {
+      frame.begin(request, refusal)
+      await guarded(api, 'GET /v1/watch', linkCall(socket, first))(request, refusal)
+    }
+    // `fail` sends the error as a response, and does not throw.
+    takeTurn(() => void serve().catch((error: unknown) => frame.fail(error, request, refusal)))
+  }
+}
+
+function frameOf(api: ApiContext): CallFrame {
+  return {
     begin(request, response) {
       response.constantLines = PROTECTION_LINES
       beginCall(api, request, response)
     },
     fail: (error, request, response) => sendFailure(api, asApiError(error), { request, response }),
-  })
+  }
 }
 
 /** Security headers. The API serves no pages, so browsers must not run, frame or sniff its responses. */

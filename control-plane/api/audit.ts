@@ -19,7 +19,7 @@ type Noted = RequestHead & { [NOTES]?: Notes; [SUBJECT]?: string }
 const AUDITED = ['write', 'replace', 'rollback', 'operate']
 
 /** Rights of calls that come too often for the log. */
-const FREQUENT = ['report', 'observe']
+const FREQUENT = ['report', 'relay', 'observe']
 
 /** Larger responses are not searched for the written definitions. */
 const RESPONSE_BYTES_MAX = 64 * 1024

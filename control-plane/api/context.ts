@@ -16,6 +16,7 @@ import type { ReadingService } from './gateways/readings.ts'
 import type { RolloutBoard } from './rollout.ts'
 import type { Strangers } from '../../shared/process/strangers.ts'
 import type { Traffic } from './analytics/traffic.ts'
+import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 
 /** Everything that the calls of a node's API share. Lives as long as the server. */
@@ -40,6 +41,7 @@ export type ApiContext = {
   readonly rollouts: RolloutBoard
   readonly forwarder: Forwarder
   readonly counts: CountExchange
+  readonly usage: UsageRelay
   readonly readings: ReadingService
   readonly traffic: Traffic
   readonly metrics: Metrics

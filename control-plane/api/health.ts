@@ -17,7 +17,7 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
   const { plane, hub, gateways, rollouts, version } = api
   const { term, commitIndex, appliedIndex, members, leader, node } = plane.status()
   const { revision, count } = plane.state
-  const connected = gateways.list().filter(({ status }) => status.connected)
+  const connected = gateways.statuses().filter((status) => status.connected)
   return {
     version,
     term,
@@ -32,8 +32,7 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     watchers: hub.count,
     watcherBytesQueued: hub.bytesQueued,
     gatewaysConnected: connected.length,
-    gatewaysBehind: connected.filter(({ status }) => (status.report?.revision ?? 0) < revision)
-      .length,
+    gatewaysBehind: connected.filter((status) => (status.report?.revision ?? 0) < revision).length,
     rolloutsWaiting: rollouts.count,
     deadMembersRemoved: plane.deadMembersRemoved,
     scrub: api.scrub(),

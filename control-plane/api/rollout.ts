@@ -1,5 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import { ROLLOUTS_WAITING_MAX } from '../../shared/limits/limits.ts'
+import { reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
 import type { GatewayStatus } from '../ports.ts'
 import type { GatewayRegistry } from './gateways/gateway-registry.ts'
 
@@ -40,7 +41,7 @@ type Waiting = {
   readonly timer: NodeJS.Timeout | null
 }
 
-/** How long a gateway may take to connect to another node. */
+/** How long a gateway may take to connect to another node, after its random wait. */
 const RECONNECT_MS_MAX = 2_000
 
 /** Writes that wait for gateways. Each gateway report updates them, without polling. */
@@ -49,6 +50,8 @@ export class RolloutBoard {
   readonly #waiting = new Set<Waiting>()
   readonly #startedAt = performance.now()
   readonly #stop: () => void
+  /** Number of known gateways when the last wait began. */
+  #fleetSize = 0
 
   constructor(options: RolloutBoardOptions) {
     this.#options = options
@@ -67,7 +70,9 @@ export class RolloutBoard {
     const { promise, resolve } = Promise.withResolvers<Rollout>()
     const verdicts = new Map<string, Verdict>()
     const pending = new Set<string>()
-    for (const { status } of this.#options.gateways.list()) {
+    const statuses = this.#options.gateways.statuses()
+    this.#fleetSize = statuses.length
+    for (const status of statuses) {
       if (!status.connected && !mayServe(status)) continue
       note({ verdicts, pending }, status.name, this.#verdictOf(status, request))
     }
@@ -110,7 +115,8 @@ export class RolloutBoard {
     const revision = report?.revision ?? 0
     if (!mayServe(status)) return behind(name, revision, 'not connected', true)
     const upMs = performance.now() - this.#startedAt
-    const leftMs = RECONNECT_MS_MAX - Math.min(lastReportMs, upMs)
+    const leftMs =
+      RECONNECT_MS_MAX + reconnectSpreadMs(this.#fleetSize) - Math.min(lastReportMs, upMs)
     if (leftMs > 0) {
       const look = (): void => this.#onGateway(name, this.#options.gateways.status(name))
       setTimeout(look, leftMs + 1).unref()

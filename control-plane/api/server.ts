@@ -19,7 +19,7 @@ import type { StoreOptions } from '../analytics/protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, OpenIdOptions, ScrubReport } from '../ports.ts'
 import { Traffic } from './analytics/traffic.ts'
-import { createApp, createFastCalls } from './app.ts'
+import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
 import { CountExchange } from './gateways/count-exchange.ts'
@@ -43,6 +43,8 @@ import { KeptList } from '../../shared/process/kept-list.ts'
 import { Strangers } from '../../shared/process/strangers.ts'
 import { otherWork } from '../../shared/process/turns.ts'
 import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
+import { UsageRelay } from './gateways/usage-relay.ts'
+import { asksForLink } from './watch/watch.ts'
 import { WatchHub } from './watch/watch-hub.ts'
 
 const TCP_KEEP_ALIVE_MS = 10_000
@@ -121,7 +123,9 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
     noDelay: true,
     keepAlive: true,
     keepAliveInitialDelay: TCP_KEEP_ALIVE_MS,
+    shouldUpgradeCallback: asksForLink,
   })
+  server.on('upgrade', createUpgradeListener(api))
   server.maxConnections = API_CONNECTIONS_MAX + api.bounds.strangersMax
   // The code that reads the body sends `100 Continue`.
   server.on('checkContinue', (...exchange) => void server.emit('request', ...exchange))
@@ -186,13 +190,12 @@ function guardOf({ denied, logger }: ApiOptions, ownPorts: DeniedPlaces['ownPort
 }
 
 function createRoom(options: ApiOptions, guard: TargetGuard): Room {
-  const { plane, clock, logger, version, electionMs = ELECTION_MS_DEFAULT } = options
+  const { plane, clock, logger, version, tls, electionMs = ELECTION_MS_DEFAULT } = options
   const bounds = { ...DEFAULT_BOUNDS, ...options.bounds }
   let isStopping = false
   let isClosed = false
   const metrics: Metrics = new Metrics(() => metricsSource(api), options.disk)
-  const certificates =
-    options.tls === undefined ? null : new ClientCertificates(options.tls, options)
+  const certificates = tls === undefined ? null : new ClientCertificates(tls, options)
   const authenticator = createAuthenticator(options, {
     certificates,
     enrolBearer: (caller, gateway) => enrolBearer(api, caller, gateway),
@@ -207,6 +210,8 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
   const counts = new CountExchange({ plane, clock })
   const leaderWaitMs = Math.max(1_000, 2 * electionMs)
   const forwarder = createForwarder(options, { metrics, leaderWaitMs })
+  const usage = new UsageRelay({ plane, clock, forwarder })
+  const parts = [authenticator, hub, rollouts, balance, gateways, counts, usage, ...webhooks]
   const api: ApiContext = {
     plane,
     clock,
@@ -225,8 +230,9 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
     rollouts,
     forwarder,
     counts,
+    usage,
     readings: new ReadingService({ plane, clock, gateways }),
-    traffic: new Traffic({ analytics: null, ...options, tls: options.tls ?? null }),
+    traffic: new Traffic({ analytics: null, ...options, tls: tls ?? null }),
     metrics,
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
     backupFailures: () => options.backupFailures?.() ?? 0,
@@ -237,14 +243,11 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
   return {
     api,
     certificates,
-    drain() {
-      isStopping = true
-    },
+    drain: () => void (isStopping = true),
     stop() {
       isStopping = true
       isClosed = true
-      for (const each of [authenticator, hub, rollouts, balance, gateways, counts, ...webhooks])
-        each.close()
+      for (const each of parts) each.close()
     },
     open: async () => void (await Promise.all([kept?.open(), api.traffic.open()])),
     async close() {

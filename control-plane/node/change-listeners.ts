@@ -1,5 +1,5 @@
 import type { Counted } from '../../shared/protocols/count-sum.ts'
-import type { AppliedChange, GatewayStatus, UsageStep } from '../ports.ts'
+import type { AppliedChange, GatewayNews, GatewayStatus, UsageStep } from '../ports.ts'
 
 type Stop = () => void
 
@@ -8,6 +8,7 @@ export class ChangeListeners {
   readonly #onApplied = new Set<(change: AppliedChange) => void>()
   readonly #onReset = new Set<() => void>()
   readonly #onGateways = new Set<(node: string, gateways: readonly GatewayStatus[]) => void>()
+  readonly #onNews = new Set<(node: string, news: GatewayNews) => void>()
   readonly #onCounts = new Set<(counts: readonly Counted[]) => void>()
   readonly #onUsageGrown = new Set<(steps: readonly UsageStep[]) => void>()
 
@@ -21,6 +22,10 @@ export class ChangeListeners {
 
   onGateways(listener: (node: string, gateways: readonly GatewayStatus[]) => void): Stop {
     return listen(this.#onGateways, listener)
+  }
+
+  onNews(listener: (node: string, news: GatewayNews) => void): Stop {
+    return listen(this.#onNews, listener)
   }
 
   onUsageGrown(listener: (steps: readonly UsageStep[]) => void): Stop {
@@ -45,6 +50,10 @@ export class ChangeListeners {
 
   gateways(node: string, gateways: readonly GatewayStatus[]): void {
     for (const hear of this.#onGateways) hear(node, gateways)
+  }
+
+  news(node: string, news: GatewayNews): void {
+    for (const hear of this.#onNews) hear(node, news)
   }
 
   usageGrown(steps: readonly UsageStep[]): void {

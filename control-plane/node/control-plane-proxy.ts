@@ -60,6 +60,8 @@ export class ControlPlaneProxy implements ControlPlane {
     publishCounts: (counts) => this.#node?.gateways.publishCounts(counts),
     onCounts: (listener) => this.#listeners.onCounts(listener),
     publish: (gateways) => this.#node?.gateways.publish(gateways),
+    publishNews: (news) => this.#node?.gateways.publishNews(news),
+    onNews: (listener) => this.#listeners.onNews(listener),
     respondWith: (read) => {
       this.#readGateways = read
     },
@@ -91,6 +93,7 @@ export class ControlPlaneProxy implements ControlPlane {
     node.onApplied((change) => this.#listeners.applied(change))
     node.onReset(() => this.#listeners.reset())
     node.gateways.onGateways((name, gateways) => this.#listeners.gateways(name, gateways))
+    node.gateways.onNews((name, news) => this.#listeners.news(name, news))
     node.gateways.onCounts((counts) => this.#listeners.counts(counts))
     node.usage.onGrown((steps) => this.#listeners.usageGrown(steps))
     // Listeners have only seen the empty state, so they must read the restored one.

@@ -7,6 +7,7 @@ import {
   type GatewayReadings,
 } from '../../shared/protocols/reading-protocol.ts'
 import type {
+  GatewayNews,
   GatewayStatus,
   NodeAddress,
   NodeId,
@@ -17,6 +18,7 @@ import type {
 
 type CountsListener = (counts: readonly Counted[]) => void
 type GatewayListener = (node: string, gateways: readonly GatewayStatus[]) => void
+type NewsListener = (node: string, news: GatewayNews) => void
 
 const namesSchema = z.array(z.string()).max(GATEWAYS_MAX)
 
@@ -31,6 +33,7 @@ export type GatewayExchangeOptions = {
 export class GatewayExchange {
   readonly #options: GatewayExchangeOptions
   readonly #listeners = new Set<GatewayListener>()
+  readonly #newsListeners = new Set<NewsListener>()
   readonly #countListeners = new Set<CountsListener>()
   #read: () => readonly string[] = () => []
   #readCounters: ReadCounters = () => Promise.resolve([])
@@ -48,6 +51,24 @@ export class GatewayExchange {
   onGateways(listener: GatewayListener): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
+  }
+
+  publishNews(news: GatewayNews): void {
+    for (const { id } of this.#others()) {
+      this.#options.transport.sendNote(id, { type: 'gateway-news', body: news })
+    }
+  }
+
+  onNews(listener: NewsListener): () => void {
+    this.#newsListeners.add(listener)
+    return () => this.#newsListeners.delete(listener)
+  }
+
+  /** Notes from members of the cluster are trusted to hold what `publishNews` sent. */
+  onNewsNote(from: NodeId, body: unknown): void {
+    const name = this.#options.members().get(from)?.name
+    if (name === undefined) return
+    for (const hear of this.#newsListeners) hear(name, body as GatewayNews)
   }
 
   publishCounts(counts: readonly Counted[]): void {

@@ -13,6 +13,7 @@ const FILES: readonly (readonly [file: string, heading: string, values: Values])
   ['gateway-limits.ts', 'Gateways', limits],
   ['sink-limits.ts', 'Sinks', limits],
   ['node-limits.ts', 'Nodes', limits],
+  ['fleet-limits.ts', 'Large fleets', limits],
 ]
 
 type Values = Readonly<Record<string, unknown>>

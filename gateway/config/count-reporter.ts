@@ -17,6 +17,8 @@ import type {
 } from '../../shared/protocols/reading-protocol.ts'
 import type { SessionKeeper } from '../callers/sessions/session-keeper.ts'
 import type { ControlAccess } from './nodes/control-access.ts'
+import { LinkedCounts } from './nodes/linked-counts.ts'
+import type { NodeLink } from './nodes/node-link.ts'
 import { readCountsResponse } from './nodes/node-responses.ts'
 import { postJson } from './nodes/post-json.ts'
 
@@ -28,7 +30,8 @@ type CounterReader = (counters: readonly CounterName[]) => Promise<readonly Read
 /**
  * Exchanges the counts of limits that all gateways share. Every COUNTS_MS, it sends the workers' counts to the watched
  * node and passes the counts of other gateways to the workers. It starts with the first such request. Counts that
- * cannot be sent are added up by key. Also sends nodes the counters that they request.
+ * cannot be sent are added up by key. It uses the link of the watch, and polls if there is none. Also sends nodes the
+ * counters that they request.
  */
 export class CountReporter {
   readonly #path: string
@@ -41,6 +44,7 @@ export class CountReporter {
   readonly #logger: Logger
   readonly #sum = new CountSum()
   #node: { readonly origin: string; readonly agent: Agent } | null = null
+  #linked: LinkedCounts | null = null
   #timer: NodeJS.Timeout | null = null
   #everyMs = Infinity
   /** Runs while the cluster has no hash seed yet. */
@@ -63,9 +67,10 @@ export class CountReporter {
     this.#logger = parts.logger
   }
 
-  /** Sets the node to report to. Null while none is known. */
-  follow(origin: string | null): void {
-    if (origin === this.#node?.origin) return
+  /** Sets the node to report to, and the link of its watch if there is one. Null while none is known. */
+  follow(origin: string | null, link: NodeLink | null = null): void {
+    if (origin === this.#node?.origin && link === (this.#linked?.link ?? null)) return
+    this.#linked = link === null ? null : new LinkedCounts(link, (others) => this.#hear(others))
     this.#node?.agent.destroy()
     const access = this.#access()
     this.#node =
@@ -115,9 +120,17 @@ export class CountReporter {
     if (this.#seedTimer !== null) clearTimeout(this.#seedTimer)
     this.#node?.agent.destroy()
     this.#node = null
+    this.#linked = null
+  }
+
+  /** On a link the node sends by itself, so a gateway without counts is mostly silent. */
+  #askIfDue(): void {
+    this.#toldSessions = this.#sessions.tell(this.#toldSessions, this.#sum)
+    if (this.#linked === null || this.#linked.isRenewalDue || this.#sum.size > 0) this.#ask()
   }
 
   #ask(): void {
+    if (this.#linked !== null) return this.#send(this.#linked)
     if (this.#isAsking || this.#node === null) return
     this.#isAsking = true
     // It handles its own failures.
@@ -129,7 +142,7 @@ export class CountReporter {
     if (ms >= this.#everyMs) return
     if (this.#timer !== null) clearInterval(this.#timer)
     this.#everyMs = ms
-    this.#timer = setInterval(() => this.#ask(), ms)
+    this.#timer = setInterval(() => this.#askIfDue(), ms)
     this.#timer.unref()
     this.#ask()
   }
@@ -138,6 +151,18 @@ export class CountReporter {
     if (this.#seedTimer !== null) clearTimeout(this.#seedTimer)
     this.#seedTimer = setTimeout(() => this.#ask(), COUNTS_SEED_MS)
     this.#seedTimer.unref()
+  }
+
+  /** Counts stay in the sum while the link cannot take them. */
+  #send(linked: LinkedCounts): void {
+    if (!linked.link.isOpen || linked.link.isCongested) return
+    this.#toldSessions = this.#sessions.tell(this.#toldSessions, this.#sum)
+    linked.send(this.#sum.take())
+  }
+
+  #hear({ seed, counts }: CountsResponse): void {
+    if (seed === null) this.#askForSeed()
+    this.#onResponse({ seed, counts: this.#sessions.hear(counts) })
   }
 
   async #exchange(node: Parameters<typeof postJson>[0]): Promise<void> {
@@ -151,8 +176,7 @@ export class CountReporter {
         responseBytesMax: RESPONSE_BYTES_MAX,
       })
       const read = readCountsResponse(response)
-      if (read?.seed === null) this.#askForSeed()
-      if (read !== null) this.#onResponse({ ...read, counts: this.#sessions.hear(read.counts) })
+      if (read !== null) this.#hear(read)
       else this.#logger.debug({ node: node.origin }, 'the response to counts is none')
     } catch (error) {
       for (const counted of counts) this.#sum.add(counted)

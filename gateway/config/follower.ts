@@ -9,6 +9,7 @@ import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
 import { ControlAccess } from './nodes/control-access.ts'
 import { FirstWord } from './nodes/first-word.ts'
+import type { NodeLink } from './nodes/node-link.ts'
 import { nodeOrder } from './nodes/node-order.ts'
 import { ReadyNodeSearch } from './nodes/ready-node-search.ts'
 import { reconnectMs } from './nodes/reconnect.ts'
@@ -33,8 +34,8 @@ export type FollowerSink = {
    * schemas.
    */
   onDelta(delta: Delta, isTrusted: boolean): void
-  /** A watch opened, or the last one ended. */
-  onConnection(status: ConnectionStatus): void
+  /** A watch opened, or the last one ended. `link` is null if the watch has none. */
+  onConnection(status: ConnectionStatus, link: NodeLink | null): void
   /**
    * New requests must wait, because a node has changes that this gateway may lack, or need not wait any longer.
    * Optional.
@@ -57,6 +58,9 @@ export type ConnectionStatus = {
   /** Why the last attempt failed. Null while a watch is open. */
   readonly reason: string | null
 }
+
+/** After this many rounds of failed attempts, an earlier link no longer proves that upgrades arrive. */
+const LINK_ROUNDS_MAX = 3
 
 const SILENT_WATCH =
   'the watch is open, but no data arrives: a proxy in between may buffer responses'
@@ -83,6 +87,8 @@ export class ConfigFollower {
   #failures = 0
   /** Refusals of nodes since the last watch. Each one is logged once. */
   readonly #refusals = new Set<string>()
+  /** Addresses whose last watch had a link. */
+  readonly #linked = new Set<string>()
   #needsSnapshot = false
   /** Why the watched node may miss changes. Null while it follows the cluster. */
   #stale: string | null = null
@@ -115,6 +121,7 @@ export class ConfigFollower {
     this.#search = new ReadyNodeSearch({
       urls: this.#urls,
       agent: (origin) => this.#access.agent(origin, { keepAlive: false }),
+      fleetSize: () => this.#reporter.fleetSize,
       onFound: (at) => this.#moveTo(at),
     })
   }
@@ -188,13 +195,14 @@ export class ConfigFollower {
     const { token } = this.#access
     const agent = this.#access.agent(url, { keepAlive: false })
     const stream = new WatchStream(
-      { origin: url, path: this.#path(), token, agent },
+      { origin: url, path: this.#path(), token, agent, hadLink: this.#linked.has(url) },
       {
-        onOpen: ({ affinityKey, version, revision }) => {
+        onOpen: ({ affinityKey, version, revision, fleetSize, link }) => {
           isTrusted = version === VERSION
           if (affinityKey !== null) this.#sink.onAffinityKey?.(affinityKey)
           this.#catchUp.answered(revision, this.#needsSnapshot)
-          this.#opened(url)
+          this.#reporter.noteFleetSize(fleetSize)
+          this.#opened(url, link)
         },
         onLine: (line) => this.#read(reader, line, isTrusted),
         onEnd: (end) => {
@@ -216,13 +224,15 @@ export class ConfigFollower {
     return `/v1/watch?${query.toString()}`
   }
 
-  #opened(url: string): void {
+  #opened(url: string, link: NodeLink | null): void {
+    if (link === null) this.#linked.delete(url)
+    else this.#linked.add(url)
     this.#status = { isConnected: true, url, lastConnectedAtMs: Date.now(), reason: null }
     this.#refusals.clear()
     this.#options.logger.info({ url, revision: this.#replica.revision }, 'watching a node')
     this.#access.follow(url)
-    this.#reporter.follow(url)
-    this.#sink.onConnection(this.#status)
+    this.#reporter.follow(url, link)
+    this.#sink.onConnection(this.#status, link)
   }
 
   #read(reader: WatchReader, line: Buffer, isTrusted: boolean): boolean {
@@ -296,7 +306,7 @@ export class ConfigFollower {
     if (isConnected) {
       this.#reporter.follow(null)
       this.#options.logger.info({ url, reason }, 'the watch ended; serving on')
-      this.#sink.onConnection(this.#status)
+      this.#sink.onConnection(this.#status, null)
     } else {
       this.#tellFailure(url, { reason, isRefused })
       this.#tellAbsence(reason)
@@ -306,7 +316,10 @@ export class ConfigFollower {
     const nodes = this.#urls.length
     if (isConnected || this.#failures >= nodes) this.#catchUp.alone()
     if (this.#failures >= nodes) this.#sink.onAlone?.()
-    const failed = { failures: this.#failures, nodes, isRefused, chance: Math.random() }
+    // A proxy may have come between this gateway and the node.
+    if (this.#failures > LINK_ROUNDS_MAX * nodes) this.#linked.delete(url)
+    const { fleetSize } = this.#reporter
+    const failed = { failures: this.#failures, nodes, isRefused, fleetSize, chance: Math.random() }
     this.#timer = setTimeout(() => this.#connect(), reconnectMs(failed))
   }
 

@@ -1,16 +1,25 @@
 import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
+import type { Readable } from 'node:stream'
 import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
 import { describeError } from '../../shared/errors.ts'
 import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
-import { WATCH_LINE_BYTES_MAX, WATCH_SILENCE_MS_MAX } from '../../shared/limits/limits.ts'
-import { AFFINITY_KEY_HEADER } from '../../shared/protocols/affinity-key.ts'
 import {
+  LINK_UPGRADE_MS_MAX,
+  WATCH_LINE_BYTES_MAX,
+  WATCH_SILENCE_MS_MAX,
+} from '../../shared/limits/limits.ts'
+import { AFFINITY_KEY_HEADER } from '../../shared/protocols/affinity-key.ts'
+import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
+import { LINK_PROTOCOL } from '../../shared/protocols/link-protocol.ts'
+import {
+  FLEET_SIZE_HEADER,
   KNOWN_KINDS_HEADER,
   WATCH_FORMAT_HEADER,
   watchFormatIssue,
 } from '../../shared/protocols/watch-format.ts'
 import { controlRequest } from './nodes/control-request.ts'
-import { LineSplitter } from './line-splitter.ts'
+import { NodeLink } from './nodes/node-link.ts'
 import { isRefusedFor, refusalText } from './nodes/node-responses.ts'
 
 /** Events of a stream: `onOpen`, then lines, then `onEnd` once. Or only `onEnd`. Nothing follows `close`. */
@@ -28,6 +37,10 @@ type WatchedNode = {
   readonly revision: number | null
   /** See AFFINITY_KEY_HEADER. */
   readonly affinityKey: string | null
+  /** See FLEET_SIZE_HEADER. Not validated. */
+  readonly fleetSize: unknown
+  /** The way back to the node, if it has upgraded the connection. */
+  readonly link: NodeLink | null
 }
 
 /** Why a watch ended. `isRefused`: the node rejects this gateway's credentials. */
@@ -39,17 +52,24 @@ export type WatchTarget = {
   readonly path: string
   readonly token: string | null
   readonly agent: Agent
+  /** Whether an earlier watch of this address had a link. Then no proxy on the way swallows upgrades. */
+  readonly hadLink: boolean
 }
 
 /** Bytes of an error response to keep for the log. */
 const REFUSAL_BYTES_MAX = 4_096
 
-/** One `GET /v1/watch`, from connection to end. Also ends if the node falls silent. */
+/**
+ * One `GET /v1/watch`, from connection to end. Also ends if the node falls silent. It offers to upgrade the connection
+ * to a link. If a proxy refuses or swallows that, it asks again for a plain watch.
+ */
 export class WatchStream {
   readonly #target: WatchTarget
   readonly #handler: WatchStreamHandler
   readonly #lines = new LineSplitter(WATCH_LINE_BYTES_MAX)
   #request: ClientRequest | null = null
+  /** The connection after an upgrade. */
+  #socket: Socket | null = null
   #isOver = false
 
   constructor(target: WatchTarget, handler: WatchStreamHandler) {
@@ -59,51 +79,100 @@ export class WatchStream {
 
   /** Connects. Call it once. */
   open(): void {
-    this.#request = controlRequest({
-      ...this.#target,
-      method: 'GET',
-      headers: { Accept: 'application/x-ndjson', [KNOWN_KINDS_HEADER]: KIND_NAMES.join() },
-      silenceMs: WATCH_SILENCE_MS_MAX,
+    const request = this.#ask({ Connection: 'Upgrade', Upgrade: LINK_PROTOCOL })
+    let isSent = false
+    let timer: NodeJS.Timeout | undefined
+    const askPlainly = (): void => {
+      if (this.#isOver || this.#request !== request) return
+      const plain = this.#ask({})
+      request.destroy()
+      plain.on('response', (response) => this.#answered(response))
+      plain.on('error', (error) => this.#failed(error))
+    }
+    request.once('finish', () => {
+      isSent = true
+      if (!this.#target.hadLink) timer = setTimeout(askPlainly, LINK_UPGRADE_MS_MAX)
     })
-    this.#request.on('response', (response) => this.#answered(response))
-    this.#request.on('error', (error) => {
-      const hint = tlsMismatch(error, this.#target.origin)
-      this.#end(hint === null ? describeError(error) : `${describeError(error)}: ${hint}`)
+    for (const event of ['response', 'close']) request.once(event, () => clearTimeout(timer))
+    request.on('upgrade', (response, socket, first) => this.#upgraded(response, socket, first))
+    request.on('response', (response) => {
+      isSent = false
+      const isOfProxy = response.statusCode !== 200 && !('raftway-revision' in response.headers)
+      if (isOfProxy) askPlainly()
+      else this.#answered(response)
     })
-    this.#request.end()
+    request.on('error', (error) => {
+      if (isSent && !this.#target.hadLink) askPlainly()
+      else if (this.#request === request) this.#failed(error)
+    })
   }
 
   /** Closes the stream. Its handler gets no further events. */
   close(): void {
     this.#isOver = true
     this.#request?.destroy()
+    this.#socket?.destroy()
+  }
+
+  #ask(more: Readonly<Record<string, string>>): ClientRequest {
+    this.#request = controlRequest({
+      ...this.#target,
+      method: 'GET',
+      headers: { Accept: 'application/x-ndjson', [KNOWN_KINDS_HEADER]: KIND_NAMES.join(), ...more },
+      silenceMs: WATCH_SILENCE_MS_MAX,
+    })
+    return this.#request.end()
+  }
+
+  #failed(error: Error): void {
+    const hint = tlsMismatch(error, this.#target.origin)
+    this.#end(hint === null ? describeError(error) : `${describeError(error)}: ${hint}`)
+  }
+
+  #upgraded(response: IncomingMessage, socket: Socket, first: Buffer): void {
+    this.#socket = socket
+    socket.on('error', (error) => this.#end(describeError(error)))
+    if (this.#isOver) return this.close()
+    // The timeout of a socket would start again with each report that this gateway writes.
+    socket.setTimeout(0).setNoDelay(true)
+    const silent = (): void => this.#end(`no data for ${WATCH_SILENCE_MS_MAX} ms`)
+    const timer = setTimeout(silent, WATCH_SILENCE_MS_MAX)
+    socket.once('close', () => clearTimeout(timer))
+    socket.unshift(first)
+    socket.on('data', () => timer.refresh())
+    this.#follow(response, socket, new NodeLink(socket))
   }
 
   #answered(response: IncomingMessage): void {
     if (this.#isOver) return
     response.on('error', (error) => this.#end(describeError(error)))
-    if (response.statusCode !== 200) {
-      this.#refused(response)
-      return
-    }
-    const issue = watchFormatIssue(response.headers[WATCH_FORMAT_HEADER])
+    if (response.statusCode === 200) this.#follow(response, response, null)
+    else this.#refused(response)
+  }
+
+  #follow({ headers }: IncomingMessage, lines: Readable, link: NodeLink | null): void {
+    const issue = watchFormatIssue(headers[WATCH_FORMAT_HEADER])
     if (issue !== null) return this.#end(issue)
-    const { 'raftway-version': version, 'raftway-revision': revision } = response.headers
-    const affinityKey = response.headers[AFFINITY_KEY_HEADER]
+    const { 'raftway-version': version, 'raftway-revision': revision } = headers
+    const affinityKey = headers[AFFINITY_KEY_HEADER]
     this.#handler.onOpen({
       version: typeof version === 'string' ? version : null,
       affinityKey: typeof affinityKey === 'string' ? affinityKey : null,
       revision:
         typeof revision === 'string' && /^\d{1,15}$/.test(revision) ? Number(revision) : null,
+      fleetSize: headers[FLEET_SIZE_HEADER],
+      link,
     })
-    response.on('data', (piece: Buffer) => {
+    const onWatchLine = (line: Buffer): boolean => !this.#isOver && this.#handler.onLine(line)
+    const onLine = link === null ? onWatchLine : (line: Buffer) => link.read(line, onWatchLine)
+    lines.on('data', (piece: Buffer) => {
       if (this.#isOver) return
-      const isWhole = this.#lines.push(piece, (line) => !this.#isOver && this.#handler.onLine(line))
       // The handler may have closed the stream itself, and logged why.
-      if (!isWhole) this.#end('a line of the watch is too long, or could not be followed')
+      if (!this.#lines.push(piece, onLine))
+        this.#end('a line of the watch is too long, or could not be followed')
     })
-    response.on('end', () => this.#end('the node ended the watch'))
-    response.on('close', () => this.#end('the connection was cut'))
+    lines.on('end', () => this.#end('the node ended the watch'))
+    lines.on('close', () => this.#end('the connection was cut'))
   }
 
   #refused(response: IncomingMessage): void {

@@ -259,11 +259,11 @@ export class Supervisor {
     const options = { name, controlUrls, access, labels, logger }
     this.#follower = new ConfigFollower(options, this.#served.replica, {
       onDelta: (delta, isTrusted) => this.#onDelta(delta, isTrusted),
-      onConnection: ({ isConnected, url }) => {
+      onConnection: ({ isConnected, url }, link) => {
         if (isConnected) this.#source = 'control-plane'
         const node = isConnected ? url : null
-        for (const each of [this.#usage, this.#adopter, this.#counts, this.#deliveries])
-          each.follow(node)
+        for (const each of [this.#adopter, this.#deliveries]) each.follow(node)
+        for (const each of [this.#usage, this.#counts]) each.follow(node, link)
       },
       onHold: (isHeld) => this.#pool.hold(isHeld),
       onAlone: this.#begun.resolve,

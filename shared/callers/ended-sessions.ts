@@ -33,6 +33,11 @@ export class EndedSessions {
   #position = 0
   readonly #known = new Set<string>()
 
+  /** The position after the newest session. */
+  get end(): number {
+    return this.#position + this.#all.length
+  }
+
   /** Returns whether the session is new. */
   add(session: EndedSession): boolean {
     const key = keyOf(session)

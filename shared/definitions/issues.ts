@@ -39,7 +39,9 @@ export function check<T>(schema: z.ZodType<T>, value: unknown, at = ''): Checked
 function countParts(value: unknown, large: Set<unknown>): number {
   if (typeof value !== 'object' || value === null) return 1
   let count = 1
-  for (const name in value) count += countParts((value as Members)[name], large)
+  // `for … in` makes a text of each index of an array.
+  if (Array.isArray(value)) for (const each of value) count += countParts(each, large)
+  else for (const name in value) count += countParts((value as Members)[name], large)
   if (count > PARTS_MAX) large.add(value)
   return count
 }

@@ -1,6 +1,7 @@
 import { assert } from '../assert.ts'
 import { SERIES_NAME_BYTES_MAX, WATCH_SILENCE_MS_MAX } from './gateway-limits.ts'
 
+export * from './fleet-limits.ts'
 export * from './gateway-limits.ts'
 export * from './heap-limits.ts'
 export * from './node-limits.ts'
@@ -347,7 +348,7 @@ export const DEFINITION_TEXTS_CHARS_KEPT = 1 * MIB
 export const WATCH_LINE_BYTES_MAX = 64 * MIB
 /** How long a watcher may receive nothing of its snapshot before it is disconnected. */
 export const WATCHER_STALL_MS_MAX = 30_000
-/** Cached text of one snapshot while several watchers read it. */
+/** Cached text of all snapshots that watchers read. */
 export const SNAPSHOT_TEXT_BYTES_MAX = 64 * MIB
 /** Cached text of changes while several watchers catch up. */
 export const REPLAY_TEXT_BYTES_MAX = 16 * MIB

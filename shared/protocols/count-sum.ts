@@ -1,4 +1,4 @@
-import { COUNTS_MAX } from '../limits/limits.ts'
+import { COUNTS_MAX, LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../limits/limits.ts'
 import { isMadeUp } from '../made-up-keys.ts'
 
 // No schemas here, so that gateways can load this file.
@@ -17,9 +17,23 @@ export type Counted = [
   count: number,
 ]
 
+/** Whether a value is a count, as `countsReportSchema` defines it. */
+export function isCounted(value: unknown): value is Counted {
+  if (!Array.isArray(value) || value.length !== 7) return false
+  return (
+    isWithin(value[0], -(2 ** 31), 2 ** 31 - 1) &&
+    isWithin(value[1], -(2 ** 31), 2 ** 31 - 1) &&
+    isWithin(value[2], 0, SHARED_ALGORITHMS.length - 1) &&
+    isWithin(value[3], 0, LIMIT_MAX) &&
+    isWithin(value[4], 1, LIMIT_WINDOW_MS_MAX) &&
+    isWithin(value[5], 0, LIMIT_MAX) &&
+    isWithin(value[6], 1, Number.MAX_SAFE_INTEGER)
+  )
+}
+
 /** Counts of many reports, each key once. */
 export class CountSum {
-  readonly #counts = new Map<string, Counted>()
+  readonly #counts = new Map<number, Counted>()
   /** How many of the keys come from text that clients choose: at most half of COUNTS_MAX. */
   #madeUp = 0
 
@@ -29,7 +43,7 @@ export class CountSum {
 
   /** Returns false if there is no room for a new key. */
   add(counted: Counted): boolean {
-    const key = `${counted[0]} ${counted[1]}`
+    const key = keyOf(counted)
     const known = this.#counts.get(key)
     if (known === undefined) {
       const isOne = isMadeUp(counted[0], counted[1])
@@ -38,6 +52,22 @@ export class CountSum {
       this.#counts.set(key, [...counted])
     } else known[COUNT_AT] += counted[COUNT_AT]
     return true
+  }
+
+  /** Takes a count back. A key that has nothing left is dropped. */
+  subtract(counted: Counted): void {
+    const key = keyOf(counted)
+    const known = this.#counts.get(key)
+    if (known === undefined) return
+    known[COUNT_AT] -= counted[COUNT_AT]
+    if (known[COUNT_AT] > 0) return
+    this.#counts.delete(key)
+    if (isMadeUp(counted[0], counted[1])) this.#madeUp -= 1
+  }
+
+  /** Returns all counts as they are now. */
+  copy(): Counted[] {
+    return Array.from(this.#counts.values(), (counted) => [...counted])
   }
 
   /** Returns all counts and starts over. */
@@ -50,3 +80,12 @@ export class CountSum {
 }
 
 const COUNT_AT = 6
+
+/** 53 of the 64 bits of a key. A number is found faster than a text, and the keys are hashes with a secret seed. */
+function keyOf(counted: Counted): number {
+  return counted[0] * 2 ** 21 + (counted[1] & (2 ** 21 - 1))
+}
+
+function isWithin(value: unknown, min: number, max: number): boolean {
+  return Number.isInteger(value) && Number(value) >= min && Number(value) <= max
+}

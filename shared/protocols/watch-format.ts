@@ -1,3 +1,5 @@
+import { RECONNECTS_PER_SECOND_MAX } from '../limits/limits.ts'
+
 // No schemas here, so that gateways can load this file.
 
 /** Response header of a watch with the format of its lines. */
@@ -5,6 +7,9 @@ export const WATCH_FORMAT_HEADER = 'raftway-watch-format'
 
 /** Response header of `GET /readyz`: this node has fewer gateways than its share. */
 export const GATEWAY_ROOM_HEADER = 'raftway-gateway-room'
+
+/** Response header of a gateway's watch and of its reports: the number of connected gateways in the cluster. */
+export const FLEET_SIZE_HEADER = 'raftway-fleet-size'
 
 /** Request header of a gateway's watch: the kinds of definitions that it knows, separated by commas. */
 export const KNOWN_KINDS_HEADER = 'raftway-known-kinds'
@@ -16,4 +21,9 @@ export const WATCH_FORMAT = 1
 export function watchFormatIssue(header: string | readonly string[] | undefined): string | null {
   if (header === undefined || header === String(WATCH_FORMAT)) return null
   return `the node writes its watch in format ${String(header)}, and this program reads format ${WATCH_FORMAT}: upgrade it`
+}
+
+/** The time over which the gateways of a fleet spread their reconnects, in milliseconds. */
+export function reconnectSpreadMs(gateways: number): number {
+  return (1_000 * gateways) / RECONNECTS_PER_SECOND_MAX
 }

@@ -111,7 +111,7 @@ export class NodeApi {
     const start = await watchStart(this.#context, from)
     if (isGone()) return
     this.hub.assertRoom()
-    this.hub.open(sink, start, { view: 'sealed', ignoresDefaults: false, of: needs })
+    this.hub.open(sink, start, { view: 'sealed', ignoresDefaults: false, of: needs, largeForm: 'plain' })
   }
 
   async close(): Promise<void> {

@@ -18,12 +18,13 @@ export type CallFrame = {
 }
 
 type FastHandler = (request: FastRequest, response: FastResponse) => void | Promise<void>
+type Found = { readonly handler: FastHandler | undefined; readonly name: string }
 type Methods = ReadonlyMap<string, FastHandler>
 
-/** Finds the handler of a frequent call by its path, either the whole path or all but the last segment. */
+/** Finds the handler of a frequent call by its path, in which the last segment or the one before may be a name. */
 export class FastCalls {
   readonly #frame: CallFrame
-  /** Handlers by path. A path that ends with a name is stored without it, including the slash. */
+  /** Handlers by path. The segment of a name is empty. */
   readonly #byPath = new Map<string, Methods>()
 
   constructor(api: ApiContext, calls: readonly FastCall[], frame: CallFrame) {
@@ -40,14 +41,13 @@ export class FastCalls {
   }
 
   takes(request: FastRequest): boolean {
-    return this.#find(request) !== undefined
+    return this.#find(request)?.handler !== undefined
   }
 
   /** Runs the call. The response or the error goes to `response`. */
   serve(request: FastRequest, response: FastResponse): void {
-    const handler = this.#find(request)
-    const { path } = request
-    request.params = { name: path.slice(path.lastIndexOf('/') + 1) }
+    const { handler, name = '' } = this.#find(request) ?? {}
+    request.params = { name }
     try {
       this.#frame.begin(request, response)
       const done = handler?.(request, response)
@@ -58,10 +58,13 @@ export class FastCalls {
     }
   }
 
-  #find({ method, path }: FastRequest): FastHandler | undefined {
-    const nameAt = path.lastIndexOf('/') + 1
-    if (nameAt === path.length) return undefined
-    const methods = this.#byPath.get(path) ?? this.#byPath.get(path.slice(0, nameAt))
-    return methods?.get(method)
+  #find({ method, path }: FastRequest): Found | null {
+    const lastAt = path.lastIndexOf('/') + 1
+    if (lastAt === path.length || path.includes('//')) return null
+    const methods = this.#byPath.get(path) ?? this.#byPath.get(path.slice(0, lastAt))
+    if (methods !== undefined) return { handler: methods.get(method), name: path.slice(lastAt) }
+    const nameAt = path.lastIndexOf('/', lastAt - 2) + 1
+    const handler = this.#byPath.get(path.slice(0, nameAt) + path.slice(lastAt - 1))?.get(method)
+    return { handler, name: path.slice(nameAt, lastAt - 1) }
   }
 }

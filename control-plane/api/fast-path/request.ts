@@ -25,7 +25,7 @@ export class FastRequest {
   params: Readonly<Record<string, string>> = {}
 
   constructor(
-    { method, target }: RequestHead,
+    { method, target }: Pick<RequestHead, 'method' | 'target'>,
     headers: IncomingHttpHeaders,
     body: Buffer,
     socket: RemoteSocket,

@@ -19,10 +19,16 @@ type GatewayBalanceOptions = {
 export class GatewayBalance {
   readonly #gateways: GatewayBalanceOptions['gateways']
   readonly #stop: () => void
+  #fleetSize = 0
 
   constructor({ gateways, clock }: GatewayBalanceOptions) {
     this.#gateways = gateways
     this.#stop = clock.every(LOOK_MS, () => this.#look())
+  }
+
+  /** Number of connected gateways in the cluster, up to a second old. */
+  get fleetSize(): number {
+    return this.#fleetSize
   }
 
   /** Whether this node has fewer gateways than its share. */
@@ -36,7 +42,8 @@ export class GatewayBalance {
   }
 
   #look(): void {
-    const { here, share } = this.#gateways.spread()
+    const { here, all, share } = this.#gateways.spread()
+    this.#fleetSize = all
     const surplus = here - Math.ceil(share)
     if (surplus <= 0 || here <= SHARE_MAX * share) return
     this.#gateways.sendOn(Math.ceil(surplus * SENT_PART))

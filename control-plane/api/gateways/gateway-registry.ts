@@ -2,13 +2,14 @@ import {
   GATEWAY_FORGOTTEN_MS,
   GATEWAYS_MAX,
   GATEWAYS_NODE_SILENT_MS,
-  GATEWAYS_PUBLISH_MS_MIN,
   REPORT_MS,
 } from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { isSameButProgress } from '../../../shared/protocols/link-protocol.ts'
 import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
-import type { ControlPlane, GatewayStatus } from '../../ports.ts'
+import type { ControlPlane, GatewayNews, GatewayStatus } from '../../ports.ts'
 import { AbsentGateways } from './absent-gateways.ts'
+import { GatewayGossip } from './gateway-gossip.ts'
 import { encodeLine } from '../watch/recent-changes.ts'
 import type { Watcher } from '../watch/watcher.ts'
 
@@ -41,9 +42,11 @@ type OwnGateway = {
 /** An open watch of a gateway. It can be restarted with a snapshot, and can send lines that are not changes. */
 type GatewayWatcher = Pick<Watcher, 'reset' | 'mark'>
 
+type RemoteGateway = { readonly status: GatewayStatus; readonly heardAt: number }
+
 type RemoteNode = {
   heardAt: number
-  readonly gateways: Map<string, { readonly status: GatewayStatus; readonly heardAt: number }>
+  readonly gateways: Map<string, RemoteGateway>
 }
 
 /** `status` is null if the gateway is no longer known. */
@@ -70,16 +73,23 @@ export class GatewayRegistry {
   readonly #listeners = new Set<GatewayListener>()
   readonly #forgetAfterMs: number
   readonly #stops: (() => void)[]
-  #publication: NodeJS.Timeout | null = null
-  #publishedAt = Number.NEGATIVE_INFINITY
+  readonly #gossip: GatewayGossip
 
   constructor(options: GatewayRegistryOptions) {
     this.#options = options
     this.#forgetAfterMs = options.forgetGatewaysAfterMs ?? GATEWAY_FORGOTTEN_MS
     options.plane.gateways.respondWith(() => this.#connectedHere())
+    this.#gossip = new GatewayGossip({
+      plane: options.plane,
+      size: () => this.#own.size,
+      list: () => this.#published(),
+      entry: (name) => this.#entryOf(name, performance.now()),
+      onList: (node, gateways) => this.#onList(node, gateways),
+      onNews: (node, news) => this.#onNews(node, news),
+    })
     const refresh = setInterval(() => this.#refresh(), REPORT_MS)
     this.#stops = [
-      options.plane.gateways.onGateways((node, gateways) => this.#onPublished(node, gateways)),
+      () => this.#gossip.close(),
       () => options.plane.gateways.respondWith(() => []),
       () => clearInterval(refresh),
     ]
@@ -138,8 +148,8 @@ export class GatewayRegistry {
     }
   }
 
-  /** Number of gateways that watch this node, and the average over all available nodes. */
-  spread(): { readonly here: number; readonly share: number } {
+  /** Number of gateways that watch this node, their sum over all available nodes, and the average. */
+  spread(): { readonly here: number; readonly all: number; readonly share: number } {
     const now = performance.now()
     let here = 0
     for (const { watchers } of this.#own.values()) if (watchers.size > 0) here++
@@ -150,7 +160,7 @@ export class GatewayRegistry {
       nodes++
       for (const { status } of gateways.values()) if (status.connected) all++
     }
-    return { here, share: all / nodes }
+    return { here, all, share: all / nodes }
   }
 
   /** Records the report of a gateway. If its config differs from this node's, the gateway gets a new snapshot. */
@@ -163,21 +173,30 @@ export class GatewayRegistry {
       const fields = { gateway: name, revision: report.revision, hash: report.hash, expected }
       this.#resync(gateway, fields)
     }
+    const now = performance.now()
+    const isProgress = isConnected(gateway, now) && isSameButProgress(gateway.report, report)
     gateway.report = report
-    gateway.heardAt = performance.now()
-    this.#changed(name)
+    gateway.heardAt = now
+    if (isProgress) this.#gossip.progressed(name, report)
+    else this.#gossip.changed(name)
+    this.#tell(name)
   }
 
   /** All known gateways of the cluster, by name. */
   list(): { readonly status: GatewayStatus; readonly labels: Labels }[] {
+    const sorted = this.statuses().toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    return sorted.map((status) => ({
+      status,
+      labels: { ...this.#own.get(status.name)?.labels, ...status.report?.labels },
+    }))
+  }
+
+  /** All known gateways of the cluster, in any order. */
+  statuses(): readonly GatewayStatus[] {
     const names = new Set([...this.#own.keys(), ...this.#absent.names()])
     for (const { gateways } of this.#nodes.values())
       for (const name of gateways.keys()) names.add(name)
-    return [...names].sort().flatMap((name) => {
-      const status = this.status(name)
-      const labels = { ...this.#own.get(name)?.labels, ...status?.report?.labels }
-      return status === null ? [] : [{ status, labels }]
-    })
+    return [...names].map((name) => this.status(name)).filter((status) => status !== null)
   }
 
   /**
@@ -246,8 +265,6 @@ export class GatewayRegistry {
 
   close(): void {
     for (const stop of this.#stops) stop()
-    if (this.#publication !== null) clearTimeout(this.#publication)
-    this.#publication = null
     this.#listeners.clear()
   }
 
@@ -284,30 +301,24 @@ export class GatewayRegistry {
   }
 
   #statusOf(own: OwnGateway, now: number): GatewayStatus {
-    const isHeard = now - own.heardAt <= GATEWAYS_NODE_SILENT_MS
-    // A frozen process keeps its connections open. A gateway without a report may still be reading its first config.
-    const isWatching = own.watches > 0 && (isHeard || own.report === null)
-    const isStopped = hasStopped(own)
-    return {
+    const status = {
       name: own.name,
       node: this.#options.plane.self.name,
       token: own.token,
-      connected: !isStopped && (isWatching || (!own.isWatcher && isHeard)),
-      ...(isStopped && { gone: 'stopped' }),
+      connected: isConnected(own, now),
       lastReportMs: Math.round(now - own.heardAt),
       report: own.report,
     }
+    return hasStopped(own) ? { ...status, gone: 'stopped' } : status
   }
 
   #connectedHere(): readonly string[] {
     const now = performance.now()
-    return [...this.#own.values()]
-      .filter((own) => this.#statusOf(own, now).connected)
-      .map(({ name }) => name)
+    return [...this.#own.values()].filter((own) => isConnected(own, now)).map(({ name }) => name)
   }
 
   #changed(name: string): void {
-    this.#publishSoon()
+    this.#gossip.changed(name)
     this.#tell(name)
   }
 
@@ -317,41 +328,31 @@ export class GatewayRegistry {
     for (const listener of this.#listeners) listener(name, status)
   }
 
-  /** Combines several reports into one note. With more gateways, notes are sent less often. */
-  #publishSoon(): void {
-    if (this.#publication !== null) return
-    const shortestMs = Math.max(GATEWAYS_PUBLISH_MS_MIN, this.#own.size / 10)
-    const waitMs = Math.max(0, this.#publishedAt + shortestMs - performance.now())
-    this.#publication = setTimeout(() => this.#publish(), waitMs)
-  }
-
-  #publish(): void {
-    if (this.#publication !== null) clearTimeout(this.#publication)
-    this.#publication = null
+  /** What this node tells the others: its own gateways, and the disconnected ones of all nodes. */
+  #published(): readonly GatewayStatus[] {
     const now = performance.now()
-    this.#publishedAt = now
-    // Another node may have newer data about a gateway.
-    const own = [...this.#own.values()].map((each) => {
-      const status = this.#statusOf(each, now)
-      const absent = this.#absent.get(each.name, now)
-      return absent !== null && isBetter(absent, status) ? absent : status
-    })
-    const absent = this.#absent.list(now).filter(({ name }) => !this.#own.has(name))
-    this.#options.plane.gateways.publish([...own, ...absent])
+    const names = new Set([...this.#own.keys(), ...this.#absent.names()])
+    return [...names].flatMap((name) => this.#entryOf(name, now) ?? [])
   }
 
-  #onPublished(node: string, gateways: readonly GatewayStatus[]): void {
+  #entryOf(name: string, now: number): GatewayStatus | null {
+    const own = this.#own.get(name)
+    const absent = this.#absent.get(name, now)
+    if (own === undefined) return absent
+    const status = this.#statusOf(own, now)
+    // Another node may have newer data about a gateway.
+    return absent !== null && isBetter(absent, status) ? absent : status
+  }
+
+  #onList(node: string, gateways: readonly GatewayStatus[]): void {
     const now = performance.now()
     const before = this.#nodes.get(node)?.gateways
     const wasSilent = now - (this.#nodes.get(node)?.heardAt ?? now) > GATEWAYS_NODE_SILENT_MS
     const remote: RemoteNode = { heardAt: now, gateways: new Map() }
     this.#nodes.set(node, remote)
     for (const status of gateways.slice(0, GATEWAYS_MAX)) {
-      const heardAt = now - status.lastReportMs
-      if (status.node === node && status.gone !== 'forgotten') {
-        remote.gateways.set(status.name, { status, heardAt })
-        if (!status.connected) this.#absent.note(status, heardAt)
-      } else if (!status.connected) this.remember(status)
+      const entry = this.#noteEntry(node, status, now)
+      if (entry !== null) remote.gateways.set(status.name, entry)
     }
     for (const [name, { status }] of remote.gateways) {
       const old = before?.get(name)?.status
@@ -363,6 +364,46 @@ export class GatewayRegistry {
       this.#absent.note(status, heardAt)
       this.#tell(name)
     }
+  }
+
+  /** Returns false if this node lacks the list that the news builds on. */
+  #onNews(node: string, { changed, progressed }: GatewayNews): boolean {
+    const now = performance.now()
+    const gateways = this.#nodes.get(node)?.gateways
+    if (gateways === undefined) return false
+    for (const status of changed) {
+      const old = gateways.get(status.name)
+      const entry = this.#noteEntry(node, status, now)
+      if (entry === null) gateways.delete(status.name)
+      else if (old !== undefined || gateways.size < GATEWAYS_MAX) gateways.set(status.name, entry)
+      if (entry === null && old !== undefined) this.#absent.note(old.status, old.heardAt)
+      if (entry === null || old === undefined || isChanged(old.status, status))
+        this.#tell(status.name)
+    }
+    let isUnderstood = true
+    for (const { progress, names } of progressed) {
+      const { revision, hash, routes } = progress
+      for (const name of names) {
+        const old = gateways.get(name)?.status
+        if (old === undefined || old.report === null || !old.connected) {
+          isUnderstood = false
+          continue
+        }
+        const status = { ...old, report: { ...old.report, revision, hash, routes } }
+        gateways.set(name, { status, heardAt: now })
+        if (isChanged(old, status)) this.#tell(name)
+      }
+    }
+    return isUnderstood
+  }
+
+  /** Remembers a disconnected gateway from the list of a node. Returns an entry if the gateway belongs to that node. */
+  #noteEntry(node: string, status: GatewayStatus, now: number): RemoteGateway | null {
+    const heardAt = now - status.lastReportMs
+    const isOwn = status.node === node && status.gone !== 'forgotten'
+    if (!status.connected && isOwn) this.#absent.note(status, heardAt)
+    if (!status.connected && !isOwn) this.remember(status)
+    return isOwn ? { status, heardAt } : null
   }
 
   /** Records a disconnected gateway that another node, or an earlier process of this one, remembers. */
@@ -390,7 +431,7 @@ export class GatewayRegistry {
         this.#tell(gateway)
       }
     }
-    this.#publish()
+    this.#gossip.sendList()
   }
 
   #forgetLongestSilent(): void {
@@ -402,6 +443,13 @@ export class GatewayRegistry {
     this.#own.delete(oldest.name)
     this.#changed(oldest.name)
   }
+}
+
+function isConnected(own: OwnGateway, now: number): boolean {
+  const isHeard = now - own.heardAt <= GATEWAYS_NODE_SILENT_MS
+  // A frozen process keeps its connections open. A gateway without a report may still be reading its first config.
+  const isWatching = own.watches > 0 && (isHeard || own.report === null)
+  return !hasStopped(own) && (isWatching || (!own.isWatcher && isHeard))
 }
 
 function hasStopped({ report }: OwnGateway): boolean {

@@ -1,6 +1,7 @@
 import type { z } from 'zod'
 import { check } from '../../../shared/definitions/issues.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
+import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
 import type { Need } from '../../access/rights.ts'
 import { withBody } from '../bodies/body.ts'
 import { parseBody } from '../bodies/body-syntax.ts'
@@ -44,6 +45,14 @@ export function parseReport<T>(schema: z.ZodType<T>, body: unknown): T {
   if (checked.ok) return checked.value
   const { issues } = checked
   throw new RaftwayError('INVALID_REQUEST', 'The report is not valid.', { issues })
+}
+
+/** Names the machine of a gateway that listens on all of its addresses. */
+export function reachable(report: GatewayReport, remote: string | undefined): GatewayReport {
+  const port = /^(?:0\.0\.0\.0|\[::\])(:\d+)$/.exec(report.http ?? '')?.[1]
+  if (port === undefined || remote === undefined) return report
+  const host = remote.replace(/^::ffff:/, '')
+  return { ...report, http: (host.includes(':') ? `[${host}]` : host) + port }
 }
 
 const NAME = /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/

@@ -1,29 +1,30 @@
 import type { Request, Response } from 'express'
 import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  gatewayReportSchema,
-  type GatewayReport,
-} from '../../../shared/protocols/watch-protocol.ts'
+import { FLEET_SIZE_HEADER } from '../../../shared/protocols/watch-format.ts'
+import { gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
 import type { GatewayStatus } from '../../ports.ts'
 import { sendResponse } from '../response.ts'
-import { pathName, type Call } from '../calls.ts'
+import { pathName, type Call, type FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { readReport, reporting } from './gateway-report.ts'
+import type { ApiRequest, ApiResponse } from './exchange.ts'
+import { reachable, readReport, reporting } from './gateway-report.ts'
 import { Query } from '../bodies/query.ts'
 import { seenByName } from '../definitions/shown.ts'
 
-/** Calls for the list of gateways and their reports. */
+/** Calls for the list of gateways. */
 export const GATEWAY_CALLS: readonly Call[] = [
   { path: '/v1/gateways', methods: { get: { need: { right: 'read' }, handle: listGateways } } },
   {
     path: '/v1/gateways/{name}',
     methods: { delete: { need: { right: 'operate' }, handle: forgetGateway } },
   },
-  {
-    path: '/v1/gateways/{name}/report',
-    methods: { post: { need: reporting, handle: takeReport } },
-  },
 ]
+
+/** The report of a gateway whose watch has no link. */
+export const REPORT_CALL: FastCall = {
+  path: '/v1/gateways/{name}/report',
+  methods: { post: { need: reporting, handle: takeReport } },
+}
 
 function listGateways(api: ApiContext, request: Request, response: Response): void {
   new Query(request.url, []).finish()
@@ -55,19 +56,16 @@ function forgetGateway(api: ApiContext, request: Request, response: Response): v
   sendResponse(response, { status: 200, revision: api.plane.state.revision, body: { name } })
 }
 
-async function takeReport(api: ApiContext, request: Request, response: Response): Promise<void> {
+async function takeReport(
+  api: ApiContext,
+  request: ApiRequest,
+  response: ApiResponse,
+): Promise<void> {
   const { gateway, report } = await readReport(api, request, gatewayReportSchema)
   api.gateways.report(gateway, reachable(report, request.socket.remoteAddress))
   response.statusCode = 204
+  response.setHeader(FLEET_SIZE_HEADER, api.balance.fleetSize)
   response.end()
-}
-
-/** Names the machine of a gateway that listens on all of its addresses. */
-function reachable(report: GatewayReport, remote: string | undefined): GatewayReport {
-  const port = /^(?:0\.0\.0\.0|\[::\])(:\d+)$/.exec(report.http ?? '')?.[1]
-  if (port === undefined || remote === undefined) return report
-  const host = remote.replace(/^::ffff:/, '')
-  return { ...report, http: (host.includes(':') ? `[${host}]` : host) + port }
 }
 
 /**

@@ -10,10 +10,13 @@ import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
 import type { ControlPlane, QuotaUsage } from '../../ports.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import { limitUsage } from './limit-usage.ts'
-import { pathName, type Call } from '../calls.ts'
+import { pathName, type Call, type FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Envelope } from '../definitions/envelope.ts'
-import { checkReporter, parseReport, reporting } from './gateway-report.ts'
+import { isForwarded } from '../cluster/forward.ts'
+import type { ApiRequest, ApiResponse } from './exchange.ts'
+import { parseReport, readReport, reporting } from './gateway-report.ts'
+import { countBatch, USAGE_BATCH_PATH, usageBatchSchema } from './usage-relay.ts'
 import { Query } from '../bodies/query.ts'
 import { findShown, seenBy } from '../definitions/shown.ts'
 import { runOnLeader } from '../definitions/writes.ts'
@@ -21,9 +24,14 @@ import { runOnLeader } from '../definitions/writes.ts'
 const WRITE = { right: 'write', kind: 'Consumer' } as const
 const READ = { right: 'read', kind: 'Consumer' } as const
 
-/** Calls for the quota usage of Consumers: gateways report it, and people read and change it. */
-export const USAGE_CALLS: readonly Call[] = [
+/** Calls that report the use of quotas: of one gateway, and of a node for many gateways. */
+export const USAGE_REPORT_CALLS: readonly FastCall[] = [
   { path: '/v1/gateways/{name}/usage', methods: { post: { need: reporting, handle: takeUsage } } },
+  { path: USAGE_BATCH_PATH, methods: { post: { need: { right: 'relay' }, handle: takeBatch } } },
+]
+
+/** Calls with which people read and change the quota usage of Consumers. */
+export const USAGE_CALLS: readonly Call[] = [
   { path: '/v1/consumers/{name}/usage', methods: { get: { need: READ, handle: showUsage } } },
   {
     path: '/v1/consumers/{name}/quotas/{quota}/reset',
@@ -35,10 +43,30 @@ export const USAGE_CALLS: readonly Call[] = [
   },
 ]
 
-async function takeUsage(api: ApiContext, request: Request, response: Response): Promise<void> {
-  checkReporter(request)
-  const answer = await runOnLeader(api, request, (body) => countReport(api.plane, body))
-  sendResponse(response, answer)
+async function takeUsage(
+  api: ApiContext,
+  request: ApiRequest,
+  response: ApiResponse,
+): Promise<void> {
+  // Older nodes forward each report by itself.
+  if (isForwarded(request)) {
+    sendResponse(response, await runOnLeader(api, request, (body) => countReport(api.plane, body)))
+    return
+  }
+  const { gateway, report } = await readReport(api, request, usageReportSchema)
+  const { caller } = api.authenticator.admitted(request)
+  sendResponse(response, await api.usage.count({ gateway, caller, report }))
+}
+
+async function takeBatch(
+  api: ApiContext,
+  request: ApiRequest,
+  response: ApiResponse,
+): Promise<void> {
+  new Query(request.url, []).finish()
+  const count = (body: unknown) =>
+    countBatch(api.plane, parseReport(usageBatchSchema, body).reports)
+  sendResponse(response, await runOnLeader(api, request, count))
 }
 
 /** Counts the report of a gateway, on the leader. Throws INVALID_REQUEST and the errors of `UsagePort.count`. */

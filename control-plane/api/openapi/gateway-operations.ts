@@ -4,6 +4,7 @@ import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
 import { readingsResponseSchema } from '../../../shared/protocols/reading-protocol.ts'
 import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
 import { gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
+import { usageBatchSchema } from '../gateways/usage-relay.ts'
 import type { Operations } from './operation.ts'
 import { anyDefinitionSchema, kindSchema, revisionSchema } from './schemas.ts'
 
@@ -130,6 +131,14 @@ export const GATEWAY_OPERATIONS: Operations = {
     tag: 'Gateways',
     body: usageReportSchema,
     answers: { 200: totalsSchema },
+    errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
+  },
+  'POST /v1/usage-reports': {
+    id: 'relayUsage',
+    summary: 'Nodes pass the usage reports of many gateways to the leader',
+    tag: 'Gateways',
+    body: usageBatchSchema,
+    answers: { 200: z.strictObject({ responses: z.array(totalsSchema) }) },
     errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
   },
   'POST /v1/gateways/{name}/adoptions': {

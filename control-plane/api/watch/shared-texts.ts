@@ -1,5 +1,6 @@
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
 import { holdsSecrets } from '../../../shared/definitions/secrets/redact.ts'
+import { SNAPSHOT_TEXT_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import type { Clock } from '../../clock.ts'
 import type { StateReader } from '../../ports.ts'
 import { ReplayText, type ReplayBounds } from './replay-text.ts'
@@ -32,6 +33,8 @@ export class SharedTexts {
   readonly #bounds: ReplayBounds
   /** Only the latest snapshot can be shared with new watchers. */
   #snapshot: Shared<SnapshotText> | null = null
+  /** All snapshots whose text is kept, oldest first. Older ones are kept for the watchers that still read them. */
+  readonly #kept = new Set<SnapshotText>()
   readonly #replays = new Map<WatchView, Shared<ReplayText>>()
 
   constructor(plane: { readonly state: StateReader }, clock: Clock, bounds: ReplayBounds) {
@@ -49,11 +52,10 @@ export class SharedTexts {
     if (known !== null && known.text.revision >= oldest && known.text.view === view) {
       return this.#acquire(known)
     }
-    this.#forgetSnapshot()
-    const text = new SnapshotText(state, view)
-    this.#snapshot = shared(text, () => {
-      if (this.#snapshot?.text === text) this.#forgetSnapshot()
-    })
+    if (known?.readers === 0) known.forget()
+    const text: SnapshotText = new SnapshotText(state, view, (bytes) => this.#makeRoom(text, bytes))
+    this.#kept.add(text)
+    this.#snapshot = shared(text, () => this.#forgetSnapshot(text))
     return this.#acquire(this.#snapshot)
   }
 
@@ -71,15 +73,28 @@ export class SharedTexts {
 
   /** Stops sharing all current texts: the state was replaced, or the node stops. */
   forget(): void {
-    this.#forgetSnapshot()
+    this.#snapshot?.endExpiry()
+    for (const text of this.#kept) this.#forgetSnapshot(text)
     for (const replay of this.#replays.values()) replay.endExpiry()
     this.#replays.clear()
   }
 
-  #forgetSnapshot(): void {
-    this.#snapshot?.text.forget()
-    this.#snapshot?.endExpiry()
-    this.#snapshot = null
+  #forgetSnapshot(text: SnapshotText): void {
+    text.forget()
+    this.#kept.delete(text)
+    if (this.#snapshot?.text === text) this.#snapshot = null
+  }
+
+  /** Frees texts that are older than `needing`, until it can keep `bytes` more. Returns whether it can. */
+  #makeRoom(needing: SnapshotText, bytes: number): boolean {
+    let all = bytes
+    for (const { keptBytes } of this.#kept) all += keptBytes
+    for (const text of this.#kept) {
+      if (all <= SNAPSHOT_TEXT_BYTES_MAX || text === needing) break
+      all -= text.keptBytes
+      this.#forgetSnapshot(text)
+    }
+    return all <= SNAPSHOT_TEXT_BYTES_MAX
   }
 
   #acquire<T>(text: Shared<T>): Acquired<T> {

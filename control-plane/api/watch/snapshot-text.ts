@@ -1,5 +1,6 @@
+import { deflateRawSync } from 'node:zlib'
 import { redact, type MarkOfHash } from '../../../shared/definitions/secrets/redact.ts'
-import { SNAPSHOT_TEXT_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import type { LinkLine } from '../../../shared/protocols/link-protocol.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'
 
@@ -13,6 +14,9 @@ export type WatchView = 'sealed' | 'with-hashes' | 'without-hashes'
 export function markFor(view: WatchView, state: Pick<StateReader, 'access'>): MarkOfHash | null {
   return view === 'without-hashes' ? marksOf(state.access) : null
 }
+
+/** How a piece is written: as its lines, or as one `packed` line of a link. */
+export type PieceForm = 'plain' | 'packed'
 
 /** Text encoded before other work may run. */
 const CHUNK_CHARS = 64 * 1024
@@ -30,10 +34,13 @@ export class SnapshotText {
   readonly #mark: MarkOfHash | null
   /** Index after the last definition of each piece, identical for all readers. */
   readonly #ends: number[] = []
-  #kept: (Buffer | undefined)[] | null = []
+  #kept: Record<PieceForm, (Buffer | undefined)[]> | null = { plain: [], packed: [] }
   #keptBytes = 0
+  readonly #mayKeep: (bytes: number) => boolean
 
-  constructor(state: StateReader, view: WatchView) {
+  /** `mayKeep` says whether there is room for so many more bytes. */
+  constructor(state: StateReader, view: WatchView, mayKeep: (bytes: number) => boolean) {
+    this.#mayKeep = mayKeep
     this.view = view
     this.revision = state.revision
     this.hash = state.hash
@@ -42,9 +49,13 @@ export class SnapshotText {
     this.count = this.#definitions.count
   }
 
+  get keptBytes(): number {
+    return this.#keptBytes
+  }
+
   /** The piece number `at`; null after the last one. Pieces must be read in order. */
-  piece(at: number): Buffer | null {
-    const kept = this.#kept?.[at]
+  piece(at: number, form: PieceForm): Buffer | null {
+    const kept = this.#kept?.[form][at]
     if (kept !== undefined) return kept
     const start = at === 0 ? 0 : (this.#ends[at - 1] ?? this.count)
     if (start >= this.count) return null
@@ -55,14 +66,15 @@ export class SnapshotText {
       end++
     }
     this.#ends[at] = end
-    const piece = Buffer.from(text)
-    this.#keep(at, piece)
+    const piece = Buffer.from(form === 'plain' ? text : packedLineOf(text))
+    this.#keep(at, form, piece)
     return piece
   }
 
-  /** No new watcher will share this snapshot. The remaining readers encode it themselves. */
+  /** Frees the text. Remaining readers encode it themselves. */
   forget(): void {
     this.#kept = null
+    this.#keptBytes = 0
   }
 
   #textAt(place: number): string {
@@ -71,9 +83,9 @@ export class SnapshotText {
       : JSON.stringify(redact(this.#definitions.at(place), this.#mark))
   }
 
-  #keep(at: number, piece: Buffer): void {
-    if (this.#kept === null || this.#keptBytes + piece.length > SNAPSHOT_TEXT_BYTES_MAX) return
-    this.#kept[at] = piece
+  #keep(at: number, form: PieceForm, piece: Buffer): void {
+    if (this.#kept === null || !this.#mayKeep(piece.length)) return
+    this.#kept[form][at] = piece
     this.#keptBytes += piece.length
   }
 }
@@ -90,6 +102,12 @@ export function snapshotBytesOf(definitions: SnapshotView): number {
     chars += lineOf(definitions.textAt(Math.floor((i * count) / samples))).length
   }
   return samples === 0 ? 0 : (chars * count) / samples
+}
+
+/** Definitions resemble each other, so the fastest level already takes away most of their bytes. */
+function packedLineOf(text: string): string {
+  const body = deflateRawSync(text, { level: 1 }).toString('base64')
+  return `${JSON.stringify({ link: 'packed', body } satisfies LinkLine)}\n`
 }
 
 function lineOf(definition: string): string {

@@ -1,16 +1,25 @@
 import { createHmac } from 'node:crypto'
+import type { IncomingMessage } from 'node:http'
+import type { Socket } from 'node:net'
 import type { Request, Response } from 'express'
 import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Need } from '../../access/rights.ts'
-import { KNOWN_KINDS_HEADER, WATCH_FORMAT } from '../../../shared/protocols/watch-format.ts'
-import type { Call, RequestLine } from '../calls.ts'
+import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
+import {
+  FLEET_SIZE_HEADER,
+  KNOWN_KINDS_HEADER,
+  WATCH_FORMAT,
+} from '../../../shared/protocols/watch-format.ts'
+import type { Call, FastEntry, RequestLine } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
+import type { ApiRequest } from '../gateways/exchange.ts'
+import { GatewayLink } from '../gateways/gateway-link.ts'
 import { checkGatewayName } from '../gateways/gateway-report.ts'
 import { parametersOf, Query } from '../bodies/query.ts'
 import { seesHashes } from '../definitions/shown.ts'
-import type { WatchView } from './snapshot-text.ts'
-import { TOO_OLD_FOR_DEFAULTS } from './watcher.ts'
+import type { PieceForm, WatchView } from './snapshot-text.ts'
+import { TOO_OLD_FOR_DEFAULTS, type WatchSink, type WatchStart } from './watcher.ts'
 import { catchUpForGateway, watchStart } from '../definitions/reads.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */
@@ -22,13 +31,49 @@ export const WATCH_CALLS: readonly Call[] = [
   },
 ]
 
+/** What a valid request asks for. */
+type WantedWatch = {
+  readonly gateway: string | undefined
+  readonly labels: Readonly<Record<string, string>>
+  readonly start: WatchStart
+  readonly ignoresDefaults: boolean
+}
+
+/** Whether a request is the watch of a gateway that offers a link. Every other upgrade is ignored. */
+export function asksForLink({ method, url = '', headers }: IncomingMessage): boolean {
+  const hasBody = 'content-length' in headers || 'transfer-encoding' in headers
+  if (method !== 'GET' || hasBody || headers.upgrade !== LINK_PROTOCOL) return false
+  return url.startsWith('/v1/watch?') && parametersOf(url).has('gateway')
+}
+
+/**
+ * The call for a request that `asksForLink`. `first` has arrived behind the request. Every role that may follow may
+ * also report, so the link needs no other right than the watch.
+ */
+export function linkCall(socket: Socket, first: Buffer): FastEntry {
+  return {
+    need: needOf,
+    async handle(api, request) {
+      const wanted = await wantedBy(api, request)
+      if (socket.destroyed) return
+      assertRoom(api)
+      const headers = { ...headersOf(api, wanted), Connection: 'Upgrade', Upgrade: LINK_PROTOCOL }
+      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+      socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
+      const watcher = open(api, request, socket, { ...wanted, largeForm: 'packed' })
+      const { caller } = api.authenticator.admitted(request)
+      new GatewayLink(api, { name: wanted.gateway ?? '', caller, socket, watcher }).listen(first)
+    },
+  }
+}
+
 /** A watch with a gateway name counts as that gateway, and writes wait for it. */
 function needOf(request: RequestLine): Need {
   const gateway = parametersOf(request.url).get('gateway')
   return gateway === null ? { right: 'watch' } : { right: 'follow', gateway }
 }
 
-function viewOf(api: ApiContext, request: Request, gateway: string | undefined): WatchView {
+function viewOf(api: ApiContext, request: ApiRequest, gateway: string | undefined): WatchView {
   // Gateways verify the config hash, and decrypt secrets with their own key.
   if (gateway !== undefined) return 'sealed'
   return seesHashes(api, request) ? 'with-hashes' : 'without-hashes'
@@ -41,6 +86,24 @@ function affinityKeyOf({ plane }: ApiContext): string {
 }
 
 async function watch(api: ApiContext, request: Request, response: Response): Promise<void> {
+  const wanted = await wantedBy(api, request)
+  if (response.destroyed) return
+  assertRoom(api)
+  response.statusCode = 200
+  for (const [name, value] of Object.entries(headersOf(api, wanted)))
+    response.setHeader(name, value)
+  response.setHeader('Content-Type', 'application/x-ndjson; charset=utf-8')
+  // Otherwise nginx buffers some kilobytes of lines.
+  response.setHeader('X-Accel-Buffering', 'no')
+  if (request.method === 'HEAD') {
+    response.end()
+    return
+  }
+  response.flushHeaders()
+  open(api, request, response, { ...wanted, largeForm: 'plain' })
+}
+
+async function wantedBy(api: ApiContext, request: ApiRequest): Promise<WantedWatch> {
   const query = new Query(request.url, ['from', 'gateway', 'label.*'])
   const from = query.integer('from', { min: 0, max: Number.MAX_SAFE_INTEGER })
   const gateway = query.text('gateway')
@@ -52,38 +115,48 @@ async function watch(api: ApiContext, request: Request, response: Response): Pro
   if (gateway !== undefined) await catchUpForGateway(api)
   if (ignoresDefaults && api.plane.state.get('Defaults', 'default') !== undefined)
     throw new RaftwayError('FEATURE_UNAVAILABLE', TOO_OLD_FOR_DEFAULTS)
-  const start = await watchStart(api, from)
-  if (response.destroyed) return
+  return { gateway, labels, ignoresDefaults, start: await watchStart(api, from) }
+}
+
+function assertRoom(api: ApiContext): void {
   if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
   api.hub.assertRoom()
-  response.statusCode = 200
-  response.setHeader('Raftway-Revision', api.plane.state.revision)
-  // A gateway of the same version need not validate the definitions again.
-  response.setHeader('Raftway-Version', api.version)
-  response.setHeader('Raftway-Watch-Format', WATCH_FORMAT)
-  if (gateway !== undefined) response.setHeader(AFFINITY_KEY_HEADER, affinityKeyOf(api))
-  response.setHeader('Content-Type', 'application/x-ndjson; charset=utf-8')
-  // Otherwise nginx buffers some kilobytes of lines.
-  response.setHeader('X-Accel-Buffering', 'no')
-  if (request.method === 'HEAD') {
-    response.end()
-    return
+}
+
+function headersOf(api: ApiContext, { gateway }: WantedWatch): Record<string, string | number> {
+  return {
+    'Raftway-Revision': api.plane.state.revision,
+    // A gateway of the same version need not validate the definitions again.
+    'Raftway-Version': api.version,
+    'Raftway-Watch-Format': WATCH_FORMAT,
+    ...(gateway !== undefined && {
+      [AFFINITY_KEY_HEADER]: affinityKeyOf(api),
+      [FLEET_SIZE_HEADER]: api.balance.fleetSize,
+    }),
   }
-  response.flushHeaders()
+}
+
+/** Starts the watch on a connection whose head was sent. */
+function open(
+  api: ApiContext,
+  request: ApiRequest,
+  sink: WatchSink,
+  wanted: WantedWatch & { readonly largeForm: PieceForm },
+) {
+  const { gateway, labels, start, ignoresDefaults, largeForm } = wanted
   if (gateway !== undefined) {
     const { caller, enrolledWith } = api.authenticator.admitted(request)
     const token = caller.via === 'token' ? caller.name : (enrolledWith?.name ?? null)
-    response.once('close', api.gateways.watchOpened(gateway, labels, token))
+    sink.once('close', api.gateways.watchOpened(gateway, labels, token))
   }
-  const { hub } = api
-  const watcher = hub.open(response, start, {
+  const watcher = api.hub.open(sink, start, {
     view: viewOf(api, request, gateway),
     of: gateway === undefined ? 'each change' : 'config',
     ignoresDefaults,
+    largeForm,
   })
   const forget = api.authenticator.watchOver(request, (code, reason) => watcher.end(code, reason))
-  response.once('close', forget)
-  if (gateway !== undefined) {
-    response.once('close', api.gateways.watchedBy(gateway, watcher))
-  }
+  sink.once('close', forget)
+  if (gateway !== undefined) sink.once('close', api.gateways.watchedBy(gateway, watcher))
+  return watcher
 }

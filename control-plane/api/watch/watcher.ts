@@ -4,7 +4,7 @@ import type { StateReader } from '../../ports.ts'
 import { encodeLine, type EncodedChange, type RecentChanges } from './recent-changes.ts'
 import type { ReplayText } from './replay-text.ts'
 import type { SharedTexts } from './shared-texts.ts'
-import { snapshotBytesOf, type WatchView } from './snapshot-text.ts'
+import { snapshotBytesOf, type PieceForm, type WatchView } from './snapshot-text.ts'
 
 /** How long a disconnected watcher may still read the pending data, including the reason. */
 const LINGER_MS = 1_000
@@ -64,6 +64,8 @@ export type WatcherNeeds = {
   readonly of: 'each change' | 'config'
   /** Whether the watcher ignores Defaults, because its version does not know them. It would serve Apis unprotected. */
   readonly ignoresDefaults: boolean
+  /** How a large snapshot is written. */
+  readonly largeForm: PieceForm
 }
 
 /**
@@ -222,10 +224,11 @@ export class Watcher {
     const { texts, otherWork } = this.#source
     const lent = texts.acquireSnapshot(this.#needs.view, this.#oldestSnapshot())
     const { revision, hash, count } = lent.text
+    const form = count >= LARGE_SNAPSHOT_COUNT ? this.#needs.largeForm : 'plain'
     try {
       await this.#send(encodeLine({ type: 'snapshot', revision, count }))
       for (let at = 0; !this.#isOver; at++) {
-        const piece = lent.text.piece(at)
+        const piece = lent.text.piece(at, form)
         if (piece === null) break
         await this.#send(piece)
         await otherWork()

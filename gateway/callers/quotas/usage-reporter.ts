@@ -15,7 +15,8 @@ import type {
 } from '../../../shared/protocols/usage-protocol.ts'
 import type { ControlAccess } from '../../config/nodes/control-access.ts'
 import type { KeptList } from '../../../shared/process/kept-list.ts'
-import { readUsageResponse } from '../../config/nodes/node-responses.ts'
+import type { NodeLink } from '../../config/nodes/node-link.ts'
+import { readUsageResponse, refusalText } from '../../config/nodes/node-responses.ts'
 import { postJson } from '../../config/nodes/post-json.ts'
 import { columnsOf, eachUsed, type UsageColumn } from './usage-columns.ts'
 import { UsedByName } from './used-by-name.ts'
@@ -54,6 +55,7 @@ export class UsageReporter {
   /** Numbered reports that are not confirmed yet, oldest first. */
   #waiting: { readonly report: UsageReport; readonly through: Gathered['through'] | null }[] = []
   #node: { readonly origin: string; readonly agent: Agent } | null = null
+  #link: NodeLink | null = null
   #isSending = false
   #retryMs = USAGE_RETRY_MS_MIN
   #timer: NodeJS.Timeout | null = null
@@ -78,8 +80,9 @@ export class UsageReporter {
     this.#next()
   }
 
-  /** Sets the node to report to. Null while none is known. */
-  follow(origin: string | null): void {
+  /** Sets the node to report to, and the link of its watch if there is one. Null while none is known. */
+  follow(origin: string | null, link: NodeLink | null = null): void {
+    this.#link = link
     if (origin === this.#node?.origin) return
     this.#node?.agent.destroy()
     const access = this.#access()
@@ -216,9 +219,20 @@ export class UsageReporter {
     node: { readonly origin: string; readonly agent: Agent },
     report: UsageReport,
   ): Promise<UsageResponse> {
-    const token = this.#access()?.token ?? null
-    const response = await postJson(
-      { ...node, token },
+    const linked = await this.#link?.call({ link: 'usage', body: report }, USAGE_RESPONSE_MS_MAX)
+    if (linked && linked.status !== 200)
+      throw new Error(refusalText(linked.status, JSON.stringify(linked.body)))
+    const read = readUsageResponse(linked ? linked.body : await this.#post(node, report))
+    if (read === null) throw new Error('the response to usage is none')
+    return read
+  }
+
+  #post(
+    node: { readonly origin: string; readonly agent: Agent },
+    report: UsageReport,
+  ): Promise<unknown> {
+    return postJson(
+      { ...node, token: this.#access()?.token ?? null },
       {
         path: this.#path,
         body: report,
@@ -226,8 +240,5 @@ export class UsageReporter {
         responseBytesMax: RESPONSE_BYTES_MAX,
       },
     )
-    const read = readUsageResponse(response)
-    if (read === null) throw new Error('the response to usage is none')
-    return read
   }
 }

@@ -3,7 +3,7 @@ import { hasCode } from '../../../shared/process/files.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
 import { LastGoodDecoder, type LastGoodContent } from './last-good-decoder.ts'
 import { changesHeader, decodeChange, type LastGoodChange } from './last-good-format.ts'
-import { LineSplitter } from '../line-splitter.ts'
+import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
 
 const PIECE_BYTES = 1_048_576
 /** Longer than any change that is written. */

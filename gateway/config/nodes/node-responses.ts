@@ -1,5 +1,7 @@
 import type { CountsResponse } from '../../../shared/protocols/count-protocol.ts'
-import { type Counted, SHARED_ALGORITHMS } from '../../../shared/protocols/count-sum.ts'
+import { GATEWAYS_MAX } from '../../../shared/limits/limits.ts'
+import { isCounted, SHARED_ALGORITHMS } from '../../../shared/protocols/count-sum.ts'
+import type { LinkLine } from '../../../shared/protocols/link-protocol.ts'
 import type { CounterName, ReadingRequest } from '../../../shared/protocols/reading-protocol.ts'
 import type { UsageResponse, UsageTotal } from '../../../shared/protocols/usage-protocol.ts'
 
@@ -16,6 +18,25 @@ export function readCountsResponse(response: unknown): CountsResponse | null {
 export function readUsageResponse(response: unknown): UsageResponse | null {
   const { totals } = membersOf(response)
   return Array.isArray(totals) && totals.every(isTotal) ? { totals } : null
+}
+
+/** Reads a line of a link. Null if it is invalid, or if this release does not know it. */
+export function readLinkLine(line: unknown): LinkLine | null {
+  const { link, id, status, own, body } = membersOf(line)
+  if (link === 'response' && typeof id === 'number' && typeof status === 'number')
+    return { link, id, status, body }
+  if (link === 'packed' && typeof body === 'string') return { link, body }
+  if (link !== 'counts' || !Array.isArray(own)) return null
+  const [after, through] = own as unknown[]
+  const sum = readCountsResponse(body)
+  const isValid = sum !== null && typeof after === 'number' && typeof through === 'number'
+  return isValid ? { link, own: [after, through], body: sum } : null
+}
+
+/** Reads the number of gateways from a header or a member. Null if there is none. Waits grow with it, so it is bounded. */
+export function readFleetSize(value: unknown): number | null {
+  const size = typeof value === 'string' ? Number(value) : value
+  return isAtLeast(size, 0) ? Math.min(GATEWAYS_MAX, Number(size)) : null
 }
 
 /** How much of an unknown error response to log. */
@@ -84,21 +105,6 @@ function isSeed(value: unknown): value is CountsResponse['seed'] {
   return value === null || (Array.isArray(value) && value.length === 2 && value.every(isHalf))
 }
 
-function isCounted(value: unknown): value is Counted {
-  if (!Array.isArray(value) || value.length !== 7 || !value.every(Number.isSafeInteger))
-    return false
-  const [a, b, algorithm, limit, windowMs, burst, count] = value as number[]
-  return (
-    isHalf(a) &&
-    isHalf(b) &&
-    SHARED_ALGORITHMS[algorithm ?? -1] !== undefined &&
-    isAtLeast(limit, 0) &&
-    isAtLeast(windowMs, 1) &&
-    isAtLeast(burst, 0) &&
-    isAtLeast(count, 1)
-  )
-}
-
 function isTotal(value: unknown): value is UsageTotal {
   const { consumer, quota, startMs, used } = membersOf(value)
   return (
@@ -119,6 +125,7 @@ function isAtLeast(value: unknown, least: number): boolean {
   return Number.isSafeInteger(value) && Number(value) >= least
 }
 
-function membersOf(value: unknown): Readonly<Record<string, unknown>> {
+/** The members of an object. Anything else has none. */
+export function membersOf(value: unknown): Readonly<Record<string, unknown>> {
   return value !== null && typeof value === 'object' ? (value as Record<string, unknown>) : {}
 }

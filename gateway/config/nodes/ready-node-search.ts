@@ -1,17 +1,22 @@
 import type { Agent } from 'node:http'
-import { GATEWAY_ROOM_HEADER } from '../../../shared/protocols/watch-format.ts'
+import { GATEWAY_ROOM_HEADER, reconnectSpreadMs } from '../../../shared/protocols/watch-format.ts'
 import { controlRequest } from './control-request.ts'
 
 /**
- * Interval between requests. The first one comes after a random part of it, so that not all gateways switch at once.
+ * Shortest interval between requests. The first one comes after a random part of it, so that not all gateways switch at
+ * once.
  */
 const ASK_MS = 500
+/** Without a leader all gateways ask, each time on new connections. A large fleet must not keep nodes from electing one. */
+const SPREADS_BETWEEN_ASKS = 4
 const RESPONSE_MS_MAX = 1_000
 
 /** The nodes to ask. `onFound` gets the index of the first ready one in `urls`. */
 export type ReadyNodeSearchParts = {
   readonly urls: readonly string[]
   agent(origin: string): Agent
+  /** Number of gateways in the cluster. */
+  fleetSize(): number
   onFound(at: number): void
 }
 
@@ -33,11 +38,16 @@ export class ReadyNodeSearch {
   begin(watched: number): void {
     if (this.#search?.needsRoom === false) return
     this.end()
+    const spreadMs = reconnectSpreadMs(this.#parts.fleetSize())
     const ask = (): void => {
-      search.timer = setTimeout(ask, ASK_MS)
+      search.timer = setTimeout(
+        ask,
+        Math.max(ASK_MS, SPREADS_BETWEEN_ASKS * spreadMs * Math.random()),
+      )
       this.#askOthers(watched, search)
     }
-    const search: Search = { needsRoom: false, timer: setTimeout(ask, ASK_MS * Math.random()) }
+    const firstMs = Math.max(ASK_MS, spreadMs) * Math.random()
+    const search: Search = { needsRoom: false, timer: setTimeout(ask, firstMs) }
     this.#search = search
   }
 

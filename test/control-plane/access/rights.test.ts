@@ -19,6 +19,7 @@ const TABLE: Readonly<Record<Right, readonly Role[]>> = {
   watch: ['admin', 'editor', 'viewer', 'gateway'],
   follow: ['admin', 'gateway'],
   report: ['admin', 'gateway'],
+  relay: ['admin'],
   enrol: ['gateway'],
   write: ['admin', 'editor'],
   replace: ['admin', 'editor'],

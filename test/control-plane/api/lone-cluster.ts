@@ -9,6 +9,7 @@ import type {
   ClusterStatus,
   ControlPlane,
   FleetMemory,
+  GatewayNews,
   GatewayStatus,
   GatewayChannel,
   HistoryRecord,
@@ -124,6 +125,7 @@ export class LoneNode implements ControlPlane {
   readonly #onApplied = new Set<(change: AppliedChange) => void>()
   readonly #onReset = new Set<() => void>()
   readonly #onGateways = new Set<(node: string, gateways: readonly GatewayStatus[]) => void>()
+  readonly #onNews = new Set<(node: string, news: GatewayNews) => void>()
   readonly #onCounts = new Set<(counts: readonly Counted[]) => void>()
   readonly #onGrown = new Set<(steps: readonly UsageStep[]) => void>()
   #readGateways: () => readonly string[] = () => []
@@ -305,15 +307,11 @@ export class LoneNode implements ControlPlane {
       this.#onCounts.add(listener)
       return () => this.#onCounts.delete(listener)
     },
-    publish: (gateways) => {
-      if (this.isMute) return
-      const text = JSON.stringify(gateways)
-      for (const node of this.#cluster.nodes) {
-        if (node === this) continue
-        setImmediate(() => {
-          for (const hear of node.#onGateways) hear(this.self.name, JSON.parse(text))
-        })
-      }
+    publish: (gateways) => this.#sendNote(gateways, (node) => node.#onGateways),
+    publishNews: (news) => this.#sendNote(news, (node) => node.#onNews),
+    onNews: (listener) => {
+      this.#onNews.add(listener)
+      return () => this.#onNews.delete(listener)
     },
     respondWith: (read) => {
       this.#readGateways = read
@@ -333,6 +331,16 @@ export class LoneNode implements ControlPlane {
       this.#onGateways.add(listener)
       return () => this.#onGateways.delete(listener)
     },
+  }
+
+  #sendNote<T>(body: T, listenersOf: (node: LoneNode) => Set<(node: string, body: T) => void>) {
+    if (this.isMute) return
+    const text = JSON.stringify(body)
+    for (const node of this.#cluster.nodes.filter((each) => each !== this)) {
+      setImmediate(() => {
+        for (const hear of listenersOf(node)) hear(this.self.name, JSON.parse(text))
+      })
+    }
   }
 
   readonly usage: UsagePort = {

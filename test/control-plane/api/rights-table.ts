@@ -43,6 +43,7 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'POST /v1/gateways/{name}/enrolment': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/report': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/usage': ['admin', 'gateway'],
+  'POST /v1/usage-reports': NOBODY_ELSE,
   'POST /v1/gateways/{name}/adoptions': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/counters': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/readings': ['admin', 'gateway'],

@@ -1,0 +1,156 @@
+import { GATEWAYS_PUBLISH_MS_MIN } from '../../../shared/limits/limits.ts'
+import type { Progress } from '../../../shared/protocols/link-protocol.ts'
+import type { ControlPlane, GatewayNews, GatewayStatus } from '../../ports.ts'
+
+/** The time between two notes grows with the number of gateways, in milliseconds for each. */
+const LIST_MS_EACH = 1 / 10
+const NEWS_MS_EACH = 1 / 100
+
+/** The gateways that a node tells the others about, and where it puts what they tell. */
+export type GossipSource = {
+  readonly plane: Pick<ControlPlane, 'gateways' | 'self' | 'status'>
+  /** Number of gateways of this node. */
+  size(): number
+  list(): readonly GatewayStatus[]
+  /** One entry of `list`, or null. */
+  entry(name: string): GatewayStatus | null
+  onList(node: string, gateways: readonly GatewayStatus[]): void
+  /** Returns false if the news builds on something that this node does not know. */
+  onNews(node: string, news: GatewayNews): boolean
+}
+
+/** What this node knows of the notes of another. */
+type Peer = {
+  /** The number of its last news. */
+  readonly sequence: number
+  /** Whether its last note was news. A node that knows news sends some before each list. */
+  wasNews: boolean
+}
+
+/**
+ * Tells other nodes about the gateways of this one. It sends what has changed at once, and the whole list rarely: every
+ * few seconds, and when a node has missed news. Older nodes know only lists, so they get one for each change.
+ */
+export class GatewayGossip {
+  readonly #source: GossipSource
+  /** The nodes that read news. */
+  readonly #peers = new Map<string, Peer>()
+  readonly #changed = new Set<string>()
+  readonly #progressed = new Map<string, Progress>()
+  readonly #stops: (() => void)[]
+  #sequence = 0
+  #isListDue = false
+  #wantsLists = false
+  #timer: NodeJS.Timeout | null = null
+  #newsAtMs = Number.NEGATIVE_INFINITY
+  #listAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(source: GossipSource) {
+    this.#source = source
+    const { gateways } = source.plane
+    this.#stops = [
+      gateways.onGateways((node, list) => this.#onList(node, list)),
+      gateways.onNews((node, news) => this.#onNews(node, news)),
+    ]
+  }
+
+  /** Anything about this gateway may have changed. */
+  changed(name: string): void {
+    this.#changed.add(name)
+    this.#progressed.delete(name)
+    this.#sendSoon()
+  }
+
+  /** This gateway has reported, and only its progress may have changed. */
+  progressed(name: string, progress: Progress): void {
+    if (!this.#changed.has(name)) this.#progressed.set(name, progress)
+    this.#sendSoon()
+  }
+
+  /** Sends the whole list now. */
+  sendList(): void {
+    this.#isListDue = false
+    this.#listAtMs = performance.now()
+    this.#changed.clear()
+    this.#progressed.clear()
+    this.#sendNews()
+    this.#source.plane.gateways.publish(this.#source.list())
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop()
+    if (this.#timer !== null) clearTimeout(this.#timer)
+  }
+
+  #onList(node: string, list: readonly GatewayStatus[]): void {
+    const peer = this.#peers.get(node)
+    // The node may have returned to an older release.
+    if (peer?.wasNews === true) peer.wasNews = false
+    else this.#peers.delete(node)
+    this.#source.onList(node, list)
+  }
+
+  #onNews(node: string, news: GatewayNews): void {
+    const isNext = this.#peers.get(node)?.sequence === news.sequence - 1
+    this.#peers.set(node, { sequence: news.sequence, wasNews: true })
+    const isUnderstood = this.#source.onNews(node, news)
+    this.#wantsLists ||= !isNext || !isUnderstood
+    this.#isListDue ||= news.wantsLists
+    if (this.#wantsLists || this.#isListDue) this.#sendSoon()
+  }
+
+  #sendSoon(): void {
+    if (this.#timer === null) this.#sendIn(this.#leftMs(this.#newsAtMs, NEWS_MS_EACH))
+  }
+
+  #sendIn(ms: number): void {
+    this.#timer = setTimeout(() => {
+      this.#timer = null
+      this.#send()
+    }, ms)
+  }
+
+  #leftMs(lastAtMs: number, msEach: number): number {
+    const gapMs = Math.max(GATEWAYS_PUBLISH_MS_MIN, this.#source.size() * msEach)
+    return Math.max(0, lastAtMs + gapMs - performance.now())
+  }
+
+  #send(): void {
+    if (!this.#isListDue && !this.#hasOlderNodes()) return this.#sendNews()
+    const leftMs = this.#leftMs(this.#listAtMs, LIST_MS_EACH)
+    if (leftMs === 0) this.sendList()
+    else this.#sendIn(leftMs)
+  }
+
+  #hasOlderNodes(): boolean {
+    const { plane } = this.#source
+    const isOlder = (name: string): boolean => name !== plane.self.name && !this.#peers.has(name)
+    return plane.status().members.some(({ name, healthy }) => healthy && isOlder(name))
+  }
+
+  #sendNews(): void {
+    this.#newsAtMs = performance.now()
+    this.#source.plane.gateways.publishNews({
+      sequence: ++this.#sequence,
+      wantsLists: this.#wantsLists,
+      changed: [...this.#changed].flatMap((name) => this.#source.entry(name) ?? []),
+      progressed: this.#progress(),
+    })
+    this.#wantsLists = false
+    this.#changed.clear()
+    this.#progressed.clear()
+  }
+
+  /** Groups neighbours with the same progress. After a change, nearly all gateways have the same. */
+  #progress(): GatewayNews['progressed'] {
+    const groups: { readonly progress: Progress; readonly names: string[] }[] = []
+    for (const [name, { revision, hash, routes }] of this.#progressed) {
+      const last = groups.at(-1)
+      const { progress } = last ?? {}
+      if (progress?.revision === revision && progress.hash === hash && progress.routes === routes)
+        last?.names.push(name)
+      else groups.push({ progress: { revision, hash, routes }, names: [name] })
+    }
+    return groups
+  }
+}

@@ -1,0 +1,164 @@
+import type { Socket } from 'node:net'
+import { RaftwayError } from '../../../shared/errors.ts'
+import { LINK_CALLS_MAX, LINK_LINE_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { takeTurn } from '../../../shared/process/turns.ts'
+import { isCounted, type Counted } from '../../../shared/protocols/count-sum.ts'
+import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
+import type { LinkLine, Progress } from '../../../shared/protocols/link-protocol.ts'
+import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
+import {
+  gatewayReportSchema,
+  type GatewayReport,
+} from '../../../shared/protocols/watch-protocol.ts'
+import type { Caller } from '../../access/caller.ts'
+import type { ApiContext } from '../context.ts'
+import { logFailure, problemOf } from '../problem.ts'
+import type { ResponseContent } from '../response.ts'
+import type { Watcher } from '../watch/watcher.ts'
+import type { CountSubscription } from './count-exchange.ts'
+import { parseReport, reachable } from './gateway-report.ts'
+
+const progressSchema = gatewayReportSchema.pick({ revision: true, hash: true, routes: true })
+
+/** Pieces up to this size are read at once. Larger ones wait for their turn. */
+const SMALL_BYTES_MAX = 4 * 1024
+/** A gateway with more unsent bytes misses a round of counts. */
+const QUEUED_BYTES_MAX = 256 * 1024
+
+/** An admitted gateway, and its watch on an upgraded connection. */
+export type LinkedGateway = {
+  readonly name: string
+  readonly caller: Caller
+  readonly socket: Socket
+  readonly watcher: Pick<Watcher, 'end' | 'mark'>
+}
+
+/** The last `applied` line of any gateway. After a change, nearly all send the same bytes, so they are parsed once. */
+let lastApplied: { readonly line: Buffer; readonly progress: Progress } | null = null
+
+type Outcome = Pick<ResponseContent, 'status' | 'body'>
+
+/**
+ * Reads what a gateway writes on the connection of its watch: see `shared/protocols/link-protocol.ts`. Lines name no
+ * gateway, so each acts under the name that its watch was admitted with. Nothing is read after the watch has ended.
+ */
+export class GatewayLink {
+  readonly #api: ApiContext
+  readonly #gateway: LinkedGateway
+  readonly #lines = new LineSplitter(LINK_LINE_BYTES_MAX)
+  readonly #counts: CountSubscription
+  /** The last report on this link. */
+  #report: GatewayReport | null = null
+  #calls = 0
+
+  constructor(api: ApiContext, gateway: LinkedGateway) {
+    this.#api = api
+    this.#gateway = gateway
+    this.#counts = api.counts.subscribe((head, rest) => this.#sendCounts(head, rest))
+  }
+
+  /** Reads until the connection closes. `first` has arrived with the request. */
+  listen(first: Buffer): void {
+    const { socket } = this.#gateway
+    socket.once('close', () => this.#counts.end())
+    this.#read(first)
+    socket.on('data', (piece: Buffer) => {
+      if (piece.length <= SMALL_BYTES_MAX) return this.#read(piece)
+      socket.pause()
+      takeTurn(() => {
+        this.#read(piece)
+        socket.resume()
+      })
+    })
+  }
+
+  #read(piece: Buffer): void {
+    const { socket, watcher } = this.#gateway
+    if (!socket.writable) return
+    try {
+      if (this.#lines.push(piece, this.#onLine) || !socket.writable) return
+      const detail = `A line may have ${LINK_LINE_BYTES_MAX} bytes (LINK_LINE_BYTES_MAX).`
+      throw new RaftwayError('BODY_TOO_LARGE', detail)
+    } catch (error) {
+      logFailure(this.#api.logger, 'a line of a gateway', error)
+      const { code, detail } = problemOf(error)
+      watcher.end(code, detail)
+    }
+  }
+
+  readonly #onLine = (line: Buffer): boolean => {
+    if (lastApplied?.line.equals(line) === true) this.#applied(lastApplied.progress)
+    else this.#take(line)
+    return this.#gateway.socket.writable
+  }
+
+  #take(line: Buffer): void {
+    const { link, id, body } = Object(jsonOf(line)) as Readonly<Record<string, unknown>>
+    // `#respond` sends errors as responses.
+    if (typeof id === 'number') void this.#respond(id, () => this.#call(link, body))
+    else if (link === 'counts') this.#counts.add(countsOf(body))
+    else if (link === 'applied') {
+      lastApplied = { line: Buffer.from(line), progress: parseReport(progressSchema, body) }
+      this.#applied(lastApplied.progress)
+    }
+  }
+
+  #applied({ revision, hash, routes }: Progress): void {
+    if (this.#report === null)
+      throw new RaftwayError('INVALID_REQUEST', 'A link must begin with a whole report.')
+    this.#api.gateways.report(this.#gateway.name, { ...this.#report, revision, hash, routes })
+  }
+
+  #call(link: unknown, body: unknown): Outcome | Promise<Outcome> {
+    const { gateways, balance, usage } = this.#api
+    const { name, caller, socket } = this.#gateway
+    if (link === 'report') {
+      this.#report = reachable(parseReport(gatewayReportSchema, body), socket.remoteAddress)
+      gateways.report(name, this.#report)
+      return { status: 200, body: { gateways: balance.fleetSize } }
+    }
+    if (link !== 'usage') throw new RaftwayError('UNKNOWN_CALL', 'A link has no such call.')
+    if (this.#calls > LINK_CALLS_MAX)
+      throw new RaftwayError('OVERLOADED', `${LINK_CALLS_MAX} calls wait already (LINK_CALLS_MAX).`)
+    return usage.count({ gateway: name, caller, report: parseReport(usageReportSchema, body) })
+  }
+
+  async #respond(id: number, call: () => Outcome | Promise<Outcome>): Promise<void> {
+    let line: LinkLine
+    this.#calls++
+    try {
+      const { status, body } = await call()
+      line = { link: 'response', id, status, body: Buffer.isBuffer(body) ? jsonOf(body) : body }
+    } catch (error) {
+      logFailure(this.#api.logger, 'a call of a gateway', error)
+      const problem = problemOf(error)
+      line = { link: 'response', id, status: problem.status, body: problem }
+    }
+    this.#calls--
+    this.#gateway.watcher.mark(Buffer.from(`${JSON.stringify(line)}\n`))
+  }
+
+  #sendCounts(head: string, rest: Buffer): boolean {
+    const { socket } = this.#gateway
+    if (!socket.writable || socket.writableLength > QUEUED_BYTES_MAX) return false
+    socket.cork()
+    socket.write(head)
+    socket.write(rest)
+    socket.uncork()
+    return true
+  }
+}
+
+/** Skips counts that this release does not know. They must not cost a gateway its watch. */
+function countsOf(body: unknown): readonly Counted[] {
+  const { counts } = Object(body) as Readonly<Record<string, unknown>>
+  return Array.isArray(counts) ? counts.filter(isCounted) : []
+}
+
+function jsonOf(bytes: Buffer): unknown {
+  try {
+    return JSON.parse(bytes.toString())
+  } catch (error) {
+    throw new RaftwayError('MALFORMED_BODY', 'A line is not JSON.', { cause: error })
+  }
+}

@@ -1,0 +1,186 @@
+import { z } from 'zod'
+import { RaftwayError } from '../../../shared/errors.ts'
+import {
+  GATEWAYS_MAX,
+  USAGE_COUNTS_MAX,
+  USAGE_COUNTS_WAITING_MAX,
+  USAGE_REPORTS_PER_SECOND_MAX,
+} from '../../../shared/limits/limits.ts'
+import {
+  usageReportSchema,
+  type UsageReport,
+  type UsageResponse,
+} from '../../../shared/protocols/usage-protocol.ts'
+import { localCaller, type Caller } from '../../access/caller.ts'
+import type { Clock } from '../../clock.ts'
+import type { ControlPlane } from '../../ports.ts'
+import type { Forwarder, LeaderCall } from '../cluster/forward.ts'
+import type { ResponseContent } from '../response.ts'
+
+/** The call with which a node passes the reports of many gateways to the leader. */
+export const USAGE_BATCH_PATH = '/v1/usage-reports'
+
+/** The body of that call. Its response is `{ responses }`, in the same order. */
+export const usageBatchSchema = z.strictObject({
+  reports: z.array(usageReportSchema).max(GATEWAYS_MAX),
+})
+
+/** The pause after a batch grows with its reports, up to a bound. So a lone report hardly waits. */
+const PAUSE_MS_EACH = 10
+const PAUSE_MS_MAX = 50
+
+/** A valid report of an admitted gateway. */
+export type GatewayUsage = {
+  readonly gateway: string
+  readonly caller: Caller
+  readonly report: UsageReport
+}
+
+type Waiting = GatewayUsage & { readonly response: PromiseWithResolvers<ResponseContent> }
+
+/** Reports that wait for the next batch, oldest first. `endPause` is null if they need not wait. */
+type Queue = {
+  readonly waiting: Waiting[]
+  readonly reportsMax: number
+  endPause: (() => void) | null
+}
+
+type UsageRelayOptions = {
+  readonly plane: Pick<ControlPlane, 'state' | 'usage'>
+  readonly clock: Pick<Clock, 'after'>
+  readonly forwarder: Pick<Forwarder, 'carryOut'>
+}
+
+/**
+ * Passes the usage reports of this node's gateways to the leader, many in one call. Reports with use go into the log, so
+ * their rate is bounded. A gateway sends one report at a time, and adds up its use while it waits.
+ */
+export class UsageRelay {
+  readonly #options: UsageRelayOptions
+  /** Reports that only ask for totals. They do not wait for the log. */
+  readonly #asking: Queue = { waiting: [], reportsMax: GATEWAYS_MAX, endPause: null }
+  readonly #using: Queue = {
+    waiting: [],
+    reportsMax: (USAGE_REPORTS_PER_SECOND_MAX * PAUSE_MS_MAX) / 1_000,
+    endPause: null,
+  }
+  #waitingCounts = 0
+
+  constructor(options: UsageRelayOptions) {
+    this.#options = options
+  }
+
+  /** Resolves with the leader's response. Rejects with OVERLOADED, and like `Forwarder.carryOut`. */
+  count(usage: GatewayUsage): Promise<ResponseContent> {
+    const { gateway, caller, report } = usage
+    if (this.#waitingCounts + sizeOf(report) > USAGE_COUNTS_WAITING_MAX) {
+      const detail = 'Too many usage reports wait for the leader (USAGE_COUNTS_WAITING_MAX).'
+      return Promise.reject(new RaftwayError('OVERLOADED', detail))
+    }
+    this.#waitingCounts += sizeOf(report)
+    const queue = report.counts.some(({ used }) => used > 0) ? this.#using : this.#asking
+    const response = Promise.withResolvers<ResponseContent>()
+    queue.waiting.push({ gateway, caller, report, response })
+    if (queue.endPause === null) this.#next(queue)
+    return response.promise
+  }
+
+  /** Refuses the reports that still wait. Their gateways send them to another node. */
+  close(): void {
+    const stopping = new RaftwayError('STOPPING', 'This node is stopping.')
+    for (const { waiting, endPause } of [this.#asking, this.#using]) {
+      endPause?.()
+      for (const { response } of waiting.splice(0)) response.reject(stopping)
+    }
+  }
+
+  #next(queue: Queue): void {
+    const due = queue.waiting.splice(0, queue.reportsMax)
+    const pauseMs = Math.min(PAUSE_MS_MAX, due.length * PAUSE_MS_EACH)
+    queue.endPause =
+      due.length === 0 ? null : this.#options.clock.after(pauseMs, () => this.#next(queue))
+    // `#pass` gives its errors to the reports.
+    for (const batch of batchesOf(due)) void this.#pass(batch)
+  }
+
+  async #pass(batch: readonly Waiting[]): Promise<void> {
+    const reports = batch.map(({ report }) => report)
+    try {
+      const { plane } = this.#options
+      const call = { target: USAGE_BATCH_PATH, caller: localCaller(''), body: { reports } }
+      const answer = await this.#onLeader(call, () => countBatch(plane, reports))
+      const responses = answer.status === 200 ? responsesOf(answer) : []
+      for (const [at, each] of batch.entries()) {
+        const body = responses[at]
+        if (body !== undefined) each.response.resolve({ ...answer, body })
+        // An older leader does not know the call.
+        else each.response.resolve(answer.status === 404 ? this.#passAlone(each) : answer)
+      }
+    } catch (error) {
+      for (const { response } of batch) response.reject(error)
+    }
+    for (const report of reports) this.#waitingCounts -= sizeOf(report)
+  }
+
+  #passAlone({ gateway, caller, report }: GatewayUsage): Promise<ResponseContent> {
+    const { plane } = this.#options
+    const call = { target: `/v1/gateways/${gateway}/usage`, caller, body: report }
+    return this.#onLeader(call, async () => {
+      const body = await plane.usage.count(report)
+      return { status: 200, revision: plane.state.revision, body }
+    })
+  }
+
+  #onLeader(
+    call: Pick<LeaderCall, 'target' | 'caller'> & { readonly body: object },
+    local: LeaderCall['local'],
+  ): Promise<ResponseContent> {
+    return this.#options.forwarder.carryOut({
+      ...call,
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: Buffer.from(JSON.stringify(call.body)),
+      isForwarded: false,
+      // Repeatable calls share a connection with writes, which must not wait for usage. Gateways repeat by themselves.
+      isRepeatable: false,
+      local,
+    })
+  }
+}
+
+/** Counts the reports of a batch, on the leader. Rejects like `UsagePort.count`. */
+export async function countBatch(
+  plane: UsageRelayOptions['plane'],
+  reports: readonly UsageReport[],
+): Promise<ResponseContent> {
+  const responses = await Promise.all(reports.map((report) => plane.usage.count(report)))
+  return { status: 200, revision: plane.state.revision, body: { responses } }
+}
+
+function responsesOf({ body }: ResponseContent): readonly UsageResponse[] {
+  // The response of `countBatch`, here or on the leader.
+  const members = (Buffer.isBuffer(body) ? JSON.parse(body.toString()) : body) as {
+    readonly responses: readonly UsageResponse[]
+  }
+  return members.responses
+}
+
+/** An empty report takes room too. */
+function sizeOf({ counts }: UsageReport): number {
+  return counts.length + 1
+}
+
+/** Splits reports so that no batch is larger than the largest report. */
+function batchesOf(due: readonly Waiting[]): readonly (readonly Waiting[])[] {
+  const batches: Waiting[][] = []
+  let size = Number.POSITIVE_INFINITY
+  for (const each of due) {
+    size += sizeOf(each.report)
+    if (size > USAGE_COUNTS_MAX) {
+      batches.push([])
+      size = sizeOf(each.report)
+    }
+    batches.at(-1)?.push(each)
+  }
+  return batches
+}

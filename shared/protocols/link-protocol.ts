@@ -1,0 +1,69 @@
+// A link is a gateway's watch that carries lines in both directions. No schemas here, so that gateways can load this
+// file.
+//
+// The gateway asks for it with `Upgrade` on `GET /v1/watch` (RFC 9110 7.8). An older node or a proxy ignores that and
+// sends a plain watch. The gateway then posts its reports, as it also does with those that are too long for a line.
+import type { CountsResponse } from './count-protocol.ts'
+import type { Counted } from './count-sum.ts'
+import type { UsageReport } from './usage-protocol.ts'
+import type { GatewayReport } from './watch-protocol.ts'
+
+/** The value of `Upgrade`. */
+export const LINK_PROTOCOL = 'raftway-link'
+
+/** How every line of the link begins. The lines of the watch between them begin otherwise. */
+export const LINK_LINE_START = '{"link":'
+
+/** The part of a report that every change of the config changes. */
+export type Progress = Pick<GatewayReport, 'revision' | 'hash' | 'routes'>
+
+/** Whether `report` says what `before` said, apart from its progress. */
+export function isSameButProgress(before: GatewayReport | null, report: GatewayReport): boolean {
+  if (before === null) return false
+  return (
+    before.version === report.version &&
+    before.workers === report.workers &&
+    before.source === report.source &&
+    before.status === report.status &&
+    before.http === report.http &&
+    isSame(before.labels, report.labels) &&
+    isSame(before.failing, report.failing) &&
+    isSame(before.quarantined, report.quarantined)
+  )
+}
+
+function isSame(a: unknown, b: unknown): boolean {
+  return a === b || JSON.stringify(a) === JSON.stringify(b)
+}
+
+/** A line that gets a response. It has the meaning of `POST /v1/gateways/{name}/LINK`. On the wire it has an `id`. */
+export type LinkCall =
+  | { readonly link: 'report'; readonly body: GatewayReport }
+  | { readonly link: 'usage'; readonly body: UsageReport }
+
+/** A line of a gateway that gets no response. Nodes ignore those that they do not know. */
+export type LinkNotice =
+  /** The last report of this link holds, with these values. */
+  | { readonly link: 'applied'; readonly body: Progress }
+  /** The node sends the counts of the cluster for the next COUNTS_FORGOTTEN_MS. Without counts, it sends the seed now. */
+  | { readonly link: 'counts'; readonly body: { readonly counts: readonly Counted[] } }
+
+/**
+ * The notices of a gateway whose counts a sum includes: those after the first number, up to the second. A link numbers
+ * its `counts` notices from 1.
+ */
+export type OwnNotices = readonly [after: number, through: number]
+
+/** A line of a node. Gateways ignore those that they do not know. */
+export type LinkLine =
+  /** `status` is that of HTTP. The body of a report's response is `{ gateways }`, the size of the fleet. */
+  | {
+      readonly link: 'response'
+      readonly id: number
+      readonly status: number
+      readonly body: unknown
+    }
+  /** Whole lines of a large snapshot, compressed (RFC 1951), in base64. */
+  | { readonly link: 'packed'; readonly body: string }
+  /** All gateways of a node get the same sum, so each subtracts its own counts. */
+  | { readonly link: 'counts'; readonly own: OwnNotices; readonly body: CountsResponse }

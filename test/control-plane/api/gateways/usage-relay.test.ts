@@ -1,0 +1,93 @@
+// Goal: a follower passes many usage reports to the leader in few calls. Method: real APIs of nodes without consensus.
+// The relay of the follower runs on a manual clock.
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { localCaller } from '../../../../control-plane/access/caller.ts'
+import { Forwarder } from '../../../../control-plane/api/cluster/forward.ts'
+import { LeaderClient } from '../../../../control-plane/api/cluster/leader-client.ts'
+import { UsageRelay } from '../../../../control-plane/api/gateways/usage-relay.ts'
+import { SYSTEM_CLOCK } from '../../../../control-plane/system-clock.ts'
+import { USAGE_REPORTS_PER_SECOND_MAX } from '../../../../shared/limits/limits.ts'
+import { SILENT } from '../../../../shared/logger.ts'
+import { call } from '../../../conformance/api-client.ts'
+import { ManualClock } from '../../manual-clock.ts'
+import { startCluster, type Running } from '../start.ts'
+
+let running: Running
+let clock: ManualClock
+let relay: UsageRelay
+let calls: number
+
+beforeEach(async () => {
+  running = await startCluster(2)
+  for (const name of ['ann', 'bob'])
+    await call(running.url(0), `PUT /v1/consumers/${name}`, { json: { spec: {} } })
+  const parts = { plane: running.node(1), clock: SYSTEM_CLOCK }
+  const forwarder = new Forwarder({
+    ...parts,
+    port: new LeaderClient({ ...parts, tls: null }),
+    metrics: { onForwarded: () => void calls++ },
+    logger: SILENT,
+    leaderWaitMs: 1_000,
+  })
+  calls = 0
+  clock = new ManualClock()
+  relay = new UsageRelay({ plane: parts.plane, clock, forwarder })
+  return () => forwarder.close()
+})
+
+afterEach(() => running.close())
+
+function count(at: number, consumer: string, used: number) {
+  const counts = [{ consumer, quota: 'calls', used, startMs: 0, periodMs: 2 ** 50 }]
+  const report = { source: `process-${at}`, sequence: 1, counts }
+  return relay.count({ gateway: `gw-${at}`, caller: localCaller(''), report })
+}
+
+test('a thousand requests for totals take two calls, and each gets its own totals', async () => {
+  const used = Promise.all([count(0, 'ann', 3), count(1, 'bob', 4)])
+  clock.pass(100)
+  await used
+  calls = 0
+  const nameOf = (at: number): string => (at % 3 === 0 ? 'ann' : 'bob')
+  const asked = Array.from({ length: 1_000 }, (_, at) => count(at, nameOf(at), 0))
+  clock.pass(100)
+  for (const [at, { body }] of (await Promise.all(asked)).entries())
+    expect(body).toMatchObject({ totals: [{ consumer: nameOf(at), used: at % 3 === 0 ? 3 : 4 }] })
+  expect(calls).toBe(2)
+})
+
+test('reports with use reach the log at a bounded rate, and requests for totals pass them', async () => {
+  const usedOfAnn = () => running.node(0).usage.of('ann')?.quotas['calls']?.used
+  const tenth = USAGE_REPORTS_PER_SECOND_MAX / 10
+  const reports = Array.from({ length: 1 + 3 * tenth }, (_, at) => count(at, 'ann', 1))
+  clock.pass(100)
+  await Promise.all(reports.slice(0, 1 + tenth))
+  const { body } = await count(-1, 'ann', 0)
+  expect(body).toMatchObject({ totals: [{ used: 1 + tenth }] })
+  clock.pass(200)
+  await Promise.all(reports)
+  expect(usedOfAnn()).toBe(1 + 3 * tenth)
+})
+
+test('a leader that does not know batches gets each report under the name of its gateway', async () => {
+  const paths: string[] = []
+  const older = createServer(({ url = '' }, response) => {
+    paths.push(url)
+    response.writeHead(url.startsWith('/v1/gateways/') ? 200 : 404).end('{"totals":[]}')
+  }).listen(0, '127.0.0.1')
+  await once(older, 'listening')
+  onTestFinished(() => older.close().closeAllConnections())
+  running.node(0).self.api = `http://127.0.0.1:${(older.address() as AddressInfo).port}`
+  expect(await count(7, 'ann', 1)).toMatchObject({ status: 200 })
+  expect(paths).toEqual(['/v1/usage-reports', '/v1/gateways/gw-7/usage'])
+})
+
+test('reports that wait are refused when the node stops', async () => {
+  const [sent, waiting] = [count(0, 'ann', 1), count(1, 'ann', 1)]
+  relay.close()
+  await expect(waiting).rejects.toMatchObject({ code: 'STOPPING' })
+  expect(await sent).toMatchObject({ status: 200 })
+})

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { DEFAULT_BOUNDS } from '../../../../control-plane/api/bounds.ts'
+import { SharedTexts } from '../../../../control-plane/api/watch/shared-texts.ts'
+import { apiSpec, call } from '../../../conformance/api-client.ts'
+import { ManualClock } from '../../manual-clock.ts'
+import { startCluster } from '../start.ts'
+
+test('watchers of an older snapshot go on sharing its text, which is freed after the last of them', async (context) => {
+  const running = await startCluster(1)
+  context.onTestFinished(() => running.close())
+  const put = (name: string) =>
+    call(running.url(0), `PUT /v1/apis/${name}`, { json: { spec: apiSpec(name) } })
+  const clock = new ManualClock()
+  const texts = new SharedTexts(running.node(0), clock, DEFAULT_BOUNDS)
+  await put('first')
+  const older = texts.acquireSnapshot('sealed', 1)
+  await put('second')
+  const newer = texts.acquireSnapshot('sealed', 2)
+  expect([older.text.revision, newer.text.revision]).toEqual([1, 2])
+  const piece = older.text.piece(0, 'plain')
+  clock.pass(60_000)
+  expect(older.text.piece(0, 'plain')).toBe(piece)
+  older.release()
+  clock.pass(60_000)
+  expect(older.text.keptBytes).toBe(0)
+  expect(texts.acquireSnapshot('sealed', 2).text).toBe(newer.text)
+})

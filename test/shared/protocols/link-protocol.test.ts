@@ -1,0 +1,29 @@
+import { expect, test } from 'vitest'
+import { isSameButProgress } from '../../../shared/protocols/link-protocol.ts'
+import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
+
+const REPORT: GatewayReport = { revision: 1, hash: 'a', version: '1', quarantined: [] }
+
+/** Another value for every field. A new field of reports must be added here. */
+const OTHER: Required<GatewayReport> = {
+  revision: 2,
+  hash: 'b',
+  routes: 3,
+  version: '2',
+  workers: 4,
+  source: 'definitions',
+  status: 'stopped',
+  labels: { zone: 'a' },
+  http: 'gw:80',
+  failing: [{ upstream: 'Api/pets', url: 'http://pets', reason: 'down' }],
+  quarantined: [{ kind: 'Api', name: 'pets', reason: 'no key' }],
+}
+
+test('only revision, hash and routes are progress, and every other change needs a whole report', () => {
+  const progress = Object.entries(OTHER).filter(([key, value]) =>
+    isSameButProgress(REPORT, { ...REPORT, [key]: value }),
+  )
+  expect(progress.map(([key]) => key)).toEqual(['revision', 'hash', 'routes'])
+  expect(isSameButProgress(OTHER, structuredClone(OTHER))).toBe(true)
+  expect(isSameButProgress(null, REPORT)).toBe(false)
+})

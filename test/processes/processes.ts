@@ -61,6 +61,8 @@ export class Process {
   readonly dataDir: string
   readonly args: readonly string[]
   readonly #env: NodeJS.ProcessEnv
+  /** The command to run. Benchmarks set that of another checkout. */
+  launcher = RAFTWAY
   output = ''
   #child: ChildProcess | null = null
 
@@ -93,7 +95,7 @@ export class Process {
 
   /** `more` are options for this start only. */
   start(more: readonly string[] = []): void {
-    const child = spawn(process.execPath, [RAFTWAY, ...this.args, ...more], {
+    const child = spawn(process.execPath, [this.launcher, ...this.args, ...more], {
       stdio: ['ignore', 'pipe', 'pipe'],
       env: { ...process.env, ...this.#env },
     })

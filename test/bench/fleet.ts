@@ -1,0 +1,80 @@
+// npm run bench -- fleet: what thousands of gateways cost three nodes. Light gateways use real connections, and each
+// checks that it gets every revision once and in order.
+//
+//   BENCH_ONLY=report,wait    scenes: report, changes, wait, limits, quotas, quotas-used, failover, cold
+//   BENCH_GATEWAYS=1000       sizes of the fleet; default 100,1000,5000
+//   BENCH_SCHEMES=https       default http,https
+//   BENCH_SECONDS=600         length of the scene `changes`; default 30
+//   BENCH_ROUTES=1000         Apis with one route each; default 10000
+//   BENCH_LINK=off            gateways post their reports, as older ones and those behind a proxy do
+//   BENCH_BEFORE=DIR          also runs the nodes of the checkout in DIR
+//
+// Without links, 5,000 gateways need up to 20,000 open files: `ulimit -n`.
+import { join } from 'node:path'
+import { describeError } from '../../shared/errors.ts'
+import { printFigure } from './figures.ts'
+import { LightFleet } from './fleet/light-fleet.ts'
+import { Nodes } from './fleet/nodes.ts'
+import { SCENES, type Figures } from './fleet/scenes.ts'
+
+type Run = {
+  readonly build: string
+  readonly root: string
+  readonly scheme: 'http' | 'https'
+  readonly gateways: number
+}
+
+const ROUTES = Number(process.env['BENCH_ROUTES'] ?? 10_000)
+const SECONDS = Number(process.env['BENCH_SECONDS'] ?? 30)
+const ONLY = listOf('BENCH_ONLY', Object.keys(SCENES).join())
+
+export async function run(): Promise<void> {
+  const unknown = ONLY.find((name) => !(name in SCENES))
+  if (unknown !== undefined)
+    throw new Error(`BENCH_ONLY: ${unknown} is none of ${Object.keys(SCENES).join(', ')}`)
+  const before = process.env['BENCH_BEFORE']
+  const builds = [{ build: 'this', root: join(import.meta.dirname, '../..') }]
+  if (before !== undefined) builds.push({ build: 'before', root: before })
+  for (const gateways of listOf('BENCH_GATEWAYS', '100,1000,5000').map(Number)) {
+    for (const name of listOf('BENCH_SCHEMES', 'http,https')) {
+      const scheme = name === 'https' ? name : 'http'
+      for (const build of builds) await measure({ ...build, scheme, gateways })
+    }
+  }
+}
+
+/** A build that breaks down prints the reason, and the next run begins. */
+async function measure({ root, ...about }: Run): Promise<void> {
+  const print = (scene: string, figures: Figures): void =>
+    printFigure({ bench: 'fleet', ...about, scene, ...figures })
+  const nodes = await Nodes.open()
+  let fleet: LightFleet | null = null
+  try {
+    await nodes.form(root, about.scheme)
+    const offersLink = process.env['BENCH_LINK'] !== 'off'
+    fleet = new LightFleet(nodes, { routes: ROUTES, offersLink })
+    await fleet.join(nodes, about.gateways, await nodes.writeRoutes(ROUTES))
+    await fleet.followed(Number((await nodes.change())['revision']))
+    for (const [name, scene] of Object.entries(SCENES)) {
+      if (!ONLY.includes(name)) continue
+      const { term } = await nodes.leader()
+      const figures = await scene({ nodes, fleet, seconds: SECONDS }).catch(failureOf)
+      print(name, { ...figures, 'new terms': (await nodes.leader()).term - term })
+    }
+    const { changes, misordered, refused } = fleet.shared.tally
+    print('all', { deliveries: changes, 'lost, doubled or out of order': misordered, refused })
+  } catch (error) {
+    print('all', failureOf(error))
+  } finally {
+    fleet?.close()
+    await nodes.close()
+  }
+}
+
+function failureOf(error: unknown): Figures {
+  return { failed: describeError(error).slice(0, 300) }
+}
+
+function listOf(variable: string, usual: string): readonly string[] {
+  return (process.env[variable] ?? usual).split(',')
+}

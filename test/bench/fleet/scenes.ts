@@ -1,0 +1,185 @@
+// What happens to a fleet. Each scene returns its figures.
+import { setTimeout as pause } from 'node:timers/promises'
+import { COUNTS_MS, USAGE_ASK_MS, USAGE_REPORT_MS } from '../../../shared/limits/limits.ts'
+import { until, type Json, type Process } from '../../processes/processes.ts'
+import { cpuMsOf } from '../cluster/load.ts'
+import { percentile } from '../figures.ts'
+import { inTurn, PATIENCE_MS, type LightFleet } from './light-fleet.ts'
+import type { Nodes } from './nodes.ts'
+
+/** `seconds`: how long the scene `changes` lasts. */
+export type Stage = { readonly nodes: Nodes; readonly fleet: LightFleet; readonly seconds: number }
+
+export type Figures = Readonly<Record<string, number | string>>
+
+/** A multiple of the period of reports, so that every measurement has the same share of them. */
+const MEASURED_MS = 5_000
+const WARM_UP_MS = 1_500
+/** Keys of shared limits in the fleet, and how many of them a gateway counts in 100 ms. */
+const KEYS = 100
+const KEYS_EACH = 3
+
+/** By name, in the order in which they run. */
+export const SCENES: Readonly<Record<string, (stage: Stage) => Promise<Figures>>> = {
+  report,
+  changes,
+  wait,
+  limits,
+  quotas: (stage) => quotas(stage, { used: 0, everyMs: USAGE_ASK_MS }),
+  'quotas-used': (stage) => quotas(stage, { used: 1, everyMs: USAGE_REPORT_MS }),
+  failover,
+  cold,
+}
+
+/** Processor time of all nodes for each gateway and change: to deliver it, and to take and pass on the report. */
+async function report({ nodes, fleet }: Stage): Promise<Figures> {
+  const count = 10
+  const change = () => paced(count, MEASURED_MS / count, () => nodes.change())
+  await change()
+  const idleMs = await cpuMsDuring(nodes.all, () => pause(MEASURED_MS))
+  const bothMs = await cpuMsDuring(nodes.all, change)
+  fleet.shared.reportsChanges = false
+  const deliverMs = await cpuMsDuring(nodes.all, change)
+  fleet.shared.reportsChanges = true
+  const each = count * fleet.gateways.length
+  return {
+    'CPU a report ms': (bothMs - deliverMs) / each,
+    'CPU a delivery ms': (deliverMs - idleMs) / each,
+    'cores of all nodes when idle': idleMs / MEASURED_MS,
+  }
+}
+
+/** A change a second. */
+async function changes({ nodes, fleet, seconds }: Stage): Promise<Figures> {
+  const { written, failed } = await paced(seconds, 1_000, () => nodes.change())
+  await fleet.followed(Math.max(...written.map(({ revision }) => revision)))
+  const lastMs = written.map(({ revision, sentMs }) => fleet.appliedAtMs(revision) - sentMs)
+  return {
+    writes: seconds,
+    'failed writes': failed,
+    'sent → applied by the last p50 ms': percentile(lastMs, 0.5),
+    'p99 ms': percentile(lastMs, 0.99),
+  }
+}
+
+async function wait({ nodes, fleet }: Stage): Promise<Figures> {
+  const { written, failed } = await paced(10, 1_000, () => nodes.change('?wait=applied'))
+  const tookMs = written.map((each) => each.tookMs)
+  const applied = written.map(({ body }) => Number((body['rollout'] as Json)['applied']))
+  return {
+    'failed writes': failed,
+    'writes that not all gateways had applied': applied.filter((n) => n !== fleet.gateways.length)
+      .length,
+    '?wait=applied p50 ms': percentile(tookMs, 0.5),
+    'longest ms': percentile(tookMs, 1),
+  }
+}
+
+/** Up to 1,000 gateways of one node count requests for limits with `scope: cluster`. */
+async function limits({ nodes, fleet }: Stage): Promise<Figures> {
+  const [port] = fleet.shared.ports
+  const counting = fleet.gateways.filter((gateway) => gateway.port === port).slice(0, 1_000)
+  const texts = Array.from({ length: KEYS }, (_, first) => {
+    const keys = Array.from({ length: KEYS_EACH }, (__, at) => (first + at * 7) % KEYS)
+    const half = (key: number, factor: number): number => Math.imul(key + 1, factor)
+    return JSON.stringify(
+      keys.map((key) => [half(key, 0x9e3779b1), half(key, 0x85ebca6b), 0, 1e6, 60_000, 1e6, 2]),
+    )
+  })
+  const end = inTurn(counting, COUNTS_MS, (each, turn) => each.sendCounts(texts[turn % KEYS] ?? ''))
+  const { cores, perSecond } = await steady(nodes.all.slice(0, 1), () => fleet.shared.tally.sums)
+  end()
+  return {
+    'counting gateways': counting.length,
+    'cores of their node': cores,
+    // Gateways that have just connected get sums too, for some seconds.
+    'sums a second': perSecond,
+  }
+}
+
+/** Every gateway asks for the total of a quota, or reports its use. */
+async function quotas(
+  { nodes, fleet }: Stage,
+  { used, everyMs }: { readonly used: number; readonly everyMs: number },
+): Promise<Figures> {
+  const textsOf = (amount: number) =>
+    Array.from({ length: KEYS }, (_, at) => {
+      return { consumer: `c${at}`, quota: 'calls', used: amount, startMs: null, periodMs: 3.6e6 }
+    })
+  // Totals exist only after a first use.
+  fleet.gateways[0]?.sendUsage(JSON.stringify(textsOf(1)))
+  const texts = textsOf(used).map((count) => JSON.stringify([count]))
+  const { node } = await nodes.leader()
+  const end = inTurn(fleet.gateways, everyMs, (each, turn) => {
+    each.sendUsage(texts[turn % KEYS] ?? '')
+  })
+  const { cores, perSecond } = await steady([node], () => fleet.shared.tally.totals)
+  end()
+  return {
+    'cores of the leader': cores,
+    'totals a second for each': perSecond / fleet.gateways.length,
+  }
+}
+
+/** The leader is killed. It is started again for the next scene. */
+async function failover({ nodes, fleet }: Stage): Promise<Figures> {
+  const { node } = await nodes.leader()
+  const killedMs = performance.now()
+  await node.kill('SIGKILL')
+  const { revision } = await until('a write', () => nodes.change(), PATIENCE_MS)
+  const writtenMs = performance.now() - killedMs
+  await fleet.followed(Number(revision))
+  const followedMs = performance.now() - killedMs
+  node.start()
+  await nodes.ready()
+  return { 'next write ms': writtenMs, 'all follow ms': followedMs }
+}
+
+/** All gateways start at once without a config, while there is a change a second. */
+async function cold({ nodes, fleet }: Stage): Promise<Figures> {
+  const { revision } = await until('a write', () => nodes.change(), PATIENCE_MS)
+  for (const gateway of fleet.gateways) gateway.stop()
+  await pause(WARM_UP_MS)
+  let failed = 0
+  const timer = setInterval(() => void nodes.change().catch(() => failed++), 1_000)
+  const beganMs = performance.now()
+  try {
+    const cpuMs = await cpuMsDuring(nodes.all, () => {
+      for (const gateway of fleet.gateways) gateway.connect()
+      return fleet.followed(Number(revision))
+    })
+    const tookMs = performance.now() - beganMs
+    return { 'all have a config ms': tookMs, 'CPU of all nodes ms': cpuMs, 'failed writes': failed }
+  } finally {
+    clearInterval(timer)
+  }
+}
+
+/** Starts a write every `everyMs`, or after the last one if that takes longer. */
+async function paced(count: number, everyMs: number, write: () => Promise<Json>) {
+  const written: { revision: number; sentMs: number; tookMs: number; body: Json }[] = []
+  for (let at = 0; at < count; at++) {
+    const sentMs = performance.now()
+    const body = await write().catch(() => null)
+    const tookMs = performance.now() - sentMs
+    if (body !== null) written.push({ revision: Number(body['revision']), sentMs, tookMs, body })
+    await pause(Math.max(0, everyMs - tookMs))
+  }
+  return { written, failed: count - written.length }
+}
+
+/** Measures a steady load: the cores that it takes, and how fast a counter grows. */
+async function steady(nodes: readonly Process[], counter: () => number) {
+  await pause(WARM_UP_MS)
+  const [before, beganMs] = [counter(), performance.now()]
+  const cpuMs = await cpuMsDuring(nodes, () => pause(MEASURED_MS))
+  const tookMs = performance.now() - beganMs
+  return { cores: cpuMs / tookMs, perSecond: ((counter() - before) * 1_000) / tookMs }
+}
+
+async function cpuMsDuring(nodes: readonly Process[], work: () => Promise<unknown>) {
+  const pids = nodes.map(({ pid }) => pid)
+  const before = cpuMsOf(pids)
+  await work()
+  return cpuMsOf(pids) - before
+}

@@ -11,7 +11,7 @@ import { fetchBounded } from './with-documents.ts'
 export async function readOriginal(
   path: string,
   names: RegExp,
-): Promise<Pick<ImportInput, 'files' | 'read' | 'find'>> {
+): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find'>> {
   if (/^https?:\/\//.test(path)) {
     const text = await fetchBounded(path).catch((error: unknown) => {
       throw new UsageError(`cannot read ${path}: ${String(error)}`)
@@ -33,6 +33,7 @@ export async function readOriginal(
     if (files.length === 0) throw new UsageError(`${path} holds no file to import`)
     return {
       files,
+      isFolder,
       read: (name) => readBeside(folder, name),
       find: (pattern) => globSync(pattern, { cwd: folder }).toSorted(),
     }

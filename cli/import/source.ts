@@ -4,6 +4,8 @@
 export type ImportInput = {
   /** The files that the user named, or those of the folder. Names are relative to the folder, with `/`, and sorted. */
   readonly files: readonly { readonly name: string; readonly text: string }[]
+  /** The user named a folder. Places then begin with the file, even if there is only one. */
+  readonly isFolder?: boolean
   /**
    * Returns the text of another file, such as an `include` or a certificate. Relative names begin at the folder of the named
    * file, or at the named folder. Undefined if it cannot be read.

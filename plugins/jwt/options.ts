@@ -1,5 +1,6 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
+import { nameSchema } from '../../shared/definitions/common.ts'
 import {
   CERTIFICATE_CHARS_MAX,
   KEY_ID_CHARS_MAX,
@@ -44,6 +45,16 @@ const kid = z
   .max(KEY_ID_CHARS_MAX)
   .optional()
   .describe('Use this key only for tokens with this `kid`.')
+const ofOwner = {
+  claims: z
+    .record(z.string().min(1).max(256), z.string().min(1).max(URL_CHARS_MAX))
+    .refine((claims) => Object.keys(claims).length <= 8, 'at most 8 claims')
+    .optional()
+    .describe('Use this key only for tokens with these values, in their claims or their header.'),
+  consumer: nameSchema
+    .optional()
+    .describe('Tokens of this key belong to this Consumer, whatever they claim.'),
+}
 
 const jwkSchema = z
   .record(z.string().max(64), z.unknown())
@@ -57,8 +68,9 @@ const keySchema = z.union([
       .refine(isPublicPem, 'must be a public key or a certificate as PEM'),
     kid,
     ...ofIssuer,
+    ...ofOwner,
   }),
-  z.strictObject({ jwk: jwkSchema, ...ofIssuer }),
+  z.strictObject({ jwk: jwkSchema, ...ofIssuer, ...ofOwner }),
   z.strictObject({
     ...secretNameSchema.shape,
     encoding: z
@@ -67,6 +79,7 @@ const keySchema = z.union([
       .describe('How the Secret is encoded. It should have at least 32 bytes. Default utf8.'),
     kid,
     ...ofIssuer,
+    ...ofOwner,
   }),
   z.strictObject({
     jwks: remoteUrlSchema,
@@ -78,6 +91,7 @@ const keySchema = z.union([
       .describe('How long old keys are used if fetching fails. Default 86400.'),
     timeoutMs: remoteTimeoutSchema.optional().describe('Default 5000.'),
     ...ofIssuer,
+    ...ofOwner,
   }),
 ])
 
@@ -105,6 +119,11 @@ const jwtSchema = z.strictObject({
     .min(1)
     .optional()
     .describe('The longest age of a token. It then needs `iat`.'),
+  expiresWithinSeconds: z
+    .int()
+    .min(1)
+    .optional()
+    .describe('Refuse tokens that are valid for longer than this, from now. They then need `exp`.'),
   requireExpiry: z.boolean().optional().describe('Refuse tokens without `exp`. Default true.'),
   type: z
     .string()
@@ -137,7 +156,8 @@ export const declaration = declarePlugin({
   ],
   options: jwtSchema,
   needs: (options) =>
-    options.keys.some(({ audiences }) => audiences !== undefined)
+    options.expiresWithinSeconds !== undefined ||
+    options.keys.some((key) => (key.audiences ?? key.claims ?? key.consumer) !== undefined)
       ? 'trust'
       : needsOfScopes(options),
 })

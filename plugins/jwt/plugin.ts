@@ -109,6 +109,7 @@ function rulesOf(options: JwtOptions): TokenRules {
     audiences: options.audiences ?? null,
     skewSeconds: options.skewSeconds ?? SKEW_SECONDS_DEFAULT,
     maxAgeSeconds: options.maxAgeSeconds ?? null,
+    expiresWithinSeconds: options.expiresWithinSeconds,
     needsExpiry: options.requireExpiry !== false,
     type: options.type ?? null,
   }

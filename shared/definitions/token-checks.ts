@@ -39,8 +39,8 @@ export const tokenPlaces = {
     .union([headerNameSchema, z.literal(false)])
     .optional()
     .describe(
-      'The header with the token. Authorization (default) needs "Bearer " before it, other headers may have it. false: ' +
-        'no header.',
+      'The header with the token, which may have "Bearer " before it. Omitted: Authorization, and only with "Bearer ". ' +
+        'false: no header.',
     ),
   query: z
     .string()
@@ -106,6 +106,12 @@ export const claimUse = {
           'The Plan for each scope, besides those of the Consumer. Without `default`, tokens with none of these scopes are refused.',
         ),
       default: nameSchema.optional().describe('The Plan for tokens with none of these scopes.'),
+      others: z
+        .enum(['default', 'refuse'])
+        .optional()
+        .describe(
+          'For tokens that have scopes, but none of `plans`. default (default): they get `default`. refuse: they get 403.',
+        ),
     })
     .optional(),
   consumer: z
@@ -146,5 +152,5 @@ export type TokenPlaceOptions = z.infer<typeof placesSchema>
 
 /** `scopes.default` is newer than the plugins that have it. */
 export function needsOfScopes({ scopes }: Pick<ClaimUseOptions, 'scopes'>): 'trust' | undefined {
-  return scopes?.default === undefined ? undefined : 'trust'
+  return (scopes?.default ?? scopes?.others) === undefined ? undefined : 'trust'
 }

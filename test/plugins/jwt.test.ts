@@ -418,6 +418,14 @@ describe('where it stands', () => {
     }
   })
 
+  test('Authorization needs no "Bearer" if the options name it', async () => {
+    const named = await withKeys({ header: 'Authorization' })
+    expect((await named.get(`Authorization: ${shown}`)).status).toBe(200)
+    expect(named.reached[0]).not.toContain(shown)
+    expect((await named.get('Authorization: Basic YTpi')).code).toBe('TOKEN_MISSING')
+    expect((await (await withKeys({})).get(`Authorization: ${shown}`)).code).toBe('TOKEN_MISSING')
+  })
+
   test('other cookies are forwarded', async () => {
     const bench = await withKeys(places)
     await bench.get(`Cookie: c=1; token=${shown}; d=2`)
@@ -437,6 +445,33 @@ describe('where it stands', () => {
     await bench.ask(`GET /?access_token=${shown} HTTP/1.1\r\nAuthorization: Basic YTpi\r\n`)
     expect(bench.reached[0]).toContain('Authorization: Basic YTpi')
   })
+})
+
+test('a key of a Consumer is only for tokens that name it, and they belong to that Consumer', async () => {
+  const keys = [
+    { pem: PEM, claims: { azp: 'app' }, consumer: 'ada' },
+    { pem: PEM, claims: { azp: 'old' }, consumer: 'gone' },
+  ]
+  const bench = await withKeys({ keys }, consumer('ada', {}))
+  expect(await codeOf(bench, token(rsa, { ...CLAIMS, sub: 'eve', azp: 'app' }))).toBeNull()
+  expect(bench.reached[0]).toContain('X-Consumer-Name: ada')
+  expect(await codeOf(bench, token(rsa, { ...CLAIMS, azp: 'old' }))).toBe('ACCESS_DENIED')
+  expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('TOKEN_INVALID')
+})
+
+test('`expiresWithinSeconds` refuses tokens that are valid for longer', async () => {
+  const bench = await withKeys({ expiresWithinSeconds: 600, requireExpiry: false })
+  expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
+  expect(await codeOf(bench, token(rsa, { exp: NOW + 700 }))).toBe('TOKEN_INVALID')
+  expect(await codeOf(bench, token(rsa, { sub: 'ada' }))).toBe('TOKEN_INVALID')
+})
+
+test('with `others: refuse`, only tokens without scopes get the default Plan', async () => {
+  const scopes = { plans: { read: 'all' }, default: 'all', others: 'refuse' } as const
+  const bench = await withKeys({ scopes }, plan('all', {}))
+  expect(await codeOf(bench, token(rsa, CLAIMS))).toBeNull()
+  expect(await codeOf(bench, token(rsa, { ...CLAIMS, scope: 'x read' }))).toBeNull()
+  expect(await codeOf(bench, token(rsa, { ...CLAIMS, scope: 'x' }))).toBe('SCOPE_INSUFFICIENT')
 })
 
 test('a revoked id is refused at once, even with a cached token', async () => {

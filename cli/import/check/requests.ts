@@ -77,8 +77,12 @@ function requestsForApi(api: string, spec: ApiSpec, defaults: Members): Planned 
   const ofRoutes = found.map(([request]) => request)
   const readable = found.find(([{ method }]) => method === 'GET')
   if (readable === undefined) return { requests: ofRoutes, uncompared }
-  const [get, route] = readable
-  const wrong = wrongCredentials({ ...defaults, ...spec.plugins, ...route.plugins }, get)
+  const [get] = readable
+  // The first route may be an open one.
+  const wrong = found.flatMap(
+    ([request, { plugins }]) =>
+      wrongCredentials({ ...defaults, ...spec.plugins, ...plugins }, request) ?? [],
+  )
   const preflight = {
     ...get.headers,
     Origin: 'https://raftway-check.example',
@@ -87,7 +91,7 @@ function requestsForApi(api: string, spec: ApiSpec, defaults: Members): Planned 
   return {
     requests: [
       get,
-      ...(wrong === null ? [] : [wrong]),
+      ...wrong.slice(0, 1),
       { ...get, method: 'HEAD' },
       { ...get, method: 'OPTIONS', headers: preflight },
       { ...get, path: UNKNOWN_PATH },

@@ -6,9 +6,10 @@ import { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { ImportedComment, ImportedDefinition } from '../source.ts'
 import { headerEdits, queryEdits } from './draft.ts'
+import { readable } from './read/placeholders.ts'
 import { textAt } from './read/fields.ts'
 import { rewriteOfEntry, type Entry } from './order.ts'
-import { rewriteTo } from './paths.ts'
+import { ANY_PATH, rewriteTo } from './paths.ts'
 import { sharePlugins } from './plugin-sets.ts'
 import type { Remarks } from './read/remarks.ts'
 import type { RoutePlan } from './routes.ts'
@@ -129,7 +130,7 @@ function routeOf(
   }
 }
 
-function pluginsOf({ plan, own, place }: Entry): PluginSet {
+function pluginsOf({ plan, own }: Entry): PluginSet {
   const { draft, rule } = plan
   // Only the refusal stands there: checks before it would respond in its place.
   if (draft.closedBy !== null) return refusal(draft.closedBy)
@@ -137,14 +138,14 @@ function pluginsOf({ plan, own, place }: Entry): PluginSet {
     const response = headerEdits(draft.response)
     return { ...draft.plugins, ...(response && { headers: { response } }) }
   }
-  const isStripped = rule.isStripped && own.text !== '/' && !own.isExpression
+  const isStripped = rule.isStripped && own !== ANY_PATH && !own.isExpression
   const edits = {
     ...draft.request,
     set: { ...draft.request.set },
     remove: new Set(draft.request.remove),
   }
   if (isStripped) edits.set[PREFIX_FIELD] = own.text
-  else if (place.path !== '') edits.remove.add(PREFIX_FIELD)
+  else edits.remove.add(PREFIX_FIELD)
   const [request, response] = [headerEdits(edits), headerEdits(draft.response)]
   const headers = { ...(request && { request }), ...(response && { response }) }
   return { ...draft.plugins, ...(Object.keys(headers).length > 0 && { headers }) }
@@ -164,7 +165,8 @@ function commentsOf(entries: readonly Entry[]): readonly ImportedComment[] {
     if (draft.closedBy === null || draft === entries[at - 1]?.plan.draft) return []
     const plugins =
       Object.keys(draft.plugins).length === 0 ? '' : stringify({ plugins: draft.plugins })
-    const rest = plugins === '' ? '' : ` Put these in place of \`reply\`:\n${plugins.trimEnd()}`
+    const rest =
+      plugins === '' ? '' : ` Put these in place of \`reply\`:\n${readable(plugins.trimEnd())}`
     return [
       {
         path: ['spec', 'routes', at],

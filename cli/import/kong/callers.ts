@@ -6,7 +6,6 @@ import type { KongConfig, KongConsumer } from './read/entities.ts'
 import { TokenKeys } from './token-keys.ts'
 import type { Remarks } from './read/remarks.ts'
 
-type TokenKeyList = NonNullable<PluginSet['jwt']>['keys']
 type TargetHeaders = NonNullable<NonNullable<PluginSet['authentication']>['headers']>
 
 /** Label of consumers in a group that some route refuses. */
@@ -22,6 +21,13 @@ export class Callers {
   readonly #tokenKeys: TokenKeys
   /** Consumers whose requests are all refused. */
   readonly #ended: ReadonlySet<string>
+  /** Consumers that stand for callers without credentials. */
+  readonly #guests = new Set<string>()
+  /** What targets can read from names and roles here, so that it needs no metadata. */
+  readonly #keepsNames: boolean
+  readonly #keepsGroups: boolean
+  readonly #hasIds: boolean
+  readonly #hasCustomIds: boolean
 
   constructor(config: KongConfig, ended: ReadonlySet<string>, remarks: Remarks) {
     this.#config = config
@@ -36,28 +42,34 @@ export class Callers {
     }
     this.#tokenKeys = new TokenKeys(config, {
       nameOf: (consumer) => this.nameOf(consumer),
-      isEnded: (consumer) => ended.has(consumer.place),
       remarks,
     })
+    const { consumers } = config
+    this.#keepsNames = consumers.every((each) => this.nameOf(each) === each.value['username'])
+    // Kong writes a space between groups.
+    this.#keepsGroups = [...this.#groupsOf.values()].every(
+      (groups) => groups.length < 2 && groups.every((group) => this.roleOf(group) === group),
+    )
+    this.#hasIds = consumers.some(({ value }) => textAt(value, 'id') !== '')
+    this.#hasCustomIds = consumers.some(({ value }) => textAt(value, 'custom_id') !== '')
   }
 
   get tokens(): TokenKeys {
     return this.#tokenKeys
   }
 
-  /** Whether consumers have limits of their own. Those count only on routes with `rate-limit`. */
-  get haveLimits(): boolean {
-    return this.#config.plugins.some(
-      ({ name, consumer, group }) =>
-        name.startsWith('rate-limiting') && (consumer !== null || group !== null),
-    )
+  /** Whether some consumers are in consumer groups. */
+  get haveGroups(): boolean {
+    return this.#config.members.length > 0
   }
 
-  /** Finds a consumer as plugins name it: by user name, or by an id. */
-  find(reference: string): KongConsumer | null {
+  /** Finds the anonymous consumer of a plugin, by user name or by an id. */
+  guest(reference: string): KongConsumer | null {
     const isIt = ({ value }: KongConsumer): boolean =>
       [value['username'], value['id'], value['custom_id']].includes(reference)
-    return this.#config.consumers.find(isIt) ?? null
+    const guest = this.#config.consumers.find(isIt) ?? null
+    if (guest !== null) this.#guests.add(guest.place)
+    return guest
   }
 
   nameOf({ place }: KongConsumer): string {
@@ -100,15 +112,16 @@ export class Callers {
     return Object.fromEntries(groups.map((group) => [this.deniedLabelOf(group), 'member']))
   }
 
-  tokenKeys(claim: string, isBase64: boolean): TokenKeyList {
-    return this.#tokenKeys.keysFor(claim, isBase64)
-  }
-
   /** What targets read of the caller. Kong has names for these headers that programs rely on. */
-  headersFor({ hasGroups }: { readonly hasGroups: boolean }): TargetHeaders {
+  headersFor({
+    hasGroups,
+    hasGuest,
+  }: Readonly<Record<'hasGroups' | 'hasGuest', boolean>>): TargetHeaders {
     const metadata = {
       ...(!this.#keepsNames && { username: 'X-Consumer-Username' }),
+      ...(this.#hasIds && { id: 'X-Consumer-ID' }),
       ...(this.#hasCustomIds && { 'custom-id': 'X-Consumer-Custom-ID' }),
+      ...(hasGuest && { anonymous: 'X-Anonymous-Consumer' }),
       ...(hasGroups && !this.#keepsGroups && { groups: 'X-Consumer-Groups' }),
     }
     return {
@@ -120,36 +133,20 @@ export class Callers {
 
   /** The values for `headersFor`. */
   metadataOf(consumer: KongConsumer): Readonly<Record<string, string>> {
-    const groups = this.groupsOf(consumer)
-    const customId = textAt(consumer.value, 'custom_id')
     const metadata = {
-      ...(!this.#keepsNames && { username: titleOf(consumer) }),
-      ...(this.#hasCustomIds && customId !== '' && { 'custom-id': customId }),
-      ...(!this.#keepsGroups && groups.length > 0 && { groups: groups.join(', ') }),
+      username: this.#keepsNames ? '' : textAt(consumer.value, 'username'),
+      id: textAt(consumer.value, 'id'),
+      'custom-id': textAt(consumer.value, 'custom_id'),
+      anonymous: this.#guests.has(consumer.place) ? 'true' : '',
+      groups: this.#keepsGroups ? '' : this.groupsOf(consumer).join(', '),
     }
+    const given = Object.entries(metadata).filter(([, value]) => value !== '')
     return Object.fromEntries(
-      Object.entries(metadata).map(([name, value]) => [name, value.slice(0, METADATA_CHARS_MAX)]),
+      given.map(([name, value]) => [name, value.slice(0, METADATA_CHARS_MAX)]),
     )
-  }
-
-  get #keepsNames(): boolean {
-    return this.#config.consumers.every((consumer) => this.nameOf(consumer) === titleOf(consumer))
-  }
-
-  get #hasCustomIds(): boolean {
-    return this.#config.consumers.some(({ value }) => textAt(value, 'custom_id') !== '')
-  }
-
-  /** Kong writes a space between groups. */
-  get #keepsGroups(): boolean {
-    return this.#config.consumers.every((consumer) => {
-      const groups = this.groupsOf(consumer)
-      return groups.length < 2 && groups.every((group) => this.roleOf(group) === group)
-    })
   }
 }
 
-/** The name of a consumer as targets know it. */
 function titleOf({ value }: KongConsumer): string {
   return textAt(value, 'username') || textAt(value, 'custom_id') || textAt(value, 'id')
 }

@@ -1,5 +1,6 @@
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
+import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { isNetwork } from '../../../shared/addresses/networks.ts'
 import { API_KEY_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../shared/limits/limits.ts'
@@ -9,9 +10,10 @@ import { hashedPassword } from '../parts/password.ts'
 import type { ImportedDefinition } from '../source.ts'
 import type { Callers } from './callers.ts'
 import { Fields, textAt } from './read/fields.ts'
-import { limitsOf } from './limits.ts'
+import { isLimiter, limitsOf } from './limits.ts'
+import { addressListsOf } from './plugins/access.ts'
 import { isHarmless } from './plugins.ts'
-import type { KongConfig, KongConsumer, KongGroup, KongPlugin, Owned } from './read/entities.ts'
+import type { KongConfig, KongConsumer, KongPlugin, Owned } from './read/entities.ts'
 import type { Remarks } from './read/remarks.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>
@@ -32,13 +34,11 @@ export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySe
       consumer === null
         ? config.members.filter((member) => member.place === group?.place).map(({ owner }) => owner)
         : [consumer]
-    const isLimit =
-      name === 'rate-limiting' || (group !== null && name === 'rate-limiting-advanced')
     const isSimple = consumer !== null && OF_CONSUMERS.includes(name) && !hasPlace(plugin)
-    const isDenied =
-      name === 'ip-restriction' &&
-      ['deny', 'blacklist'].some((list) => isFilled(plugin.config[list]))
-    if (isLimit || (isSimple && !isDenied && name !== 'request-termination')) continue
+    const fields = new Fields({ place, value: plugin.config })
+    const { allow, deny } = addressListsOf(fields)
+    const isDenied = name === 'ip-restriction' && (deny.length > 0 || !allow.every(isNetwork))
+    if (isLimiter(name) || (isSimple && !isDenied && name !== 'request-termination')) continue
     if (isHarmless(name)) {
       remarks.lost(place, `${name} for single consumers`)
       continue
@@ -57,51 +57,57 @@ export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySe
 /** Returns the rules that say where a plugin applies: the Apis of its service or route. */
 export type RulesOf = (plugin: KongPlugin) => readonly AccessRule[] | undefined
 
+type Parts = {
+  readonly callers: Callers
+  readonly remarks: Remarks
+  readonly rulesOf: RulesOf
+  readonly buckets: ReadonlyMap<string, string>
+}
+
 /** Returns Consumers with their credentials, and Plans for groups of consumers. */
 export function consumerDefinitions(
   config: KongConfig,
-  {
-    callers,
-    remarks,
-    rulesOf,
-  }: { readonly callers: Callers; readonly remarks: Remarks; readonly rulesOf: RulesOf },
+  parts: Parts,
 ): readonly ImportedDefinition[] {
+  const { callers, remarks } = parts
   const planNames = new Names()
   const plans = new Map(
-    config.groups.map((group) => [
-      group.place,
-      planNames.take(textAt(group.value, 'name'), 'group'),
+    config.groups.map(({ place, value }) => [
+      place,
+      planNames.take(textAt(value, 'name'), 'group'),
     ]),
   )
-  const ofGroups = config.groups.map((group) =>
-    planOf(group, plans.get(group.place) ?? '', limitsFor(config, { group }, rulesOf, remarks)),
+  const plugins = Map.groupBy(
+    config.plugins.filter(isOn),
+    ({ consumer, group }) => (consumer ?? group)?.place ?? '',
+  )
+  const general = (plugins.get('') ?? []).filter(({ name }) => isLimiter(name))
+  const ofGroups = Array.from(plans, ([place, name]) => {
+    const spec = allowanceOf(plugins.get(place) ?? [], general, parts)
+    return { kind: 'Plan', name, spec }
+  })
+  const members = Map.groupBy(config.members, ({ owner }) => owner.place)
+  const owned = Map.groupBy(
+    [...config.credentials].flatMap(([list, items]) => items.map((item) => ({ ...item, list }))),
+    ({ owner }) => owner.place,
   )
   const known = new Set<string>()
   const consumers = config.consumers.map((consumer): ImportedDefinition => {
-    const limits = limitsFor(config, { consumer }, rulesOf, remarks)
-    const names = config.members
-      .filter(({ owner }) => owner.place === consumer.place)
-      .flatMap(({ place }) => plans.get(place) ?? [])
-    const credentials = credentialsOf(consumer, config, { known, remarks })
+    const own = plugins.get(consumer.place) ?? []
+    const names = (members.get(consumer.place) ?? []).flatMap(({ place }) => plans.get(place) ?? [])
+    const credentials = credentialsOf(owned.get(consumer.place) ?? [], config, { known, remarks })
     const roles = callers.groupsOf(consumer).map((group) => callers.roleOf(group))
     const metadata = callers.metadataOf(consumer)
     const labels = callers.labelsOf(consumer)
-    const tokens = config.credentials.get('jwt_secrets')?.filter(isOwnedBy(consumer)) ?? []
-    const subjects = tokens.flatMap(({ value }) => {
-      const key = value['key']
-      return typeof key === 'string' && key !== '' ? [{ issuer: key, subject: key }] : []
-    })
-    const all = { ...credentials, ...(subjects.length > 0 && { subjects }) }
-    const ips = networksFor(config, consumer)
+    const ips = networksOf(own)
     const spec: ConsumerSpec = {
       ...(callers.isEnded(consumer) && { enabled: false }),
       ...(names.length > 0 && { plans: [...new Set(names)] }),
       ...(roles.length > 0 && { roles: [...new Set(roles)] }),
       ...(Object.keys(metadata).length > 0 && { metadata }),
-      ...(limits.length > 0 && { limits: [...limits] }),
-      ...(limits.length > 0 && leavesOthers(config, limits) && { replaceLimits: true }),
+      ...allowanceOf(own, general, parts),
       ...(ips.length > 0 && { allow: { ips: [...ips] } }),
-      ...(Object.keys(all).length > 0 && { credentials: all }),
+      ...(Object.keys(credentials).length > 0 && { credentials }),
     }
     const name = callers.nameOf(consumer)
     return { kind: 'Consumer', name, ...(Object.keys(labels).length > 0 && { labels }), spec }
@@ -109,74 +115,78 @@ export function consumerDefinitions(
   return [...ofGroups, ...consumers]
 }
 
-function planOf(
-  _group: KongGroup,
-  name: string,
-  limits: readonly RateLimitSpec[],
-): ImportedDefinition {
-  return { kind: 'Plan', name, spec: limits.length === 0 ? {} : { limits } }
-}
-
-function limitsFor(
-  config: KongConfig,
-  owner: { readonly consumer: KongConsumer } | { readonly group: KongGroup },
-  rulesOf: RulesOf,
-  remarks: Remarks,
-): readonly RateLimitSpec[] {
-  const isIts = (plugin: KongPlugin): boolean =>
-    'consumer' in owner
-      ? plugin.consumer?.place === owner.consumer.place
-      : plugin.consumer === null && plugin.group?.place === owner.group.place
-  return config.plugins.filter(isIts).flatMap((plugin): readonly RateLimitSpec[] => {
-    if (!isOn(plugin)) return []
-    const fields = new Fields({ place: plugin.place, value: plugin.config })
-    const only = rulesOf(plugin)
-    const rules = only === undefined ? {} : { only: [...only] }
-    if (plugin.name === 'rate-limiting-advanced') {
-      const windows = fields.texts('window_size').map(Number)
-      return fields.texts('limit').flatMap((limit, at) => {
-        const seconds = windows[at]
-        if (seconds === undefined) return []
-        const windowMs = seconds * 1_000
-        return [{ name: `per-${seconds}-s`, limit: Number(limit), windowMs, ...rules }]
-      })
-    }
-    if (plugin.name !== 'rate-limiting') return []
-    const onLost = (text: string): void => remarks.changed(plugin.place, text)
-    const { limits } = limitsOf(fields, { isForAll: !hasPlace(plugin), onLost })
-    return limits.map((limit) => ({ ...limit, ...rules }))
-  })
-}
-
-/** The plugin of a consumer replaces that of a service as a whole, also limits of other periods. */
-function leavesOthers(config: KongConfig, limits: readonly RateLimitSpec[]): boolean {
-  if (limits.some(({ only }) => only !== undefined)) return false
-  const own = new Set(limits.map(({ name }) => name))
-  return config.plugins.some(
-    ({ name, consumer, config: options }) =>
-      name === 'rate-limiting' &&
-      consumer === null &&
-      ['second', 'minute', 'hour', 'day', 'month'].some(
-        (period) => isFilled(options[period]) && !own.has(period),
-      ),
+/** Returns the names of the limits that plugins have. */
+function limitNamesOf(plugins: readonly KongPlugin[]): ReadonlySet<string> {
+  const silent = { bucket: undefined, onChanged: () => {} }
+  const limits = plugins.flatMap(({ name, place, config: value }) =>
+    isLimiter(name) ? limitsOf(name, new Fields({ place, value }), silent).limits : [],
   )
+  return new Set(limits.map(({ name }) => name))
 }
 
-function networksFor(config: KongConfig, consumer: KongConsumer): readonly string[] {
-  return config.plugins
-    .filter((plugin) => plugin.consumer?.place === consumer.place)
-    .filter((plugin) => plugin.name === 'ip-restriction' && isOn(plugin))
-    .flatMap(({ place, config: value }) => new Fields({ place, value }).texts('allow'))
+/** Returns the limits of a consumer or a group. `general` are the plugins that limit all callers. */
+function allowanceOf(
+  plugins: readonly KongPlugin[],
+  general: readonly KongPlugin[],
+  { buckets, remarks, rulesOf }: Parts,
+): Pick<ConsumerSpec, 'limits' | 'replaceLimits' | 'quotas'> {
+  const [limits, quotas]: [RateLimitSpec[], QuotaSpec[]] = [[], []]
+  const names = new Names()
+  const limiters = plugins.filter(({ name }) => isLimiter(name))
+  for (const plugin of limiters) {
+    const { place } = plugin
+    const only = rulesOf(plugin)
+    if (only?.length === 0) continue
+    const onChanged = (text: string): void => remarks.changed(place, text)
+    const fields = new Fields({ place, value: plugin.config })
+    const own = limitsOf(plugin.name, fields, { bucket: buckets.get(place), onChanged })
+    for (const what of fields.missing) remarks.lost(place, `${what} is not set`)
+    const others = [...general, ...limiters].filter(
+      (each) => each !== plugin && meets(each, plugin),
+    )
+    const placed = <T extends { readonly name: string }>(limit: T): T => {
+      // Only a limit of the same name replaces another, and a Consumer has each name once.
+      const name = names.take(limit.name, '')
+      if (name !== limit.name && limitNamesOf(others).has(limit.name)) {
+        onChanged(`this limit counts beside the other one for a ${limit.name}, not in its place`)
+      }
+      return { ...limit, name, ...(only !== undefined && { only: [...only] }) }
+    }
+    limits.push(...own.limits.map(placed))
+    quotas.push(...own.quotas.map(placed))
+  }
+  // The plugin of a consumer replaces that of a service as a whole, also limits of other periods.
+  const leavesOthers =
+    limits.length > 0 &&
+    [...limitNamesOf(general)].some((name) => limits.every((limit) => limit.name !== name))
+  return {
+    ...(limits.length > 0 && { limits }),
+    ...(leavesOthers && limits.some(({ only }) => only === undefined) && { replaceLimits: true }),
+    ...(quotas.length > 0 && { quotas }),
+  }
+}
+
+/** Whether two plugins run for some route together. */
+function meets(a: KongPlugin, b: KongPlugin): boolean {
+  if (!hasPlace(a) || !hasPlace(b)) return true
+  if (a.route !== null && b.route !== null) return a.route.place === b.route.place
+  return (a.service ?? a.route?.service)?.place === (b.service ?? b.route?.service)?.place
+}
+
+function networksOf(plugins: readonly KongPlugin[]): readonly string[] {
+  return plugins
+    .filter(({ name }) => name === 'ip-restriction')
+    .flatMap(({ place, config: value }) => addressListsOf(new Fields({ place, value })).allow)
     .filter(isNetwork)
 }
 
 function credentialsOf(
-  consumer: KongConsumer,
-  { credentials, hasPlainPasswords }: KongConfig,
+  owned: readonly (Owned<KongConsumer> & { readonly list: string })[],
+  { hasPlainPasswords, isDeck }: KongConfig,
   { known, remarks }: { readonly known: Set<string>; readonly remarks: Remarks },
 ): Credentials {
   const own = (list: string): readonly Owned<KongConsumer>[] =>
-    credentials.get(list)?.filter(isOwnedBy(consumer)) ?? []
+    owned.filter((item) => item.list === list)
   const keys = own('keyauth_credentials').flatMap((credential, at) => {
     const fields = new Fields(credential)
     const key = fields.text('key') ?? ''
@@ -198,7 +208,9 @@ function credentialsOf(
     const [username, password] = [fields.text('username') ?? '', fields.text('password') ?? '']
     const fault =
       faultOf(fields, username, USERNAME_CHARS_MAX) ?? (password === '' ? 'it is empty' : null)
-    if (fault === null && hasPlainPasswords && !username.includes(':')) {
+    // A dump of decK has the hashes, and does not say so.
+    const isPlain = hasPlainPasswords && !(isDeck && /^[\da-f]{40}$/.test(password))
+    if (fault === null && isPlain && !username.includes(':')) {
       return [{ username, hash: hashedPassword(password) }]
     }
     const reason = fault ?? 'it is hashed in a way of its own'
@@ -208,8 +220,9 @@ function credentialsOf(
     )
     return []
   })
-  for (const list of ['hmacauth_credentials', 'oauth2_credentials', 'mtls_auth_credentials']) {
-    for (const { place } of own(list)) remarks.lost(place, 'no plugin here takes these credentials')
+  for (const list of ['keyauth_enc', 'hmacauth', 'oauth2', 'mtls_auth']) {
+    for (const { place } of own(`${list}_credentials`))
+      remarks.lost(place, 'no plugin here takes these credentials')
   }
   return { ...(keys.length > 0 && { keys }), ...(basic.length > 0 && { basic }) }
 }
@@ -222,10 +235,6 @@ function faultOf(fields: Fields, text: string, charsMax: number): string | null 
   return text.length > charsMax ? `it has more than ${charsMax} characters` : null
 }
 
-function isOwnedBy({ place }: KongConsumer): (item: Owned<KongConsumer>) => boolean {
-  return ({ owner }) => owner.place === place
-}
-
 function hasPlace({ service, route }: KongPlugin): boolean {
   return service !== null || route !== null
 }
@@ -233,8 +242,4 @@ function hasPlace({ service, route }: KongPlugin): boolean {
 /** A plugin that is switched off is as good as absent. */
 export function isOn({ place, value }: KongPlugin): boolean {
   return new Fields({ place, value }).flag('enabled') !== false
-}
-
-function isFilled(value: unknown): boolean {
-  return value !== undefined && value !== null && (!Array.isArray(value) || value.length > 0)
 }

@@ -21,6 +21,8 @@ export type Login = {
   readonly place: string
   /** Who callers without credentials are. Null: they are refused. */
   readonly anonymous: KongConsumer | null
+  /** OPTIONS needs no credentials. */
+  readonly isOpenToOptions: boolean
 }
 
 /** What the plugins of Kong make of a route. */
@@ -40,8 +42,8 @@ export type RouteDraft = {
   uri: { readonly text: string; readonly place: string } | null
   method: string | null
   hostHeader: string | null
-  /** OPTIONS needs no credentials. */
-  isOpenToOptions: boolean
+  /** The place of the plugin with a limit for a year, which needs a Consumer. */
+  quotaPlace: string | null
   /** What did not carry over, although it may have refused requests. Null: nothing. */
   closedBy: string | null
 }
@@ -57,7 +59,7 @@ export function newDraft(): RouteDraft {
     uri: null,
     method: null,
     hostHeader: null,
-    isOpenToOptions: false,
+    quotaPlace: null,
     closedBy: null,
   }
 }

@@ -1,4 +1,6 @@
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
+import type { ApiSpec } from '../../../shared/definitions/api.ts'
+import { sameJson } from '../../../shared/routing/same-json.ts'
 import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
@@ -9,6 +11,7 @@ import { certificateDefinitions } from './certificates.ts'
 import { consumerDefinitions, endedConsumers } from './consumers.ts'
 import { kongErrors } from './errors.ts'
 import { Fields } from './read/fields.ts'
+import { bucketsOf } from './limits.ts'
 import { orderedEntries } from './order.ts'
 import { readKong, type KongConfig, type KongPlugin } from './read/entities.ts'
 import { Remarks } from './read/remarks.ts'
@@ -23,9 +26,10 @@ export const importKong: ImportSource = (input) => {
   const remarks = new Remarks()
   const config = readKong(input, remarks)
   const callers = new Callers(config, endedConsumers(config, remarks), remarks)
+  const buckets = bucketsOf(config)
   const plans = routesOf(config).flatMap((route) => {
     const target = route.service === null ? null : targetOf(route.service, config, remarks)
-    return planRoute(route, target, { config, callers, remarks })
+    return planRoute(route, target, { config, callers, buckets, remarks })
   })
   const entries = orderedEntries(plans, (hidden, by) =>
     remarks.lost(
@@ -39,6 +43,7 @@ export const importKong: ImportSource = (input) => {
   const consumers = consumerDefinitions(config, {
     callers,
     remarks,
+    buckets,
     rulesOf: (plugin) => rulesOf(plugin, apis),
   })
   const written = apis.map(({ definition, plans: own }) =>
@@ -46,9 +51,10 @@ export const importKong: ImportSource = (input) => {
       ? { ...definition, spec: { ...definition.spec, errors: errorsOf(own, config) } }
       : definition,
   )
+  const lifted = options.defaults ? liftDefaults(written) : written
   const definitions: readonly ImportedDefinition[] = [
     ...shareUpstreams(
-      options.defaults ? liftDefaults(written) : written,
+      options.defaults && options.keepErrors ? withUsualErrors(lifted) : lifted,
       (spec) => named.get(JSON.stringify(spec)) ?? null,
     ),
     ...streamDefinitions(config, remarks),
@@ -57,6 +63,20 @@ export const importKong: ImportSource = (input) => {
     ...certificateDefinitions(config, remarks),
   ]
   return { definitions, losses: remarks.losses, notes: remarks.notes }
+}
+
+/** Puts Kong's usual errors into Defaults, which also count for requests that no Api takes. Apis keep those that differ. */
+function withUsualErrors(
+  definitions: readonly ImportedDefinition[],
+): readonly ImportedDefinition[] {
+  const errors = kongErrors([])
+  const defaults = definitions.find(({ kind }) => kind === 'Defaults')
+  const others = definitions.flatMap((definition) => {
+    if (definition === defaults) return []
+    const { errors: own, ...spec } = definition.spec as ApiSpec
+    return sameJson(own, errors) ? { ...definition, spec } : definition
+  })
+  return [{ kind: 'Defaults', name: 'default', spec: { errors, ...defaults?.spec } }, ...others]
 }
 
 /** Messages may belong to a route, but errors belong to an Api. */

@@ -1,6 +1,8 @@
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
-import type { Fields } from './read/fields.ts'
+import { Names } from '../parts/names.ts'
+import type { KongConfig } from './read/entities.ts'
+import { textAt, type Fields } from './read/fields.ts'
 
 const SECOND_MS = 1_000
 const DAY_MS = 86_400_000
@@ -21,32 +23,75 @@ type KongLimits = {
   readonly isHidden: boolean
 }
 
-/** Reads the options of `rate-limiting`. `isForAll`: all Apis share one count. */
+/** Whether a plugin limits how often clients may call. */
+export function isLimiter(name: string): boolean {
+  return name === 'rate-limiting' || name === 'rate-limiting-advanced'
+}
+
+/**
+ * Names the count of each plugin that limits requests, by its place. Kong has one count for a plugin, on however many paths it runs.
+ * Here each route would count by itself.
+ */
+export function bucketsOf({ plugins }: KongConfig): ReadonlyMap<string, string> {
+  const names = new Names()
+  const all = names.take('all', '')
+  const limiters = plugins.filter(({ name }) => isLimiter(name))
+  return new Map(
+    limiters.map(({ place, route, service }) => {
+      const owner = route ?? service
+      return [place, owner === null ? all : names.take(textAt(owner.value, 'name'), 'route')]
+    }),
+  )
+}
+
+/** Reads the options of a plugin that limits requests. */
 export function limitsOf(
+  plugin: string,
   config: Fields,
-  { isForAll, onLost }: { readonly isForAll: boolean; readonly onLost: (text: string) => void },
+  given: { readonly bucket: string | undefined; readonly onChanged: (text: string) => void },
 ): KongLimits {
-  const by = keyOf(config, onLost)
-  const policy = config.text('policy') ?? 'local'
-  const isStrict = config.flag('fault_tolerant') === false
+  const { bucket, onChanged } = given
+  const isAdvanced = plugin !== 'rate-limiting'
+  const policy = config.text(isAdvanced ? 'strategy' : 'policy') ?? 'local'
+  const rest = {
+    ...keyOf(config, onChanged),
+    ...(bucket !== undefined && { bucket }),
+    ...(policy !== 'local' && { scope: 'cluster' as const }),
+    ...(config.flag('fault_tolerant') === false && { onFailure: 'closed' as const }),
+  }
+  const limits = (isAdvanced ? windowsOf(config) : periodsOf(config)).map((limit) => ({
+    ...limit,
+    ...rest,
+  }))
   config.ignore('sync_rate', 'redis', 'error_code', 'error_message')
-  config.ignore(...config.names.filter((name) => name.startsWith('redis_')))
-  const limits = Object.entries(PERIODS_MS).flatMap(([name, windowMs]): RateLimitSpec[] => {
-    const limit = config.number(name)
-    if (limit === undefined) return []
-    const scope = policy === 'local' ? {} : { scope: 'cluster' as const }
-    const rest = { ...by, ...(isForAll && { bucket: 'all' }), ...scope }
-    const onFailure = isStrict ? { onFailure: 'closed' as const } : {}
-    return [{ name, limit, windowMs, algorithm: 'fixed-window', ...rest, ...onFailure }]
-  })
+  config.ignore(...config.names.filter((name) => isAdvanced || name.startsWith('redis_')))
   const year = config.number('year')
   const quotas = year === undefined ? [] : [{ name: 'year', limit: year, period: 'year' as const }]
   return { limits, quotas, isHidden: config.flag('hide_client_headers') === true }
 }
 
+function periodsOf(config: Fields): readonly RateLimitSpec[] {
+  return Object.entries(PERIODS_MS).flatMap(([name, windowMs]): RateLimitSpec[] => {
+    const limit = config.number(name)
+    if (limit === undefined) return []
+    return [{ name, limit: Math.ceil(limit), windowMs, algorithm: 'fixed-window' }]
+  })
+}
+
+function windowsOf(config: Fields): readonly RateLimitSpec[] {
+  const windows = config.texts('window_size').map(Number)
+  const isFixed = config.text('window_type') === 'fixed'
+  return config.texts('limit').flatMap((limit, at): RateLimitSpec[] => {
+    const seconds = windows[at]
+    if (seconds === undefined) return []
+    const window = { name: `per-${seconds}-s`, limit: Number(limit), windowMs: seconds * SECOND_MS }
+    return [isFixed ? { ...window, algorithm: 'fixed-window' } : window]
+  })
+}
+
 /** Kong counts by consumer, and callers without one by address. So do we. */
-function keyOf(config: Fields, onLost: (text: string) => void): Pick<RateLimitSpec, 'by'> {
-  const by = config.text('limit_by') ?? 'consumer'
+function keyOf(config: Fields, onChanged: (text: string) => void): Pick<RateLimitSpec, 'by'> {
+  const by = config.text('limit_by') ?? config.text('identifier') ?? 'consumer'
   const header = config.text('header_name')
   config.ignore('path')
   switch (by) {
@@ -61,7 +106,7 @@ function keyOf(config: Fields, onLost: (text: string) => void): Pick<RateLimitSp
     case 'ip':
       return { by: 'ip' }
     default:
-      onLost(`requests are counted by the address of the client, not by ${by}`)
+      onChanged(`requests are counted by the address of the client, not by ${by}`)
       return { by: 'ip' }
   }
 }

@@ -10,31 +10,46 @@ type Authentication = NonNullable<PluginSet['authentication']>
  * names an anonymous consumer.
  */
 export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remarks): void {
-  const { groups, logins, plugins } = draft
-  if (logins.length === 0) {
-    if (groups !== null && draft.closedBy === null) refuseAll(draft)
+  const { groups, logins, plugins, quotaPlace } = draft
+  const strict = logins.filter(({ anonymous }) => anonymous === null)
+  // `jwt` without any key accepts no token.
+  const usable = logins.filter(({ plugin }) => plugins[plugin] !== undefined)
+  const isHopeless = strict.some((login) => !usable.includes(login))
+  if (isHopeless || (usable.length === 0 && (groups !== null || logins.length > 0))) {
+    // The plugins of a closed route stand in its comment.
+    if (draft.closedBy === null) refuseAll(draft)
     else addGroups(draft, callers)
-    if (plugins.quota !== undefined) draft.closedBy ??= 'the limit for a year without a login'
     return
   }
-  const strict = logins.filter(({ anonymous }) => anonymous === null)
-  if (strict.length > 0 && strict.length < logins.length) {
+  if (logins.length === 0) {
+    if (quotaPlace === null) return
+    remarks.lost(
+      quotaPlace,
+      'a limit for a year needs a login here; the paths respond with 503 until you decide',
+    )
+    draft.closedBy ??= 'the limit for a year'
+    return
+  }
+  if (strict.length > 0) {
     // A login with an anonymous consumer adds nothing where another one is required.
-    for (const login of logins) if (login.anonymous !== null) leaveOut(login, plugins, remarks)
+    for (const login of usable) if (login.anonymous !== null) leaveOut(login, plugins, remarks)
   }
-  const authentication: Authentication = {
-    ...(strict.length > 1 && { require: 'all' as const }),
-    ...(strict.length === 0 && guestOf(logins, callers)),
-    headers: callers.headersFor({ hasGroups: groups !== null && !groups.isHidden }),
-  }
-  const { headers, ...rest } = authentication
-  const isEmpty = Object.keys(headers ?? {}).length === 0
-  if (!isEmpty || Object.keys(rest).length > 0) {
-    plugins.authentication = isEmpty ? rest : authentication
-  }
-  if (callers.haveLimits) plugins['rate-limit'] ??= {}
+  const guest = strict.length === 0 ? guestOf(logins, callers) : {}
+  const hasGroups = groups !== null && !groups.isHidden
+  const headers = callers.headersFor({ hasGroups, hasGuest: guest.anonymous !== undefined })
+  plugins.authentication = { ...(strict.length > 1 && { require: 'all' }), ...guest, headers }
+  const told = Object.values(headers.metadata ?? {})
+  for (const name of CALLER_HEADERS) if (!told.includes(name)) draft.request.remove.add(name)
   addGroups(draft, callers)
 }
+
+/** Kong overwrites these, so targets trust them. Where we have no value, that of the client must not pass. */
+const CALLER_HEADERS = [
+  'X-Consumer-ID',
+  'X-Consumer-Custom-ID',
+  'X-Credential-Identifier',
+  'X-Anonymous-Consumer',
+]
 
 function addGroups({ groups, plugins }: RouteDraft, callers: Callers): void {
   if (groups === null) return
@@ -48,7 +63,8 @@ function addGroups({ groups, plugins }: RouteDraft, callers: Callers): void {
 
 /** Returns the draft for OPTIONS where that needs no credentials. Null: it does. */
 export function withoutLogin(draft: RouteDraft): RouteDraft | null {
-  const { groups, isOpenToOptions, plugins } = draft
+  const { groups, logins, plugins } = draft
+  const isOpenToOptions = logins.length > 0 && logins.every((login) => login.isOpenToOptions)
   // Without a caller, `acl` refuses OPTIONS as well.
   if (!isOpenToOptions || groups !== null) return null
   const {
@@ -75,7 +91,7 @@ function guestOf(logins: readonly Login[], callers: Callers): Pick<Authenticatio
   return guest === null || callers.isEnded(guest) ? {} : { anonymous: callers.nameOf(guest) }
 }
 
-/** Without a login, `acl` knows nobody, and refuses everybody. */
+/** Nobody can log in, so Kong refuses everybody. */
 function refuseAll({ plugins }: RouteDraft): void {
   plugins.reply = { status: 401, body: '{"message":"Unauthorized"}' }
 }

@@ -16,7 +16,9 @@ export type Entry = {
   readonly priority: number
 }
 
-type Path = { readonly plan: RoutePlan; readonly own: KongPath; readonly rank: readonly number[] }
+type Path = { readonly plan: RoutePlan; readonly own: KongPath; readonly rank: readonly number[];
+ /** The text that all its paths begin with. */
+ readonly literal: string }
 
 /** A private character that stands for `[^/]`. */
 const SEGMENT_CLASS = '\uE002'
@@ -32,7 +34,7 @@ export function orderedEntries(
   onHidden: (hidden: RoutePlan, by: RoutePlan) => void,
 ): readonly Entry[] {
   const paths = plans.flatMap((plan) =>
-    plan.paths.map((own): Path => ({ plan, own, rank: rankOf(plan, own) })),
+    plan.paths.map((own): Path => ({ plan, own, rank: rankOf(plan, own), literal: own.isExpression ? literalOf({ path: `^${own.text}`, match: 'regex' }) : own.text })),
   )
   // Of equal ones, the first in the file wins.
   const worstFirst = paths.toReversed().toSorted((a, b) => compareRanks(a.rank, b.rank))
@@ -82,10 +84,11 @@ function entryAt({ plan, own }: Pick<Path, 'plan' | 'own'>, place: Place, host: 
 
 /** Returns what `path` needs to win over `other`, an entry of a route that loses in Kong. `own` are its own entries. */
 function copiesOver(path: Path, own: readonly Entry[], other: Entry): readonly Entry[] {
-  const { plan } = path
+  const { plan, literal } = path
+  if (!literal.startsWith(other.literal) && !other.literal.startsWith(literal)) return []
   const methods = bothMethods(plan.methods, other.methods)
   const host = plan.hosts.find((each) => covers(each, other.host))
-  if (methods === null || host === undefined || !canMeet(path.own, other)) return []
+  if (methods === null || host === undefined) return []
   const here = own.filter((entry) => entry.host === host)
   if (
     host === other.host &&
@@ -127,12 +130,6 @@ function beats(a: Entry, b: Entry): boolean {
 
 function conditionsOf({ methods, headers }: Pick<Entry, 'methods' | 'headers'>): number {
   return (methods.length > 0 ? 1 : 0) + Object.keys(headers).length
-}
-
-/** Whether some path may fit both. */
-function canMeet(own: KongPath, { literal }: Entry): boolean {
-  const text = own.isExpression ? literalOf({ path: `^${own.text}`, match: 'regex' }) : own.text
-  return text.startsWith(literal) || literal.startsWith(text)
 }
 
 function bothMethods(a: readonly string[], b: readonly string[]): readonly string[] | null {

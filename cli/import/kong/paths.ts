@@ -28,13 +28,19 @@ export type PathRule = {
 
 type Rewrite = Pick<NonNullable<RouteSpec['rewrite']>, 'prefix' | 'regex' | 'to'>
 
+/** The path of a route that names none. */
+export const ANY_PATH: KongPath = { text: '/', isExpression: false, isExact: false }
+
 /** Reads a path as its format says. */
 export function readPath(text: string, isBefore3: boolean): KongPath {
-  if (isBefore3) {
-    return { text, isExpression: !/^[A-Za-z0-9.\-_~/%]*$/.test(text), isExact: false }
-  }
-  const isExpression = text.startsWith('~')
-  return { text: isExpression ? text.slice(1) : text, isExpression, isExact: false }
+  const hasMark = text.startsWith('~')
+  const isExpression = hasMark || (isBefore3 && !/^[A-Za-z0-9.\-_~/%]*$/.test(text))
+  if (!isExpression) return { text, isExpression, isExact: false }
+  // Kong anchors every expression. Slashes need no backslash.
+  const bare = text
+    .replace(/^~?\^?/, '')
+    .replaceAll(/\\(.)/g, (all, char) => (char === '/' ? char : all))
+  return { text: bare, isExpression, isExact: false }
 }
 
 /**

@@ -10,6 +10,8 @@ export type PluginSite = {
   readonly place: string
   /** Parameters that the path of the route has for templates. */
   readonly pathNames: ReadonlySet<string>
+  /** The name of the count of each plugin that limits requests, by its place. */
+  readonly buckets: ReadonlyMap<string, string>
   readonly callers: Callers
   readonly remarks: Remarks
 }

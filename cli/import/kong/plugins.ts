@@ -1,3 +1,5 @@
+import type { PluginSet } from '../../../plugins/schema.ts'
+import { pluginIssue } from '../parts/plugin-issue.ts'
 import type { RouteDraft } from './draft.ts'
 import { Fields, words } from './read/fields.ts'
 import {
@@ -39,6 +41,7 @@ const READERS: Readonly<Record<string, PluginReader>> = {
   acl: readAcl,
   'request-size-limiting': readSizeLimit,
   'rate-limiting': readRateLimiting,
+  'rate-limiting-advanced': readRateLimiting,
   'request-transformer': readRequestTransformer,
   'request-transformer-advanced': readRequestTransformer,
   'response-transformer': readResponseTransformer,
@@ -55,7 +58,7 @@ const READERS: Readonly<Record<string, PluginReader>> = {
 /** Plugins without a counterpart that refuse no request. Routes work without them. */
 const WITHOUT = new Set(
   words(`
-    http-log tcp-log udp-log syslog loggly kafka-log kafka-upstream statsd statsd-advanced datadog
+    http-log tcp-log udp-log syslog loggly kafka-log statsd statsd-advanced datadog
     standard-webhooks-log response-transformer-advanced jq proxy-cache-advanced upstream-timeout
     grpc-web acme
   `),
@@ -69,6 +72,11 @@ const CHANGES = new Set(
   `),
 )
 
+/** Whether a plugin cannot run for TCP. */
+export function isOnlyForHttp(name: string): boolean {
+  return name !== 'ip-restriction' && Object.hasOwn(READERS, name)
+}
+
 /** Whether a plugin never refuses a request. */
 export function isHarmless(name: string): boolean {
   return WITHOUT.has(name) || CHANGES.has(name)
@@ -78,24 +86,38 @@ export function isHarmless(name: string): boolean {
 export function readPlugin(draft: RouteDraft, site: PluginSite): void {
   const { plugin, remarks } = site
   const { name, place } = plugin
-  const reader = READERS[name]
+  const reader = Object.hasOwn(READERS, name) ? READERS[name] : undefined
   if (reader === undefined) {
     remarks.lost(place, lossOf(name))
     if (!isHarmless(name)) draft.closedBy ??= `the plugin ${name}`
     return
   }
   const config = new Fields({ place: `${place}.config`, value: plugin.config })
+  const before = { ...draft.plugins }
   reader(config, draft, site)
-  const [missing] = config.missing
-  const [unknown] = config.unknown
-  if (missing === undefined && unknown === undefined) return
-  remarks.lost(
-    place,
-    missing === undefined
-      ? `${name} has the field "${unknown}", which the importer does not know`
-      : `${name} needs ${missing}, which is not set`,
-  )
-  if (!isHarmless(name)) draft.closedBy ??= `a part of the plugin ${name}`
+  const fault = faultOf(name, config) ?? dropInvalid(draft.plugins, before)
+  if (fault === null) return
+  if (isHarmless(name)) return remarks.lost(place, fault)
+  remarks.lost(place, `${fault}; the paths respond with 503 until you decide`)
+  draft.closedBy ??= `a part of the plugin ${name}`
+}
+
+function faultOf(name: string, { missing: [missing], unknown: [unknown] }: Fields): string | null {
+  if (missing !== undefined) return `${name} needs ${missing}, which is not set`
+  if (unknown === undefined) return null
+  return `${name} has the field "${unknown}", which the importer does not know`
+}
+
+/** Removes a new plugin whose options a node would refuse, and returns why. Null: all are good. */
+function dropInvalid(plugins: PluginSet, before: PluginSet): string | null {
+  for (const name of Object.keys(plugins) as (keyof PluginSet)[]) {
+    if (plugins[name] === before[name]) continue
+    const issue = pluginIssue(name, plugins[name])
+    if (issue === null) continue
+    delete plugins[name]
+    return issue
+  }
+  return null
 }
 
 function lossOf(name: string): string {

@@ -1,10 +1,13 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
+import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
 import { newDraft, type RouteDraft } from './draft.ts'
 import { readExpression } from './read/expression.ts'
 import { Fields } from './read/fields.ts'
 import { finishLogins, withoutLogin } from './login.ts'
 import {
+  ANY_PATH,
   literalBefore,
   parameterNames,
   placesOf,
@@ -12,7 +15,7 @@ import {
   type KongPath,
   type PathRule,
 } from './paths.ts'
-import { beforeMissing } from './read/placeholders.ts'
+import { beforeMissing, missingIn } from './read/placeholders.ts'
 import { readPlugin } from './plugins.ts'
 import type { KongConfig, KongRoute } from './read/entities.ts'
 import type { Remarks } from './read/remarks.ts'
@@ -39,11 +42,11 @@ export type RoutePlan = {
 type Parts = {
   readonly config: KongConfig
   readonly callers: Callers
+  readonly buckets: ReadonlyMap<string, string>
   readonly remarks: Remarks
 }
 
 const CLOSED: PathRule = { isStripped: false, base: '', hasFinalSlash: false }
-const ANY_PATH: KongPath = { text: '/', isExpression: false, isExact: false }
 
 /** Reads a route for HTTP. `target` is that of its service; null: it has none. */
 export function planRoute(
@@ -51,7 +54,7 @@ export function planRoute(
   target: ServiceTarget | { readonly fault: string } | null,
   parts: Parts,
 ): readonly RoutePlan[] {
-  const { config, callers, remarks } = parts
+  const { config, callers, buckets, remarks } = parts
   const fields = new Fields(route)
   const draft = newDraft()
   const isFaulty = target !== null && 'fault' in target
@@ -72,7 +75,7 @@ export function planRoute(
   const [firstPath = ANY_PATH] = paths
   const pathNames = paths.length === 1 ? parameterNames(firstPath) : new Set<string>()
   for (const plugin of pluginsOf(route, config)) {
-    readPlugin(draft, { plugin, place: plugin.place, pathNames, callers, remarks })
+    readPlugin(draft, { plugin, place: plugin.place, pathNames, buckets, callers, remarks })
   }
   requireHttps(fields, draft, remarks)
   finishLogins(draft, callers, remarks)
@@ -80,7 +83,12 @@ export function planRoute(
     if (!isFaulty) remarks.lost(route.place, 'the route has no service')
     draft.closedBy ??= 'the service of the route'
   }
-  const { lost, ...conditions } = conditionsOf(fields, remarks)
+  const { lost, ...conditions } = conditionsOf(fields, draft, remarks)
+  const [missing] = fields.missing
+  if (missing !== undefined) {
+    remarks.lost(route.place, `${missing} is not set; the route responds with 503`)
+    draft.closedBy ??= missing
+  }
   const keepsHost = fields.flag('preserve_host') === true
   checkRest(fields, remarks)
   // A closed path needs no target, so it is one text.
@@ -97,13 +105,14 @@ type Conditions = Pick<RoutePlan, 'hosts' | 'methods' | 'headers' | 'rank'>
 
 function conditionsOf(
   fields: Fields,
+  draft: RouteDraft,
   remarks: Remarks,
 ): Conditions & { readonly lost: readonly string[] } {
-  const methods = fields.texts('methods').map((method) => method.toUpperCase())
-  const headers = headersOf(fields)
+  const methods = [...new Set(known(fields.texts('methods')).map((each) => each.toUpperCase()))]
+  const headers = headersOf(fields, draft, remarks)
   const { hosts, lost } = hostsOf(fields, remarks)
   const names = Object.keys(headers)
-  const asked = [methods, hosts, names, fields.texts('paths'), fields.texts('snis')]
+  const asked = [methods, [...hosts, ...lost], names, fields.texts('paths'), fields.texts('snis')]
   const isExpression = fields.text('expression') !== undefined
   const rank = [
     isExpression ? 1 + (fields.number('priority') ?? 0) : 0,
@@ -151,11 +160,6 @@ function pathsOf(
     return paths
   }
   const texts = fields.texts('paths')
-  const [missing] = fields.missing
-  if (missing !== undefined) {
-    remarks.lost(fields.place, `${missing} is not set`)
-    draft.closedBy = missing
-  }
   const paths = texts.map((text) => readPath(beforeMissing(text) || '/', config.isBefore3))
   return paths.length === 0 ? [ANY_PATH] : paths
 }
@@ -180,15 +184,31 @@ function closedUnlessKnown(
 }
 
 /** One of the values must match, in any case. `~*` begins an expression. */
-function headersOf(fields: Fields): NonNullable<RouteSpec['headers']> {
-  return Object.fromEntries(
-    fields.lists('headers').map(([name, values]) => {
-      const [first = ''] = values
-      const isExpression = values.length === 1 && first.startsWith('~*')
-      const all = values.map((value) => value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|')
-      return [name, { regex: isExpression ? `(?i)${first.slice(2)}` : `(?i)^(${all})$` }]
-    }),
-  )
+function headersOf(
+  fields: Fields,
+  draft: RouteDraft,
+  remarks: Remarks,
+): NonNullable<RouteSpec['headers']> {
+  const patterns = fields.lists('headers').map(([name, values]): [string, PatternSpec] => {
+    const [first = ''] = values
+    const isExpression = values.length === 1 && first.startsWith('~*')
+    const all = values.map((value) => value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|')
+    const regex = isExpression ? `(?i)${first.slice(2)}` : `(?i)^(${all})$`
+    if (missingIn(regex).length > 0) return [name, { present: true }]
+    if (compileRegex(regex).ok) return [name, { regex }]
+    remarks.lost(
+      fields.place,
+      `the expression for ${name} has parts that RE2 does not know; the route responds with 503`,
+    )
+    draft.closedBy ??= `the expression for ${name}`
+    return [name, { present: true }]
+  })
+  return Object.fromEntries(patterns)
+}
+
+/** Returns the texts, or none if one lacks a variable. A route without the condition is closed for all that it may have taken. */
+function known(texts: readonly string[]): readonly string[] {
+  return texts.some((text) => missingIn(text).length > 0) ? [] : texts
 }
 
 /** `lost` are expressions for hosts such as `shop.*`, which hosts cannot say here. */
@@ -197,8 +217,8 @@ function hostsOf(
   remarks: Remarks,
 ): { readonly hosts: readonly string[]; readonly lost: readonly string[] } {
   const lost: string[] = []
-  const snis = fields.texts('snis')
-  const given = fields.texts('hosts')
+  const snis = known(fields.texts('snis'))
+  const given = known(fields.texts('hosts'))
   if (snis.length > 0) {
     remarks.note(`${fields.place}: \`snis\` are compared with the Host of requests now`)
   }
@@ -230,8 +250,25 @@ function requireHttps(fields: Fields, draft: RouteDraft, remarks: Remarks): void
 }
 
 function checkRest(fields: Fields, remarks: Remarks): void {
-  fields.ignore('id', 'name', 'service', 'plugins', 'tags', 'created_at', 'updated_at', 'ws_id')
-  fields.ignore('path_handling', 'regex_priority', 'response_buffering', 'sources', 'destinations')
+  fields.ignore(
+    'id',
+    'name',
+    'service',
+    'plugins',
+    'filter_chains',
+    'tags',
+    'created_at',
+    'updated_at',
+    'ws_id',
+  )
+  fields.ignore(
+    'path_handling',
+    'priority',
+    'regex_priority',
+    'response_buffering',
+    'sources',
+    'destinations',
+  )
   if (fields.flag('request_buffering') === false) {
     remarks.note(`${fields.place}: bodies always reach the target while they arrive`)
   }

@@ -1,4 +1,5 @@
 import { isOn } from './consumers.ts'
+import { isOnlyForHttp } from './plugins.ts'
 import type { KongConfig, KongPlugin, KongRoute } from './read/entities.ts'
 
 /** Returns the plugins that run for a route, whoever calls. Of one name, the closest one runs, as a whole. */
@@ -8,7 +9,7 @@ export function pluginsOf(route: KongRoute, config: KongConfig): readonly KongPl
 
 /** The same for a route of TCP. */
 export function pluginsForStream(route: KongRoute, config: KongConfig): readonly KongPlugin[] {
-  return closestOf(route, config, () => true)
+  return closestOf(route, config, runsForStreams)
 }
 
 function closestOf(
@@ -44,4 +45,9 @@ function runsForRequests({ value }: KongPlugin): boolean {
   const { protocols } = value
   if (!Array.isArray(protocols) || protocols.length === 0) return true
   return protocols.some((protocol) => /^(https?|grpcs?|wss?)$/.test(String(protocol)))
+}
+
+function runsForStreams({ name, value: { protocols } }: KongPlugin): boolean {
+  if (!Array.isArray(protocols) || protocols.length === 0) return !isOnlyForHttp(name)
+  return protocols.some((protocol) => /^(tcp|tls)/.test(String(protocol)))
 }

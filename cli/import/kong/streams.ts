@@ -32,11 +32,12 @@ export function streamDefinitions(
     const protocols = fields.texts('protocols')
     if (protocols.includes('udp')) return lose('there are no streams of UDP')
     if (protocols.includes('tls')) return lose('gateways do not end TLS for streams')
-    if (Array.isArray(route.value['sources'])) return lose('a stream is for all clients')
+    const { sources } = route.value
+    if (Array.isArray(sources) && sources.length > 0) return lose('a stream is for all clients')
     const refusing = pluginsForStream(route, config).find(({ name }) => !isHarmless(name))
     if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
     const ports = destinationsOf(route).flatMap(({ port }) =>
-      port === undefined ? [] : Number(port),
+      port === undefined || port === null ? [] : Number(port),
     )
     if (ports.length === 0) return lose('`destinations` names no port')
     const service = new Fields(route.service ?? { place: route.place, value: {} })
@@ -46,7 +47,7 @@ export function streamDefinitions(
     const sni = fields.texts('snis').map((host) => host.toLowerCase())
     remarks.note(`${route.place}: gateways open the port only if --stream-ports names it`)
     const name = textAt(route.value, 'name') || (service.text('name') ?? '')
-    return ports.map((port) => ({
+    return [...new Set(ports)].map((port) => ({
       kind: 'Stream',
       name: names.take(name, 'stream'),
       spec: { port, ...(sni.length > 0 && { sni }), upstream },

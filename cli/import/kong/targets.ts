@@ -1,6 +1,6 @@
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../../shared/limits/limits.ts'
-import { Fields, words } from './read/fields.ts'
+import { Fields, textAt, words } from './read/fields.ts'
 import type { KongConfig, KongService } from './read/entities.ts'
 import type { Remarks } from './read/remarks.ts'
 import { upstreamFields, urlOf } from './upstreams.ts'
@@ -21,6 +21,8 @@ export type ServiceTarget = {
   readonly hasFinalSlash: boolean
 }
 
+const SECURE = /^(https|grpcs|wss|tls)/
+
 /** Default values of Kong that differ from ours are written out. */
 const KONG_MS = 60_000
 const KONG_RETRIES = 5
@@ -34,13 +36,15 @@ export function targetOf(
 ): ServiceTarget | { readonly fault: string } {
   const fields = new Fields(service)
   const address = addressOf(fields, config.isDeck)
-  const scheme = /^(https|grpcs|wss|tls)/.test(address.protocol) ? 'https' : 'http'
+  const scheme = SECURE.test(address.protocol) ? 'https' : 'http'
   const common = commonFields(fields, { address, scheme, config, remarks })
   const [missing] = fields.missing
   if (missing !== undefined) return { fault: `${missing} is not set` }
   const base = address.path.replace(/\/+$/, '')
   const place = { base, hasFinalSlash: address.path.endsWith('/') }
-  const named = config.upstreams.find(({ value }) => value['name'] === address.host)
+  const named = config.upstreams.find(
+    ({ value }) => textAt(value, 'name').toLowerCase() === address.host.toLowerCase(),
+  )
   if (named !== undefined) {
     const found = upstreamFields(named, config, { scheme, remarks })
     if ('fault' in found) return found
@@ -76,7 +80,7 @@ function addressOf(fields: Fields, isDeck: boolean): Address {
     return { protocol, host, port, path }
   }
   const protocol = url.protocol.slice(0, -1)
-  const port = Number(url.port) || (protocol.endsWith('s') ? 443 : 80)
+  const port = Number(url.port) || (SECURE.test(protocol) ? 443 : 80)
   const whole = { protocol, host: url.hostname, port, path: url.pathname }
   if (!isDeck) return whole
   return {
@@ -158,7 +162,7 @@ function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<Upstr
 }
 
 const KNOWN = words(`
-  id name url protocol host port path retries enabled tags routes plugins created_at updated_at ws_id
+  id name url protocol host port path retries enabled tags routes plugins filter_chains created_at updated_at ws_id
   connect_timeout read_timeout write_timeout tls_verify tls_verify_depth tls_sans client_certificate ca_certificates
 `)
 

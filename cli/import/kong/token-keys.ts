@@ -1,5 +1,7 @@
 import { createPublicKey } from 'node:crypto'
 import type { PluginSet } from '../../../plugins/schema.ts'
+import { SHARED_KEY_BYTES_MIN } from '../../../shared/limits/limits.ts'
+import { Names } from '../parts/names.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig, KongConsumer, Owned } from './read/entities.ts'
@@ -7,11 +9,8 @@ import type { Remarks } from './read/remarks.ts'
 
 type Key = NonNullable<PluginSet['jwt']>['keys'][number]
 
-const SECRET_BYTES_MIN = 32
-
 type Parts = {
   readonly nameOf: (consumer: KongConsumer) => string
-  readonly isEnded: (consumer: KongConsumer) => boolean
   readonly remarks: Remarks
 }
 
@@ -19,6 +18,8 @@ type Parts = {
 export class TokenKeys {
   readonly #credentials: readonly Owned<KongConsumer>[]
   readonly #parts: Parts
+  readonly #names = new Names()
+  /** By the place of their credential. */
   readonly #secrets = new Map<string, ImportedDefinition>()
 
   constructor(config: KongConfig, parts: Parts) {
@@ -31,13 +32,14 @@ export class TokenKeys {
     return [...this.#secrets.values()]
   }
 
-  /**
-   * Returns the keys of all consumers. `claim` says whose key a token needs. With `iss`, a key is only for tokens of its issuer;
-   * otherwise one consumer could sign for another.
-   */
+  /** No consumer has a key, not even one that cannot be read. */
+  get isEmpty(): boolean {
+    return this.#credentials.length === 0
+  }
+
+  /** Returns the keys of all consumers. Each is only for tokens that name it in `claim`, so no consumer can sign for another. */
   keysFor(claim: string, isBase64: boolean): Key[] {
     return this.#credentials.flatMap((credential) => {
-      if (this.#parts.isEnded(credential.owner)) return []
       const fields = new Fields(credential)
       const name = fields.text('key')
       const found = this.#keyOf(credential, fields, isBase64)
@@ -47,8 +49,8 @@ export class TokenKeys {
         this.#parts.remarks.lost(credential.place, `the key for tokens ${reason}`)
         return []
       }
-      if (claim === 'kid') return 'jwk' in found ? [] : [{ ...found, kid: name }]
-      return [claim === 'iss' ? { ...found, issuer: name } : found]
+      const named = claim === 'iss' ? { issuer: name } : { claims: { [claim]: name } }
+      return [{ ...found, ...named, consumer: this.#parts.nameOf(credential.owner) }]
     })
   }
 
@@ -59,34 +61,18 @@ export class TokenKeys {
       return pem === undefined || !isPublicKey(pem) ? null : { pem: `${pem}\n` }
     }
     const text = fields.text('secret')
-    if (text === undefined || text === '') return null
-    const bytes = Buffer.from(text, isBase64 ? 'base64' : 'utf8')
+    if (text === undefined || text === '' || fields.missing.length > 0) return null
+    const { place } = credential
+    const bytes = Buffer.byteLength(text, isBase64 ? 'base64' : 'utf8')
     const consumer = this.#parts.nameOf(credential.owner)
-    const isShort = bytes.length < SECRET_BYTES_MIN
-    if (isShort) {
+    if (bytes < SHARED_KEY_BYTES_MIN) {
       this.#parts.remarks.note(
-        `${credential.place}: the secret of ${consumer} has only ${bytes.length} bytes, so it can be guessed: give it a new one`,
+        `${place}: the secret of ${consumer} has only ${bytes} bytes, so it can be guessed: give it a new one`,
       )
     }
-    // HMAC fills a short key up with zero bytes, so this is the same key.
-    const value = isShort
-      ? Buffer.concat([bytes, Buffer.alloc(SECRET_BYTES_MIN - bytes.length)]).toString('hex')
-      : text
-    const encoding = isShort ? 'hex' : isBase64 ? 'base64' : undefined
-    const secret = this.#secretFor(credential.place, `jwt-${consumer}`, value)
-    return { secret, ...(encoding && { encoding }) }
-  }
-
-  #secretFor(place: string, wanted: string, value: string): string {
-    const known = this.#secrets.get(`${place} ${value}`)
-    if (known !== undefined) return known.name
-    const taken = new Set(Array.from(this.#secrets.values(), ({ name }) => name))
-    const base = wanted.slice(0, 58).replace(/[^a-z0-9]+$/, '')
-    let name = base
-    for (let count = 2; taken.has(name); count++) name = `${base}-${count}`
-    const spec = { value, hosts: [] }
-    this.#secrets.set(`${place} ${value}`, { kind: 'Secret', name, spec })
-    return name
+    const name = this.#secrets.get(place)?.name ?? this.#names.take(`jwt-${consumer}`, 'jwt')
+    this.#secrets.set(place, { kind: 'Secret', name, spec: { value: text, hosts: [] } })
+    return { secret: name, ...(isBase64 && { encoding: 'base64' as const }) }
   }
 }
 

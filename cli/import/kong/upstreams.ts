@@ -5,12 +5,11 @@ import { Fields } from './read/fields.ts'
 import type { KongConfig, KongUpstream } from './read/entities.ts'
 import type { Remarks } from './read/remarks.ts'
 
-type Target = NonNullable<UpstreamSpec['targets']>[number]
+type Target = { readonly url: string; readonly weight: number }
 
 const USUAL_PORTS: Readonly<Record<string, number>> = { http: 80, https: 443 }
 const KONG_PORT = 8_000
 const KONG_WEIGHT = 100
-const KONG_WEIGHT_MAX = 65_535
 const DAY_MS = 86_400_000
 
 /** Returns the targets of an `upstream` of Kong, and how it chooses between them. */
@@ -20,12 +19,17 @@ export function upstreamFields(
   { scheme, remarks }: { readonly scheme: 'http' | 'https'; readonly remarks: Remarks },
 ): (UpstreamSpec & { readonly hostHeader: string }) | { readonly fault: string } {
   const fields = new Fields(upstream)
-  const targets: Target[] = []
+  const weights = new Map<string, number>()
   for (const item of config.targets.filter(({ owner }) => owner.place === upstream.place)) {
     const target = targetOf(new Fields(item), scheme)
     if (target === null) remarks.lost(item.place, 'this is no target with a host and a port')
-    else if (target.weight !== 0) targets.push(target)
+    else weights.set(target.url, target.weight)
   }
+  // Weights go up to 65,535 there.
+  const scale = Math.min(1, TARGET_WEIGHT_MAX / Math.max(...weights.values()))
+  const targets = [...weights].flatMap(([url, weight]) =>
+    weight > 0 ? [{ url, weight: Math.ceil(weight * scale) }] : [],
+  )
   const [first] = targets
   if (first === undefined) return { fault: 'its upstream has no target' }
   const isEven = targets.every(({ weight }) => weight === first.weight)
@@ -37,7 +41,13 @@ export function upstreamFields(
   }
   fields.ignore('id', 'name', 'targets', 'tags', 'slots', 'created_at', 'updated_at', 'ws_id')
   fields.ignore('hash_fallback', 'hash_fallback_header', 'hash_fallback_query_arg', 'use_srv_name')
-  fields.ignore('hash_on_cookie_path', 'hash_fallback_uri_capture', 'client_certificate')
+  fields.ignore('hash_on_cookie_path', 'hash_fallback_uri_capture')
+  if (
+    fields.group('client_certificate').names.length + fields.texts('client_certificate').length >
+    0
+  ) {
+    remarks.lost(`${upstream.place}.client_certificate`, 'write `tls.clientCertificate` yourself')
+  }
   for (const name of fields.unknown) {
     remarks.lost(`${upstream.place}.${name}`, 'the importer does not know this field')
   }
@@ -55,9 +65,7 @@ function targetOf(fields: Fields, scheme: 'http' | 'https'): Target | null {
   const [, host = '', port = String(KONG_PORT)] =
     /^(\[[^\]]+\]|[^:]+|[^:]*:[^:]*:.*?)(?::(\d+))?$/.exec(fields.text('target') ?? '') ?? []
   const url = urlOf(scheme, host, Number(port))
-  const given = fields.number('weight') ?? KONG_WEIGHT
-  const weight =
-    given > TARGET_WEIGHT_MAX ? Math.round((given / KONG_WEIGHT_MAX) * TARGET_WEIGHT_MAX) : given
+  const weight = fields.number('weight') ?? KONG_WEIGHT
   return url === null || fields.missing.length > 0 ? null : { url, weight }
 }
 

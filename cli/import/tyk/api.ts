@@ -1,12 +1,15 @@
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import { hostSchema } from '../../../shared/definitions/common.ts'
+import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { ImportedComment, ImportedDefinition } from '../source.ts'
 import type { EndpointPath } from './routes/endpoint-path.ts'
-import type { Plugins, TykApi, TykVersion, VersionChoice } from './model.ts'
+import { FORBIDDEN_REPLY } from './errors.ts'
+import type { Login, Plugins, TykApi, TykVersion, VersionChoice } from './model.ts'
 import { listenRegion } from './routes/region.ts'
 import { withPlugins } from './routes/route-settings.ts'
-import { REFUSE, routesOf, type PlacedRoute } from './routes/routes.ts'
+import { REFUSE } from './common-plugins.ts'
+import { routesOf, type PlacedRoute } from './routes/routes.ts'
 
 /** An Api of Raftway, made of one version of an API. */
 export type MadeApi = {
@@ -26,6 +29,8 @@ export type Unit = {
   readonly name: string
   /** Paths that policies name. */
   readonly ruled: readonly EndpointPath[]
+  /** Listen paths of other APIs that lie within this one. Tyk gives them all their requests. */
+  readonly inner: readonly string[]
   readonly isStrict: boolean
   /** Since 1970. */
   readonly nowMs: number
@@ -38,11 +43,13 @@ export function makeApi(unit: Unit): MadeApi {
   const target = version.target ?? api.target
   const login = api.login.type === 'none' ? {} : api.login.plugins
   const common = withPlugins({ ...login, ...api.plugins }, version.plugins)
-  const placed = servedRoutes(unit).map((each) => ({
-    ...each,
-    route: withCommonLimits(each.route, common, name),
-  }))
-  const routes = placed.map(({ route }) => inOrder(withoutVersion(route, choice)))
+  const placed = servedRoutes(unit)
+    .filter(({ route }) => !unit.inner.some((listenPath) => liesIn(route, listenPath)))
+    .map((each) => ({
+      ...each,
+      route: withCommonSize(withCommonLimits(each.route, common, name), common),
+    }))
+  const routes = placed.map(({ route }) => inOrder(withoutVersion(withOwnText(route, unit), choice)))
   const plugins = { ...withVersionHeader(common, choice), ...endingOf(version, unit.nowMs) }
   const spec: ApiSpec = {
     ...hostsOf(api),
@@ -123,8 +130,6 @@ function servedRoutes({ api, version, choice, ruled, isStrict }: Unit): readonly
     ? `${api.listenPath.replace(/\/$/, '')}/${version.name}/`
     : api.listenPath
   const front = isInPath && !choice.isStripped ? `/${version.name}` : ''
-  const login = api.login.type === 'none' ? {} : api.login.plugins
-  const off = Object.keys(login).filter((name) => name !== 'authentication')
   return routesOf({
     listen: listenOf({ ...api, listenPath }, isStrict),
     listenPath,
@@ -138,14 +143,17 @@ function servedRoutes({ api, version, choice, ruled, isStrict }: Unit): readonly
     endpoints: version.endpoints,
     ruled,
     hasLogin: api.login.type !== 'none',
-    withoutLogin: Object.fromEntries(off.map((name) => [name, false])),
+    withoutLogin: withoutLogin(api.login),
   })
 }
 
 /** Returns the host names of an API. Empty: every host, also if Raftway cannot say which. */
 export function hostsOf({ host }: Pick<TykApi, 'host'>): Pick<ApiSpec, 'hosts'> {
   // A parameter for a whole label is any name there.
-  const name = host.replace(/:\d+$/, '').replace(/^\{[^}]*\}/, '*')
+  const name = host
+    .toLowerCase()
+    .replace(/:\d+$/, '')
+    .replace(/^\{[^}]*\}/, '*')
   return hostSchema.safeParse(name).success ? { hosts: [name] } : {}
 }
 
@@ -173,9 +181,34 @@ function withCommonLimits(route: RouteSpec, common: Plugins, name: string): Rout
   return { ...route, plugins: { ...route.plugins, 'rate-limit': { ...own, limits } } }
 }
 
+/** An Api has one text for 403, and with a login that is about the key. So with Tyk's errors, a blocked path responds by itself. */
+function withOwnText(route: RouteSpec, { api: { login }, errors }: Unit): RouteSpec {
+  if (errors === undefined || login.type === 'none' || route.plugins !== REFUSE) return route
+  return { ...route, plugins: { ...withoutLogin(login), reply: FORBIDDEN_REPLY } }
+}
+
+function withoutLogin(login: Login): Plugins {
+  const names = login.type === 'none' ? [] : Object.keys(login.plugins)
+  return Object.fromEntries(names.flatMap((name) => (name === 'authentication' ? [] : [[name, false]])))
+}
+
+/** Tyk checks the size for the API and that for the endpoint. So the smaller one counts. */
+function withCommonSize(route: RouteSpec, common: Plugins): RouteSpec {
+  const [own, ofApi] = [route.plugins?.['size-limit'], common['size-limit']]
+  if (!own || !ofApi || own.bytes <= ofApi.bytes) return route
+  return { ...route, plugins: { ...route.plugins, 'size-limit': ofApi } }
+}
+
+/** Whether all paths of a route lie in a listen path. */
+function liesIn({ path, match }: RouteSpec, listenPath: string): boolean {
+  const compiled = match === 'regex' ? compileRegex(path) : null
+  const literal = compiled?.ok === true ? compiled.regex.literal : path
+  return `${literal}/`.startsWith(listenPath.replace(/\/?$/, '/'))
+}
+
 function withoutVersion(route: RouteSpec, choice: VersionChoice | null): RouteSpec {
   if (choice?.isStripped !== true || choice.location !== 'query') return route
-  return { ...route, rewrite: { ...route.rewrite, query: { remove: [choice.key] } } }
+  return { ...route, rewrite: { query: { remove: [choice.key] }, ...route.rewrite } }
 }
 
 function withVersionHeader(plugins: Plugins, choice: VersionChoice | null): Plugins {

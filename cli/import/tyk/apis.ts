@@ -9,7 +9,7 @@ import { EndpointPath } from './routes/endpoint-path.ts'
 import { errorsFor, EXPIRED_VERSION, refusedWith, UNKNOWN_VERSION } from './errors.ts'
 import type { Field } from './field.ts'
 import { missingVariables, type TykFiles } from './files.ts'
-import type { Login, Plugins, TykApi } from './model.ts'
+import type { Plugins, TykApi } from './model.ts'
 import { oasApi, oasVersions } from './oas/oas.ts'
 import { idOf } from './callers/policies.ts'
 import { Report } from './report.ts'
@@ -29,19 +29,15 @@ type Draft = Pick<Unit, 'api' | 'version' | 'choice'>
 /** Turns the definitions of Tyk into Apis. */
 export function apisOf(files: TykFiles, context: Context): ReadApis {
   const names = new Names()
-  const read: TykApi[] = []
   const made: MadeApi[] = []
   const definitions: ImportedDefinition[] = []
-  const versionIds = new Set(
-    files.definitions.flatMap((field) => oasVersions(field)?.versions.map(([, id]) => id) ?? []),
-  )
-  for (const field of files.definitions) {
-    const api = readApi(field, context)
-    read.push(api)
+  const all = files.definitions.map((field) => ({ field, api: readApi(field, context) }))
+  const served = servedOf(all, context)
+  const { isStrict } = context.settings
+  if (served.length > 0) context.report.note(BY_ID)
+  for (const { field, api } of served) {
     const versions = isOas(field) ? oasVersions(field) : null
-    const isOnlyVersion = versions === null && versionIds.has(api.id)
-    if (!isServed(field, isOnlyVersion, context)) continue
-    const { isStrict } = context.settings
+    const inner = served.flatMap(({ api: other }) => (isWithin(other, api) ? other.listenPath : []))
     if (api.refusals.length > 0) {
       definitions.push(closedApi(api, names.take(api.name, 'api'), isStrict))
       continue
@@ -52,7 +48,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
     const name = choice === null ? '' : names.take(api.name, 'api')
     for (const draft of drafts) {
       const wanted = choice === null ? api.name : `${name}-${draft.version.name}`
-      const one = apiOf(draft, names.take(wanted, 'api'), { files, context })
+      const one = apiOf(draft, names.take(wanted, 'api'), { files, context, inner })
       made.push(one)
       definitions.push(one.definition)
     }
@@ -60,7 +56,38 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
     const errors = context.input.options.keepErrors ? refusedWith(UNKNOWN_VERSION) : undefined
     definitions.push(unknownVersions(api, choice, { name, isStrict, errors }))
   }
-  return { read, made, definitions }
+  return { read: all.map(({ api }) => api), made, definitions }
+}
+
+const BY_ID = 'Tyk also serves each API below /API_ID/. Here it has only its listen path'
+
+type Read = { readonly field: Field; readonly api: TykApi }
+
+/** Leaves out and reports the APIs that take no requests here. */
+function servedOf(all: readonly Read[], context: Context): readonly Read[] {
+  const versionIds = new Set(
+    all.flatMap(({ field }) => oasVersions(field)?.versions.map(([, id]) => id) ?? []),
+  )
+  const taken = new Map<string, TykApi>()
+  return all.filter(({ field, api }) => {
+    const isOnlyVersion = oasVersions(field) === null && versionIds.has(api.id)
+    if (!isServed(field, isOnlyVersion, context)) return false
+    const key = `${String(hostsOf(api).hosts)} ${api.listenPath.replace(/\/$/, '')}`
+    const first = taken.get(key)
+    if (first === undefined) return Boolean(taken.set(key, api))
+    const listenPath = isOas(field)
+      ? field.at('x-tyk-api-gateway', 'server', 'listenPath')
+      : field.at('proxy', 'listen_path')
+    context.report.lost(listenPath, `the API is left out: ${first.name} has the same listen path`)
+    return false
+  })
+}
+
+/** Whether an API takes a part of the listen path of another one. An API with a domain comes before all without. */
+function isWithin(inner: TykApi, outer: TykApi): boolean {
+  const { length } = outer.listenPath.replace(/\/?$/, '/')
+  const isLonger = inner.listenPath.length > length && inner.listenPath.startsWith(outer.listenPath)
+  return isLonger && inner.host === outer.host
 }
 
 function isOas(field: Field): boolean {
@@ -83,15 +110,20 @@ function readApi(field: Field, context: Context): TykApi {
       : field.at('domain')
     context.report.changed(domain, 'the API is served on every host: write `hosts`')
   }
-  const refusals = [...api.refusals, ...missing.map(([name]) => `the variable ${name}`)]
-  return { ...api, login: withoutLockout(api.login, context), refusals }
-}
-
-/** Clients go on sending old keys after a move. Wrong keys that are short would lock their address out. */
-function withoutLockout(login: Login, { hasShortKeys }: Context): Login {
-  if (!hasShortKeys || login.type === 'none' || login.plugins['key-auth'] === undefined)
-    return login
-  return { ...login, plugins: { ...login.plugins, authentication: { attempts: false } } }
+  const unreadable = api.versions
+    .flatMap(({ endpoints }) => endpoints)
+    .filter(({ path }) => !path.isReadable)
+  for (const { field: at, path } of unreadable) {
+    context.report.lost(at, `${path.source} is no expression of RE2. The API responds with 503`)
+  }
+  const refusals = [
+    ...api.refusals,
+    ...missing.map(([name]) => `the variable ${name}`),
+    ...unreadable.map(({ path }) => `the path ${path.source}`),
+  ]
+  // A listen path with a missing variable may be any that begins like it.
+  const [listenPath = '/'] = api.listenPath.replace(/^\/?/, '/').split('${')
+  return { ...api, listenPath, refusals }
 }
 
 /** Reports definitions that are left out. */
@@ -157,22 +189,24 @@ function otherDrafts(
   })
 }
 
-type Shared = { readonly files: TykFiles; readonly context: Context }
+type Shared = Pick<Unit, 'inner'> & { readonly files: TykFiles; readonly context: Context }
 
-function apiOf(draft: Draft, name: string, { files, context }: Shared): MadeApi {
+function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): MadeApi {
   const { api, version } = draft
   const { reading, isStrict } = context.settings
   const ruled = ruledPaths(api, files).map(
     (path) => new EndpointPath(path, reading, api.listenPath),
   )
+  const hasLists = version.endpoints.some(({ effect }) => ['allow', 'block'].includes(effect.type))
+  const refuses = hasLists || api.login.type !== 'none'
   for (const { path, field, effect } of version.endpoints) {
     const isExact = path.isAnchored && path.isEnded
-    if (effect.type !== 'open' || isExact || api.login.type === 'none') continue
+    if (effect.type !== 'open' || isExact || !refuses) continue
     const text = `only ${path.source} itself is open, not every path that contains it`
     context.report.changed(field, text)
   }
   if (version.endpoints.some(({ effect }) => effect.type === 'allow')) context.report.note(ALLOWED)
-  const unit = { ...draft, name, ruled, isStrict, nowMs: context.nowMs, errors: undefined }
+  const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
   const made = makeApi(unit)
   if (!context.input.options.keepErrors) return made
   return makeApi({ ...unit, errors: errorsOf(made, version.endsAt, context.nowMs) })

@@ -1,25 +1,34 @@
-import { isNetwork } from '../../../shared/addresses/networks.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { networkOf } from '../parts/network.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
+import type { Report } from './report.ts'
 
 type Cors = Exclude<Plugins['cors'], false | undefined>
+
+/** The most that limits and quotas can count. People write larger numbers for "no limit". */
+export const COUNT_MAX = 1_000_000_000
+const WINDOW_MS_MAX = 31 * 86_400_000
+const YEAR_SECONDS = 365 * 86_400
 
 /** What browsers may send without asking, which Tyk allows if a definition says nothing. */
 const SIMPLE_METHODS = ['GET', 'POST', 'HEAD']
 const SIMPLE_HEADERS = ['Origin', 'Accept', 'Content-Type', 'X-Requested-With']
 
 /** Returns the plugin `cors`. `member` finds a setting by its classic name. */
-export function corsOf(member: (name: string) => Field): Plugins {
+export function corsOf(member: (name: string) => Field, report: Report): Plugins {
   const given = member('allowed_origins').texts
   const isAny = given.length === 0 || given.includes('*')
-  const methods = member('allowed_methods').texts.map((method) => method.toUpperCase())
-  const headers = member('allowed_headers').texts
-  const exposed = member('exposed_headers').texts
+  const origins = given.flatMap(originsOf)
+  const words = (name: string): readonly string[] =>
+    member(name).texts.flatMap((text) => text.trim().split(/[\s,]+/))
+  const methods = words('allowed_methods').map((method) => method.toUpperCase())
+  const [headers, exposed] = [words('allowed_headers'), words('exposed_headers')]
   const maxAgeSeconds = member('max_age').number
   const cors: Cors = {
-    origins: isAny ? ['*'] : [...given],
-    methods: methods.length === 0 ? SIMPLE_METHODS : methods,
+    origins: isAny ? ['*'] : origins,
+    ...(methods.includes('*') ? {} : { methods: methods.length === 0 ? SIMPLE_METHODS : methods }),
     ...(headers.includes('*')
       ? {}
       : { headers: headers.length === 0 ? SIMPLE_HEADERS : [...headers] }),
@@ -28,21 +37,46 @@ export function corsOf(member: (name: string) => Field): Plugins {
     ...(member('allow_credentials').isOn && !isAny ? { credentials: true } : {}),
     ...(maxAgeSeconds > 0 ? { maxAgeSeconds: Math.min(maxAgeSeconds, 86_400) } : {}),
   }
-  return { cors }
+  const passes = member('options_passthrough')
+  if (passes.isOn) {
+    report.note(`${passes.place}: the gateway responds to preflight requests now, not the target`)
+  }
+  return isAny || origins.length > 0 ? { cors } : {}
+}
+
+/** Tyk compares the whole text, with one `*` for anything. Returns none for a text that no browser sends. */
+function originsOf(text: string): Cors['origins'] {
+  if (/^(null|[a-z][a-z\d+.-]*:\/\/[^/\s,]+)$/i.test(text)) return [text]
+  if (!text.includes('*')) return []
+  return [{ regex: text.toLowerCase().split('*').map(quoteRegex).join('.*') }]
 }
 
 /** Returns the plugins for lists of addresses. An empty list lets everybody pass. */
-export function addressLists(allowed: Field | null, blocked: Field | null): Plugins {
-  const allow = networksOf(allowed)
-  const deny = networksOf(blocked)
+export function addressLists(
+  allowed: Field | null,
+  blocked: Field | null,
+  report: Report,
+): Plugins {
+  const allow = networksOf(allowed, report)
+  const deny = networksOf(blocked, report)
+  // A list without any readable address allows nobody.
+  if (allow.length === 0 && (allowed?.texts.length ?? 0) > 0) return REFUSE
   return {
     ...(allow.length === 0 ? {} : { 'ip-allow': { networks: allow } }),
     ...(deny.length === 0 ? {} : { 'ip-deny': { networks: deny } }),
   }
 }
 
-function networksOf(list: Field | null): string[] {
-  return (list?.texts ?? []).map((text) => text.trim()).filter(isNetwork)
+/** Refuses every request with 403, before the login. */
+export const REFUSE = { 'ip-deny': { networks: ['0.0.0.0/0', '::/0'] } } satisfies Plugins
+
+function networksOf(list: Field | null, report: Report): string[] {
+  return (list?.items ?? []).flatMap(({ place, text }) => {
+    const network = networkOf(text)
+    if (network !== null) return network
+    report.note(`${place}: "${text}" is no network, and matches no client`)
+    return []
+  })
 }
 
 /** Whether a rate limits anything. */
@@ -56,22 +90,24 @@ export function limitOf(
   rate: number,
   perSeconds: number,
 ): RateLimitSpec & { limit: number; windowMs: number } {
-  const windowMs = Math.max(1, Math.round(perSeconds * 1_000))
-  const limit = Math.floor(rate)
+  const windowMs = Math.min(Math.max(1, Math.round(perSeconds * 1_000)), WINDOW_MS_MAX)
+  const limit = Math.min(Math.floor(rate), COUNT_MAX)
   // A part of a request in a second is a whole one in more seconds.
   if (limit >= 1) return { name, limit, windowMs }
   return { name, limit: 1, windowMs: Math.round(windowMs / rate) }
 }
 
 /** Returns the plugin for a cache that stores responses without any word about it. */
-export function cacheFor(seconds: number): Plugins {
-  return { cache: { defaultSeconds: Math.max(1, Math.round(seconds)) } }
+export function cacheFor(seconds: number, headers: readonly string[]): Plugins {
+  const key = headers.map((name) => `{{header.${name.toLowerCase()}}}`)
+  const defaultSeconds = Math.min(Math.max(1, Math.round(seconds)), YEAR_SECONDS)
+  return { cache: { defaultSeconds, ...(key.length === 0 ? {} : { key }) } }
 }
 
-/** Reads `1h30m`, `10s`, or `500ms`. 0 if there is nothing. */
-export function secondsOf(duration: string): number {
+/** Reads seconds, or a text such as `1h30m`, `10s` or `500ms`. 0 if there is nothing. */
+export function secondsOf({ number, text: duration }: Field): number {
   const units = { h: 3_600, m: 60, s: 1, ms: 0.001 } as const
-  let seconds = 0
+  let seconds = number
   for (const [, count, unit] of duration.matchAll(/(\d+(?:\.\d+)?)(ms|h|m|s)/g)) {
     if (unit === 'h' || unit === 'm' || unit === 's' || unit === 'ms')
       seconds += Number(count) * units[unit]

@@ -11,8 +11,6 @@ export type Context = {
   readonly input: Pick<ImportInput, 'env' | 'document' | 'read' | 'options'>
   /** Since 1970. */
   readonly nowMs: number
-  /** Whether some keys are so short that wrong ones could lock good ones out. */
-  readonly hasShortKeys: boolean
   /** Metadata of keys that headers send to targets. They become labels of Consumers. */
   readonly labels: Set<string>
   /** Values of Secrets by name. */

@@ -3,6 +3,8 @@ import { documentIssues } from '../../../shared/definitions/openapi.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { parseBodyTemplate } from '../../../shared/text/body-template/parse.ts'
 import { parseValueTemplate } from '../../../shared/text/value-template.ts'
+import { isEditable } from '../parts/editable.ts'
+import { cacheFor, isLimit, limitOf } from './common-plugins.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
@@ -27,11 +29,11 @@ export function replyEffect(given: GivenReply, field: Field, { report }: Context
     return { type: 'reply', isOpen: false, reply: { status: 503 } }
   }
   const status = given.status >= 200 && given.status < 600 ? given.status : 200
-  const headers = Object.fromEntries(given.headers)
+  const headers = Object.fromEntries(given.headers.filter(([name]) => isEditable(name)))
   const reply = {
     status,
-    ...(given.headers.length === 0 ? {} : { headers }),
-    ...(body === '' ? {} : { body }),
+    ...(Object.keys(headers).length === 0 ? {} : { headers }),
+    ...(body === '' || [204, 205, 304].includes(status) ? {} : { body }),
   }
   return { type: 'reply', isOpen, reply }
 }
@@ -87,6 +89,29 @@ function issuesOf(validate: Validate): readonly Issue[] {
 export function sizeEffect(bytes: number): Effect {
   const plugins: Plugins = { 'size-limit': { bytes, requireLength: true } }
   return { type: 'plugins', name: 'size-limit', plugins }
+}
+
+/** Returns the effect of a limit for one endpoint, or null if it limits nothing. */
+export function limitEffect(rate: number, perSeconds: number): Effect | null {
+  if (!isLimit(rate, perSeconds)) return null
+  const limits = [{ ...limitOf('endpoint', rate, perSeconds), by: 'route' as const }]
+  return { type: 'plugins', name: 'rate-limit', plugins: { 'rate-limit': { limits } } }
+}
+
+/** Returns the effect of the cache for one endpoint. `seconds` 0: as long as the API says. */
+export function cacheEffect(
+  seconds: number,
+  api: { readonly cacheSeconds: number; readonly cacheHeaders: readonly string[] },
+): Effect {
+  const plugins = cacheFor(seconds || api.cacheSeconds, api.cacheHeaders)
+  return { type: 'plugins', name: 'cache', plugins }
+}
+
+/** Reads a template. Its path is that on the machine of Tyk, so the end of it is looked for in the folder, too. Null: not found. */
+export function templateFile(path: string, { input }: Context): string | null {
+  const parts = path.split('/')
+  const texts = parts.map((_, at) => input.read(parts.slice(at).join('/')))
+  return texts.find((text) => text !== undefined) ?? null
 }
 
 /** Returns the effect of a circuit breaker. `share`: of failed requests, 0 to 1. */

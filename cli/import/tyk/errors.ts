@@ -17,6 +17,14 @@ const ALWAYS: readonly Known[] = [
 ]
 
 const DISALLOWED = 'Access to this API has been disallowed'
+const FORBIDDEN = 'Requested endpoint is forbidden'
+
+/** What Tyk responds on a blocked path. */
+export const FORBIDDEN_REPLY = {
+  status: 403,
+  body: TEMPLATES.json.replace('{{message}}', JSON.stringify(FORBIDDEN)),
+}
+
 const UNAUTHORISED = 'Key not authorised'
 
 /** Errors that belong to a plugin. */
@@ -36,6 +44,7 @@ const BY_PLUGIN: { readonly [Name in keyof Plugins]?: readonly Known[] } = {
     ['OVER_RATE_LIMIT', 429, 'Rate limit exceeded'],
   ],
   'rate-limit': [['OVER_RATE_LIMIT', 429, 'API Rate limit exceeded']],
+  validate: [['REQUEST_INVALID', 422, 'The request does not fit its schema']],
   'size-limit': [
     ['BODY_TOO_LARGE', 400, 'Request is too large'],
     ['LENGTH_REQUIRED', 411, 'Content length is required for this request'],
@@ -55,7 +64,7 @@ export function errorsFor(plugins: readonly Plugins[]): ApiErrors {
   const has = (name: keyof Plugins): boolean => plugins.some((each) => Boolean(each[name]))
   const isOpenId = plugins.some(({ jwt }) => (jwt === false ? null : jwt)?.scopes?.claim === 'aud')
   const hasLogin = has('key-auth') || has('jwt') || has('basic-auth')
-  const names = ['size-limit', 'rate-limit', 'key-auth', 'jwt'] as const
+  const names = ['validate', 'size-limit', 'rate-limit', 'key-auth', 'jwt'] as const
   const known = names.flatMap((name) => {
     if (!has(name)) return []
     return name === 'jwt' && isOpenId ? OPENID : (BY_PLUGIN[name] ?? [])
@@ -63,7 +72,7 @@ export function errorsFor(plugins: readonly Plugins[]): ApiErrors {
   const denied: Known = [
     'ACCESS_DENIED',
     403,
-    hasLogin ? DISALLOWED : 'Requested endpoint is forbidden',
+    hasLogin ? DISALLOWED : FORBIDDEN,
   ]
   return errorsOf([...ALWAYS, ...known, ...(hasLogin || has('ip-deny') ? [denied] : [])])
 }

@@ -17,11 +17,16 @@ export class Field {
     return this.#file === '' ? path : path === '' ? this.#file : `${this.#file}#${path}`
   }
 
-  /** Returns a member or item, whether or not it exists. */
+  /** Returns a member or item, whether or not it exists. As in Go, names count in any letter case. */
   at(...names: readonly (string | number)[]): Field {
     let value = this.value
-    for (const name of names) value = isMembers(value) ? value[name] : undefined
-    return new Field(value, this.#file, [...this.#path, ...names])
+    const path = [...this.#path]
+    for (const wanted of names) {
+      const name = isMembers(value) ? nameIn(value, wanted) : undefined
+      value = isMembers(value) && name !== undefined ? value[name] : undefined
+      path.push(name ?? wanted)
+    }
+    return new Field(value, this.#file, path)
   }
 
   get text(): string {
@@ -62,6 +67,11 @@ type Members = Readonly<Record<string | number, unknown>>
 
 function isMembers(value: unknown): value is Members {
   return value !== null && typeof value === 'object'
+}
+
+function nameIn(value: Members, wanted: string | number): string | number | undefined {
+  if (Object.hasOwn(value, wanted)) return wanted
+  return Object.keys(value).find((name) => name.toLowerCase() === String(wanted).toLowerCase())
 }
 
 function saysNothing(value: unknown): boolean {

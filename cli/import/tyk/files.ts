@@ -16,8 +16,7 @@ export type TykFiles = {
 }
 
 /** Sorts files by what is in them. */
-export function readFiles({ files, env }: ImportInput, report: Report): TykFiles {
-  const isFolder = files.length > 1 || files.some(({ name }) => /^[^:]*\//.test(name))
+export function readFiles({ files, isFolder, env }: ImportInput, report: Report): TykFiles {
   const names = new Set(files.map(({ name }) => name))
   const definitions: Field[] = []
   const policies: [string, Field][] = []
@@ -27,7 +26,9 @@ export function readFiles({ files, env }: ImportInput, report: Report): TykFiles
   for (const { name, text } of files) {
     // Tyk writes some definitions twice. The OpenAPI form says more.
     if (names.has(name.replace(/(?:\.json)?$/, '-oas.json'))) continue
-    const field = new Field(parsed(name, filledIn(text, env)), isFolder ? name : '')
+    // A template for bodies is no JSON, whatever its name.
+    if (isFolder === true && text.includes('{{') && !TYK_WORDS.test(text)) continue
+    const field = new Field(parsed(name, filledIn(text, env)), isFolder === true ? name : '')
     const kind = kindOf(name, field)
     if (kind === 'conf') conf = field
     if (kind === 'definitions') definitions.push(...definitionsIn(field))
@@ -40,12 +41,17 @@ export function readFiles({ files, env }: ImportInput, report: Report): TykFiles
     if (kind === null)
       report.note(`${name} is left out: it has no definition, policy or key of Tyk`)
   }
+  if (definitions.length + policies.length + sessions.length === 0) {
+    throw new ImportFault(files[0]?.name ?? '', 'has no definition, policy or key of Tyk')
+  }
   return { definitions, policies: hasPolicies ? policies : null, sessions, conf }
 }
 
+const TYK_WORDS = /"(?:listen_path|listenPath|access_rights|apply_policies|listen_port)"/
+
 function parsed(name: string, text: string): unknown {
   try {
-    return JSON.parse(text)
+    return JSON.parse(text.replace(/^\uFEFF/, ''))
   } catch (error) {
     const [, missing] = /\$\{([A-Za-z_]\w*)\}/.exec(text) ?? []
     const cure = missing === undefined ? '' : `. Set the environment variable ${missing}`
@@ -67,12 +73,15 @@ function filledIn(text: string, env: ImportInput['env']): string {
     })
 }
 
+/** Members that do nothing here, so their variables are not needed. */
+const UNFILLED = new Set(['config_data', 'slug', 'event_handlers', 'uptime_tests'])
+
 /** Finds variables that nobody has set. */
 export function missingVariables(field: Field): readonly (readonly [name: string, at: Field])[] {
   const [, name] = /(?:\$\{|^env:\/\/)([A-Za-z_]\w*)/.exec(field.text) ?? []
   if (name !== undefined) return [[name, field]]
-  const inside = Array.isArray(field.value) ? field.items : field.members.map(([, each]) => each)
-  return inside.flatMap(missingVariables)
+  const members = field.members.flatMap(([name, each]) => (UNFILLED.has(name) ? [] : each))
+  return [...field.items, ...members].flatMap(missingVariables)
 }
 
 function kindOf(name: string, field: Field): 'conf' | 'definitions' | 'policies' | 'keys' | null {

@@ -19,9 +19,9 @@ export function headerEdits(given: GivenHeaders, context: Context): Edits | null
     if (text !== null) set[name] = text
     else context.report.lost(value, `the header ${name} is not set: ${reasonAgainst(name)}`)
   }
-  const remove = given.remove
-    .map(({ text }) => text)
-    .filter((name) => name !== '' && isEditable(name))
+  // Tyk overwrote these, so the target may trust them.
+  const unset = given.set.flatMap(([name]) => (Object.hasOwn(set, name) ? [] : name))
+  const remove = [...given.remove.map(({ text }) => text), ...unset].filter(isEditable)
   const edits = {
     ...(Object.keys(set).length === 0 ? {} : { set }),
     ...(remove.length === 0 ? {} : { remove }),
@@ -40,7 +40,7 @@ const VARIABLE =
 
 /** Turns the variables of Tyk into ours: `$tyk_context.remote_addr`. Null: one of them has no counterpart. */
 export function valueTemplate(text: string, context: Context): string | null {
-  let isWhole = true
+  let isWhole = !text.includes('{{')
   const value = text.replaceAll(VARIABLE, (_, kind: string, name: string) => {
     const found = variableOf(kind, name, context)
     if (found === null) isWhole = false

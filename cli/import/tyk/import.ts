@@ -5,8 +5,15 @@ import { apisOf, type ReadApis } from './apis.ts'
 import type { Context } from './context.ts'
 import { EndpointPath } from './routes/endpoint-path.ts'
 import { readFiles, type TykFiles } from './files.ts'
-import { consumersOf, hasShortKeys, policiesOf } from './callers/keys.ts'
-import { accessOf, allowanceOf, NOTHING, priorityOf, type MadeApis } from './callers/plans.ts'
+import { consumersOf, policiesOf } from './callers/keys.ts'
+import {
+  accessOf,
+  allowanceOf,
+  lostPartOf,
+  NOTHING,
+  rateOf,
+  type MadeApis,
+} from './callers/plans.ts'
 import { Policies, type Policy } from './callers/policies.ts'
 import { Report } from './report.ts'
 import { settingsOf } from './settings.ts'
@@ -23,7 +30,6 @@ export function importTyk(input: ImportInput): ImportOutput {
     input,
     // Only versions that have ended are written in another way.
     nowMs: Date.now(),
-    hasShortKeys: hasShortKeys(files.sessions, settings.keyHash),
     labels: new Set(),
     secrets: new Map(),
   }
@@ -36,8 +42,9 @@ export function importTyk(input: ImportInput): ImportOutput {
   const secrets = [...context.secrets].map(([name, value]) => ({
     kind: 'Secret',
     name,
-    spec: { value },
+    spec: { value, hosts: [] },
   }))
+  reportRights(files, context)
   const plans = plansOf(apis, made, { files, context })
   const consumers = consumersOf(files.sessions, made, context)
   const shared = shareUpstreams(apis.definitions)
@@ -50,6 +57,16 @@ export function importTyk(input: ImportInput): ImportOutput {
 }
 
 type Shared = { readonly files: TykFiles; readonly context: Context }
+
+function reportRights({ policies, sessions }: TykFiles, { report }: Context): void {
+  const free = sessions.flatMap((session) => (policiesOf(session).length > 0 ? [] : session.field))
+  for (const holder of [...(policies ?? []).map(([, field]) => field), ...free]) {
+    for (const [, right] of holder.at('access_rights').members) {
+      const lost = lostPartOf(right)
+      if (lost !== undefined) report.lost(lost, 'it has no counterpart, so this right is left out')
+    }
+  }
+}
 
 /** Returns a Plan for each policy, and another one if both keys and tokens have it. */
 function plansOf(
@@ -66,12 +83,14 @@ function plansOf(
   )
   const keyed = new Set(files.sessions.flatMap(policiesOf))
   const isRanked = files.sessions.some((session) => policiesOf(session).length > 1)
-  return (context.policies.all ?? []).flatMap((policy): readonly ImportedDefinition[] => {
+  const all = context.policies.all ?? []
+  const rates = all.map(({ field }) => rateOf(field))
+  return all.flatMap((policy): readonly ImportedDefinition[] => {
     const claim = claims.get(policy.id)
     const ofTokens = claim === undefined ? [] : [tokenPlan(policy, claim, { made, context })]
     if (claim !== undefined && !keyed.has(policy.id)) return ofTokens
     const spec = {
-      ...(isRanked ? { priority: priorityOf(policy.field) } : {}),
+      ...(isRanked ? { priority: rates.filter((rate) => rate < rateOf(policy.field)).length } : {}),
       ...rightsOf(policy, made),
       ...allowanceOf(policy.field, { callerClaim: null, isRanked }, made),
     }

@@ -3,15 +3,20 @@ import type { Field } from './field.ts'
 
 /** Collects what an import has to say. */
 export class Report {
-  readonly losses: Loss[] = []
+  readonly #losses = new Map<string, Loss>()
   readonly notes = new Set<string>()
 
-  lost(field: Pick<Field, 'place'>, text: string): void {
-    this.losses.push({ place: field.place, kind: 'lost', text })
+  /** Each one once. */
+  get losses(): readonly Loss[] {
+    return [...this.#losses.values()]
   }
 
-  changed(field: Pick<Field, 'place'>, text: string): void {
-    this.losses.push({ place: field.place, kind: 'changed', text })
+  lost({ place }: Pick<Field, 'place'>, text: string): void {
+    this.#losses.set(`${place} ${text}`, { place, kind: 'lost', text })
+  }
+
+  changed({ place }: Pick<Field, 'place'>, text: string): void {
+    this.#losses.set(`${place} ${text}`, { place, kind: 'changed', text })
   }
 
   note(text: string): void {

@@ -13,8 +13,8 @@ export type GivenTargets = {
 export function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Target | string {
   const weights = new Map<string, number>()
   const paths = new Set<string>()
-  for (const { url: text, weight } of urls) {
-    const url = URL.parse(text.replace(/^h2c:/i, 'http:'))
+  for (const { url: text, weight } of urls.filter((each) => each.weight > 0)) {
+    const url = URL.parse(text.replace(/^h2c:/i, 'http:').replace(/^ws(s?):/i, 'http$1:'))
     if (url === null) return `${JSON.stringify(text)} is no address`
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       return `${url.protocol}// has no counterpart`
@@ -32,6 +32,8 @@ export function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Targe
     ...(urls.some(({ url }) => /^h2c:/i.test(url)) ? { protocol: 'http2' as const } : {}),
     ...(isUnverified ? { tls: { verify: false } } : {}),
     ...(keepsHost ? {} : { hostHeader: 'target' }),
+    // Tyk passes `Location` on as the target sent it.
+    redirects: 'keep',
   }
   return { upstream, path }
 }

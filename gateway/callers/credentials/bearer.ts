@@ -58,14 +58,16 @@ export type TokenPlaces = {
 /** Returns the token places for the options of a plugin. */
 export function tokenPlaces({ header, query, cookie, keep }: TokenPlaceOptions): TokenPlaces {
   const name = header === false ? null : (header ?? 'Authorization').toLowerCase()
-  const isAuthorization = name === 'authorization'
+  // Authorization may carry another kind of credential, which has a space behind its scheme.
+  const isBare = (field: string): boolean =>
+    name !== 'authorization' || (header !== undefined && !field.includes(' '))
   const fields = name === null ? [] : [name]
   const given = (exchange: Exchange): string | null => {
     const field = name === null ? undefined : exchange.header(name)
     if (field !== undefined && field !== '') {
       const token = afterScheme(field)
       if (token !== null) return token
-      if (!isAuthorization) return field.trim()
+      if (isBare(field)) return field.trim()
     }
     if (query !== undefined && exchange.query !== '') {
       const [value] = queryValues(exchange.query, query)
@@ -79,8 +81,7 @@ export function tokenPlaces({ header, query, cookie, keep }: TokenPlaceOptions):
     const { exchange } = context
     if (name !== null) {
       const field = exchange.header(name)
-      // Authorization may carry another kind of credential: leave it.
-      if (field !== undefined && (!isAuthorization || afterScheme(field) !== null)) {
+      if (field !== undefined && (isBare(field) || afterScheme(field) !== null)) {
         dropFields(context, fields)
       }
     }

@@ -1,5 +1,8 @@
 /** The claims of a token. */
-export type Claims = Readonly<Record<string, unknown>>
+export type Claims = Readonly<Record<string, unknown>> & { readonly [KEY_OWNER]?: string }
+
+/** Marks claims with the Consumer that owns the key of their token. A token cannot contain a symbol. */
+export const KEY_OWNER = Symbol('key owner')
 
 /** Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none. */
 export function claimAt(claims: Claims, path: string): unknown {

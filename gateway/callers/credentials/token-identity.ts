@@ -4,7 +4,7 @@ import { type Validity, validityFor, Identity } from '../consumers/identity.ts'
 import type { Consumers } from '../consumers/consumers.ts'
 import type { Reply } from '../../request/reply.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
-import { claimAt, fitsClaim, wordsOf, type Claims } from './claims.ts'
+import { claimAt, fitsClaim, KEY_OWNER, wordsOf, type Claims } from './claims.ts'
 import type { PluginServices } from '../../request/phases/plugin.ts'
 
 /** What plugins that authenticate by token need from the gateway. */
@@ -24,6 +24,7 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   const wanted = Object.entries(options.claims ?? {})
   const required = options.scopes?.required ?? []
   const usual = options.scopes?.default
+  const refusesOthers = options.scopes?.others === 'refuse'
   const planOf = new Map(Object.entries(options.scopes?.plans ?? {}))
   const lacksScope = insufficientScope(required)
   const lacksPlan = insufficientScope([...planOf.keys()])
@@ -31,6 +32,8 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   const needsConsumer = options.consumer !== undefined && options.consumer.required !== false
 
   function consumerOf(claims: Claims): Consumer | null {
+    const owner = claims[KEY_OWNER]
+    if (owner !== undefined) return consumers.byName(owner)
     const value = claimAt(claims, claim)
     if (typeof value !== 'string' || value === '') return null
     if (by === 'name') return consumers.byName(value)
@@ -50,11 +53,13 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
     const scopes = scopesOf(claims, options.scopes?.claim)
     if (!required.every((scope) => scopes.has(scope))) return lacksScope
     const named = Array.from(planOf).flatMap(([scope, plan]) => (scopes.has(scope) ? [plan] : []))
+    if (named.length === 0 && scopes.size > 0 && refusesOthers) return lacksPlan
     const plans = named.length === 0 && usual !== undefined ? [usual] : named
     // Without any Plan a client would have full access. A token must not gain that by having no scope.
     if (planOf.size > 0 && plans.length === 0) return lacksPlan
     const consumer = consumerOf(claims)
-    if (consumer === null && needsConsumer) return TOKEN_REPLIES.noConsumer
+    const isNeeded = needsConsumer || claims[KEY_OWNER] !== undefined
+    if (consumer === null && isNeeded) return TOKEN_REPLIES.noConsumer
     const more = plans.length === 0 ? {} : { plans }
     const key = keyOf(claims)
     return new Identity({ consumer, credential: null, key, claims, validity, ...more })
@@ -73,5 +78,5 @@ function scopesOf(claims: Claims, claim: string | undefined): ReadonlySet<string
 /** The same key for every token of one subject. */
 function keyOf(claims: Claims): string {
   const { iss, sub } = claims
-  return `token ${JSON.stringify([iss ?? null, sub ?? claims['client_id'] ?? claims['jti'] ?? null])}`
+  return `token ${JSON.stringify([claims[KEY_OWNER] ?? iss ?? null, sub ?? claims['client_id'] ?? claims['jti'] ?? null])}`
 }

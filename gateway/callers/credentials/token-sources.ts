@@ -16,6 +16,10 @@ type TokensOf = {
   readonly issuers: readonly string[] | null
   /** Replaces the audiences of the rules. Null: those count. */
   readonly audiences: readonly string[] | null
+  /** Values that tokens must have, in their claims or their header. */
+  readonly claims?: Readonly<Record<string, string>> | undefined
+  /** The Consumer that all tokens of these keys belong to. */
+  readonly consumer?: string | undefined
 }
 
 /** A source of keys. */
@@ -40,6 +44,8 @@ export function keySources(
     const of = {
       issuers: spec.issuer === undefined ? (issuers ?? null) : [spec.issuer],
       audiences: spec.audiences ?? null,
+      claims: spec.claims,
+      consumer: spec.consumer,
     }
     if ('jwks' in spec) {
       const { jwks: url, cacheSeconds = 600, staleSeconds = 24 * HOUR_SECONDS } = spec

@@ -1,6 +1,6 @@
 import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTVerifyOptions } from 'jose'
 import { TOKEN_KEYS_TRIED_MAX } from '../../../shared/limits/limits.ts'
-import { secondsOf, type Claims } from './claims.ts'
+import { KEY_OWNER, secondsOf, type Claims } from './claims.ts'
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
 
@@ -11,6 +11,8 @@ export type TokenRules = {
   readonly audiences: readonly string[] | null
   readonly skewSeconds: number
   readonly maxAgeSeconds: number | null
+  /** Tokens must expire within this time from now. */
+  readonly expiresWithinSeconds?: number | undefined
   readonly needsExpiry: boolean
   /** `typ` of the header. Null: any. */
   readonly type: string | null
@@ -39,15 +41,11 @@ export async function verifyToken(
 ): Promise<Verified> {
   const read = readUnverified(token)
   if (read === null) return INVALID
-  const { alg, audiences, issuer } = read
+  const { alg } = read
   if (alg === 'none' || rules.algorithms?.has(alg) === false) return INVALID
   let failure: 'invalid' | 'unavailable' | 'unusable' = 'invalid'
   for (const source of sources) {
-    if (source.isShared !== alg.startsWith('HS')) continue
-    if (source.issuers !== null && (issuer === null || !source.issuers.includes(issuer))) continue
-    // Another source may have keys of the same issuer for other audiences.
-    if (source.audiences !== null && !source.audiences.some((each) => audiences.includes(each)))
-      continue
+    if (!isSourceFor(source, read)) continue
     const keys = await keysFor(source, read)
     if (typeof keys === 'string') {
       failure = keys
@@ -57,23 +55,45 @@ export async function verifyToken(
     for (const { key } of keys) {
       const verified = await tryKey(token, key, options)
       if (verified === null) continue
-      return verified.type === 'good' ? checkedAge(verified, rules, nowMs) : verified
+      if (verified.type !== 'good') return verified
+      if (!hasGoodTimes(verified.claims, rules, nowMs)) return INVALID
+      if (source.consumer === undefined) return verified
+      return { type: 'good', claims: { ...verified.claims, [KEY_OWNER]: source.consumer } }
     }
   }
   return { type: failure }
 }
 
 /** Who made a token, and for whom. */
-type Addressed = { readonly issuer: string | null; readonly audiences: readonly unknown[] }
+type Addressed = {
+  readonly issuer: string | null
+  readonly audiences: readonly unknown[]
+  readonly header: Claims
+  readonly claims: Claims
+}
+
+function isSourceFor(source: KeySource, token: Wanted & Addressed): boolean {
+  const { alg, audiences, claims, header, issuer } = token
+  if (source.isShared !== alg.startsWith('HS')) return false
+  if (source.issuers !== null && (issuer === null || !source.issuers.includes(issuer))) return false
+  // Another source may have keys of the same issuer for other audiences.
+  if (source.audiences?.some((each) => audiences.includes(each)) === false) return false
+  const wanted = Object.entries(source.claims ?? {})
+  return wanted.every(([name, value]) => (claims[name] ?? header[name]) === value)
+}
 
 /** Reads the unverified parts that are needed to find the key. */
 function readUnverified(token: string): (Wanted & Addressed) | null {
   try {
-    const { alg, kid } = decodeProtectedHeader(token)
+    const header = decodeProtectedHeader(token)
+    const { alg, kid } = header
     if (typeof alg !== 'string') return null
-    const { aud, iss } = decodeJwt(token)
+    const claims = decodeJwt(token)
+    const { aud, iss } = claims
     return {
       alg,
+      header,
+      claims,
       kid: typeof kid === 'string' ? kid : null,
       issuer: typeof iss === 'string' ? iss : null,
       audiences: Array.isArray(aud) ? aud : aud === undefined ? [] : [aud],
@@ -133,12 +153,14 @@ async function tryKey(
   }
 }
 
-/** Refuses a token from the future: its issuer's clock is wrong, or it is forged. */
-function checkedAge(
-  verified: Extract<Verified, { type: 'good' }>,
-  { skewSeconds }: TokenRules,
+/** Refuses a token from the future, whose issuer has a wrong clock or which is forged, and one that expires too late. */
+function hasGoodTimes(
+  claims: Claims,
+  { skewSeconds, expiresWithinSeconds }: TokenRules,
   nowMs: number,
-): Verified {
-  const madeAt = secondsOf(verified.claims['iat'])
-  return madeAt !== null && madeAt > nowMs / 1_000 + skewSeconds ? INVALID : verified
+): boolean {
+  const latest = nowMs / 1_000 + skewSeconds
+  if ((secondsOf(claims['iat']) ?? 0) > latest) return false
+  if (expiresWithinSeconds === undefined) return true
+  return (secondsOf(claims['exp']) ?? Infinity) <= latest + expiresWithinSeconds
 }

@@ -1,5 +1,5 @@
-import { isNetwork } from '../../../../shared/addresses/networks.ts'
-import { BODY_BYTES_BOUND_MAX } from '../../../../shared/limits/limits.ts'
+import { BODY_BYTES_BOUND_MAX, TOKEN_KEYS_MAX } from '../../../../shared/limits/limits.ts'
+import { networkOf } from '../../parts/network.ts'
 import type { Fields } from '../read/fields.ts'
 import type { PluginReader } from '../plugin-reader.ts'
 
@@ -44,7 +44,7 @@ export const readJwt: PluginReader = (config, draft, site) => {
   const { callers, place, remarks } = site
   const claim = config.text('key_claim_name') ?? 'iss'
   const isBase64 = config.flag('secret_is_base64') === true
-  const keys = callers.tokenKeys(claim, isBase64)
+  const keys = callers.tokens.keysFor(claim, isBase64)
   const checked = config.texts('claims_to_verify')
   const [query] = config.names.includes('uri_param_names')
     ? config.texts('uri_param_names')
@@ -54,13 +54,18 @@ export const readJwt: PluginReader = (config, draft, site) => {
   addLogin('jwt', config, draft, site)
   config.ignore('realm')
   const longest = config.number('maximum_expiration') ?? 0
-  if (longest > 0) {
-    remarks.lost(`${place}.config.maximum_expiration`, 'tokens that expire too late were refused')
-    draft.closedBy ??= 'the limit of the plugin jwt on the life of tokens'
-  }
-  if (keys.length === 0) {
+  if (callers.tokens.isEmpty) {
     remarks.note(`${place}: no consumer has a key for tokens, so none is accepted`)
-    draft.closedBy ??= 'the plugin jwt without keys'
+    return
+  }
+  if (keys.length > TOKEN_KEYS_MAX) {
+    remarks.lost(
+      place,
+      `jwt takes at most ${TOKEN_KEYS_MAX} keys; the paths respond with 503 until you publish them as a key set (\`jwks\`)`,
+    )
+  }
+  if (keys.length === 0 || keys.length > TOKEN_KEYS_MAX) {
+    draft.closedBy ??= 'the keys of the plugin jwt'
     return
   }
   draft.plugins.jwt = {
@@ -69,7 +74,7 @@ export const readJwt: PluginReader = (config, draft, site) => {
     ...(cookie !== undefined && { cookie }),
     keep: true,
     keys: [...keys],
-    consumer: { claim },
+    ...(longest > 0 && { expiresWithinSeconds: Math.ceil(longest) }),
     ...(!checked.includes('exp') && { requireExpiry: false }),
   }
 }
@@ -85,34 +90,45 @@ function addLogin(
   { callers, place }: Parameters<PluginReader>[2],
 ): void {
   const anonymous = config.text('anonymous')
-  const guest = anonymous === undefined || anonymous === '' ? null : callers.find(anonymous)
-  draft.logins.push({ plugin, place, anonymous: guest })
-  if (config.flag('run_on_preflight') === false) draft.isOpenToOptions = true
+  const guest = anonymous === undefined || anonymous === '' ? null : callers.guest(anonymous)
+  const isOpenToOptions = config.flag('run_on_preflight') === false
+  draft.logins.push({ plugin, place, anonymous: guest, isOpenToOptions })
 }
 
 /** `acl`: groups of consumers. `login.ts` makes roles of them. */
-export const readAcl: PluginReader = (config, draft) => {
+export const readAcl: PluginReader = (config, draft, { callers, place, remarks }) => {
   draft.groups = {
     allow: [...config.texts('allow'), ...config.texts('whitelist')],
     deny: [...config.texts('deny'), ...config.texts('blacklist')],
     isHidden: config.flag('hide_groups_header') === true,
   }
-  config.ignore('include_consumer_groups', 'always_use_authenticated_groups')
+  config.ignore('always_use_authenticated_groups')
+  if (config.flag('include_consumer_groups') === true && callers.haveGroups) {
+    remarks.lost(
+      place,
+      'consumer groups are no roles here; the paths respond with 503 until their Plans have `roles`',
+    )
+    draft.closedBy ??= 'the consumer groups of the plugin acl'
+  }
 }
 
 /** `ip-restriction`: addresses and networks. */
-export const readIpRestriction: PluginReader = (config, draft, { place, remarks }) => {
-  const networksOf = (...names: readonly string[]): readonly string[] => {
-    const all = names.flatMap((name) => config.texts(name))
-    for (const text of all) if (!isNetwork(text)) remarks.lost(place, `"${text}" is no network`)
-    return all.filter(isNetwork)
-  }
-  const given = [...config.texts('allow'), ...config.texts('whitelist')]
-  const [allow, deny] = [networksOf('allow', 'whitelist'), networksOf('deny', 'blacklist')]
-  if (allow.length > 0) draft.plugins['ip-allow'] = { networks: [...allow] }
-  else if (given.length > 0) draft.closedBy ??= 'the list of addresses of the plugin ip-restriction'
-  if (deny.length > 0) draft.plugins['ip-deny'] = { networks: [...deny] }
+export const readIpRestriction: PluginReader = (config, draft) => {
+  const { allow, deny } = addressListsOf(config)
+  if (allow.length > 0) draft.plugins['ip-allow'] = { networks: allow }
+  if (deny.length > 0) draft.plugins['ip-deny'] = { networks: deny }
   config.ignore('status', 'message')
+}
+
+/** Returns the lists of `ip-restriction`, by their old and new names. */
+export function addressListsOf(config: Fields): Readonly<Record<'allow' | 'deny', string[]>> {
+  // A variable often holds several networks.
+  const listOf = (...names: readonly string[]): string[] =>
+    names
+      .flatMap((name) => config.texts(name))
+      .flatMap((text) => text.split(','))
+      .map((text) => networkOf(text) ?? text)
+  return { allow: listOf('allow', 'whitelist'), deny: listOf('deny', 'blacklist') }
 }
 
 /** `request-size-limiting`. */

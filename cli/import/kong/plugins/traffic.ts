@@ -1,5 +1,8 @@
+import { STATUS_CODES } from 'node:http'
 import type { PluginSet } from '../../../../plugins/schema.ts'
 import { CORS_AGE_SECONDS_MAX } from '../../../../shared/limits/access-limits.ts'
+import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/regex.ts'
+import { missingIn } from '../read/placeholders.ts'
 import type { Fields } from '../read/fields.ts'
 import { limitsOf } from '../limits.ts'
 import type { PluginReader } from '../plugin-reader.ts'
@@ -7,42 +10,70 @@ import type { PluginReader } from '../plugin-reader.ts'
 /** `cors`. */
 export const readCors: PluginReader = (config, draft, { place, remarks }) => {
   const credentials = config.flag('credentials') === true
-  const origins = config.texts('origins').map((text) => originOf(text))
-  const isAny = origins.length === 0 || origins.includes('*')
-  const methods = config.texts('methods').map((method) => method.toUpperCase())
-  const [headers, exposed] = [config.texts('headers'), config.texts('exposed_headers')]
+  const given = config.texts('origins')
+  const isAny = given.length === 0 || given.includes('*')
+  const origins = given.flatMap((text) => originsOf(text, (why) => remarks.lost(place, why)))
+  const methods = wordsIn(config.texts('methods')).map((method) => method.toUpperCase())
+  const headers = wordsIn(config.texts('headers'))
+  const exposed = wordsIn(config.texts('exposed_headers'))
   const seconds = config.number('max_age')
   if (config.flag('preflight_continue') === true) {
     remarks.changed(place, 'the gateway responds to preflight requests itself, not the target')
   }
   config.ignore('allow_origin_absent')
+  if (!isAny && origins.length === 0) return
   draft.plugins.cors = {
     // Kong names each origin by itself if pages may send credentials.
     origins: isAny ? [credentials ? { regex: '.*' } : '*'] : origins,
-    ...(methods.length > 0 && { methods }),
+    ...(methods.length > 0 && !methods.includes('*') && { methods }),
     ...(headers.length > 0 && !headers.includes('*') && { headers: [...headers] }),
     ...(exposed.length > 0 && { exposed: [...exposed] }),
     ...(credentials && { credentials }),
-    ...(seconds !== undefined && { maxAgeSeconds: Math.min(seconds, CORS_AGE_SECONDS_MAX) }),
+    ...(seconds !== undefined && {
+      maxAgeSeconds: Math.min(Math.max(Math.floor(seconds), 0), CORS_AGE_SECONDS_MAX),
+    }),
     ...(config.flag('private_network') === true && { privateNetwork: true }),
   }
 }
 
-/** An origin with other characters is an expression for the whole of it. */
-function originOf(text: string): NonNullable<PluginSet['cors']>['origins'][number] {
-  if (text === '*') return '*'
-  const isPlain = /^[a-z][a-z\d+.-]*:\/\/[a-z\d.:-]+$/i.test(text)
-  return isPlain ? text : { regex: `(?i)${text}` }
+/** People write several names into one item, and Kong passes that on. */
+function wordsIn(texts: readonly string[]): readonly string[] {
+  return texts.flatMap((text) => text.split(/[\s,]+/)).filter((word) => word !== '')
 }
 
-/** `rate-limiting`: one limit for each period. */
-export const readRateLimiting: PluginReader = (config, draft, { plugin, place, remarks }) => {
-  const { limits, quotas, isHidden } = limitsOf(config, {
-    isForAll: plugin.service === null && plugin.route === null,
-    onLost: (text) => remarks.changed(place, text),
-  })
-  draft.plugins['rate-limit'] = { limits: [...limits], ...(isHidden && { headers: 'none' }) }
-  if (quotas.length > 0) draft.plugins.quota = { quotas: [...quotas] }
+/** An origin with other characters is an expression for the whole of it. Returns none if it cannot be read. */
+function originsOf(
+  text: string,
+  lose: (why: string) => void,
+): NonNullable<PluginSet['cors']>['origins'] {
+  if (text === '' || missingIn(text).length > 0) return []
+  // Kong compares scheme, host and port.
+  const [, plain] = /^(\*|[a-z][a-z\d+.-]*:\/\/[a-z\d.:-]+)(?:\/[a-z\d./-]*)?$/i.exec(text) ?? []
+  if (plain !== undefined) return [plain.replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2')]
+  // Without a scheme, a name is for every scheme.
+  const regex = /^[a-z\d.:-]+$/i.test(text) ? `([a-z]+://)?${quoteRegex(text)}` : text
+  if (compileRegex(regex).ok) return [{ regex: `(?i)${regex}` }]
+  lose(`the origin ${text} is no expression; write it as https://*.example.com`)
+  return []
+}
+
+/** `rate-limiting` and `rate-limiting-advanced`: one limit for each period. */
+export const readRateLimiting: PluginReader = (config, draft, site) => {
+  const { plugin, place, remarks, buckets } = site
+  const onChanged = (text: string): void => remarks.changed(place, text)
+  const bucket = buckets.get(place)
+  const { limits, quotas, isHidden } = limitsOf(plugin.name, config, { bucket, onChanged })
+  if (plugin.name !== 'rate-limiting') {
+    onChanged('only its limits and windows carry over; refused requests do not count here')
+  }
+  const before = draft.plugins['rate-limit']?.limits ?? []
+  if (limits.length > 0) {
+    const all = [...before, ...limits]
+    draft.plugins['rate-limit'] = { limits: all, ...(isHidden && { headers: 'none' }) }
+  }
+  if (quotas.length === 0) return
+  draft.plugins.quota = { quotas: [...quotas] }
+  draft.quotaPlace = place
 }
 
 /** `request-termination`: a response without the target. */
@@ -68,11 +99,13 @@ function messageBody(message: string): string {
 function usualMessage(status: number): string {
   const known: Readonly<Record<number, string>> = {
     401: 'Unauthorized',
-    403: 'Forbidden',
     404: 'Not found',
+    405: 'Method not allowed',
+    500: 'An unexpected error occurred',
+    502: 'Bad Gateway',
     503: 'Service unavailable',
   }
-  return known[status] ?? 'Error'
+  return known[status] ?? STATUS_CODES[status] ?? 'Error'
 }
 
 /** `redirect`. */
@@ -100,7 +133,8 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
     ...config.texts('vary_headers').map((name) => `{{header.${name.toLowerCase()}}}`),
     ...config.texts('vary_query_params').map((name) => `{{query.${name}}}`),
   ]
-  if (config.flag('cache_control') !== true) {
+  const heedsTarget = config.flag('cache_control') === true
+  if (!heedsTarget) {
     remarks.note(
       `${place}: \`Cache-Control\` of targets decides now what is stored, and for how long`,
     )
@@ -114,7 +148,10 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
     'storage_ttl',
   )
   config.ignore('ignore_uri_case', 'response_headers')
-  draft.plugins.cache = { defaultSeconds: seconds, ...(key.length > 0 && { key }) }
+  draft.plugins.cache = {
+    ...(!heedsTarget && { defaultSeconds: seconds }),
+    ...(key.length > 0 && { key }),
+  }
 }
 
 /** Plugins whose work is that of the gateway's own options. */

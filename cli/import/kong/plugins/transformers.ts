@@ -1,4 +1,4 @@
-import { declaration } from '../../../../plugins/headers/options.ts'
+import { isEditable } from '../../parts/editable.ts'
 import type { Edits } from '../draft.ts'
 import type { Fields } from '../read/fields.ts'
 import { templatesOf, type Alternatives } from '../read/lua.ts'
@@ -19,8 +19,9 @@ export const readRequestTransformer: PluginReader = (
   const steps = stepsOf(config)
   const lose = (text: string): void => remarks.lost(place, text)
   const host = pairsIn(steps.replace, 'headers').find(([name]) => name.toLowerCase() === 'host')
-  if (host !== undefined) draft.hostHeader = host[1]
-  editHeaders(steps, draft.request, { pathNames, lose })
+  if (host !== undefined && /^[\w.-]+(:\d+)?$/.test(host[1])) draft.hostHeader = host[1]
+  else if (host !== undefined) lose(`the value of Host: ${host[1]}`)
+  editHeaders(steps, draft.request, { pathNames, lose, variable: headerVariable })
   const parameter = (name: string): string => `{{query.${name}}}`
   const query = { field: 'querystring', pathNames, lose, variable: parameter }
   edit(steps, draft.query, query)
@@ -36,7 +37,7 @@ export const readRequestTransformer: PluginReader = (
 export const readResponseTransformer: PluginReader = (config, draft, { place, remarks }) => {
   const steps = stepsOf(config)
   const lose = (text: string): void => remarks.lost(place, text)
-  editHeaders(steps, draft.response, { pathNames: NO_NAMES, lose })
+  editHeaders(steps, draft.response, { pathNames: NO_NAMES, lose, variable: null })
   if (STEPS.some((step) => steps[step].texts('json').length > 0)) lose(BODIES)
 }
 
@@ -61,15 +62,16 @@ function stepsOf(config: Fields): Steps {
   }
 }
 
-type Lose = (text: string) => void
+type Editing = {
+  readonly pathNames: ReadonlySet<string>
+  readonly lose: (text: string) => void
+  /** Returns the template for what the client sent. Null: these are edits of a response, which templates cannot read. */
+  readonly variable: ((name: string) => string) | null
+}
 
-function editHeaders(
-  steps: Steps,
-  edits: Edits,
-  { pathNames, lose }: { readonly pathNames: ReadonlySet<string>; readonly lose: Lose },
-): void {
-  const variable = headerVariable
-  edit(steps, edits, { field: 'headers', pathNames, lose, variable })
+function editHeaders(steps: Steps, edits: Edits, editing: Editing): void {
+  const { pathNames, lose } = editing
+  edit(steps, edits, { ...editing, field: 'headers' })
   for (const [name, value] of pairsIn(steps.append, 'headers')) {
     const values = templatesOf(value, pathNames)
     const before = edits.add[name]
@@ -79,44 +81,39 @@ function editHeaders(
 }
 
 /** Kong removes, renames, replaces and adds in this order. So do our edits. */
-function edit(
-  steps: Steps,
-  edits: Edits,
-  given: {
-    readonly field: string
-    readonly pathNames: ReadonlySet<string>
-    readonly lose: Lose
-    /** Returns the template for what the client sent. */
-    readonly variable: (name: string) => string
-  },
-): void {
+function edit(steps: Steps, edits: Edits, given: Editing & { readonly field: string }): void {
   const { field, pathNames, lose, variable } = given
   const isKnown = (name: string): boolean => field !== 'headers' || isEditable(name)
-  for (const name of steps.remove.texts(field)) if (isKnown(name)) edits.remove.add(name)
+  const idOf = (name: string): string => (field === 'headers' ? name.toLowerCase() : name)
+  const removed = steps.remove.texts(field).filter(isKnown)
+  for (const name of removed) edits.remove.add(name)
+  const isRemoved = (name: string): boolean => removed.some((each) => idOf(each) === idOf(name))
   for (const [from, to] of pairsIn(steps.rename, field)) {
-    edits.remove.add(from)
-    edits.set[to] = variable(from)
+    if (isKnown(from)) edits.remove.add(from)
+    if (variable === null || !isKnown(from) || !isKnown(to)) lose(`the new name ${to} of ${from}`)
+    else if (!isRemoved(from)) edits.set[to] = variable(from)
     // Without the old one, a new one of the client stays.
-    edits.default[to] = variable(to)
+    if (variable !== null && isKnown(to) && !isRemoved(to)) edits.default[to] = variable(to)
   }
   const [replaced, added] = [pairsIn(steps.replace, field), pairsIn(steps.add, field)]
-  for (const name of new Set([...replaced, ...added].map(([each]) => each))) {
+  const names = new Map([...added, ...replaced].map(([name]) => [idOf(name), name]))
+  for (const [id, name] of names) {
     if (!isKnown(name)) {
-      if (name.toLowerCase() !== 'host')
-        lose(`the header ${name}, which only the gateway sets here`)
+      if (id !== 'host') lose(`the header ${name}, which only the gateway sets here`)
       continue
     }
     // Of several values, the last one replaces, and the first one is added.
-    const replace = replaced.findLast(([each]) => each === name)?.[1]
-    const add = added.find(([each]) => each === name)?.[1]
-    const values = [replace, add].map((value) =>
+    const replace = replaced.findLast(([each]) => idOf(each) === id)?.[1]
+    const add = added.find(([each]) => idOf(each) === id)?.[1]
+    const [ofReplace, ofAdd] = [replace, add].map((value) =>
       value === undefined ? undefined : templatesOf(value, pathNames),
     )
-    const [ofReplace, ofAdd] = values
-    if (ofReplace === null || ofAdd === null) lose(`the value of ${name}: ${replace ?? add ?? ''}`)
-    else if (!put(edits, name, { replace: ofReplace, add: ofAdd, own: variable(name) })) {
-      lose(`a value of ${name} that depends on several others: ${replace ?? add ?? ''}`)
-    }
+    const own = variable?.(name) ?? null
+    const isRead = ofReplace !== null && ofAdd !== null
+    if (isRead && put(edits, name, { replace: ofReplace, add: ofAdd, own })) continue
+    lose(`the value of ${name}: ${replace ?? add ?? ''}`)
+    // Kong overwrote it, so the target may trust it.
+    if (replace !== undefined) edits.remove.add(name)
   }
 }
 
@@ -128,7 +125,7 @@ function put(
     readonly replace: Alternatives | undefined
     readonly add: Alternatives | undefined
     /** The template for what the client sent. */
-    readonly own: string
+    readonly own: string | null
   },
 ): boolean {
   // What the client sent stays where it is, and is nothing where it is missing.
@@ -144,11 +141,6 @@ function put(
   if (replace !== undefined) edits.replace[name] = replace[0]
   if (add?.[0] !== undefined) edits.default[name] ??= add[0]
   return true
-}
-
-/** Whether the plugin `headers` may change a header. Only the gateway sets some. */
-function isEditable(name: string): boolean {
-  return declaration.options.safeParse({ request: { set: { [name]: '' } } }).success
 }
 
 function headerVariable(name: string): string {

@@ -61,23 +61,37 @@ const ENTITIES = words(`
 
 /** Lists that refuse and route nothing by themselves. */
 const HARMLESS = ['vaults', 'workspaces', 'keys', 'key_sets', 'licenses', 'parameters', 'tags']
+const URL_PARTS = ['protocol', 'host', 'port', 'path']
 const DECK_MARKS = ['_info', '_plugin_configs', '_konnect', '_workspace']
 
 /** Reads Kong's declarative configuration, as Kong and decK do. Throws ImportFault if a file cannot be read. */
-export function readKong({ files, env }: ImportInput, remarks: Remarks): KongConfig {
-  const documents = files.map(({ name, text }): Item & { readonly isDeck: boolean } => {
+export function readKong({ files, isFolder, env }: ImportInput, remarks: Remarks): KongConfig {
+  const documents = files.flatMap(({ name, text }): (Item & { readonly isDeck: boolean })[] => {
     const { text: safe, expressions } = protectDeck(text)
     const value = fillPlaceholders(parseFile(name, safe), expressions, env)
-    if (!isMembers(value)) throw new ImportFault(name, 'is no configuration of Kong')
+    if (!isOfKong(value)) {
+      if (files.length === 1) throw new ImportFault(name, NOT_OF_KONG)
+      remarks.note(`${name} is left out: it ${NOT_OF_KONG}`)
+      return []
+    }
     const isDeck = expressions.length > 0 || DECK_MARKS.some((mark) => Object.hasOwn(value, mark))
-    return { place: files.length > 1 ? `${name}#` : '', value, isDeck }
+    return [{ place: isFolder === true ? `${name}#` : '', value, isDeck }]
   })
+  if (documents.length === 0) throw new ImportFault(files[0]?.name ?? '', NOT_OF_KONG)
   return new Reader(documents, remarks).read()
+}
+
+const NOT_OF_KONG = 'is no configuration of Kong, which has `_format_version` or a list `services`'
+
+function isOfKong(value: unknown): value is Members {
+  if (!isMembers(value)) return false
+  const isEntities = (list: string): boolean => Array.isArray(value[list])
+  return Object.hasOwn(value, '_format_version') || [...ENTITIES, ...CREDENTIALS].some(isEntities)
 }
 
 function parseFile(name: string, text: string): unknown {
   try {
-    return parse(text, { merge: true, maxAliasCount: 10_000 })
+    return parse(text, { merge: true, uniqueKeys: false, maxAliasCount: 10_000 })
   } catch (error) {
     throw new ImportFault(name, describeError(error))
   }
@@ -89,6 +103,7 @@ class Reader {
   readonly #shared: Members
   readonly #defaults: Members
   readonly #plugins: KongPlugin[] = []
+  readonly #indexes = new Map<readonly Item[], ReadonlyMap<unknown, Item>>()
 
   constructor(documents: readonly (Item & { readonly isDeck: boolean })[], remarks: Remarks) {
     this.#documents = documents
@@ -172,7 +187,10 @@ class Reader {
     const usual = kind === undefined ? undefined : this.#defaults[kind]
     if (!isMembers(usual)) return item
     const given = Object.entries(item.value).filter(([, value]) => value !== null)
-    return { ...item, value: { ...usual, ...Object.fromEntries(given) } }
+    // A URL says all parts of an address.
+    const hasUrl = isGiven(item.value['url'])
+    const left = Object.entries(usual).filter(([name]) => !hasUrl || !URL_PARTS.includes(name))
+    return { ...item, value: Object.fromEntries([...left, ...given]) }
   }
 
   /** Entities refer to each other by name, by id, or as `{name: …}`. Null: the field is absent, or names nothing. */
@@ -180,11 +198,9 @@ class Reader {
     const reference = item.value[field]
     if (reference === undefined || reference === null) return null
     const wanted = isMembers(reference) ? Object.values(reference) : [reference]
-    const found = owners.find(({ value }) =>
-      ['name', 'username', 'custom_id', 'id'].some(
-        (name) => value[name] !== undefined && wanted.includes(value[name]),
-      ),
-    )
+    const index = this.#indexes.get(owners) ?? indexOf(owners)
+    this.#indexes.set(owners, index)
+    const [found] = wanted.flatMap((name) => index.get(name) ?? [])
     if (found === undefined) {
       this.#remarks.lost(item.place, `there is no ${field} ${String(wanted[0])} for it`)
     }
@@ -201,9 +217,8 @@ class Reader {
       const [consumer, group] = [own('consumer'), own('consumer_group')]
       const scope = { service, route, consumer, group }
       // A reference that leads nowhere must not make the plugin one for all.
-      const named = Object.keys(owners).filter((field) => isGiven(item.value[field]))
-      const found = Object.values(scope).filter((each) => each !== null).length
-      if (found < named.length) return
+      const found = { service, route, consumer, consumer_group: group }
+      if (Object.entries(found).some(([field, each]) => !each && isGiven(item.value[field]))) return
       const { config, _config: shared } = item.value
       const usual = typeof shared === 'string' ? this.#shared[shared] : undefined
       const whole = { ...(isMembers(usual) && usual), ...(isMembers(config) && config) }
@@ -216,8 +231,13 @@ class Reader {
     }
     for (const item of this.#all('plugins')) take(item, {})
     // A filter in WebAssembly may refuse requests, like a plugin of its own.
-    for (const item of this.#all('filter_chains')) {
-      take({ ...item, value: { ...item.value, name: 'filter chain' } }, {})
+    const takeChain = (item: Item, holder: Partial<Record<string, Item>>): void =>
+      take({ ...item, value: { ...item.value, name: 'filter chain' } }, holder)
+    for (const item of this.#all('filter_chains')) takeChain(item, {})
+    for (const field of ['service', 'route'] as const) {
+      for (const holder of owners[field]) {
+        for (const item of itemsIn(holder, 'filter_chains')) takeChain(item, { [field]: holder })
+      }
     }
   }
 
@@ -255,6 +275,15 @@ class Reader {
       }
     }
   }
+}
+
+/** Finds entities by what references may say. An id wins over a name, and a user name over a custom id. */
+function indexOf(items: readonly Item[]): ReadonlyMap<unknown, Item> {
+  return new Map(
+    ['custom_id', 'username', 'name', 'id'].flatMap((field) =>
+      items.flatMap((item) => (isGiven(item.value[field]) ? [[item.value[field], item]] : [])),
+    ),
+  )
 }
 
 function itemsIn({ place, value }: Item, list: string): readonly Item[] {

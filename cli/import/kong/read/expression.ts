@@ -1,4 +1,4 @@
-import type { KongPath } from '../paths.ts'
+import { ANY_PATH, type KongPath } from '../paths.ts'
 
 /**
  * Reads the `expression` of a route: `http.path == "/x"` or `http.path ^= "/x"`. Anything else has no counterpart. Then `paths` are
@@ -9,7 +9,7 @@ export function readExpression(text: string): {
   readonly paths: readonly KongPath[]
 } {
   const terms = Array.from(
-    text.matchAll(/http\.path\s*(==|\^=|~|=\^|contains)\s*r?#?"((?:[^"\\]|\\.)*)"/g),
+    text.matchAll(/http\.path\s*(==|\^=|~|=\^|contains)\s*r?#?"((?:[^"\\]|\\.)*)"#?/g),
     ([all, operator = '', value = '']) => ({ all, operator, value }),
   )
   const [first] = terms
@@ -24,8 +24,10 @@ export function readExpression(text: string): {
     const path = isExpression ? value.replace(/^\^/, '') : value
     return path.startsWith('/') ? [{ text: path, isExpression, isExact: operator === '==' }] : []
   })
+  // An alternative without a readable path may take any path.
+  const isWider = /!\s*\(/.test(text) || text.split('||').length > paths.length
   return {
     isKnown,
-    paths: paths.length === 0 ? [{ text: '/', isExpression: false, isExact: false }] : paths,
+    paths: isWider ? [ANY_PATH] : paths,
   }
 }

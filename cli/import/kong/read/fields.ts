@@ -13,9 +13,11 @@ export class Fields {
   readonly place: string
   readonly #value: Members
   readonly #known = new Set<string>()
-  readonly #missing = new Set<string>()
+  readonly #missing: Set<string>
 
-  constructor({ place, value }: Item) {
+  /** `missing`: where a group notes what it lacks, so that its parent knows. */
+  constructor({ place, value }: Item, missing = new Set<string>()) {
+    this.#missing = missing
     this.place = place
     this.#value = value
   }
@@ -48,7 +50,8 @@ export class Fields {
   /** Returns a group of fields. Empty if it is absent. */
   group(name: string): Fields {
     const value = this.#take(name)
-    return new Fields({ place: `${this.place}.${name}`, value: isMembers(value) ? value : {} })
+    const item = { place: `${this.place}.${name}`, value: isMembers(value) ? value : {} }
+    return new Fields(item, this.#missing)
   }
 
   /** Returns a map of lists, such as the headers of a route. */

@@ -1,5 +1,7 @@
 // Values of Kong's transformers may have small expressions of Lua: `Bearer $(headers.apikey)`.
 
+import { missingIn } from './placeholders.ts'
+
 /** A value, or what stands in for it where it is empty. Never empty. */
 export type Alternatives = readonly [string, ...string[]]
 
@@ -11,6 +13,7 @@ const CAPTURE = /^uri_captures(?:\.([A-Za-z_]\w*)|\[\s*["']?(\w+)["']?\s*\])$/
  * template can say.
  */
 export function templatesOf(text: string, pathNames: ReadonlySet<string>): Alternatives | null {
+  if (text.includes('{{') || missingIn(text).length > 0) return null
   const [, only] = /^\$\((.*)\)$/.exec(text.trim()) ?? []
   if (only !== undefined && !only.includes('$(')) {
     const operands = only.split(/\s+or\s+/).map((operand) => variableOf(operand.trim(), pathNames))
@@ -62,5 +65,5 @@ export function pathWithCaptures(
     isKnown &&= written !== null
     return written ?? ''
   })
-  return isKnown && !path.includes('$(') ? path : null
+  return isKnown && !path.includes('$(') && missingIn(path).length === 0 ? path : null
 }

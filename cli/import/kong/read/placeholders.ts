@@ -46,6 +46,11 @@ export function missingIn(text: string): readonly string[] {
   return Array.from(text.matchAll(MARK), ([, what = '']) => what)
 }
 
+/** Returns a text with words in place of the marks for missing values. */
+export function readable(text: string): string {
+  return text.replaceAll(MARK, '($1)')
+}
+
 /** Returns the text before the first missing value. */
 export function beforeMissing(text: string): string {
   return text.split(OPEN, 1)[0] ?? ''

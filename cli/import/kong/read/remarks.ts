@@ -1,4 +1,5 @@
 import type { Loss } from '../../source.ts'
+import { readable } from './placeholders.ts'
 
 /** Collects what the reader must know. The same remark counts once. */
 export class Remarks {
@@ -27,7 +28,8 @@ export class Remarks {
     return [...this.#notes]
   }
 
-  #add(loss: Loss): void {
+  #add(given: Loss): void {
+    const loss = { ...given, text: readable(given.text) }
     this.#losses.set(JSON.stringify(loss), loss)
   }
 }

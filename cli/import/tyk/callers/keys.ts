@@ -1,10 +1,12 @@
 import { METADATA_CHARS_MAX, METADATA_MAX } from '../../../../shared/limits/limits.ts'
+import { labelsSchema } from '../../../../shared/definitions/common.ts'
 import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../../../shared/definitions/consumers/consumer.ts'
 import { Names } from '../../parts/names.ts'
 import type { ImportedDefinition } from '../../source.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
+import { bestAllowance } from './best-allowance.ts'
 import { accessOf, allowanceOf, type MadeApis } from './plans.ts'
 
 /** A key as Tyk's API shows it, with its session. */
@@ -12,15 +14,8 @@ export type Session = { readonly key: string; readonly field: Field }
 
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
-/** Shorter keys count as guessable. Then wrong ones can lock their address out. */
-const GUESSABLE_KEY_CHARS = 20
-
-/** Whether some keys are so short that wrong ones could lock out good ones. */
-export function hasShortKeys(sessions: readonly Session[], hash: string): boolean {
-  return sessions.some((session) =>
-    spellingsOf(session, hash).some(({ key }) => key.length < GUESSABLE_KEY_CHARS),
-  )
-}
+/** The end of the year 9999. */
+const LAST_SECOND = 253_402_300_799
 
 /** Returns the policies of a session. */
 export function policiesOf({ field }: Session): readonly string[] {
@@ -55,13 +50,14 @@ export function consumersOf(
       context.report.lost(secret, `the secret of ${name} does not sign requests here`)
     }
     const { spec, plan } = rightsOf(session, name, { made, context })
-    const keys = spellings.map((each) => keyOf(each, field, context))
+    // The key of a user with a password is only the name.
+    const keys = password.isEmpty ? spellings.map((each) => keyOf(each, field, context)) : []
     const labels = labelsOf(field, context)
     const metadata = metadataOf(field)
     const consumer: ConsumerSpec = {
       ...spec,
       ...(Object.keys(metadata).length === 0 ? {} : { metadata }),
-      credentials: { keys },
+      ...(keys.length === 0 ? {} : { credentials: { keys } }),
     }
     const definition: ImportedDefinition = {
       kind: 'Consumer',
@@ -79,20 +75,23 @@ function rightsOf(
   { made, context }: { readonly made: MadeApis; readonly context: Context },
 ): { readonly spec: ConsumerSpec; readonly plan: ImportedDefinition | null } {
   const { field } = session
-  const policies = policiesOf(session)
+  // Without any file of policies, the session says what they gave the key.
+  const policies = context.policies.all === null ? [] : policiesOf(session)
   const known = policies.flatMap((id) => context.policies.byId(id) ?? [])
-  if (policies.length > known.length) {
+  const isBlank = policies.length < policiesOf(session).length && field.at('access_rights').isEmpty
+  if (policies.length > known.length || isBlank) {
     context.report.lost(
       field.at('apply_policies'),
-      `${name} has a policy that is in no file. It gives no access`,
+      `${name} has a policy that is in no file. Its requests are refused`,
     )
+    return { spec: { enabled: false }, plan: null }
   }
   // A session repeats what its policies say, but for the parts that they leave to it.
   const partitions = known.map((policy) => policy.field.at('partitions'))
   const leaves = (part: string): boolean =>
     partitions.every((each) => each.members.some(([, { isOn }]) => isOn) && !each.at(part).isOn)
   const isFree = policies.length === 0
-  const options = { callerClaim: null, isRanked: false }
+  const options = { callerClaim: null, isRanked: false, isOwn: isFree }
   const { limits, quotas } = allowanceOf(field, options, made)
   const access =
     isFree || (known.length > 0 && leaves('acl'))
@@ -102,12 +101,10 @@ function rightsOf(
     access === undefined
       ? null
       : { kind: 'Plan', name: context.policies.names.take(name, 'caller'), spec: { access } }
-  const plans = [
-    ...policies.map((id) => context.policies.byId(id)?.plan ?? 'missing'),
-    ...(plan === null ? [] : [plan.name]),
-  ]
+  const plans = [...known.map((policy) => policy.plan), ...(plan === null ? [] : [plan.name])]
   const spec: ConsumerSpec = {
     ...(plans.length === 0 ? {} : { plans: [...new Set(plans)] }),
+    ...bestAllowance(known, made),
     ...((isFree || leaves('rate_limit')) && limits !== undefined ? { limits } : {}),
     ...((isFree || leaves('quota')) && quotas !== undefined ? { quotas } : {}),
   }
@@ -169,7 +166,7 @@ function keyOf({ name, key }: Spelling, field: Field, { policies }: Context): Ap
     name,
     hash: hashApiKey(key),
     ...(isInactive ? { enabled: false } : {}),
-    ...(expires > 0
+    ...(expires > 0 && expires < LAST_SECOND
       ? { expiresAt: new Date(expires * 1_000).toISOString().replace('.000', '') }
       : {}),
   }
@@ -191,6 +188,12 @@ function metadataOf(field: Field): Record<string, string> {
 }
 
 /** Headers can send labels to targets, and no metadata. */
-function labelsOf(field: Field, { labels }: Context): Record<string, string> {
-  return Object.fromEntries(textsIn(field.at('meta_data')).filter(([name]) => labels.has(name)))
+function labelsOf(field: Field, { labels, report }: Context): Record<string, string> {
+  const used = textsIn(field.at('meta_data')).filter(([name]) => labels.has(name))
+  const fitting = used.filter(([name, text]) => {
+    if (labelsSchema.safeParse({ [name]: text }).success) return true
+    report.lost(field.at('meta_data', name), 'it is no label here, so targets do not get it')
+    return false
+  })
+  return Object.fromEntries(fitting)
 }

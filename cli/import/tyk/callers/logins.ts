@@ -26,6 +26,8 @@ export function keyLogin({ header, query, cookie, keep }: Places): Login {
       ...(cookie === '' ? {} : { cookie }),
       ...(keep ? { keep } : {}),
     },
+    // Clients go on sending old keys after a move. That must not lock their address out.
+    authentication: { attempts: false },
   }
   return { type: 'login', plugins, policies: null }
 }
@@ -44,11 +46,8 @@ type TokenKey = Jwt['keys'][number]
 
 function tokenPlaces({ header, query, cookie, keep }: Places): Partial<Jwt> {
   return {
-    ...(header === ''
-      ? { header: false }
-      : header.toLowerCase() === 'authorization'
-        ? {}
-        : { header }),
+    // Tyk takes tokens without "Bearer", too.
+    header: header !== '' && header,
     ...(query === '' ? {} : { query }),
     ...(cookie === '' ? {} : { cookie }),
     ...(keep ? { keep } : {}),
@@ -164,6 +163,8 @@ export function jwtLogin(
     scopes: {
       ...(named.ids.length === 0 ? {} : { claim, plans: named.plans }),
       ...(byDefault === undefined ? {} : { default: byDefault }),
+      // A token that names a policy gets no other.
+      ...(byDefault === undefined || policyClaim === '' ? {} : { claim, others: 'refuse' }),
     },
     ...(given.skewSeconds > 30 ? { skewSeconds: Math.min(given.skewSeconds, 3_600) } : {}),
     requireExpiry: false,
@@ -185,6 +186,8 @@ function tokenKeys(
   if (text.includes('-----BEGIN')) return [{ pem: text }]
   if (signing !== 'hmac' || text === '') return 'a login by tokens without their keys'
   const secret = allowedName(`${api}-tokens`) || 'tokens'
-  secrets.set(secret, text)
-  return [{ secret }]
+  // A secret may have any bytes.
+  const isText = /^[ -~]+$/.test(fromBase64(source.text) ?? '')
+  secrets.set(secret, isText ? (fromBase64(source.text) ?? '') : source.text)
+  return [isText ? { secret } : { secret, encoding: 'base64' }]
 }

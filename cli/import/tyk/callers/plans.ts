@@ -1,15 +1,10 @@
-import {
-  PRIORITY_MAX,
-  QUOTA_PERIOD_MS_MAX,
-  QUOTA_PERIOD_MS_MIN,
-} from '../../../../shared/limits/limits.ts'
+import { QUOTA_PERIOD_MS_MAX, QUOTA_PERIOD_MS_MIN } from '../../../../shared/limits/limits.ts'
 import type { AccessRule } from '../../../../shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '../../../../shared/definitions/consumers/plan.ts'
 import type { QuotaSpec } from '../../../../shared/definitions/consumers/quota.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { MadeApi } from '../api.ts'
-import { isLimit, limitOf } from '../common-plugins.ts'
-import { REFUSE } from '../routes/routes.ts'
+import { COUNT_MAX, isLimit, limitOf, REFUSE } from '../common-plugins.ts'
 import type { EndpointPath } from '../routes/endpoint-path.ts'
 import type { Field } from '../field.ts'
 import { idOf } from './policies.ts'
@@ -31,7 +26,14 @@ export function accessOf(rights: Field, made: MadeApis): PlanSpec['access'] {
 /** For Plans that give access to nothing. */
 export const NOTHING = [{ api: 'no-api' }] as const
 
+/** Returns a part of an access right that refuses requests and has no counterpart: limits of endpoints, and rules for GraphQL. */
+export function lostPartOf(right: Field): Field | undefined {
+  const names = ['endpoints', 'restricted_types', 'allowed_types', 'field_access_rights']
+  return names.map((name) => right.at(name)).find(({ isEmpty }) => !isEmpty)
+}
+
 function rulesFor(id: string, right: Field, { apis, pathFor }: MadeApis): readonly AccessRule[] {
+  if (lostPartOf(right) !== undefined) return []
   const versions = right.at('versions').texts
   const served = apis.filter(
     (api) => api.id === id && (api.version === '' || versions.includes(api.version)),
@@ -46,8 +48,8 @@ function rulesFor(id: string, right: Field, { apis, pathFor }: MadeApis): readon
           ? route.path
           : [],
       )
-      const methods = each.at('methods').texts
-      if (paths.length === 0 || methods.length === 0) return []
+      const methods = each.at('methods').texts.filter((method) => /^[A-Z]+$/.test(method))
+      if (!path.isReadable || paths.length === 0 || methods.length === 0) return []
       return [{ api: definition.name, routes: [...new Set(paths)], methods: [...methods] }]
     }),
   )
@@ -61,6 +63,8 @@ export type LimitOptions = {
   readonly callerClaim: string | null
   /** Several policies may meet, and the highest limit counts. So "no limit" must be said. */
   readonly isRanked: boolean
+  /** The source is a key without policies. Its limits for single APIs count without further ado. */
+  readonly isOwn?: boolean
 }
 
 /** Returns the limits and quotas of a policy or key, for all APIs together or for single ones. */
@@ -71,12 +75,15 @@ export function allowanceOf(source: Field, options: LimitOptions, { apis }: Made
     rate: !isPartitioned || partitions.at('rate_limit').isOn,
     quota: !isPartitioned || partitions.at('quota').isOn,
   }
-  if (!partitions.at('per_api').isOn) return oneAllowance(source, '', { ...options, ...parts })
-  const all = source.at('access_rights').members.map(([key, right]): Allowance => {
+  const rights = source.at('access_rights').members
+  const hasOwn = options.isOwn === true && rights.some(([, right]) => !right.at('limit').isEmpty)
+  const isPerApi = hasOwn || partitions.at('per_api').isOn
+  if (!isPerApi) return oneAllowance(source, '', { ...options, ...parts })
+  const all = rights.map(([key, right]): Allowance => {
     const id = idOf(key, right)
     const only = apis.flatMap((api) => (api.id === id ? { api: api.definition.name } : []))
     const limit = right.at('limit')
-    const own = oneAllowance(limit.isEmpty ? source : limit, `-${allowedName(id)}`, {
+    const own = oneAllowance(limit.isEmpty ? source : limit, `-${allowedName(id.slice(0, 50))}`, {
       ...options,
       rate: true,
       quota: true,
@@ -121,7 +128,7 @@ function oneAllowance(
   const most = source.at('quota_max').number
   const quota: QuotaSpec = {
     name: `quota${suffix}`,
-    limit: most,
+    limit: Math.min(most, COUNT_MAX),
     ...periodOf(source.at('quota_renewal_rate').number),
   }
   const quotas = hasQuota && most > 0 && callerClaim === null ? [quota] : []
@@ -137,10 +144,9 @@ function periodOf(seconds: number): Pick<QuotaSpec, 'everyMs' | 'period'> {
   return { everyMs: Math.min(QUOTA_PERIOD_MS_MAX, Math.max(QUOTA_PERIOD_MS_MIN, seconds * 1_000)) }
 }
 
-/** Of several policies, the highest rate counts. Returns a priority that says the same. */
-export function priorityOf(source: Field): number {
+/** Returns the requests a second. Of several policies the highest counts: -1 is the highest, and 0 says nothing. */
+export function rateOf(source: Field): number {
   const [rate, per] = [source.at('rate').number, source.at('per').number]
-  return isLimit(rate, per)
-    ? Math.min(PRIORITY_MAX - 1, Math.ceil((rate / per) * 60))
-    : PRIORITY_MAX
+  if (rate < 0) return Infinity
+  return isLimit(rate, per) ? rate / per : 0
 }

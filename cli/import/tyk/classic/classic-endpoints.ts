@@ -1,10 +1,14 @@
+import { isObject, type Members } from '../../../../shared/openapi/json.ts'
 import type { Context } from '../context.ts'
-import { cacheFor, isLimit, limitOf, secondsOf } from '../common-plugins.ts'
+import { secondsOf } from '../common-plugins.ts'
 import {
   breakerEffect,
+  cacheEffect,
   fromBase64,
+  limitEffect,
   replyEffect,
   sizeEffect,
+  templateFile,
   transformEffect,
   validateEffect,
 } from '../effects.ts'
@@ -21,7 +25,9 @@ export type EndpointPlace = RewritePlace & {
   /** How long responses are stored. 0: there is no cache. */
   readonly cacheSeconds: number
   /** Tyk changes responses only with a processor for it. */
-  readonly processors: ReadonlySet<string>
+  readonly processors: ReadonlyMap<string, Field>
+  /** Requests share a stored response only if these headers are equal. */
+  readonly cacheHeaders: readonly string[]
 }
 
 /** Makes the effect of an entry, or null if it does nothing here. */
@@ -31,6 +37,7 @@ type Reader = (entry: Field, place: EndpointPlace) => Effect | null
 const LISTS: Readonly<Record<string, Reader>> = {
   url_rewrites: (entry, place) => {
     const given = {
+      endpoint: entry.at('path').text,
       pattern: entry.at('match_pattern').text,
       to: entry.at('rewrite_to'),
       triggers: entry.at('triggers').items.map(triggerOf),
@@ -44,10 +51,14 @@ const LISTS: Readonly<Record<string, Reader>> = {
   },
   transform_headers: (entry, { context }) => headersEffect('request', entry, context),
   transform_response_headers: (entry, { context, processors }) =>
-    processors.has('header_injector') ? headersEffect('response', entry, context) : null,
+    processors.has('header_injector')
+      ? headersEffect('response', entry, context)
+      : noteProcessor(entry, 'header_injector', context),
   transform: (entry, place) => bodyEffect('request', entry, place),
   transform_response: (entry, place) =>
-    place.processors.has('response_body_transform') ? bodyEffect('response', entry, place) : null,
+    place.processors.has('response_body_transform')
+      ? bodyEffect('response', entry, place)
+      : noteProcessor(entry, 'response_body_transform', place.context),
   size_limits: (entry) => {
     const bytes = entry.at('size_limit').number
     return bytes > 0 ? sizeEffect(bytes) : null
@@ -55,13 +66,10 @@ const LISTS: Readonly<Record<string, Reader>> = {
   validate_json: (entry, { context }) => {
     const inBase64 = fromBase64(entry.at('schema_b64').text)
     const schema = entry.at('schema').isEmpty ? parsed(inBase64) : entry.at('schema').value
-    const body = schema !== null && typeof schema === 'object' ? { ...schema } : {}
-    Reflect.deleteProperty(body, '$schema')
-    return validateEffect({ body }, entry, context)
+    return validateEffect({ body: isObject(schema) ? newerSchema(schema) : {} }, entry, context)
   },
   hard_timeouts: (entry) => {
-    const timeout = entry.at('timeout')
-    const seconds = timeout.number || secondsOf(timeout.text)
+    const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at('timeout'))
     return seconds > 0 ? { type: 'timeout', requestMs: Math.round(seconds * 1_000) } : null
   },
   circuit_breakers: (entry) =>
@@ -70,14 +78,9 @@ const LISTS: Readonly<Record<string, Reader>> = {
       entry.at('samples').number,
       entry.at('return_to_service_after').number,
     ),
-  advance_cache_config: (entry, { cacheSeconds }) =>
-    cacheSeconds > 0 ? cacheEffect(entry.at('timeout').number || cacheSeconds) : null,
-  rate_limit: (entry) => {
-    const [rate, per] = [entry.at('rate').number, entry.at('per').number]
-    if (!isLimit(rate, per)) return null
-    const limits = [{ ...limitOf('endpoint', rate, per), by: 'route' as const }]
-    return { type: 'plugins', name: 'rate-limit', plugins: { 'rate-limit': { limits } } }
-  },
+  advance_cache_config: (entry, place) =>
+    place.cacheSeconds > 0 ? cacheEffect(entry.at('timeout').number, place) : null,
+  rate_limit: (entry) => limitEffect(entry.at('rate').number, entry.at('per').number),
   mock_response: (entry, { context }) => {
     const headers = entry.at('headers').members.map(([name, { text }]) => [name, text] as const)
     const given = { status: entry.at('code').number, body: entry.at('body').text, headers }
@@ -122,7 +125,7 @@ export function classicEndpoints(version: Field, place: EndpointPlace): readonly
   )
   const cached = lists.at('cache').items.flatMap((field): readonly Endpoint[] => {
     if (place.cacheSeconds === 0 || field.text === '') return []
-    const effect = cacheEffect(place.cacheSeconds)
+    const effect = cacheEffect(0, place)
     return [{ path: pathOf(field, field.text), method: null, field, effect }]
   })
   return [...endpoints, ...others, ...cached]
@@ -170,13 +173,33 @@ function bodyEffect(
   const data = entry.at('template_data')
   const source = data.at('template_source').text
   const isFile = data.at('template_mode').text === 'file'
-  const template = isFile ? (context.input.read(source) ?? null) : fromBase64(source)
+  const template = isFile ? templateFile(source, context) : fromBase64(source)
   const isXml = data.at('input_type').text === 'xml'
   return transformEffect(part, { template, isXml }, { field: entry, context })
 }
 
-function cacheEffect(seconds: number): Effect {
-  return { type: 'plugins', name: 'cache', plugins: cacheFor(seconds) }
+/** Says that changes of responses do nothing without their processor. */
+export function noteProcessor({ place }: Field, name: string, { report }: Context): null {
+  report.note(
+    `${place}: Tyk up to 5.2 changes responses only with ${name} in response_processors, and so does the import`,
+  )
+  return null
+}
+
+/** Returns a schema of draft 4, which most definitions have, in the words of today's JSON Schema. */
+function newerSchema({ $schema: _version, ...schema }: Members): Members {
+  const newer = (value: unknown): unknown => {
+    if (Array.isArray(value)) return value.map(newer)
+    return isObject(value) ? newerSchema(value) : value
+  }
+  const members = Object.entries(schema).flatMap(([name, value]): [string, unknown][] => {
+    if (name === 'id' && typeof value === 'string') return []
+    if (['enum', 'const', 'default'].includes(name)) return [[name, value]]
+    const bound = { exclusiveMinimum: 'minimum', exclusiveMaximum: 'maximum' }[name]
+    if (bound === undefined || typeof value !== 'boolean') return [[name, newer(value)]]
+    return value ? [[name, schema[bound]]] : []
+  })
+  return Object.fromEntries(members)
 }
 
 function parsed(json: string | null): unknown {

@@ -27,13 +27,24 @@ const KNOWN = new Set(
   use_mutual_tls_auth use_oauth2 use_openid use_standard_auth user_group_owners user_owners
   version_data version_definition versions
   `
+    .toLowerCase()
     .trim()
     .split(/\s+/),
 )
 
-/** Returns members that say something and that nobody here knows. They may have refused requests. */
-export function unknownFields(definition: Field): readonly Field[] {
-  return definition.members.flatMap(([name, field]) =>
-    KNOWN.has(name) || field.isEmpty ? [] : field,
-  )
+/** Names that sound like protection. A newer Tyk may know them. */
+const PROTECTING =
+  /^(use|enable|require)_|auth|jwt|secur|cert|sign|access|_ips?$|^ip_|valid|plugin/i
+
+/** Members of versions and of `proxy`. People put them at the top, where Tyk does not read them. */
+const MISPLACED = /^use_extended_paths$|^enable_(load_balancing|cache|cors)$|^auth_header_name$/
+
+/** Returns members that say something and that nobody here knows. Tyk ignores those that it does not know either. */
+export function unknownFields(
+  definition: Field,
+): readonly { readonly name: string; readonly field: Field; readonly mayRefuse: boolean }[] {
+  return definition.members.flatMap(([name, field]) => {
+    if (KNOWN.has(name.toLowerCase()) || /^[_$]/.test(name) || field.isEmpty) return []
+    return { name, field, mayRefuse: PROTECTING.test(name) && !MISPLACED.test(name) }
+  })
 }

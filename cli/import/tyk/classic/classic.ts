@@ -1,5 +1,5 @@
 import { addressLists, cacheFor, corsOf, isLimit, limitOf } from '../common-plugins.ts'
-import { classicEndpoints, type EndpointPlace } from './classic-endpoints.ts'
+import { classicEndpoints, noteProcessor, type EndpointPlace } from './classic-endpoints.ts'
 import { unknownFields } from './classic-fields.ts'
 import { classicLogin } from './classic-login.ts'
 import type { Context } from '../context.ts'
@@ -29,7 +29,7 @@ export function classicApi(field: Field, context: Context): TykApi {
     host: field.at('domain_disabled').isOn ? '' : field.at('domain').text,
     target: typeof target === 'string' ? NOWHERE : target,
     login: typeof login === 'string' ? NO_LOGIN : login,
-    plugins: commonPlugins(field),
+    plugins: commonPlugins(field, login, context),
     reading: context.settings.reading,
   }
   const cache = field.at('cache_options')
@@ -42,7 +42,10 @@ export function classicApi(field: Field, context: Context): TykApi {
     reading: context.settings.reading,
     context,
     cacheSeconds: cache.at('enable_cache').isOn ? cache.at('cache_timeout').number || 60 : 0,
-    processors: new Set(field.at('response_processors').items.map((each) => each.at('name').text)),
+    cacheHeaders: cache.at('cache_by_headers').texts,
+    processors: new Map(
+      field.at('response_processors').items.map((each) => [each.at('name').text, each]),
+    ),
   }
   const { versions, choice } = versionsOf(field, place)
   return { ...api, versions, choice, refusals }
@@ -95,8 +98,11 @@ function pluginsThatMayRefuse(field: Field, { report }: Context): string[] {
 }
 
 function unknown(field: Field, { report }: Context): readonly string[] {
-  return unknownFields(field).map((each) => {
-    const name = each.place.replace(/^.*[#.]/, '')
+  return unknownFields(field).flatMap(({ name, field: each, mayRefuse }) => {
+    if (!mayRefuse) {
+      report.note(`${each.place}: Tyk has no such member here, so the import ignores it`)
+      return []
+    }
     report.lost(
       each,
       `${name} is unknown here, and may have refused requests. The API responds with 503`,
@@ -125,7 +131,16 @@ function reportOthers(field: Field, { report }: Context): void {
   if (graphql.at('enabled').isOn && graphql.at('execution_mode').text !== 'proxyOnly') {
     report.lost(graphql, 'GraphQL is passed on, and not executed')
   }
+  if (!field.at('uptime_tests', 'check_list').isEmpty) {
+    report.note(
+      `${field.at('uptime_tests').place}: write \`health\` of the upstream for these tests`,
+    )
+  }
   for (const [name, version] of field.at('version_data', 'versions').members) {
+    for (const list of ['transform_jq', 'transform_jq_response', 'persist_graphql']) {
+      if (!version.at('use_extended_paths').isOn) break
+      lost(version.at('extended_paths', list), 'bodies pass as they are: see the plugin transform')
+    }
     if (version.at('use_extended_paths').isOn || version.at('extended_paths').isEmpty) continue
     report.note(
       `${version.place}: Tyk ignores extended_paths of version ${name} without use_extended_paths, and so does the import`,
@@ -160,16 +175,20 @@ function targetTraits(proxy: Field): Pick<GivenTargets, 'keepsHost' | 'isUnverif
 /** Returns the target, or reports why there is none. */
 export function reportedTarget(field: Field, given: GivenTargets, report: Report): Target | string {
   const target = targetOf(given)
+  if (given.urls.some(({ url }) => /\?.|\/\/[^/]*@/.test(url))) {
+    report.lost(field, 'the query or password of the address: see `rewrite.query` and `headers`')
+  }
   if (typeof target !== 'string') return target
   report.lost(field, `${target}. The API responds with 503 until it has a target`)
   return 'the target'
 }
 
-function commonPlugins(field: Field): Plugins {
+function commonPlugins(field: Field, login: Login | string, { report }: Context): Plugins {
   const limit = field.at('global_rate_limit')
   const [rate, per] = [limit.at('rate').number, limit.at('per').number]
   const isLimited = !limit.at('disabled').isOn && isLimit(rate, per)
   const limits = [{ ...limitOf('api', rate, per), by: 'api' as const }]
+  const hasCallers = typeof login !== 'string' && login.type !== 'none'
   const hasLists = !field.at('ip_access_control_disabled').isOn
   const allowed = hasLists && field.at('enable_ip_whitelisting').isOn
   const blocked = hasLists && field.at('enable_ip_blacklisting').isOn
@@ -179,10 +198,14 @@ function commonPlugins(field: Field): Plugins {
     ...addressLists(
       allowed ? field.at('allowed_ips') : null,
       blocked ? field.at('blacklisted_ips') : null,
+      report,
     ),
-    ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name)) : {}),
+    ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name), report) : {}),
     ...(isLimited ? { 'rate-limit': { limits } } : {}),
-    ...(isCached ? cacheFor(cache.at('cache_timeout').number || 60) : {}),
+    ...(isCached
+      ? cacheFor(cache.at('cache_timeout').number || 60, cache.at('cache_by_headers').texts)
+      : {}),
+    ...(hasCallers && field.at('disable_quota').isOn ? { quota: { cost: 0 } } : {}),
   }
 }
 
@@ -193,10 +216,13 @@ function versionsOf(
   const data = field.at('version_data')
   const all = data.at('versions').members
   const versions = all.map(([name, version]) => versionOf(name, version, place))
-  const isVersioned = data.at('not_versioned').value === false && all.length > 0
+  const unversioned = data.at('not_versioned').value
+  const isVersioned = unversioned === undefined ? all.length > 1 : !unversioned && all.length > 0
   if (!isVersioned) {
-    const [only] = versions
-    return { versions: [only === undefined ? PLAIN : { ...only, name: '' }], choice: null }
+    // Then Tyk does not look at `expires` of the version.
+    const only = versions[0] ?? versionOf('', data.at('versions', 'Default'), place)
+    const endsAt = endOf(field.at('expiration').text)
+    return { versions: [{ ...only, name: '', endsAt }], choice: null }
   }
   const definition = field.at('definition')
   const location = definition.at('location').text
@@ -210,10 +236,8 @@ function versionsOf(
   return { versions, choice }
 }
 
-const PLAIN: TykVersion = { name: '', endsAt: null, target: null, plugins: {}, endpoints: [] }
-
 function versionOf(name: string, version: Field, place: VersionPlace): TykVersion {
-  const { context, processors } = place
+  const { context } = place
   const override = version.at('override_target')
   const urls = [{ url: override.text, weight: 1 }]
   const target =
@@ -233,14 +257,8 @@ function versionOf(name: string, version: Field, place: VersionPlace): TykVersio
     const request = headerEdits(given, context)
     if (request !== null) plugins = withPlugins(plugins, { headers: { request } })
   }
-  if (!version.at('global_response_headers_disabled').isOn && processors.has('header_injector')) {
-    const given = {
-      set: version.at('global_response_headers').members,
-      remove: version.at('global_response_headers_remove').items,
-    }
-    const response = headerEdits(given, context)
-    if (response !== null) plugins = withPlugins(plugins, { headers: { response } })
-  }
+  const response = responseEdits(version, place)
+  if (response !== null) plugins = withPlugins(plugins, { headers: { response } })
   const size = sizeMax > 0 ? sizeEffect(sizeMax) : null
   if (size?.type === 'plugins') plugins = withPlugins(plugins, size.plugins)
   const own = target === null || typeof target === 'string' ? null : target
@@ -251,6 +269,26 @@ function versionOf(name: string, version: Field, place: VersionPlace): TykVersio
     plugins,
     endpoints: classicEndpoints(version, { ...place, targetPath: own?.path ?? place.targetPath }),
   }
+}
+
+/** Returns the edits of all responses: those of the version, and those in the options of the processor. */
+function responseEdits(version: Field, place: VersionPlace): ReturnType<typeof headerEdits> {
+  const isOn = !version.at('global_response_headers_disabled').isOn
+  const options = place.processors.get('header_injector')?.at('options')
+  const own = [
+    version.at('global_response_headers'),
+    version.at('global_response_headers_remove'),
+  ] as const
+  const [set, remove] = isOn ? [own[0].members, own[1].items] : [[], []]
+  if (options === undefined) {
+    if (set.length + remove.length > 0) noteProcessor(version, 'header_injector', place.context)
+    return null
+  }
+  const given = {
+    set: [...set, ...options.at('add_headers').members],
+    remove: [...remove, ...options.at('remove_headers').items],
+  }
+  return headerEdits(given, place.context)
 }
 
 /** Reads `2026-01-31 00:00`. Null: the version does not end. */

@@ -1,10 +1,14 @@
-import { cacheFor, isLimit, limitOf, secondsOf } from '../common-plugins.ts'
+import { stringify } from 'yaml'
+import { secondsOf } from '../common-plugins.ts'
 import type { Context } from '../context.ts'
 import {
   breakerEffect,
+  cacheEffect,
   fromBase64,
+  limitEffect,
   replyEffect,
   sizeEffect,
+  templateFile,
   transformEffect,
   validateEffect,
 } from '../effects.ts'
@@ -13,7 +17,7 @@ import type { EndpointPlace } from '../classic/classic-endpoints.ts'
 import type { Field } from '../field.ts'
 import { headerEdits } from '../headers.ts'
 import type { Effect, Endpoint } from '../model.ts'
-import { validateOptions, type Operation } from './oas-validate.ts'
+import { documentFor, validateOptions, type Operation } from './oas-validate.ts'
 import { urlRewrites, type GivenTrigger } from '../routes/url-rewrite.ts'
 
 type Reader = (entry: Field, place: EndpointPlace, operation: Operation) => Effect | null
@@ -31,8 +35,9 @@ const READERS: Readonly<Record<string, Reader>> = {
   transformResponseHeaders: (entry, { context }) => oasHeaders('response', entry, context),
   transformRequestBody: (entry, { context }) => oasBody('request', entry, context),
   transformResponseBody: (entry, { context }) => oasBody('response', entry, context),
-  urlRewrite: (entry, place) => {
+  urlRewrite: (entry, place, { path }) => {
     const given = {
+      endpoint: path,
       pattern: entry.at('pattern').text,
       to: entry.at('rewriteTo'),
       triggers: entry.at('triggers').items.map(triggerOf),
@@ -40,17 +45,17 @@ const READERS: Readonly<Record<string, Reader>> = {
     const rewrites = urlRewrites(given, place, place.context)
     return rewrites.length === 0 ? null : { type: 'rewrite', rewrites }
   },
-  cache: (entry, { cacheSeconds }) => {
-    const seconds = entry.at('timeout').number || cacheSeconds
-    return seconds > 0 ? { type: 'plugins', name: 'cache', plugins: cacheFor(seconds) } : null
+  cache: (entry, place) => {
+    const seconds = entry.at('timeout').number
+    return seconds + place.cacheSeconds > 0 ? cacheEffect(seconds, place) : null
   },
   enforceTimeout: (entry) => {
-    const seconds = entry.at('value').number
+    const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at('value'))
     return seconds > 0 ? { type: 'timeout', requestMs: Math.round(seconds * 1_000) } : null
   },
   validateRequest: (entry, { context, listenPath }, operation) =>
     validateEffect(validateOptions(operation, listenPath), entry, context),
-  mockResponse: (entry, { context }, operation) => mockEffect(entry, operation, context),
+  mockResponse: (entry, place, operation) => mockEffect(entry, operation, place),
   circuitBreaker: (entry) =>
     breakerEffect(
       entry.at('threshold').number,
@@ -61,12 +66,7 @@ const READERS: Readonly<Record<string, Reader>> = {
     const bytes = entry.at('value').number
     return bytes > 0 ? sizeEffect(bytes) : null
   },
-  rateLimit: (entry) => {
-    const [rate, per] = [entry.at('rate').number, secondsOf(entry.at('per').text)]
-    if (!isLimit(rate, per)) return null
-    const limits = [{ ...limitOf('endpoint', rate, per), by: 'route' as const }]
-    return { type: 'plugins', name: 'rate-limit', plugins: { 'rate-limit': { limits } } }
-  },
+  rateLimit: (entry) => limitEffect(entry.at('rate').number, secondsOf(entry.at('per'))),
 }
 
 /** Members of an operation that do nothing to requests. */
@@ -123,16 +123,21 @@ export function oasHeaders(
   entry: Field,
   context: Context,
 ): Effect | null {
-  const set = entry.at('add').items.map((each) => [each.at('name').text, each.at('value')] as const)
+  const set = pairsIn(entry.at('add'))
   const edits = headerEdits({ set, remove: entry.at('remove').items }, context)
   if (edits === null) return null
   return { type: 'plugins', name: `headers-${part}`, plugins: { headers: { [part]: edits } } }
 }
 
+/** Headers are a list of names and values. Early versions of Tyk have an object. */
+function pairsIn(headers: Field): readonly (readonly [string, Field])[] {
+  const listed = headers.items.map((each) => [each.at('name').text, each.at('value')] as const)
+  return [...listed, ...headers.members]
+}
+
 function oasBody(part: 'request' | 'response', field: Field, context: Context): Effect | null {
   const body = field.at('body').text
-  const template =
-    body === '' ? (context.input.read(field.at('path').text) ?? null) : fromBase64(body)
+  const template = body === '' ? templateFile(field.at('path').text, context) : fromBase64(body)
   return transformEffect(
     part,
     { template, isXml: field.at('format').text === 'xml' },
@@ -140,19 +145,30 @@ function oasBody(part: 'request' | 'response', field: Field, context: Context): 
   )
 }
 
-function mockEffect(entry: Field, operation: Operation, context: Context): Effect {
+function mockEffect(
+  entry: Field,
+  operation: Operation,
+  { context, listenPath }: EndpointPlace,
+): Effect {
   const examples = entry.at('fromOASExamples')
   const given = examples.at('enabled').isOn ? exampleOf(examples, operation) : null
-  const headers = entry
-    .at('headers')
-    .items.map((each) => [each.at('name').text, each.at('value').text] as const)
+  if (given === null && examples.at('enabled').isOn) {
+    // The plugin makes an example from the schema, as Tyk does.
+    const { document, path, method } = operation
+    const code = String(examples.at('code').number || 200)
+    const response = document.at('paths', path, method.toLowerCase(), 'responses', code).value
+    const responses = { [code]: response ?? { description: 'Any' } }
+    const openapi = stringify(documentFor(operation, listenPath, { responses }))
+    return { type: 'reply', isOpen: false, reply: { openapi } }
+  }
+  const headers = pairsIn(entry.at('headers')).map(([name, { text }]) => [name, text] as const)
   const fixed = { status: entry.at('code').number || 200, body: entry.at('body').text, headers }
   return replyEffect({ ...(given ?? fixed), isOpen: false }, entry, context)
 }
 
 type Example = Pick<Parameters<typeof replyEffect>[0], 'status' | 'body' | 'headers'>
 
-/** Returns the response that the document has as an example. */
+/** Returns the response that the document has as an example. Null: none is written out. */
 function exampleOf(wanted: Field, { path, method, document }: Operation): Example | null {
   const responses = document.at('paths', path, method.toLowerCase(), 'responses')
   const code = String(wanted.at('code').number || 200)
@@ -163,7 +179,8 @@ function exampleOf(wanted: Field, { path, method, document }: Operation): Exampl
   const first = media.at('examples').members[0]?.[1].at('value')
   const found = [named, media.at('example'), first, media.at('schema', 'example')]
   const value = found.find((each) => each?.value !== undefined)?.value
-  const body = value === undefined ? '' : typeof value === 'string' ? value : JSON.stringify(value)
+  if (value === undefined) return null
+  const body = typeof value === 'string' ? value : JSON.stringify(value)
   return { status: Number(code), body, headers: [['Content-Type', type]] }
 }
 

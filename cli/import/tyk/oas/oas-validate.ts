@@ -14,10 +14,8 @@ type Validate = Exclude<Plugins['validate'], false | undefined>
  * Returns a check of requests to an operation. A single schema for a JSON body stands in the definition as it is. For all else,
  * the definition gets a document with this operation alone.
  */
-export function validateOptions(
-  { path, method, document }: Operation,
-  listenPath: string,
-): Validate {
+export function validateOptions(given: Operation, listenPath: string): Validate {
+  const { path, method, document } = given
   const item = document.at('paths', path)
   const operation = item.at(method.toLowerCase())
   const { parameters, requestBody } = {
@@ -36,20 +34,25 @@ export function validateOptions(
     )
   if (isPlain && schema.members.length > 0)
     return { body: Object.fromEntries(schemaMembers(schema)) }
-  const paths = {
-    [path]: {
-      parameters: item.at('parameters').value,
-      [method.toLowerCase()]: {
-        parameters: parameters.value,
-        requestBody: requestBody.value,
-        responses: { default: { description: 'Any' } },
-      },
-    },
+  const part = {
+    parameters: parameters.value,
+    requestBody: requestBody.value,
+    responses: { default: { description: 'Any' } },
   }
+  return { openapi: JSON.stringify(documentFor(given, listenPath, part)) }
+}
+
+/** Returns a document with one operation, of which it has only `part`. */
+export function documentFor(
+  { path, method, document }: Operation,
+  listenPath: string,
+  part: object,
+): object {
+  const parameters = document.at('paths', path, 'parameters').value
+  const paths = { [path]: { parameters, [method.toLowerCase()]: part } }
   const [openapi, info] = [document.at('openapi').value, document.at('info').value]
   const components = componentsFor(paths, document.at('components'))
-  const part = { openapi, info, servers: [{ url: listenPath }], paths, ...components }
-  return { openapi: JSON.stringify(part) }
+  return { openapi, info, servers: [{ url: listenPath }], paths, ...components }
 }
 
 /** Returns the components that a part of a document refers to, directly or through others. */

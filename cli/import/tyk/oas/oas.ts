@@ -39,7 +39,8 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     reading: { ...reading, ignoresCase },
     context,
     cacheSeconds: cache.at('enabled').isOn ? cache.at('timeout').number || 60 : 0,
-    processors: new Set(),
+    cacheHeaders: cache.at('cacheByHeaders').texts,
+    processors: new Map(),
   }
   const version: TykVersion = {
     name: '',
@@ -57,7 +58,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     host:
       server.at('customDomain', 'enabled').value === false
         ? ''
-        : server.at('customDomain', 'name').text,
+        : server.at('customDomain', 'name').text || server.at('customDomain').text,
     target: found,
     login: typeof login === 'string' ? NO_LOGIN : login,
     plugins: commonPlugins(tyk, context),
@@ -153,7 +154,7 @@ function commonPlugins(tyk: Field, context: Context): Plugins {
   const access = tyk.at('server', 'ipAccessControl')
   const hasLists = access.at('enabled').isOn
   const limit = tyk.at('upstream', 'rateLimit')
-  const [rate, per] = [limit.at('rate').number, secondsOf(limit.at('per').text)]
+  const [rate, per] = [limit.at('rate').number, secondsOf(limit.at('per'))]
   const limits = [{ ...limitOf('api', rate, per), by: 'api' as const }]
   const cache = global.at('cache')
   const cors = global.at('cors')
@@ -172,10 +173,16 @@ function commonPlugins(tyk: Field, context: Context): Plugins {
   ]
   const isCached = cache.at('enabled').isOn && cache.at('cacheAllSafeRequests').isOn
   const plugins: Plugins = {
-    ...addressLists(hasLists ? access.at('allow') : null, hasLists ? access.at('block') : null),
-    ...(isOn('cors') ? corsOf((name) => cors.at(camelCase(name))) : {}),
+    ...addressLists(
+      hasLists ? access.at('allow') : null,
+      hasLists ? access.at('block') : null,
+      context.report,
+    ),
+    ...(isOn('cors') ? corsOf((name) => cors.at(camelCase(name)), context.report) : {}),
     ...(limit.at('enabled').isOn && isLimit(rate, per) ? { 'rate-limit': { limits } } : {}),
-    ...(isCached ? cacheFor(cache.at('timeout').number || 60) : {}),
+    ...(isCached
+      ? cacheFor(cache.at('timeout').number || 60, cache.at('cacheByHeaders').texts)
+      : {}),
   }
   return effects.reduce<Plugins>(
     (all, effect) => (effect?.type === 'plugins' ? withPlugins(all, effect.plugins) : all),

@@ -10,12 +10,17 @@ import { expressionOfSegments, type Region } from './region.ts'
  * `/x/lines/old` in the region `/x/lines`.
  */
 export function blockedPaths(
-  { segments: wanted, isAnchored, isEnded }: EndpointPath,
+  { segments: wanted, isAnchored, isEnded, ignoresCase }: EndpointPath,
   region: Region,
   listen: Region,
 ): readonly string[] {
   const end = isEnded ? '$' : ''
   const found = new Set<string>()
+  // The expression as Tyk reads it: a dot is any character.
+  const sourceOf = (segments: readonly Segment[]): string => {
+    const source = segments.map((segment) => `/${segment.source}`).join('')
+    return ignoresCase ? `(?i:${source})` : source
+  }
   const starts = isAnchored ? [0, listen.segments.length] : region.segments.keys()
   const last = isEnded ? -1 : wanted.length - 1
   const walk = (front: readonly Segment[], at: number, isNarrower: boolean): void => {
@@ -49,11 +54,6 @@ export function blockedPaths(
     found.add(`^${expressionOfSegments(region.segments)}${between}${sourceOf(wanted)}${end}`)
   }
   return [...found]
-}
-
-/** The expression as Tyk reads it: a dot is any character. */
-function sourceOf(segments: readonly Segment[]): string {
-  return segments.map(({ source }) => `/${source}`).join('')
 }
 
 /** Returns a segment for texts that fit both, or a wider one. Null: there are none. */

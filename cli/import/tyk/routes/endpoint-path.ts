@@ -29,12 +29,15 @@ const ANY_SEGMENT = '[^/]+'
 export class EndpointPath {
   readonly source: string
   readonly segments: readonly Segment[]
+  /** The same as people mean it: `health` is `/health`, although Tyk also finds it in `/ill-health`. */
+  readonly meant: readonly Segment[]
   /** Whether it begins with `^`. */
   readonly isAnchored: boolean
   /** Whether it ends with `$`. */
   readonly isEnded: boolean
   /** Whether it ends with a slash and anything: `/files/.*`. The last segment is empty then. */
   readonly hasTail: boolean
+  readonly ignoresCase: boolean
   /** Removes the listen path from the path of a request. */
   readonly #strip: (path: string) => string
   readonly #search: Regex | null
@@ -49,14 +52,21 @@ export class EndpointPath {
     const body = isEnded ? withoutStart.slice(0, -1) : withoutStart
     const front = body.replace(/(?:\(\.\*\??\)|\.\*\??)$/, '')
     this.source = source
+    this.ignoresCase = reading.ignoresCase
     this.isAnchored = prepared.startsWith('^')
     this.hasTail = front !== body && front.endsWith('/')
     this.isEnded = isEnded && front === body
     this.segments = segmentsOf(front)
+    const slash = /^\w/.test(prepared) || prepared.startsWith(`(${ANY_SEGMENT})`) ? '/' : ''
+    this.meant = segmentsOf(`${slash}${front}`)
     this.#strip = stripOf(listenPath)
     const flags = reading.ignoresCase ? '(?i)' : ''
     this.#search = regexOf(`${flags}${prepared}`)
-    this.#whole = regexOf(`${flags}^(?:${body})$`)
+    this.#whole = regexOf(`${flags}^(?:${slash}${body})$`)
+  }
+
+  get isReadable(): boolean {
+    return this.#search !== null
   }
 
   /** Whether Tyk finds the endpoint in the path of a request. An expression that nobody can read fits everything. */

@@ -26,9 +26,9 @@ const SAMPLES = [
 /** Returns the regions that begin with the path of an endpoint: the path alone, and what lies below it. */
 export function regionsOf(path: EndpointPath, listen: Region): readonly Region[] {
   const isWhole =
-    path.segments.length > listen.segments.length &&
-    listen.segments.every(({ source }, at) => path.segments[at]?.source === source)
-  const segments = isWhole ? path.segments : [...listen.segments, ...path.segments]
+    path.meant.length > listen.segments.length &&
+    listen.segments.every(({ source }, at) => path.meant[at]?.source === source)
+  const segments = isWhole ? path.meant : [...listen.segments, ...path.meant]
   if (path.hasTail) return [{ segments, end: 'text' }]
   if (path.isEnded) return [{ segments, end: 'alone' }]
   if (segments.length === listen.segments.length) return []

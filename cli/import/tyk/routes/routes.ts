@@ -1,5 +1,6 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'
+import { REFUSE } from '../common-plugins.ts'
 import { blockedPaths } from './blocked-paths.ts'
 import type { Endpoint, Plugins } from '../model.ts'
 import { EndpointPath } from './endpoint-path.ts'
@@ -37,9 +38,6 @@ export type PlacedRoute = {
   /** Stands above it in the YAML. */
   readonly comment?: string
 }
-
-/** Refuses every request with 403, before the login. */
-export const REFUSE = { 'ip-deny': { networks: ['0.0.0.0/0', '::/0'] } } satisfies Plugins
 
 /** Requests to a region that are treated alike. `methods` null: all that no other group has. */
 type Group = { readonly methods: readonly string[] | null; readonly outcome: Outcome }
@@ -185,13 +183,14 @@ function finalSlash(
   base: readonly PlacedRoute[],
 ): readonly PlacedRoute[] {
   const isKept = !target.strips && listen.segments.length > 0
-  if (isKept || target.path === '' || !isLiteral(listen) || !listenPath.endsWith('/')) return []
+  if (isKept || target.path === '' || !isLiteral(listen)) return []
   return base.flatMap(({ route, samples }) => {
     const { plugins, rewrite } = route
     // Refused requests have no target, and a rewritten address is written out.
     if (plugins?.['ip-deny'] !== undefined || rewrite?.prefix === undefined) return []
     const own: RouteSpec = {
       ...route,
+      path: listenPath.replace(/\/?$/, '/'),
       match: 'exact',
       rewrite: { ...rewrite, prefix: target.path },
     }

@@ -8,6 +8,8 @@ import { expressionOfSegments, listenRegion } from './region.ts'
 
 /** A rewrite as both forms of definitions have it. */
 export type GivenRewrite = {
+  /** The path of its endpoint. */
+  readonly endpoint: string
   readonly pattern: string
   readonly to: Field
   readonly triggers: readonly GivenTrigger[]
@@ -37,10 +39,11 @@ export type RewritePlace = {
 
 /** Returns the new addresses for an endpoint. Reports those that have no counterpart. */
 export function urlRewrites(
-  { pattern, to, triggers }: GivenRewrite,
+  { endpoint, pattern: given, to, triggers }: GivenRewrite,
   place: RewritePlace,
   context: Context,
 ): readonly UrlRewrite[] {
+  const pattern = anchored(given, endpoint, place.listenPath)
   const rewrites: UrlRewrite[] = []
   for (const { field, to: other, needsAll, conditions } of triggers) {
     const rewrite = conditions.some(({ isReversed, ...each }) => isReversed || each.in === null)
@@ -50,16 +53,25 @@ export function urlRewrites(
       context.report.lost(field, 'a rewrite with these conditions has no counterpart')
       continue
     }
-    const when = conditions.map((each) => ({
-      [each.in ?? '']: { [each.name]: { regex: each.regex } },
-    }))
-    const cases = needsAll ? [Object.assign({}, ...when) as UrlRewrite['when']] : when
-    for (const each of cases) rewrites.push({ ...rewrite, when: { ...rewrite.when, ...each } })
+    const cases = needsAll ? [conditions] : conditions.map((each) => [each])
+    for (const all of cases) rewrites.push({ ...rewrite, when: withConditions(rewrite.when, all) })
   }
   if (to.text === '') return rewrites
   const usual = oneRewrite(pattern, to, { place, context })
   if (usual === null) context.report.lost(to, 'a rewrite to this address has no counterpart')
   return usual === null ? rewrites : [...rewrites, usual]
+}
+
+function withConditions(
+  when: UrlRewrite['when'],
+  conditions: GivenTrigger['conditions'],
+): UrlRewrite['when'] {
+  const all = { ...when }
+  for (const { in: part, name, regex } of conditions) {
+    if (part !== null)
+      all[part] = { ...all[part], [name]: regex === '' ? { present: true } : { regex } }
+  }
+  return all
 }
 
 /** Null: Raftway cannot say it. */
@@ -69,7 +81,9 @@ function oneRewrite(
   { place, context }: { readonly place: RewritePlace; readonly context: Context },
 ): UrlRewrite | null {
   const [path = '', query] = pattern.split(/\\\?/, 2)
-  const regex = wholePath(path, place.listenPath)
+  // The new address replaces all of the old one, so the expression must match all of it.
+  const isEnded = /(?:\$|\.[*+]|\.[*+]\))$/.test(path)
+  const regex = `${path}${isEnded ? '' : query === undefined ? '.*' : '$'}`
   const compiled = compileRegex(regex)
   if (!compiled.ok) return null
   const parameters = query === undefined ? [] : parametersIn(query)
@@ -80,32 +94,50 @@ function oneRewrite(
   })
   const address = text === undefined ? null : addressOf(text, place)
   if (address === null) return null
+  const remove = droppedParameters(pattern, to.text, parameters)
   const when: RouteSpec['query'] = Object.fromEntries(
     parameters.map((name) => [name, { present: true }]),
   )
   return {
-    rewrite: { regex, to: address.path },
+    rewrite: { regex, to: address.path, ...(remove.length > 0 && { query: { remove } }) },
     when: parameters.length === 0 ? {} : { query: when },
     upstream: address.upstream,
   }
 }
 
 /**
- * The new address replaces all of the old one, so the expression must match all of it. One that begins with a slash is meant to begin
- * behind the listen path, if it does not name that.
+ * Returns the parameters that the target does not get; `*` is all. The new address replaces the query, too. So the query stays only
+ * if the last group takes it along, as `(.*)` does. `captured` are the parameters that the pattern names.
  */
-function wholePath(pattern: string, listenPath: string): string {
-  const listen = expressionOfSegments(listenRegion(listenPath, false).segments)
-  const isWhole = pattern.startsWith(`${listen}/`) || listen === ''
-  const front = pattern.startsWith('^')
-    ? ''
-    : isWhole
-      ? '^'
-      : pattern.startsWith('/')
-        ? `^${listen}`
-        : '^.*?'
-  const end = /(?:\$|\.[*+]|\.[*+]\))$/.test(pattern) ? '' : '.*'
-  return `${front}${pattern}${end}`
+function droppedParameters(pattern: string, to: string, captured: readonly string[]): string[] {
+  const [, group = ''] = /(\((?:[^()\\]|\\.)*\))\??\$?$/.exec(pattern) ?? []
+  const [last, whole] = [compileRegex(`^${group}$`), compileRegex(pattern)]
+  const rests = captured.length > 0 ? ['a&b=1'] : ['a?b=1', '/a?b=1']
+  if (last.ok && rests.some(last.regex.test)) {
+    return whole.ok && to.includes(`$${whole.regex.groupCount}`) ? [...captured] : ['*']
+  }
+  // An expression that must end before the query fits only requests without one.
+  return pattern.endsWith('$') && captured.length === 0 ? [] : ['*']
+}
+
+/**
+ * Tyk searches the pattern anywhere in the address. Returns it from the beginning of the path, with as much fixed text as the listen
+ * path and the endpoint tell. Such an expression gets a route of its own, so other paths keep their usual address.
+ */
+function anchored(given: string, endpoint: string, listenPath: string): string {
+  if (given.startsWith('^')) return given
+  const pattern = /^[A-Za-z]/.test(given) ? `/${given}` : given
+  if (!pattern.startsWith('/')) return `^.*?${pattern}`
+  const expressionOf = (path: string): string =>
+    expressionOfSegments(listenRegion(path, false).segments)
+  const listen = expressionOf(listenPath)
+  // `/(.*)` already fits at the listen path.
+  const isWhole = ['/', '('].some((next) => listen !== '' && pattern.startsWith(`${listen}${next}`))
+  if (isWhole || /^\/\(?\.[*+]/.test(pattern)) return `^${pattern}`
+  const [first = ''] = /^\/[\w-]+/.exec(pattern) ?? []
+  const before = endpoint.slice(0, Math.max(0, `${endpoint}/`.indexOf(`${first}/`)))
+  const between = /^[\w/{}-]*$/.test(before) ? expressionOf(before) : ''
+  return `^${between.startsWith(listen) && listen !== '' ? '' : listen}${between}${pattern}`
 }
 
 /** Returns the names of parameters whose values a pattern captures: `q=([^&]*)&page=(.*)`. */
@@ -123,7 +155,11 @@ function addressOf(
 ): { readonly path: string; readonly upstream: UrlRewrite['upstream'] } | null {
   const [, origin, rest = ''] = /^(https?:\/\/[^/?$]+)(.*)$/.exec(to) ?? []
   if (origin !== undefined) {
-    const upstream = { targets: [{ url: origin }], hostHeader: 'target' }
+    const upstream = {
+      targets: [{ url: origin }],
+      hostHeader: 'target',
+      redirects: 'keep' as const,
+    }
     return URL.canParse(origin) ? { path: rest === '' ? '/' : rest, upstream } : null
   }
   if (/^[a-z]+:\/\//i.test(to)) return null

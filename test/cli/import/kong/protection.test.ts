@@ -1,6 +1,7 @@
 /**
  * Goal: what Kong refused does not reach a target after the import, and what it let pass reaches the same one. Method: random
- * configurations and requests, a small model of Kong, and a real gateway with what was imported.
+ * configurations and requests, a small model of Kong, and a real gateway with what was imported. SEED=N tries
+ * other cases.
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -126,6 +127,6 @@ test('nobody gets further than in Kong, and all others as far', { timeout: 120_0
         )
       expect(differences.filter((difference) => !isRefused(difference))).toEqual([])
     }),
-    { numRuns: 60 },
+    { numRuns: 60, seed: Number(process.env['SEED'] ?? 1) },
   )
 })

@@ -36,7 +36,10 @@ export async function runRequests(
   const definitions = await readDefinitions(yaml, folder)
   const standIns = await StandIns.start(file, folder)
   const trusted = { networks: new Networks([PROXY]), field: 'x-forwarded-for' } as const
-  const worker = await startImpatientWorker({ trusted, guard: standIns.guard }, ...definitions)
+  // The clock begins at a full minute, so no fixed window of a limit ends between the requests.
+  const behindMs = Date.now() % 60_000
+  const parts = { trusted, guard: standIns.guard, epochMs: () => Date.now() - behindMs }
+  const worker = await startImpatientWorker(parts, ...definitions)
   try {
     const differences: Difference[] = []
     for (const [at, sample] of file.requests.entries()) {

@@ -27,7 +27,7 @@ beforeAll(async () => {
   }
   const rights = (id: string): object => ({ [id]: { api_id: id, versions: ['Default'] } })
   const files = {
-    'apps/keyed.json': api('keyed', {}),
+    'apps/keyed.json': api('keyed', { version_data: { not_versioned: true, versions } }),
     'apps/open.json': api('open', {
       use_keyless: true,
       version_data: { not_versioned: true, versions },
@@ -58,6 +58,7 @@ test.each([
   ['/keyed/a', { authorization: OLD }, 401, 'Key has expired, please renew'],
   ['/keyed/a', { authorization: KEY }, 500, 'There was a problem proxying the request'],
   ['/keyed/a', { authorization: KEY }, 429, 'Rate limit exceeded'],
+  ['/keyed/no', {}, 403, 'Requested endpoint is forbidden'],
   ['/open/no', {}, 403, 'Requested endpoint is forbidden'],
   ['/versions/a', { v: 'two' }, 403, 'This API version does not seem to exist'],
   [

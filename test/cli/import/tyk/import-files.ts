@@ -9,6 +9,7 @@ export function importFiles(
 ): readonly DefinitionInput[] {
   const { definitions } = importTyk({
     files: Object.entries(files).map(([name, json]) => ({ name, text: JSON.stringify(json) })),
+    isFolder: true,
     read: () => undefined,
     document: () => undefined,
     env: {},

@@ -1,6 +1,7 @@
 /**
  * Goal: what Tyk refuses, the imported Apis refuse too. Method: random definitions, policies and requests. A small model of Tyk says
  * what it refuses, and a real gateway gets the same request. The model reads paths as Tyk's source does.
+ * SEED=N tries other cases.
  */
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -88,7 +89,7 @@ const anyAsked: fc.Arbitrary<Asked> = fc.record({
   hasKey: fc.boolean(),
 })
 
-test('what Tyk refuses, the gateway refuses', async () => {
+test('what Tyk refuses, the gateway refuses', { timeout: 120_000 }, async () => {
   let [passed, refused] = [0, 0]
   await fc.assert(
     fc.asyncProperty(
@@ -115,10 +116,9 @@ test('what Tyk refuses, the gateway refuses', async () => {
         }
       },
     ),
-    // A loaded machine does fewer.
-    { numRuns: 150, interruptAfterTimeLimit: 15_000 },
+    { numRuns: 150, seed: Number(process.env['SEED'] ?? 1) },
   )
-  // Whoever refuses everything is safe, too.
+  // An import that refuses everything must not pass.
   expect(passed).toBeGreaterThan(refused / 10)
 })
 

@@ -110,8 +110,9 @@ requests:
     target: none
     response: { status: 404 }
   - send: { url: 'http://gw.example/sites/12/search?q=red' }
-    target: { name: sites, url: '/s/find/red?q=red' }
+    target: { name: sites, url: /s/find/red }
     response: { status: 200 }
+    why: the new address replaces the query, too
   - send: { url: 'http://gw.example/sites/12/map/4' }
     target: { name: sites, url: /s/maps/plain/4 }
     response: { status: 200 }

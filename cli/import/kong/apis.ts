@@ -8,8 +8,8 @@ import type { ImportedComment, ImportedDefinition } from '../source.ts'
 import { headerEdits, queryEdits } from './draft.ts'
 import { readable } from './read/placeholders.ts'
 import { textAt } from './read/fields.ts'
-import { rewriteOfEntry, type Entry } from './order.ts'
-import { ANY_PATH, rewriteTo } from './paths.ts'
+import type { Entry } from './order.ts'
+import { ANY_PATH, rewriteOf, rewriteTo } from './paths.ts'
 import { sharePlugins } from './plugin-sets.ts'
 import type { Remarks } from './read/remarks.ts'
 import type { RoutePlan } from './routes.ts'
@@ -101,7 +101,7 @@ function apiOf(
 }
 
 function routeOf(
-  { own, place, plan, methods, headers, priority, ...entry }: Entry,
+  { own, place, plan, methods, headers, priority, origin }: Entry,
   remarks: Remarks,
 ): RouteSpec {
   const { draft } = plan
@@ -113,7 +113,7 @@ function routeOf(
       `the path ${draft.uri.text}, which has other expressions than \`uri_captures\``,
     )
   }
-  const path = ofUri ?? rewriteOfEntry({ own, place, plan, methods, headers, priority, ...entry })
+  const path = ofUri ?? rewriteOf(own, { place, origin }, plan.rule)
   const query = queryEdits(draft.query)
   const rewrite = {
     ...path,

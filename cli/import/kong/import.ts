@@ -31,12 +31,15 @@ export const importKong: ImportSource = (input) => {
     const target = route.service === null ? null : targetOf(route.service, config, remarks)
     return planRoute(route, target, { config, callers, buckets, remarks })
   })
-  const entries = orderedEntries(plans, (hidden, by) =>
-    remarks.lost(
-      hidden.route.place,
-      `it asks for the same requests as ${by.route.place}, which wins`,
-    ),
-  )
+  const entries = orderedEntries(plans, {
+    onHidden: ({ route }, by) =>
+      remarks.lost(route.place, `it asks for the same requests as ${by.route.place}, which wins`),
+    onClosed: ({ route }, other) =>
+      remarks.lost(
+        route.place,
+        `it shares requests with ${other.route.place}; they respond with 503 until the paths differ`,
+      ),
+  })
   const apis = apisOf(entries, remarks)
   const named = namedUpstreams(plans)
   for (const service of config.services) checkService(service, remarks)

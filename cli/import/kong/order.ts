@@ -1,4 +1,6 @@
-import { literalOf, placesOf, rewriteOf, type KongPath, type Place } from './paths.ts'
+import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { below, parseExpression, type Expression } from '../nginx/paths/expression.ts'
+import { literalOf, placesOf, takesWhole, type KongPath, type Place } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
 
 /** One path of a route on one host, as our routing table will have it. */
@@ -6,6 +8,8 @@ export type Entry = {
   readonly plan: RoutePlan
   readonly own: KongPath
   readonly place: Place
+  /** The place of the route that it comes from. Only copies stand somewhere else. */
+  readonly origin: Place
   /** The text that all its paths begin with. */
   readonly literal: string
   readonly host: string
@@ -16,25 +20,37 @@ export type Entry = {
   readonly priority: number
 }
 
-type Path = { readonly plan: RoutePlan; readonly own: KongPath; readonly rank: readonly number[];
- /** The text that all its paths begin with. */
- readonly literal: string }
+type Path = {
+  readonly plan: RoutePlan
+  readonly own: KongPath
+  readonly rank: readonly number[]
+  /** The text that all its paths begin with. */
+  readonly literal: string
+}
 
-/** A private character that stands for `[^/]`. */
-const SEGMENT_CLASS = '\uE002'
+/** Calls back for routes whose order does not carry over. */
+type Conflicts = {
+  /** `by` asks for the same requests. */
+  readonly onHidden: (hidden: RoutePlan, by: RoutePlan) => void
+  /** Requests that both routes take respond with 503. */
+  readonly onClosed: (plan: RoutePlan, other: RoutePlan) => void
+}
+
 const MATCHES = ['exact', 'template', 'regex', 'prefix', 'text-prefix'] as const
 
 /**
  * Lists the entries of all routes. Kong first counts what a route asks for; we compare hosts, then paths. Where another route would
- * win, the right one gets entries of its own there. `onHidden` is called for a route that another one hides, because both ask for
- * the same. Entries are in the order of the routes.
+ * win, the right one gets entries of its own there. Entries are in the order of the routes.
  */
 export function orderedEntries(
   plans: readonly RoutePlan[],
-  onHidden: (hidden: RoutePlan, by: RoutePlan) => void,
+  { onHidden, onClosed }: Conflicts,
 ): readonly Entry[] {
   const paths = plans.flatMap((plan) =>
-    plan.paths.map((own): Path => ({ plan, own, rank: rankOf(plan, own), literal: own.isExpression ? literalOf({ path: `^${own.text}`, match: 'regex' }) : own.text })),
+    plan.paths.map((own): Path => {
+      const literal = own.isExpression ? literalOf(regexOf(own)) : own.text
+      return { plan, own, rank: rankOf(plan, own), literal }
+    }),
   )
   // Of equal ones, the first in the file wins.
   const worstFirst = paths.toReversed().toSorted((a, b) => compareRanks(a.rank, b.rank))
@@ -51,10 +67,11 @@ export function orderedEntries(
     entries.delete(key)
     entries.set(key, entry)
   }
-  for (const path of worstFirst) {
-    const own = ownEntries(path)
-    const copies = [...entries.values()].flatMap((other) => copiesOver(path, own, other))
-    for (const entry of [...copies, ...own]) put(entry)
+  for (const [at, path] of worstFirst.entries()) {
+    const own = ownEntries(path, placesBehind(path, worstFirst.slice(at + 1), onClosed))
+    const copies = [...entries.values()].flatMap((other) => copiesOver(path, own, other).map((copy) => checkedCopy(copy, other, onClosed)))
+    // Of two copies on one place, that for the whole path must stay.
+    for (const entry of [...copies.toReversed(), ...own]) put(entry)
   }
   const place = ({ plan, own, isCopy }: Entry): readonly number[] => [
     plans.indexOf(plan),
@@ -66,20 +83,69 @@ export function orderedEntries(
   )
 }
 
-/** Returns the rewrite of an entry for its target. */
-export function rewriteOfEntry({ own, place, plan }: Entry): ReturnType<typeof rewriteOf> {
-  return rewriteOf(own, place, plan.rule)
+function regexOf({ text }: KongPath): Place {
+  return { path: `^${text}`, match: 'regex' }
 }
 
-function ownEntries({ plan, own }: Path): readonly Entry[] {
+/** Returns the places of a path. Templates come before expressions here, so one that lost in Kong stays an expression. */
+function placesBehind(
+  path: Path,
+  better: readonly Path[],
+  onClosed: Conflicts['onClosed'],
+): readonly Place[] {
+  const { plan, own } = path
   const places = placesOf(own, plan.rule) ?? []
-  return plan.hosts.flatMap((host) => places.map((place) => entryAt({ plan, own }, place, host)))
+  const [template] = places
+  if (template?.match !== 'template') return places
+  const winner = better.find((each) => each.own.isExpression && mayMeet(each, path, template))
+  if (winner === undefined) return places
+  if (!hasParameters(plan)) return [regexOf(own)]
+  // It must stay a template, and would take requests of the winner.
+  onClosed(plan, winner.plan)
+  plan.draft.closedBy ??= ORDER
+  return places
 }
 
-function entryAt({ plan, own }: Pick<Path, 'plan' | 'own'>, place: Place, host: string): Entry {
-  const { methods, headers } = plan
-  const literal = literalOf(place)
-  return { plan, own, place, literal, host, methods, headers, isCopy: false, priority: 0 }
+const ORDER = 'the order of two routes'
+
+/** Whether headers or the query have values from the path. Only templates have those. */
+function hasParameters({ draft: { request, query } }: RoutePlan): boolean {
+  return JSON.stringify([request, query]).includes('{{path.')
+}
+
+/** Closes a copy of an expression that cannot do what its route does: it lacks parameters, or may take too many paths. */
+function checkedCopy(copy: Entry, other: Entry, onClosed: Conflicts['onClosed']): Entry {
+  const { own, origin, place, plan } = copy
+  if (!own.isExpression || place === origin) return copy
+  if (!hasParameters(plan) && expressionOf(regexOf(own)).isExact) return copy
+  onClosed(plan, other.plan)
+  return { ...copy, plan: { ...plan, draft: { ...plan.draft, closedBy: ORDER } } }
+}
+
+function expressionOf({ path }: Place): Expression {
+  return parseExpression(path.replace(/^\^\(\?i\)/, '(?i)^'), false)
+}
+
+/** Whether an expression may take a request of a path that is a template. */
+function mayMeet({ plan, own, literal }: Path, path: Path, template: Place): boolean {
+  // A longer text wins anyway.
+  if (!path.literal.startsWith(literal)) return false
+  if (bothMethods(plan.methods, path.plan.methods) === null) return false
+  const [place] = placesOf(own, plan.rule) ?? []
+  if (place?.match !== 'template') return narrowedTo(regexOf(own), template).length > 0
+  const [ours, theirs] = [place.path.split('/'), template.path.split('/')]
+  const fits = (segment: string, at: number): boolean =>
+    segment === theirs[at] || `${segment}${theirs[at]}`.includes('{')
+  return ours.length === theirs.length && ours.every(fits)
+}
+
+function ownEntries(path: Path, places: readonly Place[]): readonly Entry[] {
+  const { plan, own } = path
+  const { hosts, methods, headers } = plan
+  return places.flatMap((place) => {
+    const entry = { plan, own, place, origin: place, literal: literalOf(place), methods, headers }
+    return hosts.map((host) => ({ ...entry, host, isCopy: false, priority: 0 }))
+  })
 }
 
 /** Returns what `path` needs to win over `other`, an entry of a route that loses in Kong. `own` are its own entries. */
@@ -92,30 +158,48 @@ function copiesOver(path: Path, own: readonly Entry[], other: Entry): readonly E
   const here = own.filter((entry) => entry.host === host)
   if (
     host === other.host &&
-    here.some((entry) => takesAllOf(entry, other) && beats(entry, other))
+    here.some((entry) => takesAllOf(entry, other) && beats(entry, other)) &&
+    (!path.own.isExpression || here.every((entry) => beats(entry, other)))
   ) {
     return []
   }
   const headers = { ...other.headers, ...plan.headers }
-  return placesFor(path.own, here, other).map((place) => ({
-    ...entryAt(path, place, other.host),
-    methods,
-    headers,
-    isCopy: true,
-  }))
+  const isBelow = here.every((entry) => other.literal.length >= entry.literal.length)
+  return here.flatMap((entry) => {
+    const places = isBelow ? placesFor(entry, other) : [entry.place]
+    const copy = { ...entry, host: other.host, methods, headers, isCopy: true }
+    return places.map((place) => ({ ...copy, place, literal: literalOf(place) }))
+  })
 }
 
-/** Returns the places of paths that both take. */
-function placesFor(own: KongPath, here: readonly Entry[], other: Entry): readonly Place[] {
-  const isBelow = here.every(({ literal }) => other.literal.length >= literal.length)
-  if (!isBelow) return here.map(({ place }) => place)
-  if (!own.isExpression || other.place.match === 'regex') return [other.place]
-  const narrowed = narrowedTo(own.text, other.place.path)
-  return narrowed === null ? [] : [{ path: narrowed, match: 'regex' }]
+/** Returns places where an entry wins over another one, which begins with the same text or a longer one. */
+function placesFor({ own, place, literal, plan }: Entry, other: Entry): readonly Place[] {
+  const isBeside = other.literal === literal
+  if (own.isExact || (isBeside && other.place.match === 'text-prefix')) return [place]
+  if (!own.isExpression) {
+    // Below an expression, the path alone would get a slash behind the path of the service.
+    const needsOwn = other.place.match === 'regex' && plan.rule.isStripped && plan.rule.base !== ''
+    const alone = needsOwn ? narrowedTo(other.place, { path: own.text, match: 'exact' }) : []
+    return [other.place, ...alone]
+  }
+  if (isBeside && other.place.match !== 'exact') return [place]
+  return narrowedTo(place.match === 'template' ? regexOf(own) : place, other.place)
+}
+
+/** Returns a place for the paths of an expression that begin like another place. None if there are no such paths. */
+function narrowedTo(place: Place, other: Place): readonly Place[] {
+  if (other.match === 'exact') {
+    const compiled = compileRegex(place.path)
+    return compiled.ok && compiled.regex.test(other.path) ? [other] : []
+  }
+  const found = below(expressionOf(place), literalOf(other))
+  if (found.takes === 'some') return [{ path: found.source, match: 'regex' }]
+  return found.takes === 'all' ? [other] : []
 }
 
 /** Whether an entry takes all paths of another one that its route takes. */
 function takesAllOf(entry: Entry, other: Entry): boolean {
+  if (entry.place.match === 'exact') return entry.own.isExact
   const isWhole = entry.place.match === 'prefix' && entry.place.path !== '/'
   return !isWhole || other.place.match !== 'text-prefix'
 }
@@ -147,7 +231,7 @@ function covers(wide: string, narrow: string): boolean {
 
 /** Kong's order: attributes, hosts, headers, expressions before prefixes, their priority, then the longer path. */
 function rankOf({ rank, route }: RoutePlan, { text, isExpression }: KongPath): readonly number[] {
-  const priority = isExpression ? Number(route.value['regex_priority'] ?? 0) : 0
+  const priority = isExpression ? Number(route.value['regex_priority']) || 0 : 0
   return [...rank, isExpression ? 1 : 0, priority, text.length]
 }
 
@@ -159,54 +243,25 @@ function compareRanks(a: readonly number[], b: readonly number[]): number {
   return 0
 }
 
-/**
- * Narrows an expression to paths below a fixed one, segment by segment. Null: some segment cannot match, or the expression cannot be
- * split.
- */
-function narrowedTo(expression: string, path: string): string | null {
-  const isClosed = expression.endsWith('$')
-  const whole = isClosed ? expression.slice(0, -1) : expression
-  // `[^/]` is the only group of characters with a slash that people write.
-  const plain = whole.replaceAll('[^/]', SEGMENT_CLASS)
-  const parts = plain.split('/').map((part) => part.replaceAll(SEGMENT_CLASS, '[^/]'))
-  const fixed = path.replace(/\/$/, '').split('/')
-  if (/[([][^)\]]*\//.test(plain) || (isClosed && parts.length < fixed.length)) return null
-  const narrowed = Array.from({ length: Math.max(parts.length, fixed.length) }, (_, at) => {
-    const [part, text] = [parts[at], fixed[at]]
-    if (text === undefined) return part ?? ''
-    // Behind the last part of an open expression, anything may follow.
-    const isOpen = !isClosed && at === parts.length - 1
-    const fits = part === undefined || new RegExp(`^(?:${part})${isOpen ? '' : '$'}`).test(text)
-    if (!fits) return null
-    const more = at === fixed.length - 1 ? repeatedClass(part ?? '') : ''
-    return `${text.replaceAll('.', '\\.')}${more}`
-  })
-  return narrowed.includes(null) ? null : `^${narrowed.join('/')}${isClosed ? '$' : ''}`
-}
-
-/**
- * The fixed path may end within a segment. Returns what may follow there, for a segment such as `[0-9]+` or `(?<id>[^/]+)`. Empty: the
- * segment ends there.
- */
-function repeatedClass(part: string): string {
-  const [, characters] = /^(?:\((?:\?P?<\w+>)?)?(\[[^\]]+\]|\\[dw]|\.)[+*]\)?$/.exec(part) ?? []
-  return characters === undefined ? '' : `${characters}*`
-}
-
 function keyOf({ host, place, methods, headers }: Entry): string {
   return JSON.stringify([host, place, methods.toSorted(), headers])
 }
 
-/** Entries that differ in nothing but their conditions need numbers to keep their order. `entries` begin with the worst. */
+/** Entries with the same text, kind of match and number of conditions need numbers to keep their order. `entries` begin with the worst. */
 function withPriorities(entries: readonly Entry[]): readonly Entry[] {
-  const groups = Map.groupBy(entries, (entry) =>
-    JSON.stringify([entry.host, entry.place, conditionsOf(entry)]),
-  )
+  const groups = Map.groupBy(entries, (entry) => {
+    const { match, path } = entry.place
+    const text = match === 'regex' ? entry.literal : path.replaceAll(/\{\w+\}/g, '{}')
+    return JSON.stringify([entry.host, match, text, conditionsOf(entry)])
+  })
+  // An expression that is stripped has a place for the whole path, and one for all longer ones.
+  const orderOf = ({ plan, own, origin }: Entry): readonly number[] => [
+    ...rankOf(plan, own),
+    takesWhole(origin) ? 1 : 0,
+  ]
   const priorities = new Map<Entry, number>()
   for (const group of groups.values()) {
-    const sorted = group.toSorted((a, b) =>
-      compareRanks(rankOf(a.plan, a.own), rankOf(b.plan, b.own)),
-    )
+    const sorted = group.toSorted((a, b) => compareRanks(orderOf(a), orderOf(b)))
     for (const [at, entry] of sorted.entries()) priorities.set(entry, at)
   }
   return entries.map((entry) => ({ ...entry, priority: priorities.get(entry) ?? 0 }))

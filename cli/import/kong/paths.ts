@@ -93,20 +93,22 @@ export function literalBefore(expression: string): string {
   return isRepeated ? text.slice(0, -1) : text
 }
 
-/** Returns how a route of Kong changes the path of requests to a place, which may lie below its own path. */
+/** Whether the expression of a place matches up to the end of the path. */
+export function takesWhole({ path, match }: Place): boolean {
+  return match === 'template' || (match === 'regex' && path.endsWith('$'))
+}
+
+/** Returns how a route of Kong changes the path of requests to a place, which may lie below its own one, `origin`. */
 export function rewriteOf(
   own: KongPath,
-  { path, match }: Place,
+  { place, origin }: { readonly place: Place; readonly origin: Place },
   { base, hasFinalSlash, isStripped }: PathRule,
 ): Rewrite | undefined {
+  const { path, match } = place
   if (own.isExpression) {
     if (!isStripped) return base === '' ? undefined : { regex: '^', to: base }
-    if (match === 'template') return { to: base || '/' }
-    // The place of another route has another beginning.
-    if (!path.startsWith(`^${own.text}`)) {
-      return { regex: `^${own.text.replace(/\$$/, '')}/?`, to: `${base}/` }
-    }
-    return { prefix: path.endsWith('$') ? base || '/' : `${base}/` }
+    if (takesWhole(origin)) return { to: base || '/' }
+    return place === origin ? { prefix: `${base}/` } : { regex: origin.path, to: `${base}/` }
   }
   if (match === 'regex' || match === 'template') {
     if (!isStripped) return base === '' ? undefined : { regex: '^', to: base }

@@ -16,6 +16,7 @@ export type Route = {
   readonly hosts?: readonly string[]
   readonly headers?: Readonly<Record<string, readonly string[]>>
   readonly strip_path?: boolean
+  readonly regex_priority?: number
   readonly plugins?: readonly Plugin[]
 }
 
@@ -88,8 +89,9 @@ function matchesOf(service: Service, route: Route, call: Call): readonly Match[]
         : undefined
     if (taken === undefined) return []
     const flags = [isPlain, headers !== undefined, isExpression].map(Number)
+    const priority = isExpression ? (route.regex_priority ?? 0) : 0
     const { length } = isExpression ? path.slice(1) : path
-    return [{ service, route, taken, rank: [asked, ...flags, length] }]
+    return [{ service, route, taken, rank: [asked, ...flags, priority, length] }]
   })
 }
 

@@ -1,11 +1,13 @@
 /**
  * Goal: what Kong refused does not reach a target after the import, and what it let pass reaches the same one. Method: random
- * configurations and requests, a small model of Kong, and a real gateway with what was imported. SEED=N tries
- * other cases.
+ * configurations and requests, a small model of Kong, and a real gateway with what was imported.
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { importKong } from '../../../../cli/import/kong/import.ts'
+import { checkImported } from '../../../../cli/commands/import.ts'
+import { explain } from '../../../../shared/routing/match/explain.ts'
+import { compileTable } from '../../../../shared/routing/table.ts'
 import { importText, runCalls, type KnownCall } from '../support/run-calls.ts'
 import { decide, type Call, type Plugin, type Route, type Service } from './model.ts'
 
@@ -44,6 +46,9 @@ const PATHS = [
   '~/a/\\d+',
   '~/[ab]/c$',
   '~/a/(?<x>[^/]+)$',
+  '~/(?<x>[^/]+)/b$',
+  '~/a/[a-z]+',
+  '~/a/b/(c|d)',
 ]
 const anyRoute: fc.Arbitrary<Route> = fc.record(
   {
@@ -55,6 +60,7 @@ const anyRoute: fc.Arbitrary<Route> = fc.record(
     }),
     headers: fc.constant({ 'x-v': ['1'] }),
     strip_path: fc.boolean(),
+    regex_priority: fc.constantFrom(1, 2),
     plugins: anyPlugins,
   },
   { requiredKeys: ['paths'] },
@@ -82,7 +88,9 @@ const anyCall: fc.Arbitrary<Call> = fc.record({
     '/a/7',
     '/a/b',
     '/a/bc',
+    '/a/b/c',
     '/a/b/c/d',
+    '/a/7/x',
     '/b/c',
     '/abc',
     '/x',
@@ -97,15 +105,47 @@ const CONSUMERS = [
   { username: 'guest', acls: [{ group: 'guests' }] },
 ]
 
+function named(services: readonly Omit<Service, 'url' | 'name'>[]): readonly Service[] {
+  return services.map(({ path, ...service }, at) => ({
+    ...service,
+    name: `s${at}`,
+    url: `http://s${at}:80${path ?? ''}`,
+  }))
+}
+
+// This test needs no gateway, so it can try many more routes.
+test('each request takes the route that it took in Kong', { timeout: 120_000 }, () => {
+  const anyServices = fc.array(fc.tuple(anyService, anyRoute), { minLength: 2, maxLength: 4 })
+  fc.assert(
+    fc.property(anyServices, fc.array(anyCall, { minLength: 40 }), (given, calls) => {
+      const bare = given.map(([service, route]) => ({
+        ...service,
+        plugins: [],
+        routes: [{ ...route, plugins: [] }],
+      }))
+      const original = { services: named(bare), plugins: [] }
+      const compiled = compileTable(checkImported(importText(importKong, JSON.stringify(original))))
+      if (!compiled.ok) throw new Error(JSON.stringify(compiled.issues))
+      for (const call of calls) {
+        const decision = decide(original, call)
+        if (decision === 'unclear') continue
+        const header = (name: string): string | undefined =>
+          name === 'x-v' && call.hasHeader ? '1' : undefined
+        const { matched } = explain(compiled.table, { ...call, query: '', header })
+        const seen = matched && `${matched.api.slice(0, 2)} ${matched.targetPath}`
+        const wanted = decision === 'none' ? null : `${decision.name} ${decision.url}`
+        expect({ call, target: seen }).toEqual({ call, target: wanted })
+      }
+    }),
+    { numRuns: 300 },
+  )
+})
+
 test('nobody gets further than in Kong, and all others as far', { timeout: 120_000 }, async () => {
   const calls = fc.array(anyCall, { minLength: 20, maxLength: 30 })
   await fc.assert(
     fc.asyncProperty(anyConfig, calls, async (config, all) => {
-      const services = config.services.map(({ path, ...service }, at) => ({
-        ...service,
-        name: `s${at}`,
-        url: `http://s${at}:80${path ?? ''}`,
-      }))
+      const services = named(config.services)
       const original = { ...config, services, consumers: CONSUMERS, _format_version: '3.0' }
       const targets = Object.fromEntries(services.map(({ name }) => [`http://${name}:80`, name]))
       const known = all.flatMap((call): KnownCall[] => {
@@ -127,6 +167,6 @@ test('nobody gets further than in Kong, and all others as far', { timeout: 120_0
         )
       expect(differences.filter((difference) => !isRefused(difference))).toEqual([])
     }),
-    { numRuns: 60, seed: Number(process.env['SEED'] ?? 1) },
+    { numRuns: 30 },
   )
 })

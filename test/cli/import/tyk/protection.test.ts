@@ -1,7 +1,6 @@
 /**
  * Goal: what Tyk refuses, the imported Apis refuse too. Method: random definitions, policies and requests. A small model of Tyk says
  * what it refuses, and a real gateway gets the same request. The model reads paths as Tyk's source does.
- * SEED=N tries other cases.
  */
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -116,7 +115,7 @@ test('what Tyk refuses, the gateway refuses', { timeout: 120_000 }, async () => 
         }
       },
     ),
-    { numRuns: 150, seed: Number(process.env['SEED'] ?? 1) },
+    { numRuns: 150 },
   )
   // An import that refuses everything must not pass.
   expect(passed).toBeGreaterThan(refused / 10)

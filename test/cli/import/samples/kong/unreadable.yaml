@@ -30,4 +30,6 @@ services:
               config: { limit: [1], window_size: [86400], namespace: a },
             },
           ]
-      - paths: [/]
+      - paths: ['~/users/(?<id>[^/]+)$']
+        plugins: [{ name: request-transformer, config: { add: { querystring: ['id:$(uri_captures.id)'] } } }]
+      - paths: [/, /users/me]

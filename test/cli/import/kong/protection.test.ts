@@ -14,9 +14,11 @@ import { decide, type Call, type Plugin, type Route, type Service } from './mode
 const plugin = (name: string, ...configs: readonly Plugin['config'][]): fc.Arbitrary<Plugin> =>
   fc.record({ name: fc.constant(name), config: fc.constantFrom(...configs) })
 
+const anyGroups = plugin('acl', { allow: ['staff'] }, { deny: ['staff'] }, { allow: ['Big boss', 'guests'] })
+
 const anyPlugin: fc.Arbitrary<Plugin> = fc.oneof(
   plugin('key-auth', {}, { anonymous: 'guest' }, { key_names: ['x-key', 'apikey'] }),
-  plugin('acl', { allow: ['staff'] }, { deny: ['staff'] }, { allow: ['Big boss', 'guests'] }),
+  anyGroups,
   plugin('ip-restriction', { allow: ['10.0.0.0/8'] }, { deny: ['127.0.0.1'] }),
   plugin('request-termination', { status_code: 403 }),
   plugin('own-check', { level: 1 }),
@@ -75,7 +77,8 @@ const anyService: fc.Arbitrary<Omit<Service, 'url' | 'name'>> = fc.record(
 )
 const anyConfig = fc.record({
   services: fc.array(anyService, { minLength: 1, maxLength: 3 }),
-  plugins: anyPlugins,
+  // Groups count only behind a login.
+  plugins: fc.oneof(anyPlugins, fc.tuple(plugin('key-auth', {}), anyGroups)),
 })
 
 const anyCall: fc.Arbitrary<Call> = fc.record({

@@ -69,7 +69,9 @@ export function orderedEntries(
   }
   for (const [at, path] of worstFirst.entries()) {
     const own = ownEntries(path, placesBehind(path, worstFirst.slice(at + 1), onClosed))
-    const copies = [...entries.values()].flatMap((other) => copiesOver(path, own, other).map((copy) => checkedCopy(copy, other, onClosed)))
+    const copies = [...entries.values()].flatMap((other) =>
+      copiesOver(path, own, other).map((copy) => checkedCopy(copy, other, onClosed)),
+    )
     // Of two copies on one place, that for the whole path must stay.
     for (const entry of [...copies.toReversed(), ...own]) put(entry)
   }

@@ -49,7 +49,9 @@ export function makeApi(unit: Unit): MadeApi {
       ...each,
       route: withCommonSize(withCommonLimits(each.route, common, name), common),
     }))
-  const routes = placed.map(({ route }) => inOrder(withoutVersion(withOwnText(route, unit), choice)))
+  const routes = placed.map(({ route }) =>
+    inOrder(withoutVersion(withOwnText(route, unit), choice)),
+  )
   const plugins = { ...withVersionHeader(common, choice), ...endingOf(version, unit.nowMs) }
   const spec: ApiSpec = {
     ...hostsOf(api),
@@ -189,7 +191,9 @@ function withOwnText(route: RouteSpec, { api: { login }, errors }: Unit): RouteS
 
 function withoutLogin(login: Login): Plugins {
   const names = login.type === 'none' ? [] : Object.keys(login.plugins)
-  return Object.fromEntries(names.flatMap((name) => (name === 'authentication' ? [] : [[name, false]])))
+  return Object.fromEntries(
+    names.flatMap((name) => (name === 'authentication' ? [] : [[name, false]])),
+  )
 }
 
 /** Tyk checks the size for the API and that for the endpoint. So the smaller one counts. */

@@ -69,11 +69,7 @@ export function errorsFor(plugins: readonly Plugins[]): ApiErrors {
     if (!has(name)) return []
     return name === 'jwt' && isOpenId ? OPENID : (BY_PLUGIN[name] ?? [])
   })
-  const denied: Known = [
-    'ACCESS_DENIED',
-    403,
-    hasLogin ? DISALLOWED : FORBIDDEN,
-  ]
+  const denied: Known = ['ACCESS_DENIED', 403, hasLogin ? DISALLOWED : FORBIDDEN]
   return errorsOf([...ALWAYS, ...known, ...(hasLogin || has('ip-deny') ? [denied] : [])])
 }
 

@@ -85,7 +85,10 @@ test('plugins for all Apis go into Defaults only with --defaults, and never repl
 })
 
 test('with --keep-errors, clients get the statuses and messages of Kong', async () => {
-  const limit = { name: 'rate-limiting', config: { day: 0, error_code: 420, error_message: 'Wait' } }
+  const limit = {
+    name: 'rate-limiting',
+    config: { day: 0, error_code: 420, error_message: 'Wait' },
+  }
   const safe = { ...service('safe'), routes: [{ paths: ['/safe'], protocols: ['https'] }] }
   const services = [...SHOP.services, service('slow', limit), safe]
   const path = await saved('errors.json', { ...SHOP, services })

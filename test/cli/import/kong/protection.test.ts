@@ -14,7 +14,12 @@ import { decide, type Call, type Plugin, type Route, type Service } from './mode
 const plugin = (name: string, ...configs: readonly Plugin['config'][]): fc.Arbitrary<Plugin> =>
   fc.record({ name: fc.constant(name), config: fc.constantFrom(...configs) })
 
-const anyGroups = plugin('acl', { allow: ['staff'] }, { deny: ['staff'] }, { allow: ['Big boss', 'guests'] })
+const anyGroups = plugin(
+  'acl',
+  { allow: ['staff'] },
+  { deny: ['staff'] },
+  { allow: ['Big boss', 'guests'] },
+)
 
 const anyPlugin: fc.Arbitrary<Plugin> = fc.oneof(
   plugin('key-auth', {}, { anonymous: 'guest' }, { key_names: ['x-key', 'apikey'] }),

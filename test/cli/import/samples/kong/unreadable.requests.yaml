@@ -14,7 +14,11 @@ losses:
   - services.0.routes.8
 requests:
   - { send: { url: 'http://gw.example/users/7' }, target: { url: '/?id=7' } }
-  - { send: { url: 'http://gw.example/users/me' }, response: { status: 503 }, why: only templates have parameters }
+  - {
+      send: { url: 'http://gw.example/users/me' },
+      response: { status: 503 },
+      why: only templates have parameters,
+    }
   - { send: { url: 'http://gw.example/year' }, response: { status: 503 } }
   - { send: { url: 'http://gw.example//year' }, target: none, why: Kong merges slashes }
   - { send: { url: 'http://gw.example/bots' }, response: { status: 503 } }

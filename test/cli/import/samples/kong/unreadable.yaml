@@ -31,5 +31,11 @@ services:
             },
           ]
       - paths: ['~/users/(?<id>[^/]+)$']
-        plugins: [{ name: request-transformer, config: { add: { querystring: ['id:$(uri_captures.id)'] } } }]
+        plugins:
+          [
+            {
+              name: request-transformer,
+              config: { add: { querystring: ['id:$(uri_captures.id)'] } },
+            },
+          ]
       - paths: [/, /users/me]

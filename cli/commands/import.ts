@@ -1,6 +1,6 @@
 import { withJsonDocuments } from '../../shared/openapi/json-text.ts'
 import { parseDefinition, withRevision } from '../../shared/definitions/parse.ts'
-import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { Issue } from '../../shared/errors.ts'
 import { replaceFile } from '../../shared/process/files.ts'
 import { compileTable } from '../../shared/routing/table.ts'
@@ -130,9 +130,7 @@ function sayRemarks({ losses, notes }: ImportOutput, terminal: Pick<Terminal, 's
 }
 
 /** Checks definitions as a node does. Throws InvalidInput: then the original holds what no importer can say. */
-export function checkImported(
-  definitions: readonly ImportedDefinition[],
-): readonly DefinitionInput[] {
+export function checkImported(definitions: readonly ImportedDefinition[]): readonly Definition[] {
   const issues: (Issue & { readonly place: string })[] = []
   const parsed = definitions.flatMap((definition) => {
     const { kind, name, labels, spec } = definition

@@ -55,7 +55,7 @@ export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySe
 }
 
 /** Returns the rules that say where a plugin applies: the Apis of its service or route. */
-export type RulesOf = (plugin: KongPlugin) => readonly AccessRule[] | undefined
+type RulesOf = (plugin: KongPlugin) => readonly AccessRule[] | undefined
 
 type Parts = {
   readonly callers: Callers

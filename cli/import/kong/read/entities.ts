@@ -8,7 +8,7 @@ import type { Remarks } from './remarks.ts'
 export type KongService = Item
 export type KongRoute = Item & { readonly service: KongService | null }
 export type KongConsumer = Item
-export type KongGroup = Item
+type KongGroup = Item
 export type KongUpstream = Item
 
 export type KongPlugin = Item & {

@@ -223,6 +223,14 @@ export const explainResponse = z.looseObject({
           }),
         )
         .optional(),
+      mcp: z
+        .looseObject({
+          method: z.string(),
+          name: z.string().optional(),
+          repeatable: z.boolean(),
+          allowed: z.array(z.string()).optional(),
+        })
+        .optional(),
       stricter: stricterRoute.optional(),
     })
     .nullable(),

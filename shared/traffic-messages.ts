@@ -33,7 +33,7 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.path': 'the path is malformed',
   'BAD_REQUEST.dot-segment': 'the path has a dot segment',
   'BAD_REQUEST.mcp-message': 'the body is no message of MCP that all servers read in one way',
-  'BAD_REQUEST.mcp-method': 'Mcp-Method and the body name different methods',
+  'BAD_REQUEST.mcp-method': 'Mcp-Method or Mcp-Name differs from the body',
   AMBIGUOUS_PATH:
     'a server could read this path as another one, which is protected: write it plainly',
   'BAD_REQUEST.target': 'the request target is neither a path nor an http url',

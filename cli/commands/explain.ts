@@ -7,7 +7,7 @@ import {
 import { fieldSeparator } from '../../shared/text/cookies.ts'
 import { isInternalHost } from '../../shared/routing/match/hosts.ts'
 import { explain } from '../../shared/routing/table.ts'
-import type { ExplainedRequest } from '../../shared/routing/types.ts'
+import type { ExplainedMcpCall, ExplainedRequest } from '../../shared/routing/types.ts'
 import { explainResponse, explainStreamResponse } from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { Call } from '../client.ts'
@@ -191,6 +191,8 @@ type ShownSetting = {
 
 type Loose<T> = { readonly [K in keyof T]?: T[K] | undefined }
 
+type ShownMcpCall = Loose<ExplainedMcpCall> & Pick<ExplainedMcpCall, 'method'>
+
 type Shown = Hidden & {
   readonly matched:
     | (ShownRoute & {
@@ -207,6 +209,7 @@ type Shown = Hidden & {
               readonly ambiguousPaths: string
             })
           | undefined
+        readonly mcp?: ShownMcpCall | undefined
         readonly next?: Shown | undefined
       })
     | null
@@ -236,7 +239,8 @@ function decision(explanation: Shown, colours: Colours): readonly string[] {
       printable(`  ${destination(matched)}`),
     )
     lines.push(...(matched.settings ?? []).map((each) => printable(`  ${settingText(each)}`)))
-    const { stricter } = matched
+    const { mcp, stricter } = matched
+    if (mcp !== undefined) lines.push(printable(`  ${mcpText(mcp)}`))
     if (stricter !== undefined) {
       const { api, route, path } = stricter
       const other =
@@ -267,6 +271,13 @@ function destination(matched: NonNullable<Shown['matched']>): string {
   if (response === undefined) return `goes to ${upstream} as ${addressText(matched)}`
   const { plugin, status } = response
   return `the gateway responds itself${status === undefined ? '' : ` with ${status}`}, by plugins.${plugin}`
+}
+
+function mcpText({ method, name, repeatable, allowed }: ShownMcpCall): string {
+  const call = name === undefined ? method : `${method} ${name}`
+  const retries = repeatable === true ? 'sent again after a failure' : 'never sent twice'
+  if (allowed === undefined) return `MCP ${call}: ${retries}`
+  return `MCP ${call}: ${retries}, allowed for ${allowed.join(', ') || 'nobody'}`
 }
 
 function settingText({ name, from, off }: ShownSetting): string {

@@ -25,6 +25,12 @@ type Matched = Candidate & {
   readonly targetQuery?: string
   readonly targetMethod?: string
   readonly settings: readonly Setting[]
+  readonly mcp?: {
+    readonly method: string
+    readonly name?: string
+    readonly repeatable: boolean
+    readonly allowed?: readonly string[]
+  }
   readonly stricter?: {
     readonly api?: string
     readonly path?: string
@@ -74,7 +80,7 @@ export function Decision({ explained }: { readonly explained: Explained }) {
 }
 
 function Steps({ matched }: { readonly matched: Matched }) {
-  const { api, route, settings, stricter, upstream, targetMethod, targetPath, targetQuery } =
+  const { api, mcp, route, settings, stricter, upstream, targetMethod, targetPath, targetQuery } =
     matched
   const active = settings.filter(({ off }) => off !== true)
   const query = targetQuery === undefined || targetQuery === '' ? '' : `?${targetQuery}`
@@ -113,6 +119,21 @@ function Steps({ matched }: { readonly matched: Matched }) {
           ))}
         </ul>
       </li>
+      {mcp === undefined ? null : (
+        <li>
+          <strong>
+            It is the MCP call <code>{[mcp.method, mcp.name].join(' ').trim()}</code>
+          </strong>
+          <div>
+            {mcp.repeatable
+              ? 'The gateway sends it again after a failure.'
+              : 'The gateway never sends it twice.'}{' '}
+            {mcp.allowed === undefined
+              ? null
+              : `Allowed for ${mcp.allowed.join(', ') || 'nobody'}.`}
+          </div>
+        </li>
+      )}
       <li>
         <strong>It goes to {upstream}</strong>
         <div>

@@ -61,6 +61,7 @@ function familiesIn(text: string): ReadonlyMap<string, Family> {
 function gatewayText(): string {
   const memory = makeMetrics(1, 'full')
   const worker = new WorkerMetrics(memory, 0)
+  worker.mcpCallEnded('api/0', { method: 'tools/call', name: 'tool' }, 200, 1)
   worker.requestEnded({
     route: 'api/0',
     status: 200,

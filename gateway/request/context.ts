@@ -1,4 +1,5 @@
 import type { ErrorCode } from '../../shared/errors.ts'
+import type { McpOperation } from '../../shared/routing/mcp.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '../../shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
 import type { CacheOutcome } from '../cache/cache-outcome.ts'
@@ -26,21 +27,21 @@ type ResponseOwner = {
 }
 
 /** What the gateway knows of a request to an MCP server. */
-export type McpRequest = {
+export type McpRequest = McpOperation & {
   /** The target's own id, and the token of that target. Null: the request belongs to no session. */
   readonly session: { readonly id: string; readonly token: string } | null
-  /** The method of the JSON-RPC message. Null: unknown. */
-  readonly method: string | null
-  /** The tool, prompt or resource that it names. */
-  readonly name: string | null
   /** Whether limits leave it out: a client that is refused while it connects falls back to an old version for good. */
   readonly isFree: boolean
   /** Whether it may be sent again, although it is a POST. */
   readonly isRepeatable: boolean
+  /** Whether the client waits for notifications. Its stream may be silent for days. */
+  readonly isListening: boolean
   /** Gives the target its own session id. A reply if no target knows the session. */
   enter(context: RequestContext): Reply | undefined
   /** Gathers the body, to read its method, and to send it again. Null: it need not be gathered, or is too large. */
   reader(): WholeBody | null
+  /** Takes the messages of the body from a plugin that has read it. A reply if the headers say something else. */
+  learn(operations: readonly McpOperation[]): Reply | undefined
   /** The response headers for the client. Its session id names the target with this token. */
   responseLines(lines: string, fields: Fields, token: string): string
 }

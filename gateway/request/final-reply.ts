@@ -52,7 +52,7 @@ function written(context: RequestContext, reply: Reply, services: SharedServices
   const { current, tls } = services
   const { exchange, route } = context
   const { code } = reply
-  if (code === null || isGrpc(exchange)) return reply
+  if (code === null || reply.isFormatted === true || isGrpc(exchange)) return reply
   const given = route?.traits.ownErrors ?? current.table.defaults.errors
   const format =
     given?.format === undefined

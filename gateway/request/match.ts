@@ -1,5 +1,3 @@
-import { branchByCondition, branchByWeight } from '../../shared/routing/split.ts'
-import { keyOf } from '../../shared/routing/match/request-key.ts'
 import {
   isStricter,
   matchRoute,
@@ -7,7 +5,7 @@ import {
   upstreamOf,
   type RoutingTable,
 } from '../../shared/routing/table.ts'
-import type { Branch, CompiledRoute } from '../../shared/routing/types.ts'
+import type { CompiledRoute } from '../../shared/routing/types.ts'
 import {
   BODY_TOO_LARGE,
   NO_CONFIG,
@@ -17,11 +15,9 @@ import {
   type StageResult,
 } from './reply.ts'
 import type { RequestContext } from './context.ts'
-import type { Exchange } from './exchange.ts'
 import type { RequestServices } from './services.ts'
-import { hashText } from '../upstream/balance.ts'
 import { McpCall } from './forward/mcp/call.ts'
-import { stickyToken } from './forward/sticky.ts'
+import { branchKey } from './forward/choose-branch.ts'
 import { refuseAmbiguousPath } from './ambiguous-path.ts'
 
 /**
@@ -56,7 +52,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (bodyBytesMax !== null && (exchange.bodyLength ?? 0) > bodyBytesMax) {
     return BODY_TOO_LARGE
   }
-  const key = split === null ? upstreamKey : branchKey(context, route, services)
+  const key = split === null ? upstreamKey : branchKey(exchange, route, services)
   const upstream = upstreamOf(table, key) ?? null
   context.upstream = upstream
   if (upstream !== null && upstream.isMcp) context.mcp = new McpCall(exchange, services.mcpSessions)
@@ -83,44 +79,4 @@ function routeOfOptions(context: RequestContext, table: RoutingTable): CompiledR
     return matchRoute(table, exchange)
   context.isPreflight = true
   return route
-}
-
-/** Whether the client's sticky session names a target of this branch. */
-function isStuckTo(
-  exchange: Exchange,
-  { upstreamKey }: Branch,
-  { current, mcpSessions, upstreams }: RequestServices,
-): boolean {
-  const compiled = upstreamOf(current.table, upstreamKey)
-  if (compiled === undefined) return false
-  const { isMcp, sticky } = compiled
-  const token = isMcp
-    ? mcpSessions.read(exchange.header('mcp-session-id') ?? '')?.token
-    : sticky === null
-      ? undefined
-      : stickyToken(sticky, exchange)
-  return token !== undefined && upstreams.knows(compiled, token)
-}
-
-/** The upstream of a split route: by condition, then by sticky session, then by weight. */
-function branchKey(
-  { exchange }: RequestContext,
-  route: CompiledRoute,
-  services: RequestServices,
-): string {
-  const { split } = route.traits
-  if (split === null) return route.upstreamKey
-  const byCondition = branchByCondition(split, exchange)
-  if (byCondition !== null) return byCondition.upstreamKey
-  const stuck = split.branches.find(
-    (branch) => branch.weight > 0 && isStuckTo(exchange, branch, services),
-  )
-  if (stuck !== undefined) return stuck.upstreamKey
-  let drawn = services.random.next()
-  if (split.isKeyed) {
-    const key = split.on === null ? undefined : keyOf(split.on, exchange)
-    // The route's name is part of the hash. Otherwise the same clients would get every canary.
-    drawn = hashText(`${route.id} ${key ?? exchange.clientAddress}`)
-  }
-  return branchByWeight(split, drawn / 0x1_0000_0000)?.upstreamKey ?? route.upstreamKey
 }

@@ -7,7 +7,7 @@ export function record(context: RequestContext, services: RequestServices): void
     context.over()
     return
   }
-  const { route, status, requestBytes, responseBytes } = context
+  const { mcp, route, status, requestBytes, responseBytes } = context
   const durationMs = services.now() - context.startedAtMs
   services.metrics.requestEnded({
     route: route === null ? null : route.id,
@@ -16,6 +16,11 @@ export function record(context: RequestContext, services: RequestServices): void
     requestBytes,
     responseBytes,
   })
+  // Strangers who were refused get no series: they could fill the table with names of their choice.
+  if (mcp !== null && mcp.method !== null && route !== null) {
+    const isKnown = context.identity !== null || context.attempts > 0
+    if (isKnown) services.metrics.mcpCallEnded(route.id, mcp, status, durationMs)
+  }
   if (context.cache !== null) services.metrics.cacheDid(context.cache)
   if (context.code !== null) services.events.add(context)
   services.records?.add(context, durationMs)

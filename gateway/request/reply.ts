@@ -21,6 +21,8 @@ export type Reply = {
   readonly message?: string
   /** What is wrong with the request, each with its place. */
   readonly issues?: readonly Issue[]
+  /** The body is an error in the client's own protocol. Formats and templates of errors do not change it. */
+  readonly isFormatted?: true
   /** The status for a gRPC client. Omitted: it follows from the code. */
   readonly grpcStatus?: number
 }

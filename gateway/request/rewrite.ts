@@ -57,7 +57,7 @@ function idsOf(
  * Returns the Upgrade field if the gateway may forward it, else null. Upgrades to HTTP/2 or TLS are not allowed: further
  * requests on the connection would bypass the gateway's checks.
  */
-function allowedUpgrade(value: string): string | null {
+export function allowedUpgrade(value: string): string | null {
   const names = value.split(',').map((name) => name.trim().toLowerCase())
   const isAllowed = names.every(
     (name) =>

@@ -32,6 +32,7 @@ function concurrencyLimit(
   const queues = new Map<string, Queue>()
 
   return (context) => {
+    if (context.mcp !== null && context.mcp.isFree) return undefined
     const place = placeOf(context, by)
     let queue = queues.get(place)
     if (queue === undefined) {

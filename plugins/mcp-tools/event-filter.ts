@@ -3,6 +3,8 @@ import { errorReply } from '../../gateway/request/reply.ts'
 
 /** The end of an event: two ends of lines, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
 const END = /(?:\r\n|\n|\r(?=[^\n]))(?:\r\n|\n|\r(?=[^\n]))/g
+/** The longest end of an event, without its last character. */
+const TAIL_CHARS = 3
 const TOO_LARGE = errorReply('UPSTREAM_BAD_RESPONSE')
 
 /** Edits the data of events in a stream, one event after the other. `edit` returns null to leave an event as it is. */
@@ -10,8 +12,9 @@ export function eventFilter(
   edit: (data: string) => string | null,
   eventBytesMax: number,
 ): StreamedBody {
-  /** One character per byte. */
+  /** The start of an event, with one character per byte. Only `tail` may hold a part of its end, so `held` is not searched again. */
   let held = ''
+  let tail = ''
   const emit = (event: string, pass: TakeBytes): boolean => {
     const bytes = Buffer.from(event, 'latin1')
     const edited = editEvent(bytes.toString('utf8'), edit)
@@ -20,18 +23,21 @@ export function eventFilter(
   }
   return {
     data(bytes, from, to, pass) {
-      held += bytes.toString('latin1', from, to)
+      const text = tail + bytes.toString('latin1', from, to)
       let mayContinue = true
       let at = 0
-      for (const { index, 0: end } of held.matchAll(END)) {
-        mayContinue = emit(held.slice(at, index + end.length), pass)
+      for (const { index, 0: end } of text.matchAll(END)) {
+        mayContinue = emit(held + text.slice(at, index + end.length), pass)
+        held = ''
         at = index + end.length
       }
-      held = held.slice(at)
+      const tailAt = Math.max(at, text.length - TAIL_CHARS)
+      held += text.slice(at, tailAt)
+      tail = text.slice(tailAt)
       return held.length > eventBytesMax ? TOO_LARGE : mayContinue
     },
     end(pass) {
-      if (held !== '') emit(held, pass)
+      if (tail !== '') emit(held + tail, pass)
       return undefined
     },
   }

@@ -1,16 +1,25 @@
 import type { Check, RequestContext } from '../../gateway/request/context.ts'
 import { rateLimit } from '../../gateway/callers/limits/rate-limit.ts'
+import { UNREADABLE } from '../../gateway/request/forward/mcp/call.ts'
+import {
+  asResponseTo,
+  isEncoded,
+  readStrictly,
+} from '../../gateway/request/forward/mcp/messages.ts'
 import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { allowedUpgrade } from '../../gateway/request/rewrite.ts'
 import { MCP_MESSAGE_BYTES_MAX } from '../../shared/limits/access-limits.ts'
+import { toolMatcher } from '../../shared/routing/mcp.ts'
 import { eventFilter } from './event-filter.ts'
-import { readCalls, withoutTools } from './messages.ts'
 import type { declaration, McpToolsOptions } from './options.ts'
-import { toolMatcher } from './tool-names.ts'
+import { withoutTools } from './tool-lists.ts'
 
-const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const NOT_THIS_TOOL = errorReply('ACCESS_DENIED.tool')
+const BAD_RESPONSE = errorReply('UPSTREAM_BAD_RESPONSE')
+/** For a response that is compressed, although the gateway has asked for none. It may hold a list of tools. */
+const REFUSE: BodyFilter = { bytesMax: 0, whole: () => BAD_RESPONSE }
 
 /** Refuses calls of tools that a caller may not call, and leaves them out of lists. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { bucket }) => {
@@ -23,27 +32,44 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     ),
   }))
   const filters = new WeakMap<RequestContext, BodyFilter>()
+  /** Requests whose response cannot hold a list of tools. */
+  const listless = new WeakSet<RequestContext>()
   return {
-    requestHead(head) {
+    requestHead(head, { exchange }) {
+      // Messages in a tunnel, such as a WebSocket, would pass unseen.
+      if (exchange.wantsUpgrade && allowedUpgrade(exchange.header('upgrade') ?? '') !== null)
+        return UNREADABLE
       // Lists of tools are read on their way back.
       head.set('Accept-Encoding', 'identity')
+      return undefined
     },
     requestBody: (context) => ({
       bytesMax: MCP_MESSAGE_BYTES_MAX,
       async whole(body) {
-        const calls = readCalls(body.toString('utf8'))
-        if (calls === null) return UNREADABLE
-        if (!calls.tools.every((tool) => mayCall(tool, context))) return NOT_THIS_TOOL
-        const refusal = await limited(calls.tools, context, limits)
-        return refusal ?? Buffer.from(calls.text)
+        const { exchange, mcp } = context
+        const read = readStrictly(body, exchange)
+        if (read === null) return UNREADABLE
+        const mismatch = mcp?.learn(read.operations)
+        if (mismatch !== undefined) return mismatch
+        const calls = read.operations.filter(({ method }) => method === 'tools/call')
+        const tools = calls.map(({ name }) => name ?? '')
+        const isAllowed = tools.every((tool) => mayCall(tool, context))
+        const refusal = isAllowed ? await limited(tools, context, limits) : NOT_THIS_TOOL
+        if (refusal !== undefined) return asResponseTo(read.id, refusal)
+        // In a session, a server may send the response to one request on the stream of another.
+        const isAlone =
+          exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
+        if (isAlone && calls.length === read.operations.length) listless.add(context)
+        return read.body
       },
     }),
     responseHead(status, head, context) {
-      if (status !== 200) return
+      if (status !== 200 || listless.has(context)) return
       const edit = (text: string): string | null =>
         withoutTools(text, (tool) => mayCall(tool, context))
       const type = head.get('content-type') ?? ''
-      if (/^text\/event-stream\b/i.test(type))
+      if (isEncoded(head.get('content-encoding'))) filters.set(context, REFUSE)
+      else if (/^text\/event-stream\b/i.test(type))
         filters.set(context, eventFilter(edit, MCP_MESSAGE_BYTES_MAX))
       else if (/^application\/json\b/i.test(type)) filters.set(context, wholeFilter(edit))
     },

@@ -16,7 +16,8 @@ export const compile: CompilePlugin<typeof declaration> = (options) => {
     },
     responseHead(status, head, { exchange }) {
       if (status !== 401) return
-      const metadata = `resource_metadata="${originOf(exchange)}${METADATA_PATH}${exchange.path}"${scope}`
+      const path = exchange.path.replaceAll(/["\\]/g, encodeURIComponent)
+      const metadata = `resource_metadata="${originOf(exchange)}${METADATA_PATH}${path}"${scope}`
       head.set('WWW-Authenticate', withParameters(head.get('www-authenticate'), metadata))
     },
   }

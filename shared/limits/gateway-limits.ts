@@ -67,6 +67,12 @@ export const CONNECTIONS_PER_TARGET_DEFAULT = 256
 export const RETRIES_DEFAULT = 1
 /** Longest message to an MCP server that the gateway reads, to see whether it may be sent again. */
 export const MCP_READ_BYTES_MAX = 1 * MIB
+/** Longest `server/discover` message that counts for no limit and no quota. */
+export const MCP_FREE_BYTES_MAX = 16 * 1_024
+/** Combinations of route, MCP method and tool with metrics of their own, in each worker. The rest is counted as `other`. */
+export const MCP_SERIES_MAX = 500
+/** Longest `operation` in an access record. The rest is cut off. */
+export const OPERATION_CHARS_MAX = 256
 export const DRAIN_MS_DEFAULT = 30_000
 /** Routes and upstreams with metrics of their own in one worker. Further ones share a series. */
 export const ROUTE_SERIES_MAX = 1_000

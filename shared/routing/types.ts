@@ -353,6 +353,8 @@ export type Explanation = {
         readonly settings: readonly ExplainedSetting[]
         /** Set if the gateway responds in place of the target. */
         readonly response?: ExplainedResponse
+        /** Set for a request with `Mcp-Method` to an MCP server. */
+        readonly mcp?: ExplainedMcpCall
         /** Set if a target could read the path as one of this route. */
         readonly stricter?: StricterRoute
         /** The decision in the internal Api that gets the request next. */
@@ -360,6 +362,17 @@ export type Explanation = {
       })
     | null
   readonly candidates: readonly ExplainedCandidate[]
+}
+
+/** A call to an MCP server. */
+export type ExplainedMcpCall = {
+  readonly method: string
+  /** The tool, prompt or resource. */
+  readonly name?: string
+  /** Whether the gateway sends it again after a failure. */
+  readonly repeatable: boolean
+  /** Who may call the tool, if the route has `mcp-tools`: `everybody`, `Consumer/anna`, `role editor`, `Plan/gold`. */
+  readonly allowed?: readonly string[]
 }
 
 /** A response of the gateway in place of the target. */

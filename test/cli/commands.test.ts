@@ -483,6 +483,39 @@ describe('explain', () => {
     expect(out).toContain('  https: requests without TLS are redirected or refused')
   })
 
+  test.for([
+    [
+      'tools/call',
+      'read_page',
+      'MCP tools/call read_page: never sent twice, allowed for everybody',
+    ],
+    [
+      'tools/call',
+      'edit',
+      'MCP tools/call edit: never sent twice, allowed for role editor, Plan/gold',
+    ],
+    ['tools/call', 'drop', 'MCP tools/call drop: never sent twice, allowed for nobody'],
+    ['tools/list', null, 'MCP tools/list: sent again after a failure'],
+  ] as const)('names the MCP call %s %s', async ([method, name, line]) => {
+    const allow = [
+      { tools: ['read_*'] },
+      { tools: ['edit', 'read_page'], roles: ['editor'], plans: ['gold'] },
+    ]
+    const upstream = { targets: [{ url: 'http://127.0.0.1:1' }], mcp: true }
+    const spec = {
+      hosts: ['mcp.example'],
+      routes: [{ path: '/' }],
+      upstream,
+      plugins: { 'mcp-tools': { allow } },
+    }
+    await raftway('apply -f -', { stdin: JSON.stringify({ kind: 'Api', name: 'tools', spec }) })
+    const headers = `-H Mcp-Method:${method}${name === null ? '' : ` -H Mcp-Name:${name}`}`
+    expect((await raftway(`explain POST http://mcp.example/ ${headers}`)).out).toContain(
+      `  ${line}\n`,
+    )
+    await raftway('delete api tools')
+  })
+
   test('shows the decision of the cluster, with the given headers', async () => {
     const canary = API.replace('petstore', 'canary').replace(
       '- path: /pets/',

@@ -2,7 +2,11 @@
  * Goal: callers see and call only the tools that they may, whatever the version of the protocol. Method: clients and servers of the SDK
  * for TypeScript, and requests by hand that hide a call.
  */
+import { once } from 'node:events'
+import { get, type IncomingMessage } from 'node:http'
+import { gzipSync } from 'node:zlib'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { eventFilter } from '../../plugins/mcp-tools/event-filter.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
@@ -46,6 +50,18 @@ async function gateway(url: string): Promise<OneWorker> {
   )
   closing.push(() => worker.stop())
   return worker
+}
+
+/** A gateway before a server that always gives this response. */
+async function gatewayTo(
+  headers: Readonly<Record<string, string>>,
+  body: string | Buffer,
+): Promise<OneWorker> {
+  const target = await startTarget((_request, response) =>
+    response.writeHead(200, headers).end(body),
+  )
+  closing.push(() => target.close())
+  return gateway(target.url)
 }
 
 describe.each([
@@ -102,6 +118,9 @@ describe('a call cannot hide', () => {
     ['a batch', `[{"id":1,"method":"ping"},{"id":2,${call}}]`, 403],
     ['another header', `{"id":1,${call}}`, 403],
     ['a member in another case', `{"id":1,"method":"ping","Method":"tools/call"}`, 400],
+    ['a member in another case beyond ASCII', `{"id":1,"method":"ping","paramſ":{}}`, 400],
+    ['a method that is no text', `{"id":1,"method":["ping"]}`, 400],
+    ['a batch in a batch', `[[{"id":1,${call}}]]`, 400],
     ['no JSON', `{"id":1,${call}`, 400],
   ])('in %s', async (what, body, status) => {
     const target = await startTarget((_request, response) => response.end('{}'))
@@ -112,6 +131,28 @@ describe('a call cannot hide', () => {
     const response = await fetch(worker.url, { method: 'POST', headers, body })
     expect(response.status).toBe(what === 'another header' ? 400 : status)
     expect(target.requests).toEqual([])
+  })
+
+  test.for([
+    [{ 'Content-Encoding': 'gzip' }, 400],
+    [{ 'Content-Type': 'application/json; charset=utf-16' }, 400],
+    [{ 'Content-Type': 'application/json; charset=utf-8; charset=utf-16' }, 400],
+    [{ 'Content-Type': 'application/json; charset="UTF-8"' }, 200],
+    [{ 'Mcp-Name': 'delete_page' }, 400],
+  ] as const)('behind the header %j', async ([given, status]) => {
+    const { url } = await gatewayTo({}, '{}')
+    const body = '{"id":1,"method":"tools/call","params":{"name":"search"}}'
+    const headers = { 'X-Api-Key': 'carl', ...given }
+    expect((await fetch(url, { method: 'POST', headers, body })).status).toBe(status)
+  })
+
+  test('in a WebSocket', async () => {
+    const { url } = await gatewayTo({}, '')
+    const headers = { 'X-Api-Key': 'carl', Connection: 'Upgrade', Upgrade: 'websocket' }
+    const [response] = (await once(get(url, { headers, agent: false }), 'response')) as [
+      IncomingMessage,
+    ]
+    expect(response.resume().statusCode).toBe(400)
   })
 
   test('in a repeated member: the server gets the one that was checked', async () => {
@@ -127,4 +168,82 @@ describe('a call cannot hide', () => {
     expect((await fetch(worker.url, { method: 'POST', headers, body })).status).toBe(200)
     expect(bodies.join('')).toBe('{"id":12345678901234567890,"method":"ping"}')
   })
+})
+
+describe('a response', () => {
+  const JSON_TYPE = { 'Content-Type': 'application/json' }
+  const EVENTS = { 'Content-Type': 'text/event-stream' }
+  const listOf = (names: readonly string[], more: object = {}): string =>
+    JSON.stringify({ id: 1, result: { tools: names.map((name) => ({ name })), ...more } })
+  const ALL = listOf(['search', 'delete_page'])
+  const LIST = {
+    method: 'POST',
+    headers: { 'X-Api-Key': 'carl' },
+    body: '{"id":1,"method":"tools/list"}',
+  }
+  const CALL = { ...LIST, body: '{"id":1,"method":"tools/call","params":{"name":"search"}}' }
+
+  test.for([
+    ['a batch', `[${ALL}]`, `[${listOf(['search'])}]`],
+    ['a page', listOf(['delete_page'], { nextCursor: '2' }), listOf([], { nextCursor: '2' })],
+    [
+      'a list for shared caches',
+      listOf(['search'], { cacheScope: 'public' }),
+      listOf(['search'], { cacheScope: 'private' }),
+    ],
+  ] as const)('is cut to its caller: %s', async ([, sent, received]) => {
+    const { url } = await gatewayTo(JSON_TYPE, sent)
+    expect(await (await fetch(url, LIST)).text()).toBe(received)
+  })
+
+  test('is cut to its caller in a resumed stream', async () => {
+    const { url } = await gatewayTo(EVENTS, `id: 8\r\nevent: message\r\ndata: ${ALL}\r\n\r\n`)
+    const response = await fetch(url, { headers: { ...LIST.headers, 'Last-Event-ID': '7' } })
+    expect(await response.text()).toBe(`id: 8\nevent: message\ndata: ${listOf(['search'])}\n\n`)
+  })
+
+  test('is cut to its caller in the stream of another request of the session', async () => {
+    const { url } = await gatewayTo({ ...EVENTS, 'Mcp-Session-Id': 's' }, `data: ${ALL}\n\n`)
+    const session = (await fetch(url, LIST)).headers.get('mcp-session-id') ?? ''
+    const response = await fetch(url, {
+      ...CALL,
+      headers: { ...CALL.headers, 'Mcp-Session-Id': session },
+    })
+    expect(await response.text()).toBe(`data: ${listOf(['search'])}\n\n`)
+  })
+
+  test('that is compressed against the request does not reach the client', async () => {
+    const { url } = await gatewayTo({ ...JSON_TYPE, 'Content-Encoding': 'gzip' }, gzipSync(ALL))
+    expect((await fetch(url, LIST)).status).toBe(502)
+  })
+
+  test('of a tool may have any size without a session', async () => {
+    const result = JSON.stringify({ id: 1, result: 'x'.repeat(5_000_000) })
+    const { url } = await gatewayTo(JSON_TYPE, result)
+    expect((await (await fetch(url, CALL)).text()).length).toBe(result.length)
+  })
+
+  test.for(['\n', '\r\n', '\r'])(
+    'has the same events in pieces of any size, with the line end %j',
+    (end) => {
+      const stream = Buffer.from(
+        ['data: ä', '', ': ping', '', 'data: b', 'data: c', '', 'data: d'].join(end),
+      )
+      for (let size = 1; size <= stream.length; size++) {
+        const seen: string[] = []
+        const passed: Buffer[] = []
+        const pass = (bytes: Buffer, from: number, to: number): boolean =>
+          passed.push(bytes.subarray(from, to)) > 0
+        const filter = eventFilter((data) => {
+          seen.push(data)
+          return null
+        }, 100)
+        for (let at = 0; at < stream.length; at += size)
+          filter.data(stream, at, Math.min(at + size, stream.length), pass)
+        filter.end?.(pass)
+        expect(seen).toEqual(['ä', 'b\nc', 'd'])
+        expect(Buffer.concat(passed)).toEqual(stream)
+      }
+    },
+  )
 })

@@ -15,7 +15,7 @@ import { Command, LAUNCHER, paste, ROOT } from './command.ts'
 const FURTHER_PORTS = [8090, 8091, 8100, 8101, 8102, 8443, 9443]
 
 /** Matches blocks that run until Ctrl-C. */
-const FOREGROUND = /gateway start|s_server/
+const FOREGROUND = /gateway start|s_server|^node \S+-server\.mjs/m
 
 type DevPlan = {
   readonly nodes: readonly { readonly api: number }[]
@@ -78,7 +78,7 @@ describe('the commands of', () => {
     }
     const server = new Command('bash', ['-c', lines], folder)
     running.push(server)
-    await server.says(/gateway is up|^ACCEPT/m)
+    await server.says(/gateway is up|^ACCEPT|^listening/m)
     return server.text
   }
 

@@ -87,6 +87,18 @@ const routeExplanation = {
         .describe(
           'Who configures the plugins and errors of the route. Several: their options are merged.',
         ),
+      mcp: z
+        .strictObject({
+          method: z.string(),
+          name: z.string().optional().describe('The tool, prompt or resource.'),
+          repeatable: z.boolean().describe('The gateway sends it again after a failure.'),
+          allowed: z
+            .array(z.string())
+            .optional()
+            .describe('Who may call the tool, by `mcp-tools`.'),
+        })
+        .optional()
+        .describe('The call to an MCP server that `Mcp-Method` and `Mcp-Name` describe.'),
       stricter: stricterSchema.optional(),
       next: z
         .looseObject({})

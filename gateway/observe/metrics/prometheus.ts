@@ -1,6 +1,7 @@
 import { CACHE_OUTCOMES, NOT_STORED } from '../../cache/cache-outcome.ts'
 import { COUNTER_NAMES, COUNTERS, type Counter } from './counters.ts'
 import { Lines } from './lines.ts'
+import { mcpLines } from './mcp-series.ts'
 import { seriesLines } from './series-text.ts'
 import { streamLines } from './stream-metrics.ts'
 import { COUNTER_TABLES, SLOT, sumSlots, UPSTREAM_ERRORS, type MetricsMemory } from './slots.ts'
@@ -53,6 +54,7 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
   levelLines(lines, gauges, { clients: at(SLOT.clients), active: at(SLOT.active) })
   if (memory.level === 'full') {
     seriesLines(memory, lines)
+    mcpLines(memory, lines)
     streamLines(memory, lines)
   }
   return lines.text()

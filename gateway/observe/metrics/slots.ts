@@ -1,5 +1,6 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
 import {
+  MCP_SERIES_MAX,
   ROUTE_SERIES_MAX,
   STREAM_SERIES_MAX,
   UPSTREAM_SERIES_MAX,
@@ -89,6 +90,15 @@ export const UPSTREAM_SERIES: SeriesShape = {
   slots: UPSTREAM_SLOT.firstByte + HISTOGRAM,
 }
 
+/** Where each counter of an MCP method or tool lies in its series. */
+export const MCP_SLOT = { statusClass: 0, duration: 6 } as const
+
+/** Series by route, MCP method and tool. */
+export const MCP_SERIES: SeriesShape = {
+  seriesMax: MCP_SERIES_MAX,
+  slots: MCP_SLOT.duration + HISTOGRAM,
+}
+
 /** What connections of Streams come to instead of bytes, each with a counter of its own. */
 export const STREAM_ERRORS = [
   'UPSTREAM_UNREACHABLE',
@@ -128,6 +138,7 @@ export type MetricsMemory = {
   readonly routes: SharedArrayBuffer
   readonly upstreams: SharedArrayBuffer
   readonly streams: SharedArrayBuffer
+  readonly mcp: SharedArrayBuffer
 }
 
 /** Memory for the counters of so many workers, all 0. */
@@ -139,6 +150,7 @@ export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory
     slots: new SharedArrayBuffer(workers * bytes),
     routes: makeSeries(level === 'full' ? workers : 0, ROUTE_SERIES),
     upstreams: makeSeries(level === 'full' ? workers : 0, UPSTREAM_SERIES),
+    mcp: makeSeries(level === 'full' ? workers : 0, MCP_SERIES),
     streams: makeSeries(level === 'full' ? workers : 0, STREAM_SERIES),
   }
 }

@@ -1,11 +1,15 @@
 import { CACHE_OUTCOMES, NOT_STORED, type CacheOutcome } from '../../cache/cache-outcome.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import { SERIES_FORGET_MS } from '../../../shared/limits/limits.ts'
+import type { McpOperation } from '../../../shared/routing/mcp.ts'
 import type { Counter } from './counters.ts'
+import { mcpSeriesName, routeOfMcpSeries } from './mcp-series.ts'
 import { SeriesTable } from './series.ts'
 import {
   COUNTER_TABLES,
   DURATION_BUCKETS_MS,
+  MCP_SERIES,
+  MCP_SLOT,
   ROUTE_SERIES,
   ROUTE_SLOT,
   SLOT,
@@ -45,6 +49,7 @@ export class WorkerMetrics {
   readonly #isCounting: boolean
   readonly #routes: SeriesTable | null
   readonly #upstreams: SeriesTable | null
+  readonly #mcp: SeriesTable | null
   #forgotAtMs = Number.NEGATIVE_INFINITY
 
   /** Continues the counts of a dead worker. Its requests are over. */
@@ -54,6 +59,7 @@ export class WorkerMetrics {
     this.#slots = slotsOf(memory, worker)
     this.#routes = isFull ? new SeriesTable(memory.routes, worker, ROUTE_SERIES) : null
     this.#upstreams = isFull ? new SeriesTable(memory.upstreams, worker, UPSTREAM_SERIES) : null
+    this.#mcp = isFull ? new SeriesTable(memory.mcp, worker, MCP_SERIES) : null
     this.#slots[SLOT.active] = 0
   }
 
@@ -81,6 +87,16 @@ export class WorkerMetrics {
     add(values, place + ROUTE_SLOT.responseBytes, responseBytes)
     add(values, place + ROUTE_SLOT.duration, durationMs)
     add(values, place + ROUTE_SLOT.duration + bucket, 1)
+  }
+
+  /** Counts a finished call to an MCP server by its method and tool. */
+  mcpCallEnded(route: string, operation: McpOperation, status: number, durationMs: number): void {
+    if (this.#mcp === null) return
+    const place = this.#mcp.place(mcpSeriesName(route, operation))
+    const { values } = this.#mcp
+    add(values, place + MCP_SLOT.statusClass + Math.min(5, Math.trunc(status / 100)), 1)
+    add(values, place + MCP_SLOT.duration, durationMs)
+    add(values, place + MCP_SLOT.duration + bucketOf(durationMs), 1)
   }
 
   /** Counts what the cache did with a request. */
@@ -141,6 +157,7 @@ export class WorkerMetrics {
   /** Runs every SERIES_LOOK_MS. Drops series whose name was deleted some time ago. */
   look(names: Names): void {
     this.#routes?.look(isRouteOf(names))
+    this.#mcp?.look((series) => names.hasRoute(routeOfMcpSeries(series)))
     this.#upstreams?.look((key) => names.hasUpstream(key))
   }
 }

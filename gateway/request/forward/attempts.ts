@@ -9,7 +9,6 @@ import type { Reply } from '../reply.ts'
 import type { RequestServices } from '../services.ts'
 import { chooseTarget } from './choose-target.ts'
 import { LOST_SESSION } from './mcp/call.ts'
-import { targetByToken } from './sticky.ts'
 import {
   isTargetsFault,
   noTargetReply,
@@ -60,7 +59,7 @@ export class Attempts {
     this.target =
       session === null
         ? chooseTarget(this.#live, exchange, this.#failed, nowMs)
-        : targetByToken(this.#live, session.token, nowMs)
+        : sessionTarget(this.#live, session.token)
     return this.target
   }
 
@@ -93,7 +92,7 @@ export class Attempts {
 
   /** Chooses a target for a hedge. Returns null if there is no other target, or the retry budget is used up. */
   hedge(nowMs: number): LiveTarget | null {
-    if (this.target === null) return null
+    if (this.target === null || this.#hasSession) return null
     const tried = [...this.#failed, this.target]
     const other = chooseTarget(this.#live, this.#context.exchange, tried, nowMs)
     if (other === null || tried.includes(other) || !this.#takeFromBudget()) return null
@@ -170,7 +169,9 @@ export class Attempts {
 
   /** The reply when the last attempt failed. */
   replyFor(failure: UpstreamFailure, isSent: boolean): Reply {
-    return this.#hasSession && !isSent ? LOST_SESSION : replyFor(failure)
+    // A target that is only busy still has the session.
+    const isLost = this.#hasSession && !isSent && isTargetsFault(failure)
+    return isLost ? LOST_SESSION : replyFor(failure)
   }
 
   /** Leaves a target that failed. Returns the milliseconds to wait before the next attempt. */
@@ -213,4 +214,13 @@ export class Attempts {
   #takeFromBudget(): boolean {
     return this.#live.budget?.take(this.#services.now()) ?? true
   }
+}
+
+/**
+ * The target that has an MCP session. Null: it is gone, or its health checks fail. A target that is ejected or has weight 0 gets no
+ * new sessions, but keeps those that it has: no other target could serve them.
+ */
+function sessionTarget({ byToken }: LiveUpstream, token: string): LiveTarget | null {
+  const target = byToken.get(token)
+  return target?.state.isUp === true ? target : null
 }

@@ -14,7 +14,7 @@ export function stuckTarget(
 }
 
 /** The target with this token. Null if there is none, or if it takes no requests now. */
-export function targetByToken(live: LiveUpstream, token: string, nowMs: number): LiveTarget | null {
+function targetByToken(live: LiveUpstream, token: string, nowMs: number): LiveTarget | null {
   const target = live.byToken.get(token)
   return target !== undefined && live.selector.mayChoose(target, nowMs) ? target : null
 }

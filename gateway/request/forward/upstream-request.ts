@@ -13,7 +13,7 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 
 const VIA_FIELD = ['via']
-/** MCP clients open a stream for news and never open a second one. It may be silent for days. */
+/** MCP clients open one stream for notifications, and never open a second one. It may be silent for days. */
 const EVENTS_IDLE_MS = 2 ** 31 - 1
 
 /** Makes the call of one attempt. The target counts it as in flight until `callEnded`. The caller starts it. */
@@ -23,9 +23,9 @@ export function callTarget(
   { target, connection, state }: LiveTarget,
   handler: UpstreamHandler,
 ): UpstreamCall {
-  const { bodyLength, exchange, lines, method, route, upgrade } = context
+  const { bodyLength, exchange, lines, mcp, method, route, upgrade } = context
   const timeouts = route === null ? null : route.traits.timeouts
-  const isEventStream = upstream.isMcp && method === 'GET'
+  const isEventStream = mcp !== null && mcp.isListening
   context.target = target.origin
   context.attempts += 1
   callBegan(state)

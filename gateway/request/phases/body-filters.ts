@@ -11,7 +11,8 @@ export function requestFilters(context: RequestContext): readonly BodyFilter[] |
   const reader = mcp === null ? null : mcp.reader()
   if (phase === null && bytesMax === null && reader === null) return null
   const filters = (phase ?? []).flatMap((filterOf) => filterOf(context) ?? [])
-  if (reader !== null) filters.unshift(reader)
+  // Last, so that it need not parse a body that a plugin has read.
+  if (reader !== null) filters.push(reader)
   if (bytesMax !== null) filters.unshift(boundedBody(bytesMax))
   return filters.length === 0 ? null : filters
 }

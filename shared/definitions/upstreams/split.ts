@@ -40,7 +40,7 @@ export const splitSchema = z
     on: keySourceSchema
       .optional()
       .describe(
-        'Requests with the same value take the same branch. Omitted: the branch is random for each request.',
+        'Requests with the same value take the same branch. Omitted: the branch is random for each request, or goes by the address of the client if a branch has `mcp: true`.',
       ),
   })
   .refine(({ branches }) => branches.some(hasWeight), {

@@ -26,12 +26,16 @@ const MCP_RETRIES = { attempts: 3, statuses: [502, 503], backoff: { baseMs: 100 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
 export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstream {
   const isMcp = spec.mcp === true
+  // The server makes this id, after the first request was dealt out. So only the tag of `mcp: true` can keep a session with it.
+  const isBySession = [spec.sticky?.header, spec.hashOn?.header].some(
+    (name) => name?.toLowerCase() === 'mcp-session-id',
+  )
   return {
     key,
     balance: spec.balance ?? 'round-robin',
     hashOn: compileKeySource(spec.hashOn),
-    sticky: compileSticky(spec.sticky),
-    isMcp,
+    sticky: isBySession ? null : compileSticky(spec.sticky),
+    isMcp: isMcp || isBySession,
     targets:
       spec.api === undefined ? (spec.targets ?? []).map(compileTarget) : [apiTarget(spec.api)],
     discovery: compileDiscovery(spec.discover),

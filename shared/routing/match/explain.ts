@@ -6,6 +6,7 @@ import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { internalHost } from './hosts.ts'
 import { acceptsRest, walkOf, type Walk } from './match.ts'
 import { pluginsOf } from '../compile/compile-defaults.ts'
+import { explainMcp } from './explain-mcp.ts'
 import { explainResponse } from './explain-response.ts'
 import { explainSettings } from './explain-settings.ts'
 import { isStricter, otherRoutes } from './other-readings.ts'
@@ -64,7 +65,11 @@ export function* explainInSteps(
   const settings = explainSettings(table.defaults, route)
   const stricter = stricterRoute(table, request, route)
   const called = upstreamAt(table, upstream)?.spec.api
-  const response = explainResponse(pluginsOf(table.defaults, route), request.atMs)
+  const plugins = pluginsOf(table.defaults, route)
+  const response = explainResponse(plugins, request.atMs)
+  const keys = route.traits.split?.branches.map(({ upstreamKey }) => upstreamKey) ?? [upstream]
+  const isMcp = keys.some((key) => upstreamAt(table, key)?.isMcp === true)
+  const mcp = isMcp ? explainMcp(plugins, request) : null
   const next =
     called === undefined || response !== null
       ? null
@@ -76,6 +81,7 @@ export function* explainInSteps(
       ...address,
       settings,
       ...(response && { response }),
+      ...(mcp && { mcp }),
       ...(stricter && { stricter }),
       ...(next && { next }),
     },

@@ -202,6 +202,20 @@ test('a call to an unreachable target gets UNAVAILABLE', async () => {
   expect(error?.details).toContain('UPSTREAM_UNREACHABLE')
 })
 
+test('a call to a silent target gets DEADLINE_EXCEEDED, which clients do not repeat', async () => {
+  const target = await startHttp2Target(() => {})
+  closing.push(() => target.close())
+  const upstream = {
+    targets: [{ url: target.url }],
+    protocol: 'http2' as const,
+    timeouts: { firstByteMs: 50 },
+  }
+  const gateway = await startOneWorker(api('a', '/test.Echo/', upstream))
+  closing.push(() => gateway.stop())
+  const { error } = await unary(clientOf(gateway), 'hello')
+  expect(error?.code).toBe(status.DEADLINE_EXCEEDED)
+})
+
 test('a call to an HTTP/1.1 target gets UNIMPLEMENTED, and the target no request', async () => {
   const target = await startTarget((_request, response) => response.end())
   closing.push(() => target.close())

@@ -30,8 +30,8 @@ import {
   type ListenerParts,
 } from '../../../gateway/downstream/http1.ts'
 import { DRAIN_MS_DEFAULT, TICKET_KEY_MS } from '../../../shared/limits/limits.ts'
-import { makeMetrics, slotsOf } from '../../../gateway/observe/metrics/slots.ts'
 import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-parts.ts'
+import { makeMetrics, slotsOf, type MetricsMemory } from '../../../gateway/observe/metrics/slots.ts'
 import { ClientCount } from '../../../gateway/observe/metrics/client-count.ts'
 import { WorkerMetrics } from '../../../gateway/observe/metrics/worker-metrics.ts'
 import { loadPluginCode } from '../../../plugins/code.ts'
@@ -72,6 +72,7 @@ export type OneWorker = {
   readonly url: string
   readonly httpsPort: number | null
   readonly slots: Float64Array
+  readonly metricsMemory: MetricsMemory
   /** The access records that the worker has sent, one per line. */
   readonly records: readonly string[]
   /** The records for analytics and Sinks, so far. */
@@ -292,6 +293,7 @@ export async function startImpatientWorker(
     httpsPort,
     url: `http://127.0.0.1:${port}`,
     slots,
+    metricsMemory: memory,
     records: lines,
     allRecords: () => {
       blocks.flush()

@@ -21,20 +21,38 @@ function toolServer(name: string): McpServer {
   return server
 }
 
+/** A server of the SDK for TypeScript. */
+export type RealMcpServer = TestTarget & {
+  /** Tells all clients that listen that the tools have changed. */
+  readonly announce: () => void
+}
+
+/** Sees a request before the server does. Returns true if it has taken the request. */
+export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean
+
 /** Speaks version 2026-07-28, which has no sessions. */
-export function startNewMcpServer(name: string): Promise<TestTarget> {
-  const handler = createMcpHandler(() => toolServer(name), { legacy: 'reject' })
+export async function startNewMcpServer(
+  name: string,
+  intercept?: Intercept,
+): Promise<RealMcpServer> {
+  const handler = createMcpHandler(() => toolServer(name), { legacy: 'reject', keepAliveMs: 0 })
   const serve = toNodeHandler(handler)
-  return startTarget((request, response) => {
+  const target = await startTarget((request, response) => {
+    if (intercept?.(request, response) === true) return
     const { method, url } = request
     assert(method !== undefined && url !== undefined, 'a request has a method and a path')
     void serve(Object.assign(request, { method, url }), response)
   })
+  return { ...target, announce: () => handler.notify.toolsChanged() }
 }
 
-/** Speaks version 2025-11-25, with sessions and a stream for news. */
-export function startOldMcpServer(name: string): Promise<TestTarget> {
+/** Speaks version 2025-11-25, with sessions and a stream for notifications. */
+export async function startOldMcpServer(
+  name: string,
+  intercept?: Intercept,
+): Promise<RealMcpServer> {
   const sessions = new Map<string, NodeStreamableHTTPServerTransport>()
+  const servers: McpServer[] = []
   async function take(request: IncomingMessage, response: ServerResponse): Promise<void> {
     const id = request.headers['mcp-session-id']
     const known = typeof id === 'string' ? sessions.get(id) : undefined
@@ -48,11 +66,17 @@ export function startOldMcpServer(name: string): Promise<TestTarget> {
     const transport = new NodeStreamableHTTPServerTransport({
       sessionIdGenerator: randomUUID,
       onsessioninitialized: (id) => void sessions.set(id, transport),
+      keepAliveMs: 0,
     })
-    await toolServer(name).connect(transport)
+    const server = toolServer(name)
+    servers.push(server)
+    await server.connect(transport)
     return transport
   }
-  return startTarget((request, response) => void take(request, response))
+  const target = await startTarget((request, response) => {
+    if (intercept?.(request, response) !== true) void take(request, response)
+  })
+  return { ...target, announce: () => servers.forEach((server) => server.sendToolListChanged()) }
 }
 
 /** A connected client of the SDK for TypeScript. `legacy`: version 2025-11-25; `auto`: the newest that the server speaks. */

@@ -1,53 +1,61 @@
 import type { Fields } from '../../../../shared/http1/fields.ts'
-import { MCP_READ_BYTES_MAX } from '../../../../shared/limits/limits.ts'
+import { MCP_FREE_BYTES_MAX, MCP_READ_BYTES_MAX } from '../../../../shared/limits/limits.ts'
+import {
+  isRepeatableMethod,
+  operationOfHeaders,
+  type McpOperation,
+} from '../../../../shared/routing/mcp.ts'
 import type { McpRequest, RequestContext } from '../../context.ts'
 import type { Exchange } from '../../exchange.ts'
 import type { WholeBody } from '../../phases/body-filter.ts'
 import { errorReply, type Reply } from '../../reply.ts'
 import { without } from '../hop-by-hop.ts'
+import { readOperations, readStrictly } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
 
 const SESSION = 'mcp-session-id'
 const SESSION_FIELD = [SESSION]
-/** Asks which versions of the protocol a server speaks. */
-const DISCOVER = 'server/discover'
-/** Calls that change nothing, or begin something that nobody knows of yet. `tools/call` is none. */
-const REPEATABLE = /^(?:initialize|ping|server\/discover|.+\/list)$/
+/** Since this version, servers refuse a message whose `Mcp-Method` or `Mcp-Name` differs from its body. */
+const HEADERS_SINCE = '2026-07-28'
+const UNKNOWN: McpOperation = { method: null, name: null }
 
 /** No target has the session, or the one that had it is gone. MCP clients begin a new one after a 404. */
 export const LOST_SESSION = errorReply('NOT_FOUND.mcp-session')
-const OTHER_METHOD = errorReply('BAD_REQUEST.mcp-method')
+/** The body decides about access, and a server could read it in another way than the gateway. */
+export const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
+const OTHER_OPERATION = errorReply('BAD_REQUEST.mcp-method')
 
 /** What the gateway knows of a request to an MCP server (Model Context Protocol, versions 2025-03-26 to 2026-07-28). */
 export class McpCall implements McpRequest {
   readonly session: McpSession | null
+  readonly isFree: boolean
   method: string | null
   name: string | null
+  readonly #exchange: Exchange
   readonly #sessions: McpSessions
   readonly #isForeign: boolean
-  readonly #isPost: boolean
-  /** Whether the body can be read before the request is forwarded. */
-  readonly #isReadable: boolean
+  /** `method` and `name` come from the body. */
+  #isRead = false
 
   constructor(exchange: Exchange, sessions: McpSessions) {
     const given = exchange.header(SESSION)
     this.session = given === undefined ? null : sessions.read(given)
     this.#isForeign = given !== undefined && this.session === null
+    this.#exchange = exchange
     this.#sessions = sessions
-    this.#isPost = exchange.method === 'POST'
-    const { bodyLength } = exchange
-    this.#isReadable = this.#isPost && bodyLength !== null && bodyLength <= MCP_READ_BYTES_MAX
-    this.method = exchange.header('mcp-method') ?? null
-    this.name = exchange.header('mcp-name') ?? null
-  }
-
-  get isFree(): boolean {
-    // The body must say the same.
-    return this.method === DISCOVER && this.#isReadable
+    const { method, name } = operationOfHeaders(exchange)
+    this.method = method
+    this.name = name
+    // `reader` checks that the body says the same.
+    this.isFree = method === 'server/discover' && this.#hasBodyUpTo(MCP_FREE_BYTES_MAX)
   }
 
   get isRepeatable(): boolean {
-    return this.#isReadable && this.method !== null && REPEATABLE.test(this.method)
+    return this.#isRead && isRepeatableMethod(this.method)
+  }
+
+  get isListening(): boolean {
+    return this.#exchange.method === 'GET' || this.method === 'subscriptions/listen'
   }
 
   enter(context: RequestContext): Reply | undefined {
@@ -59,9 +67,23 @@ export class McpCall implements McpRequest {
   }
 
   reader(): WholeBody | null {
-    const isKnown = this.method !== null && !this.isRepeatable
-    if (isKnown || !this.#isReadable) return null
+    if (!this.#hasBodyUpTo(MCP_READ_BYTES_MAX)) return null
+    const isNew = (this.#exchange.header('mcp-protocol-version') ?? '') >= HEADERS_SINCE
+    const isKnown = isNew && this.session === null && this.method !== null
+    if (isKnown && !isRepeatableMethod(this.method)) return null
     return { bytesMax: MCP_READ_BYTES_MAX, whole: (body) => this.#read(body) }
+  }
+
+  learn(operations: readonly McpOperation[]): Reply | undefined {
+    const { method, name } = operations.length === 1 ? (operations[0] ?? UNKNOWN) : UNKNOWN
+    // Routes may go by these headers, and servers of older versions do not compare them.
+    const isOther =
+      (this.method !== null && this.method !== method) ||
+      (this.name !== null && name !== null && this.name !== name)
+    this.method = method
+    this.name = name
+    this.#isRead = true
+    return isOther ? OTHER_OPERATION : undefined
   }
 
   responseLines(lines: string, fields: Fields, token: string): string {
@@ -71,33 +93,15 @@ export class McpCall implements McpRequest {
     return `${without(lines, SESSION_FIELD)}Mcp-Session-Id: ${tagged}\r\n`
   }
 
+  #hasBodyUpTo(bytesMax: number): boolean {
+    const { bodyLength, method } = this.#exchange
+    return method === 'POST' && bodyLength !== null && bodyLength > 0 && bodyLength <= bytesMax
+  }
+
   #read(body: Buffer): Buffer | Reply {
-    const message = readMessage(body)
-    // Servers refuse this too, but not those of older versions.
-    if (this.method !== null && this.method !== message.method) return OTHER_METHOD
-    this.method = message.method
-    this.name ??= message.name
-    return body
+    if (this.#isRead) return body
+    if (!this.isFree) return this.learn(readOperations(body)) ?? body
+    const read = readStrictly(body, this.#exchange)
+    return read === null ? UNREADABLE : (this.learn(read.operations) ?? read.body)
   }
-}
-
-type Message = Pick<McpCall, 'method' | 'name'>
-const NOTHING: Message = { method: null, name: null }
-
-/** Reads a JSON-RPC message. A batch has no method of its own. */
-function readMessage(body: Buffer): Message {
-  let value: unknown
-  try {
-    value = JSON.parse(body.toString('utf8'))
-  } catch {
-    return NOTHING
-  }
-  if (!isRecord(value) || typeof value['method'] !== 'string') return NOTHING
-  const { method, params } = value
-  const named = isRecord(params) ? (params['name'] ?? params['uri']) : undefined
-  return { method, name: typeof named === 'string' ? named : null }
-}
-
-function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -78,6 +78,8 @@ func (c *client) run(ctx context.Context, words []string) (string, error) {
 			return "", err
 		}
 		return result.Content[0].(*mcp.TextContent).Text, nil
+	case "listen":
+		return "listening", nil
 	case "news":
 		<-c.news
 		return "tools changed", nil

@@ -1,6 +1,6 @@
 import { CONTENT_LENGTH_DIGITS_MAX } from '../limits/limits.ts'
 import { errorMessage } from '../traffic-messages.ts'
-import { equalsLower, SPACE, TAB } from './bytes.ts'
+import { COLON, CR, equalsLower, SPACE, TAB } from './bytes.ts'
 import type { Refusal } from './head-bounds.ts'
 
 const NO_LENGTH = errorMessage('BAD_REQUEST.length')
@@ -28,7 +28,8 @@ export class Framing {
 
   /** Reads a Content-Length field. */
   length(bytes: Uint8Array, from: number, to: number): Refusal | null {
-    if (hasTab(bytes, from, to)) return NO_LENGTH
+    const isUsual = bytes[from - 2] === COLON && bytes[from - 1] === SPACE && bytes[to] === CR
+    if (!isUsual && hasTab(bytes, from, to)) return NO_LENGTH
     if (this.contentLength !== null) return TWO_LENGTHS
     if (from === to || to - from > CONTENT_LENGTH_DIGITS_MAX) return NO_LENGTH
     let length = 0

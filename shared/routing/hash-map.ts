@@ -60,8 +60,8 @@ export function find<V extends object>(
   isMeant: IsMeant<V>,
 ): V | undefined {
   if (map === null) return undefined
-  // There is a shard for each value of the highest bits.
-  const { slots } = map.shards[highest(hash, map.bits)] as Shard<V>
+  // `shardOf`, written out because every request comes here. There is a shard for each value of the highest bits.
+  const { slots } = map.shards[(hash >>> 1) >>> (31 - map.bits)] as Shard<V>
   return slots[placeOf(slots, hash, isMeant)] as V | undefined // Values have odd indexes.
 }
 

@@ -245,7 +245,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** The target's response is complete. */
   #complete(trailers?: string): void {
     this.#close()
-    whenDecided(this.#response, () => record(this.#context, this.#services))
+    if (this.#response === this.#context.exchange) record(this.#context, this.#services)
+    else whenDecided(this.#response, () => record(this.#context, this.#services))
     this.#response.end(trailers)
   }
 

@@ -1,6 +1,5 @@
 import type { Check, RequestContext } from '../../gateway/request/context.ts'
 import { rateLimit } from '../../gateway/callers/limits/rate-limit.ts'
-import { UNREADABLE } from '../../gateway/request/forward/mcp/call.ts'
 import {
   asResponseTo,
   isEncoded,
@@ -16,6 +15,7 @@ import { eventFilter } from './event-filter.ts'
 import type { declaration, McpToolsOptions } from './options.ts'
 import { withoutTools } from './tool-lists.ts'
 
+const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const NOT_THIS_TOOL = errorReply('ACCESS_DENIED.tool')
 const BAD_RESPONSE = errorReply('UPSTREAM_BAD_RESPONSE')
 /** For a response that is compressed, although the gateway has asked for none. It may hold a list of tools. */

@@ -21,8 +21,7 @@ const UNKNOWN: McpOperation = { method: null, name: null }
 
 /** No target has the session, or the one that had it is gone. MCP clients begin a new one after a 404. */
 export const LOST_SESSION = errorReply('NOT_FOUND.mcp-session')
-/** The body decides about access, and a server could read it in another way than the gateway. */
-export const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
+const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const OTHER_OPERATION = errorReply('BAD_REQUEST.mcp-method')
 
 /** What the gateway knows of a request to an MCP server (Model Context Protocol, versions 2025-03-26 to 2026-07-28). */

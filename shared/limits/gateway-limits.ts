@@ -71,8 +71,8 @@ export const MCP_READ_BYTES_MAX = 1 * MIB
 export const MCP_FREE_BYTES_MAX = 16 * 1_024
 /** Combinations of route, MCP method and tool with metrics of their own, in each worker. The rest is counted as `other`. */
 export const MCP_SERIES_MAX = 500
-/** Longest `operation` in an access record. The rest is cut off. */
-export const OPERATION_CHARS_MAX = 256
+/** Longest method or name from an MCP message in an access record. The rest is cut off. */
+export const MCP_NAME_CHARS_MAX = 256
 export const DRAIN_MS_DEFAULT = 30_000
 /** Routes and upstreams with metrics of their own in one worker. Further ones share a series. */
 export const ROUTE_SERIES_MAX = 1_000

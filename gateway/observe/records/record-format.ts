@@ -1,4 +1,3 @@
-import { OPERATION_CHARS_MAX } from '../../../shared/limits/limits.ts'
 import type { Exchange, RefusedRequest } from '../../request/exchange.ts'
 import type { RequestContext } from '../../request/context.ts'
 import { readTraceParent } from '../tracing/trace-parent.ts'
@@ -31,8 +30,7 @@ export type Recorded = Pick<
 /** The method of an MCP call, and the tool, prompt or resource that it names. Null for other requests. */
 export function recordedOperation({ mcp }: Recorded): string | null {
   if (mcp === null || mcp.method === null) return null
-  const operation = mcp.name === null ? mcp.method : `${mcp.method} ${mcp.name}`
-  return operation.slice(0, OPERATION_CHARS_MAX)
+  return mcp.name === null ? mcp.method : `${mcp.method} ${mcp.name}`
 }
 
 /** Writes a finished request as one line. */

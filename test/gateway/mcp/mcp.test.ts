@@ -290,7 +290,7 @@ describe('a call', () => {
     expect(lines.text()).toContain(
       'mcp_call_duration_seconds_count{api="x",route="x/0",method="tools/call",tool="search"} 2',
     )
-    expect(one.allRecords()[2]?.operation).toHaveLength(256)
+    expect(one.allRecords()[2]?.operation).toHaveLength('tools/call '.length + 256)
   })
 })
 

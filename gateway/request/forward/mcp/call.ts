@@ -1,5 +1,9 @@
 import type { Fields } from '../../../../shared/http1/fields.ts'
-import { MCP_FREE_BYTES_MAX, MCP_READ_BYTES_MAX } from '../../../../shared/limits/limits.ts'
+import {
+  MCP_FREE_BYTES_MAX,
+  MCP_NAME_CHARS_MAX,
+  MCP_READ_BYTES_MAX,
+} from '../../../../shared/limits/limits.ts'
 import {
   isRepeatableMethod,
   operationOfHeaders,
@@ -79,8 +83,8 @@ export class McpCall implements McpRequest {
     const isOther =
       (this.method !== null && this.method !== method) ||
       (this.name !== null && name !== null && this.name !== name)
-    this.method = method
-    this.name = name
+    this.method = method?.slice(0, MCP_NAME_CHARS_MAX) ?? null
+    this.name = name?.slice(0, MCP_NAME_CHARS_MAX) ?? null
     this.#isRead = true
     return isOther ? OTHER_OPERATION : undefined
   }

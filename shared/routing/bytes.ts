@@ -14,21 +14,20 @@ export function hashOf(text: string): number {
  */
 export function hashOfRange({ bytes, view }: ByteScratch, start: number, end: number): number {
   let hash = end - start
-  let at = start
-  for (; at + WORD <= end; at += WORD) hash = hashedWith(hash, view.getInt32(at) | LOWER_WORD)
-  for (; at < end; at++) hash = hashedWith(hash, (bytes[at] ?? 0) | LOWER)
+  for (let at = start; at < end;) {
+    const isWord = at + WORD <= end
+    const word = isWord ? view.getInt32(at) | LOWER_WORD : (bytes[at] ?? 0) | LOWER
+    // After two more steps, each bit of the word has reached the lowest bits.
+    const product = Math.imul(hash ^ word, 0x2c1b3c6d)
+    hash = product ^ (product >>> 15)
+    at += isWord ? WORD : 1
+  }
   return hash ^ (hash >>> 13)
 }
 
 /** The bit that turns an upper-case letter into a lower-case one. */
 const LOWER = 0x20
 const LOWER_WORD = 0x20202020
-
-/** Mixes a number into a hash. After two more steps, each of its bits has reached the lowest bits. */
-function hashedWith(hash: number, word: number): number {
-  const product = Math.imul(hash ^ word, 0x2c1b3c6d)
-  return product ^ (product >>> 15)
-}
 
 /** Texts up to this size need no new buffer. */
 const SCRATCH_BYTES = 32_768

@@ -35,6 +35,8 @@ export const PLUGINS = {
   'mcp-tools': { declared: () => import('./mcp-tools/options.ts') },
   buffer: { declared: () => import('./buffer/options.ts') },
   reply: { declared: () => import('./reply/options.ts'), refuses: isRefusal },
+  // Before `transform` and `script`, which may change the response that it reads.
+  model: { declared: () => import('./model/options.ts') },
   transform: { declared: () => import('./transform/options.ts') },
   headers: { declared: () => import('./headers/options.ts'), refuses: false },
   // Its 410 protects nothing, so other spellings of a path need no care.

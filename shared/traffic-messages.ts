@@ -19,6 +19,9 @@ export const TRAFFIC_MESSAGES = {
   'INTERNAL.no-upstream': 'the route has no upstream',
   NOT_FOUND: 'no route matches the request',
   'NOT_FOUND.mcp-session': 'no server knows this session: begin a new one',
+  'NOT_FOUND.model': 'no such model is served here in this format: GET /v1/models lists the names',
+  'NOT_FOUND.model-call':
+    'the calls that are served here are chat/completions, completions, responses, embeddings, messages and models',
   METHOD_NOT_ALLOWED: 'TRACE is not served here',
   'METHOD_NOT_ALLOWED.mock': 'the document of this mock has other methods for the path',
   BAD_REQUEST: 'the request is malformed',
@@ -34,6 +37,12 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.dot-segment': 'the path has a dot segment',
   'BAD_REQUEST.mcp-message': 'the body is no message of MCP that all servers read in one way',
   'BAD_REQUEST.mcp-method': 'Mcp-Method or Mcp-Name differs from the body',
+  'BAD_REQUEST.model-body': 'the body must be one JSON object with members, not compressed',
+  'BAD_REQUEST.model-name': 'the body must have the name of a model in "model"',
+  'BAD_REQUEST.model-member': ({ name }: Values<'name'>) =>
+    `the body must have "${name}" at most once, in lower case, and with a value of its type`,
+  'BAD_REQUEST.model-background':
+    'the tokens of a call in the background cannot be counted: leave "background" out',
   AMBIGUOUS_PATH:
     'a server could read this path as another one, which is protected: write it plainly',
   'BAD_REQUEST.target': 'the request target is neither a path nor an http url',
@@ -91,6 +100,8 @@ export const TRAFFIC_MESSAGES = {
   UPSTREAM_BAD_RESPONSE: 'the target sent a malformed response',
   'UPSTREAM_BAD_RESPONSE.no-grpc': ({ status }: Values<'status'>) =>
     `the target answered ${status}, and not as gRPC does`,
+  'UPSTREAM_BAD_RESPONSE.no-events': 'the provider sent no events for a call with "stream": true',
+  'UPSTREAM_BAD_RESPONSE.provider-key': 'the provider refused the key of the gateway',
   UPSTREAM_PROTOCOL: 'the target does not speak what the request needs',
   UPSTREAM_TIMEOUT: 'the target took too long',
   UPSTREAM_BUSY: 'every connection to the target is busy',

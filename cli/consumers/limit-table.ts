@@ -15,6 +15,7 @@ const usageResponse = z.looseObject({
 export const limitResponse = z.looseObject({
   name: z.string(),
   limit: z.number().optional(),
+  count: z.string().optional(),
   windowMs: z.number().optional(),
   /** Default: consumer. */
   by: z.unknown().optional(),
@@ -44,7 +45,7 @@ export function limitTable(limits: readonly Limit[]): string {
     limits.flatMap((limit) =>
       linesOf(limit).map(({ key, cells }) => [
         limit.name + (key === undefined ? '' : ` (key ${key})`),
-        limit.limit ?? 'unlimited',
+        limit.count === undefined ? (limit.limit ?? 'unlimited') : `${limit.limit} ${limit.count}`,
         limit.windowMs === undefined ? '' : timeText(limit.windowMs),
         limit.bucket ?? '',
         ...cells,

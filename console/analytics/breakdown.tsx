@@ -113,5 +113,22 @@ function columnsOf(
       isNumber: true,
       isWide: true,
     },
+    ...(rows.some(({ inputTokens }) => inputTokens !== undefined) ? MODEL_COLUMNS : []),
   ]
 }
+
+const MODEL_COLUMNS: readonly Column<Row>[] = (
+  [
+    ['inputTokens', 'Tokens in', formatShort],
+    ['outputTokens', 'Tokens out', formatShort],
+    ['firstTokenP50Ms', 'First token', formatMs],
+    ['cost', 'Cost', (cost: number) => cost.toFixed(cost >= 1 ? 2 : 6)],
+  ] as const
+).map(([id, title, format]) => ({
+  id,
+  title,
+  cell: ({ [id]: value }) => (typeof value === 'number' ? format(value) : ''),
+  sort: (row) => row[id] ?? 0,
+  isNumber: true,
+  isWide: id !== 'cost',
+}))

@@ -39,6 +39,9 @@ export const FIELDS: readonly { readonly id: string; readonly title: string }[] 
   { id: 'target', title: 'Target' },
   { id: 'cache', title: 'Cache' },
   { id: 'operation', title: 'MCP call' },
+  { id: 'model', title: 'Model' },
+  { id: 'providerModel', title: 'Provider’s model' },
+  { id: 'team', title: 'Team' },
 ]
 
 /** Lengths of a point in the charts, in seconds. */
@@ -78,6 +81,11 @@ export type Row = {
   readonly p50Ms: number
   readonly p95Ms: number
   readonly p99Ms: number
+  /** Only in rows with calls to models, like the next three. */
+  readonly inputTokens?: number
+  readonly outputTokens?: number
+  readonly firstTokenP50Ms?: number | null
+  readonly cost?: number
   readonly [field: string]: string | number | null | undefined
 }
 

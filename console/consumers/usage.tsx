@@ -16,6 +16,7 @@ type UsageResponse = {
   readonly limits: readonly {
     readonly name: string
     readonly limit?: number
+    readonly count?: string
     readonly windowMs?: number
     readonly from: Source
     /** Null: only a request can tell. */
@@ -70,13 +71,13 @@ function Meters({ quotas, limits, silent }: UsageResponse) {
             </li>
           )
         })}
-        {limits.map(({ name, limit, windowMs, from, usage }) => (
+        {limits.map(({ name, limit, count, windowMs, from, usage }) => (
           <li key={`${name} ${sourceText(from)}`} class="panel">
             <strong>{name}</strong>
             {limit === undefined || usage === null ? null : (
               <Meter label={name} used={highest(usage)} limit={limit} />
             )}
-            <span>{limitText(limit, windowMs, usage)}</span>
+            <span>{limitText({ limit, count, windowMs }, usage)}</span>
             <span class="muted">{sourceText(from)}</span>
           </li>
         ))}
@@ -99,14 +100,17 @@ function Meter(props: { readonly label: string; readonly used: number; readonly 
 }
 
 function limitText(
-  limit: number | undefined,
-  windowMs: number | undefined,
+  {
+    limit,
+    count = 'requests',
+    windowMs,
+  }: { limit: number | undefined; count: string | undefined; windowMs: number | undefined },
   usage: readonly Count[] | null,
 ): string {
   if (limit === undefined) return 'unlimited'
   const window = windowMs === undefined ? ' at a time' : ` in ${windowMs / 1_000} s`
-  if (usage === null) return `${formatCount(limit)} requests${window}`
-  return `${formatCount(highest(usage))} of ${formatCount(limit)} requests${window}`
+  if (usage === null) return `${formatCount(limit)} ${count}${window}`
+  return `${formatCount(highest(usage))} of ${formatCount(limit)} ${count}${window}`
 }
 
 function sum(usage: readonly Count[]): number {

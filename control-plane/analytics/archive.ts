@@ -4,7 +4,7 @@ import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { describeError } from '../../shared/errors.ts'
 import { syncDirectory } from '../../shared/process/files.ts'
 import type { StoreOptions, StoreReport } from './protocol.ts'
-import { RECORD_COLUMNS_SQL, renewColumns } from './record-table.ts'
+import { RECORD_COLUMNS_SQL, renewColumns, withAllColumns } from './record-table.ts'
 import { rollUp, ROLLUP_TABLES } from './rollup.ts'
 
 const HOUR_MS = 3_600_000
@@ -117,6 +117,7 @@ export class Archive {
     await this.#connection.run(
       'CREATE TABLE IF NOT EXISTS files (id INTEGER, from_ms BIGINT, to_ms BIGINT, records INTEGER, bytes BIGINT)',
     )
+    await this.#connection.run('ALTER TABLE files ADD COLUMN IF NOT EXISTS has_models BOOLEAN')
     await this.#connection.run(
       `CREATE TABLE IF NOT EXISTS doubtful (${RECORD_COLUMNS_SQL}, batch VARCHAR)`,
     )
@@ -253,16 +254,16 @@ export class Archive {
   /** From the end of the transaction on, the records of a file count. */
   async #count(file: number): Promise<void> {
     const path = this.#path(nameOf(file))
-    const source = `read_parquet(${quoted(path)})`
-    const [found = []] = await this.#rows(
-      `SELECT min("time"), max("time"), count(*) FROM ${source}`,
+    const source = withAllColumns(`read_parquet(${quoted(path)})`)
+    const [[hasModels, ...found] = []] = await this.#rows(
+      `SELECT count(model) > 0, min("time"), max("time"), count(*) FROM ${source}`,
     )
     const records = Number(found[2])
     if (records === 0) return
     const { size } = await stat(path)
     const bytes = size + (await rollUp(this.#connection, { file, records, source }))
     await this.#connection.run(
-      `INSERT INTO files VALUES (${[file, ...found, bytes].map(String).join(', ')})`,
+      `INSERT INTO files VALUES (${[file, ...found, bytes, hasModels].map(String).join(', ')})`,
     )
   }
 

@@ -11,6 +11,12 @@ export function bucketOf(durationMs: number): number {
   return Math.ceil(Math.log(Math.max(durationMs, SHORTEST_MS)) / LOG_GROWTH)
 }
 
+/** `bucketOf` a column, as SQL. Null for null. */
+export function bucketSql(column: string): string {
+  const bucket = `ceil(ln(greatest(${column}, ${SHORTEST_MS})) / ${LOG_GROWTH})::INTEGER`
+  return `CASE WHEN ${column} IS NOT NULL THEN ${bucket} END`
+}
+
 /** Requests by bucket. */
 export type Histogram = Map<number, number>
 

@@ -1,5 +1,5 @@
 import { percentiles, readHistogram } from './histogram.ts'
-import type { GroupValue, PartialTotals, TotalsQuery } from './traffic-query.ts'
+import type { GroupValue, ModelTotals, PartialTotals, TotalsQuery } from './traffic-query.ts'
 
 /** One row of a response, with the values of `by` under their names. */
 export type TotalsRow = Readonly<Record<string, GroupValue>>
@@ -13,6 +13,7 @@ type Sum = {
   responseBytes: number
   /** One of each node. */
   readonly histograms: string[]
+  readonly models: ModelTotals[]
 }
 
 type Group = { readonly key: string; requests: number; readonly slots: Map<number | null, Sum> }
@@ -47,15 +48,22 @@ function* grouped(
 ): Generator<undefined, ReadonlyMap<string, Group>, undefined> {
   const groups = new Map<string, Group>()
   for (const { rows } of parts) {
-    for (const { group, timeMs, histogram, ...row } of rows) {
+    for (const { group, timeMs, histogram, models, ...row } of rows) {
       yield
       const key = JSON.stringify(group)
       const found: Group = groups.get(key) ?? { key, requests: 0, slots: new Map() }
       groups.set(key, found)
       found.requests += row.requests
       const sum = found.slots.get(timeMs)
+      const ofModels = models === undefined ? [] : [models]
       if (sum === undefined) {
-        found.slots.set(timeMs, { group, timeMs, ...row, histograms: [histogram] })
+        found.slots.set(timeMs, {
+          group,
+          timeMs,
+          ...row,
+          histograms: [histogram],
+          models: ofModels,
+        })
         continue
       }
       sum.requests += row.requests
@@ -63,6 +71,7 @@ function* grouped(
       sum.requestBytes += row.requestBytes
       sum.responseBytes += row.responseBytes
       sum.histograms.push(histogram)
+      sum.models.push(...ofModels)
     }
   }
   return groups
@@ -82,5 +91,22 @@ function rowOf(sum: Sum, by: TotalsQuery['by']): TotalsRow {
     p50Ms,
     p95Ms,
     p99Ms,
+    ...(sum.models.length > 0 && modelsOf(sum.models)),
+  }
+}
+
+function modelsOf(parts: readonly ModelTotals[]): TotalsRow {
+  const sumOf = (name: 'inputTokens' | 'outputTokens' | 'cost'): number =>
+    parts.reduce((sum, part) => sum + part[name], 0)
+  const streams = parts.flatMap(({ firstTokens }) => firstTokens ?? [])
+  const [p50 = null, p95 = null] =
+    streams.length === 0 ? [] : percentiles(readHistogram(streams), [0.5, 0.95])
+  return {
+    inputTokens: sumOf('inputTokens'),
+    outputTokens: sumOf('outputTokens'),
+    // Records have nine decimals. More are errors of rounding.
+    cost: Number(sumOf('cost').toFixed(9)),
+    firstTokenP50Ms: p50,
+    firstTokenP95Ms: p95,
   }
 }

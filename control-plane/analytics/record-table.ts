@@ -27,6 +27,7 @@ const TYPES: Readonly<Record<FieldKind, DuckDBType>> = {
   'text?': VARCHAR,
   'id?': VARCHAR,
   whole: BIGINT,
+  amount: DOUBLE,
   millis: DOUBLE,
   'millis?': DOUBLE,
 }
@@ -68,6 +69,13 @@ export async function renewColumns(connection: DuckDBConnection, table: string):
   await connection.run(`DROP TABLE ${table}`)
   await connection.run(`ALTER TABLE renewed RENAME TO ${table}`)
 }
+
+/** Gives records of an earlier release the columns of this one, as SQL. Values of columns that are new are null. */
+export function withAllColumns(source: string): string {
+  return `(SELECT * FROM ${source} UNION ALL BY NAME SELECT ${NO_RECORD_SQL} WHERE false)`
+}
+
+const NO_RECORD_SQL = COLUMNS.map(([name, type]) => `NULL::${type.toString()} AS "${name}"`).join()
 
 /** Fields of stored records, in the order in which they are shown. */
 export const STORED_FIELDS: readonly StoredField[] = COLUMNS.flatMap(([name]) =>

@@ -1,5 +1,6 @@
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { conditionOf, IS_ERROR_SQL, type SqlValues } from './conditions.ts'
+import { bucketSql } from './histogram.ts'
 import { cubeFor, rollupName } from './rollup.ts'
 import { filesOf, recordsSql, type ClosedFile } from './sources.ts'
 import type { GroupValue, PartialRow, PartialTotals, TotalsQuery } from './traffic-query.ts'
@@ -17,13 +18,14 @@ export async function selectTotals(
   query: TotalsQuery,
 ): Promise<PartialTotals> {
   const { by, groupsMax } = query
-  const { sources, values } = await sourcesOf(connection, dir, query)
+  const { sources, models, values } = await sourcesOf(connection, dir, query)
   const groups = by.map((field) => `"${field}"`)
-  const sql = groups.length === 0 ? totalSql(sources, query) : groupsSql(sources, groups, query)
+  const totals = groups.length === 0 ? totalSql(sources, query) : groupsSql(sources, groups, query)
+  const sql = withModelsSql(totals, models, groups, query)
   const rows = (await connection.runAndReadAll(sql, values)).getRows()
   return {
     rows: rows.map((row) => rowOf(row, by.length)),
-    hasMore: Number(rows[0]?.at(-1) ?? 0) > groupsMax,
+    hasMore: Number(rows[0]?.[by.length + GROUP_COUNT_AT] ?? 0) > groupsMax,
   }
 }
 
@@ -31,7 +33,12 @@ async function sourcesOf(
   connection: DuckDBConnection,
   dir: string,
   query: TotalsQuery,
-): Promise<{ readonly sources: readonly Source[]; readonly values: SqlValues }> {
+): Promise<{
+  readonly sources: readonly Source[]
+  /** The records that are calls to models, as SQL. */
+  readonly models: string
+  readonly values: SqlValues
+}> {
   const { fromMs, toMs } = query
   const cube = cubeFor(query)
   const files = await filesOf(connection, query)
@@ -52,7 +59,11 @@ async function sourcesOf(
     const isIn = `file IN (${inRollup.map(({ id }) => id).join(', ')})`
     sources.push({ from: rollupName(cube), where: `${isIn} AND ${rest}`, isRolledUp: true })
   }
-  return { sources, values }
+  const withModels = files.filter(({ hasModels }) => hasModels)
+  const models = ['recent', ...(withModels.length === 0 ? [] : [recordsSql(dir, withModels)])]
+    .map((from) => `SELECT * FROM ${from} AS records WHERE model IS NOT NULL AND ${where}`)
+    .join(' UNION ALL BY NAME ')
+  return { sources, models, values }
 }
 
 async function rolledUpFiles(
@@ -73,8 +84,7 @@ function cellsSql(
   groups: readonly string[],
   { everyMs, join }: Pick<TotalsQuery, 'everyMs'> & { readonly join: string },
 ): string {
-  const slot = everyMs === null ? 'NULL::BIGINT' : `"time" // ${everyMs} * ${everyMs}`
-  const head = [...groups, `${slot} AS slot`, 'bucket'].join(', ')
+  const head = [...groups, slotSql(everyMs), 'bucket'].join(', ')
   const parts = sources.map(({ from, where, isRolledUp }) => {
     const records = `${from} AS records ${join} WHERE ${where}`
     return isRolledUp
@@ -86,6 +96,33 @@ function cellsSql(
         FROM ${records} GROUP BY ALL`
   })
   return parts.join(' UNION ALL ')
+}
+
+function slotSql(everyMs: number | null): string {
+  return `${everyMs === null ? 'NULL::BIGINT' : `"time" // ${everyMs} * ${everyMs}`} AS slot`
+}
+
+/**
+ * Adds the sums of calls to models to each row of `totals`. They come from the records, not from rollups: so a store without
+ * such calls pays nearly nothing for them.
+ */
+function withModelsSql(
+  totals: string,
+  models: string,
+  groups: readonly string[],
+  { everyMs }: TotalsQuery,
+): string {
+  const keys = [...groups, 'slot']
+  const isSame = keys.map((key) => `totals.${key} IS NOT DISTINCT FROM sums.${key}`)
+  return `SELECT totals.*, input_sum, output_sum, cost_sum, first_tokens FROM (${totals}) AS totals LEFT JOIN (
+      SELECT ${keys.join(', ')}, sum(inputs)::DOUBLE AS input_sum, sum(outputs)::DOUBLE AS output_sum,
+        sum(costs) AS cost_sum, string_agg(first_bucket || ':' || calls, ',') AS first_tokens
+      FROM (
+        SELECT ${[...groups, slotSql(everyMs)].join(', ')}, ${bucketSql('"firstTokenMs"')} AS first_bucket,
+          count(*) AS calls, sum("inputTokens") AS inputs, sum("outputTokens") AS outputs, sum(cost) AS costs
+        FROM (${models}) GROUP BY ALL
+      ) GROUP BY ALL
+    ) AS sums ON ${isSame.join(' AND ')}`
 }
 
 /** Turns buckets into histograms. */
@@ -132,8 +169,12 @@ function groupsSql(
     FROM buckets GROUP BY ${keys}, slot`
 }
 
+/** Where a row has the number of groups, after the values of its group. The sums of models follow. */
+const GROUP_COUNT_AT = 6
+
 function rowOf(row: readonly DuckDBValue[], groups: number): PartialRow {
   const [timeMs, requests, errors, sent, received, histogram] = row.slice(groups)
+  const [input, output, cost, firstTokens] = row.slice(groups + GROUP_COUNT_AT + 1)
   return {
     group: row.slice(0, groups).map(groupValue),
     timeMs: timeMs === null ? null : Number(timeMs),
@@ -142,6 +183,14 @@ function rowOf(row: readonly DuckDBValue[], groups: number): PartialRow {
     requestBytes: Number(sent),
     responseBytes: Number(received),
     histogram: String(histogram),
+    ...(input !== null && {
+      models: {
+        inputTokens: Number(input),
+        outputTokens: Number(output),
+        cost: Number(cost),
+        firstTokens: typeof firstTokens === 'string' ? firstTokens : null,
+      },
+    }),
   }
 }
 

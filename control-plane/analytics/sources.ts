@@ -1,23 +1,31 @@
 import { join } from 'node:path'
 import type { DuckDBConnection } from '@duckdb/node-api'
 import { nameOf, quoted } from './archive.ts'
+import { withAllColumns } from './record-table.ts'
 import type { Selection } from './traffic-query.ts'
 
 /** A file of records that no longer change, with the times of its first and last record. */
-export type ClosedFile = { readonly id: number; readonly fromMs: number; readonly toMs: number }
+export type ClosedFile = {
+  readonly id: number
+  readonly fromMs: number
+  readonly toMs: number
+  /** Whether it has records of calls to models. */
+  readonly hasModels: boolean
+}
 
 /** The files with records of a range, the newest first. */
 export async function filesOf(
   connection: DuckDBConnection,
   { fromMs, toMs }: Pick<Selection, 'fromMs' | 'toMs'>,
 ): Promise<readonly ClosedFile[]> {
-  const sql = `SELECT id, from_ms, to_ms FROM files
+  const sql = `SELECT id, from_ms, to_ms, has_models FROM files
     WHERE to_ms >= $1::DOUBLE::BIGINT AND from_ms < $2::DOUBLE::BIGINT ORDER BY to_ms DESC, id DESC`
   const rows = (await connection.runAndReadAll(sql, [fromMs, toMs])).getRows()
-  return rows.map(([id, from, to]) => ({
+  return rows.map(([id, from, to, hasModels]) => ({
     id: Number(id),
     fromMs: Number(from),
     toMs: Number(to),
+    hasModels: hasModels === true,
   }))
 }
 
@@ -25,5 +33,5 @@ export async function filesOf(
 export function recordsSql(dir: string, files: readonly ClosedFile[]): string {
   const paths = files.map(({ id }) => quoted(join(dir, nameOf(id))))
   // Without the option, a column that the first file lacks would be missing.
-  return `read_parquet([${paths.join(', ')}], union_by_name = true)`
+  return withAllColumns(`read_parquet([${paths.join(', ')}], union_by_name = true)`)
 }

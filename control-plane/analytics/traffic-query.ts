@@ -26,6 +26,9 @@ export const GROUP_FIELDS = [
   'cache',
   'notStored',
   'operation',
+  'model',
+  'providerModel',
+  'team',
   'stream',
 ] as const satisfies readonly StoredField[]
 
@@ -42,6 +45,10 @@ export const FILTER_FIELDS = [
   'responseBytes',
   'durationMs',
   'upstreamMs',
+  'inputTokens',
+  'outputTokens',
+  'firstTokenMs',
+  'cost',
 ] as const satisfies readonly StoredField[]
 
 export type FilterField = (typeof FILTER_FIELDS)[number]
@@ -115,6 +122,17 @@ export type PartialRow = {
   readonly responseBytes: number
   /** Requests by bucket of their durations. See `readHistogram`. */
   readonly histogram: string
+  /** Omitted: there were no calls to models, or the node is older. */
+  readonly models?: ModelTotals
+}
+
+/** The sums of calls to models. */
+export type ModelTotals = {
+  readonly inputTokens: number
+  readonly outputTokens: number
+  readonly cost: number
+  /** Streams by bucket of their time to the first token, like `histogram`. Null: there were none. */
+  readonly firstTokens: string | null
 }
 
 /** `hasMore`: there are groups beyond `groupsMax`. */

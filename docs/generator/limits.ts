@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs'
 import * as accessLimits from '../../shared/limits/access-limits.ts'
 import * as limits from '../../shared/limits/limits.ts'
+import * as modelLimits from '../../shared/limits/model-limits.ts'
 import { code, page, table } from './markdown.ts'
 
 const FOLDER = new URL('../../shared/limits/', import.meta.url)
@@ -11,6 +12,7 @@ const FILES: readonly (readonly [file: string, heading: string, values: Values])
   ['access-limits.ts', 'Callers', accessLimits],
   ['token-limits.ts', 'Tokens of callers', limits],
   ['gateway-limits.ts', 'Gateways', limits],
+  ['model-limits.ts', 'Model APIs', modelLimits],
   ['sink-limits.ts', 'Sinks', limits],
   ['node-limits.ts', 'Nodes', limits],
   ['fleet-limits.ts', 'Large fleets', limits],

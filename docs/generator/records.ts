@@ -36,6 +36,15 @@ const FIELDS: Readonly<Record<string, string>> = {
   notStored: 'why the response was not stored, such as `set-cookie`; else null',
   operation:
     'what a call to an MCP server asks for: its method and the tool, prompt or resource, such as `tools/call search`; else null',
+  model: 'the model that a call asks for, on routes with the plugin `model`; else null',
+  providerModel:
+    "the provider's name of the model that served the call, or of the last one that was tried; else null",
+  team: "for calls to models: the Consumer's label `team`, or the one that `teamLabel` names; else null",
+  inputTokens:
+    'tokens that the model read, cached ones too; an estimate if the provider did not tell; else 0',
+  outputTokens: 'tokens that the model wrote; an estimate if the provider did not tell; else 0',
+  firstTokenMs: "from the request's head to the first token of a stream, or null",
+  cost: 'the tokens by the `prices` of the plugin `model`; else 0',
 }
 
 /** The fields in the order in which gateways write them. Throws for one without a description, and for a description without one. */

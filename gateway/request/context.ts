@@ -46,6 +46,34 @@ export type McpRequest = McpOperation & {
   responseLines(lines: string, fields: Fields, token: string): string
 }
 
+/** What the gateway knows of a call to a model. The plugin `model` provides it. */
+export type ModelRequest = {
+  /** The model that the client asked for. Null: the body is not read yet, or names none that is served. */
+  readonly name: string | null
+  /** The last provider's name of the model, and its upstream. Null: no provider was asked. */
+  readonly providerModel: string | null
+  readonly upstreamKey: string | null
+  /** A label of the caller's Consumer. */
+  readonly team: string | null
+  /** 0 until `settle`, like `outputTokens` and `cost`. */
+  readonly inputTokens: number
+  readonly outputTokens: number
+  /** In the currency of the prices. */
+  readonly cost: number
+  /** From the start of the request to the first token of a stream. Null: there was none. */
+  readonly firstTokenMs: number | null
+  /** Whether the provider responds with an event stream. */
+  readonly isStream: boolean
+  /** The upstreams that may get the request, beside that of the route. */
+  readonly upstreams: readonly CompiledUpstream[]
+  /** Addresses the request to the next provider, and returns its upstream. Null: none is left. */
+  next(): CompiledUpstream | null
+  /** Looks at the head of a provider's response. Returns a reply if the client must not get the response. */
+  accept(status: number, fields: Fields, now: () => number): Reply | null
+  /** Counts the tokens, also of a call that broke off. Call it once, when the request has ended. */
+  settle(): void
+}
+
 /** The data of one request. Each stage of the pipeline sets fields that later stages read. */
 export class RequestContext {
   readonly exchange: Exchange
@@ -61,6 +89,8 @@ export class RequestContext {
   upstream: CompiledUpstream | null = null
   /** Set for targets that are MCP servers. */
   mcp: McpRequest | null = null
+  /** Set on routes with the plugin `model`. */
+  model: ModelRequest | null = null
   /** Receives a copy of this request. Null: no mirror. */
   mirrorUpstream: CompiledUpstream | null = null
   /** The credential is a password, or short enough to guess. */
@@ -232,6 +262,8 @@ export type PluginPhases = {
   ) => ResponseWriter
   /** Changes a complete response of the gateway itself that is no error. Not for operators' own plugins, as `responseWriter`. */
   readonly ownResponse?: (context: RequestContext, reply: Reply) => Reply
+  /** Changes an error of the gateway. Not for operators' own plugins. */
+  readonly ownError?: (context: RequestContext, reply: Reply) => Reply
   /** The request has ended, successfully or not. */
   readonly done?: (context: RequestContext) => void
 }
@@ -254,5 +286,6 @@ export type RoutePhases = {
   /** There is a `responseBody` or `responseWriter`. */
   readonly changesResponse: boolean
   readonly ownResponse: Phase<'ownResponse'>
+  readonly ownError: Phase<'ownError'>
   readonly done: Phase<'done'>
 }

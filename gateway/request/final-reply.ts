@@ -31,7 +31,7 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
     if (responseDropped !== null) lines = without(lines, responseDropped)
   }
   let sent = { ...reply, lines: lines + context.responseLines }
-  const changes = reply.code === null ? (context.plugins?.ownResponse ?? null) : null
+  const changes = context.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)
   context.status = sent.status
   context.code = sent.code

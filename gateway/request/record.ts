@@ -8,6 +8,7 @@ export function record(context: RequestContext, services: RequestServices): void
     return
   }
   const { mcp, route, status, requestBytes, responseBytes } = context
+  if (context.model !== null) context.model.settle()
   const durationMs = services.now() - context.startedAtMs
   services.metrics.requestEnded({
     route: route === null ? null : route.id,

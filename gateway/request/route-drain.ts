@@ -14,7 +14,10 @@ export type RouteHolder = {
 }
 
 /** The data needed to check a long request against a new config. */
-type Held = Pick<RequestContext, 'exchange' | 'route' | 'upstream' | 'identity' | 'otherIdentities'>
+type Held = Pick<
+  RequestContext,
+  'exchange' | 'route' | 'upstream' | 'model' | 'identity' | 'otherIdentities'
+>
 
 /** State of one long request. */
 type Hold = {
@@ -112,8 +115,11 @@ export class RouteDrain {
   #look(hold: Hold, nowMs: number): void {
     hold.isNew = false
     if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
-    const route = matchRoute(this.#table, hold.context.exchange)
-    if (route !== null && leadsTo(route, hold.context.upstream?.key)) {
+    const { context } = hold
+    const route = matchRoute(this.#table, context.exchange)
+    // The provider of a model need not be an upstream of the route.
+    const key = context.model === null ? context.upstream?.key : context.route?.upstreamKey
+    if (route !== null && leadsTo(route, key)) {
       hold.route = route
       hold.endsAtMs = Number.POSITIVE_INFINITY
     } else if (hold.endsAtMs === Number.POSITIVE_INFINITY) {

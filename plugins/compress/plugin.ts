@@ -35,9 +35,9 @@ export const compile: CompilePlugin<typeof declaration> = (
       if (wantsPlain) head.set('Accept-Encoding', 'identity')
       restoreTags(head, context)
     },
-    // Clients of MCP servers wait for events that a compressor would hold back.
+    // Clients of MCP servers and models wait for events that a compressor would hold back.
     responseWriter: (context, owner, out) =>
-      context.isGrpc || context.mcp !== null
+      context.isGrpc || context.mcp !== null || context.model?.isStream === true
         ? out
         : new CompressedResponse(context, { owner, out }, rules),
     ownResponse: (context, reply) =>

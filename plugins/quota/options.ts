@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { namesModelFields } from '../../shared/callers/model-counts.ts'
 import { quotasSchema } from '../../shared/definitions/consumers/quota.ts'
 import { QUOTA_COST_MAX } from '../../shared/limits/limits.ts'
 import { declarePlugin } from '../declare.ts'
@@ -23,7 +24,9 @@ const quotaOptionsSchema = z.strictObject({
     .min(0)
     .max(QUOTA_COST_MAX)
     .optional()
-    .describe('How much one request uses. Default 1. 0: requests are free.'),
+    .describe(
+      'How much one request uses of quotas that count requests. Default 1. 0: requests are free.',
+    ),
   headers: z
     .boolean()
     .optional()
@@ -38,6 +41,7 @@ export const declaration = declarePlugin({
   example: { quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }] },
   codes: ['OVER_QUOTA'],
   options: quotaOptionsSchema,
+  needs: ({ quotas }) => (namesModelFields(quotas) ? 'trust' : undefined),
 })
 
 export type QuotaOptions = z.infer<typeof quotaOptionsSchema>

@@ -1,4 +1,10 @@
-import { holds, mergedQuotas, ownerOf } from '../../gateway/callers/quotas/merged-quotas.ts'
+import {
+  holds,
+  mergedQuotas,
+  ownerOf,
+  type MergedQuota,
+} from '../../gateway/callers/quotas/merged-quotas.ts'
+import { isForCall, tokensOf } from '../../shared/callers/model-counts.ts'
 import type { declaration, QuotaOptions } from './options.ts'
 import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
@@ -21,9 +27,10 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
 function quota(
   options: QuotaOptions,
   { api, limits }: { readonly api: string; readonly limits: Check | null },
-  { usage, epochMs }: PluginServices,
+  services: PluginServices,
 ): Check {
-  const { cost = 1, headers = true, quotas: own = [] } = options
+  const { usage, epochMs } = services
+  const { cost: requestCost = 1, headers = true, quotas: own = [] } = options
   const quotasOf = mergedQuotas(own, api)
   /** The quotas of the last checked request: the first `count` items. Later items are left over from other requests. */
   const checked: QuotaState[] = []
@@ -37,21 +44,21 @@ function quota(
     const quotas = quotasOf(entitlements)
     if (quotas.length === 0) return undefined
     nowMs = epochMs()
-    // An internal Api continues a request that has used the Consumer's quotas already.
-    const isCounted = context.calledBy?.identity?.consumer?.name === identity.consumer.name
     for (const merged of quotas) {
-      if ((isCounted && merged.isConsumers) || !holds(merged, context)) continue
-      const { spec } = merged
+      const { spec, countsTokens } = merged
+      if (!applies(merged, context, identity.consumer.name)) continue
+      const cost = countsTokens ? 0 : requestCost
+      const needed = countsTokens ? 1 : cost
       const owner = ownerOf(merged, identity.consumer, identity)
       const entry = usage.entry(owner, spec, nowMs)
       const left = usage.left(entry, spec)
       // A free request passes, even if the gateways together have exceeded the limit.
-      if (spec.onExceeded !== 'count' && left < cost && cost > 0) {
+      if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
         usage.watch(entry, owner)
         const info = { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
         return refusal(context, headers ? left : null, info)
       }
-      checked[count++] = { spec, owner, entry, left }
+      checked[count++] = { spec, owner, entry, left, cost, countsTokens }
     }
     return undefined
   }
@@ -60,11 +67,12 @@ function quota(
     let tightest: QuotaState | null = null
     for (let at = 0; at < count; at++) {
       const one = checked[at] as QuotaState // `at` is below their number.
-      usage.use(one.entry, cost, one.owner)
+      usage.use(one.entry, one.cost, one.owner)
+      if (one.countsTokens) useTokensLater(context, one, services)
       if (tightest === null || one.left < tightest.left) tightest = one
     }
     if (headers && tightest !== null) {
-      const { entry, left, spec } = tightest
+      const { cost, entry, left, spec } = tightest
       const info = { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
       context.responseLines += lines(left - cost, info)
     }
@@ -76,9 +84,9 @@ function quota(
     limited: Promise<Reply | undefined>,
     checked: readonly QuotaState[],
   ): Promise<Reply | undefined> {
-    for (const { entry } of checked) usage.reserve(entry, cost)
+    for (const { cost, entry } of checked) usage.reserve(entry, cost)
     const reply = await limited
-    for (const { entry } of checked) usage.reserve(entry, -cost)
+    for (const { cost, entry } of checked) usage.reserve(entry, -cost)
     // If the client left while waiting, nothing is used.
     if (reply === undefined && !context.isOver) use(context, checked, checked.length)
     return reply
@@ -95,11 +103,39 @@ function quota(
   }
 }
 
+/** Whether a request counts against a quota here. */
+function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
+  const { calledBy, model } = context
+  if (merged.isForModels && !isForCall(merged.spec, model)) return false
+  // An internal Api continues a request that has used the Consumer's quotas already. But only `model` knows tokens.
+  const isCounted =
+    calledBy?.identity?.consumer?.name === consumer &&
+    (!merged.isForModels || calledBy.model !== null)
+  return !(isCounted && merged.isConsumers) && holds(merged, context)
+}
+
+/** Counts the tokens of a model call in the period in which it ends, even beyond the quota. */
+function useTokensLater(
+  context: RequestContext,
+  { owner, spec }: QuotaState,
+  { epochMs, usage }: PluginServices,
+): void {
+  context.whenOver({
+    requestOver() {
+      if (context.model === null) return
+      usage.use(usage.entry(owner, spec, epochMs()), tokensOf(spec, context.model), owner)
+    },
+  })
+}
+
 type QuotaState = {
   readonly spec: QuotaSpec
   readonly owner: QuotaOwner
   readonly entry: number
   readonly left: number
+  /** What the request uses at once. */
+  readonly cost: number
+  readonly countsTokens: boolean
 }
 
 /** Values for the quota headers. Times in milliseconds since 1970. `endMs` is Infinity while unknown. */

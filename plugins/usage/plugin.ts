@@ -5,6 +5,7 @@ import type {
   PluginSite,
 } from '../../gateway/request/phases/plugin.ts'
 import { USAGE_TOLD_MS_MAX } from '../../shared/limits/access-limits.ts'
+import type { Counted } from '../../shared/definitions/consumers/counted.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
 import type { PluginSet } from '../schema.ts'
 import { countByGroups } from '../../gateway/callers/limits/client-groups.ts'
@@ -119,6 +120,7 @@ function limitItem({ limit, standing }: Awaited<ReturnType<LimitStandings>>[numb
   return {
     name: limit.name,
     limit: most,
+    ...unitOf(limit.ofModels ?? {}),
     ...(algorithm === 'concurrency' ? { algorithm } : { windowMs }),
     ...(algorithm === 'token-bucket' ? { burst } : {}),
     left: standing?.remaining ?? null,
@@ -133,10 +135,16 @@ function quotaItem({ owner, quota }: Owned, { usage: book, epochMs }: PluginServ
   return {
     name: quota.name,
     limit: quota.limit,
+    ...unitOf(quota),
     used: quota.limit - left,
     left: Math.max(0, left),
     endsAt: endMs === Infinity ? null : new Date(endMs).toISOString(),
   }
+}
+
+/** JSON leaves out members that are undefined. */
+function unitOf({ count, models }: Counted): Counted {
+  return { count, models }
 }
 
 function documentReply(document: object): Reply {

@@ -1,4 +1,5 @@
 import { declarationOf } from '../../plugins/declared.ts'
+import { namesModelFields } from '../callers/model-counts.ts'
 import { COUNTERS_EVENT, FLEET_EVENTS } from '../events.ts'
 import { FEATURES } from '../features.ts'
 import { KINDS, type DefinitionInput, type KindSpec } from './kinds.ts'
@@ -27,8 +28,10 @@ function levelOfFields(definition: DefinitionInput): number {
     return isNew ? FEATURES.trust : FEATURES.base
   }
   const { spec, kind } = definition
-  if ((kind === 'Consumer' || kind === 'Plan') && spec.replaceLimits !== undefined)
-    return FEATURES.trust
+  if (kind === 'Consumer' || kind === 'Plan') {
+    const isForModels = namesModelFields(spec.limits) || namesModelFields(spec.quotas)
+    return isForModels || spec.replaceLimits !== undefined ? FEATURES.trust : FEATURES.base
+  }
   if (upstreamsIn(definition).some(isLater)) return FEATURES.trust
   if (definition.kind !== 'Api') return FEATURES.base
   const { errors, routes, ambiguousPaths, version } = definition.spec

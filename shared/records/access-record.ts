@@ -36,6 +36,15 @@ export type AccessRecord = {
   readonly notStored: string | null
   /** What a call to an MCP server asks for, such as `tools/call search`. */
   readonly operation: string | null
+  /** The model that the client asked for. Null for other requests, like the next two. */
+  readonly model: string | null
+  readonly providerModel: string | null
+  readonly team: string | null
+  /** 0 for other requests, like `outputTokens` and `cost`. */
+  readonly inputTokens: number
+  readonly outputTokens: number
+  readonly firstTokenMs: number | null
+  readonly cost: number
   /** Null for a request. */
   readonly stream: string | null
 }
@@ -44,9 +53,17 @@ export type RecordField = keyof AccessRecord
 
 /**
  * How a field is stored. `text` repeats among records, `id` does not. `whole` is at least 0. `millis` has three
- * decimals. Those with `?` may be null.
+ * decimals, `amount` nine. Those with `?` may be null.
  */
-export type FieldKind = 'time' | 'text' | 'text?' | 'id?' | 'whole' | 'millis' | 'millis?'
+export type FieldKind =
+  | 'time'
+  | 'text'
+  | 'text?'
+  | 'id?'
+  | 'whole'
+  | 'amount'
+  | 'millis'
+  | 'millis?'
 
 /** All fields in the order of JSON lines. */
 export const RECORD_FIELDS = {
@@ -79,5 +96,12 @@ export const RECORD_FIELDS = {
   cache: 'text?',
   notStored: 'text?',
   operation: 'text?',
+  model: 'text?',
+  providerModel: 'text?',
+  team: 'text?',
+  inputTokens: 'whole',
+  outputTokens: 'whole',
+  firstTokenMs: 'millis?',
+  cost: 'amount',
   stream: 'text?',
 } as const satisfies Readonly<Record<RecordField, FieldKind>>

@@ -2,6 +2,7 @@ import { RaftwayError } from '../errors.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../limits/limits.ts'
 import { RECORD_FIELDS, type FieldKind } from './access-record.ts'
 import {
+  AMOUNT_PARTS,
   BLOCK_HEAD_BYTES,
   FIRST_KNOWN,
   TEXT_NEW,
@@ -71,9 +72,14 @@ function readFields(reader: ByteReader, missing: Map<string, Column>): readonly 
     if (kind !== undefined && WIRE_KINDS[kind] !== wireKind) {
       throw damaged(`the field ${name} has another type`)
     }
-    fields.push({ column, read: readerOf(wireKind, kind?.endsWith('?') ?? true) })
+    const read = kind === 'amount' ? readAmount : readerOf(wireKind, kind?.endsWith('?') ?? true)
+    fields.push({ column, read })
   }
   return fields
+}
+
+function readAmount(bytes: ByteReader): number {
+  return bytes.whole() / AMOUNT_PARTS
 }
 
 function readerOf(wireKind: number, mayBeNull: boolean): FieldReader['read'] {

@@ -43,6 +43,7 @@ function writeField(
   if (typeof value === 'string' && known !== undefined) writer.text(known, value)
   else if (kind === 'time') writer.time(Number(value))
   else if (kind === 'whole') writer.whole(Number(value))
+  else if (kind === 'amount') writer.amount(Number(value))
   else if (typeof value === 'number') writer.millis(value)
   else writer.whole(0)
 }

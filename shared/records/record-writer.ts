@@ -27,6 +27,13 @@ const COMMON_FIELDS: readonly RecordField[] = [
   'cache',
   'notStored',
   'stream',
+  'model',
+  'providerModel',
+  'team',
+  'inputTokens',
+  'outputTokens',
+  'firstTokenMs',
+  'cost',
 ]
 
 /** The order of the fields in a block. */
@@ -42,9 +49,13 @@ export const WIRE_KINDS: Readonly<Record<FieldKind, number>> = {
   'text?': 1,
   'id?': 1,
   whole: 2,
+  amount: 2,
   millis: 3,
   'millis?': 3,
 }
+
+/** An `amount` is sent as a whole number of these parts. */
+export const AMOUNT_PARTS = 1e9
 
 /** First number of a text. Larger numbers mean the text with this index among the remembered ones, plus FIRST_KNOWN. */
 export const TEXT_NULL = 0
@@ -177,6 +188,11 @@ export class RecordWriter {
   /** Milliseconds with three decimals. Negative values become 0. */
   millis(ms: number | null): void {
     this.whole(ms === null ? 0 : 1 + Math.max(0, Math.round(ms * 1_000)))
+  }
+
+  /** A number of at least 0, with nine decimals. More than nine million become nine million. */
+  amount(value: number): void {
+    this.whole(Math.min(Math.round(value * AMOUNT_PARTS), Number.MAX_SAFE_INTEGER))
   }
 
   /** A text that differs in each record. */

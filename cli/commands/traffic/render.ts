@@ -5,7 +5,11 @@ import type { TotalsResponse } from './responses.ts'
 type Row = TotalsResponse['rows'][number]
 
 /** Heads of columns whose field names are long. */
-const HEADS: Readonly<Record<string, string>> = { userAgent: 'USER AGENT', notStored: 'NOT STORED' }
+const HEADS: Readonly<Record<string, string>> = {
+  userAgent: 'USER AGENT',
+  notStored: 'NOT STORED',
+  providerModel: 'PROVIDER MODEL',
+}
 
 /** A table of counts by group. `seconds`: shows rates over this time in place of counts. */
 export function renderTotals(
@@ -15,6 +19,7 @@ export function renderTotals(
 ): string {
   const { red, dim } = colours({ hasColour })
   const hasTime = rows.some(({ time }) => time !== undefined)
+  const hasModels = seconds === null && rows.some(({ inputTokens }) => inputTokens !== undefined)
   const head = [
     ...(hasTime ? ['TIME'] : []),
     ...by.map((field) => HEADS[field] ?? field.toUpperCase()),
@@ -24,6 +29,7 @@ export function renderTotals(
     'P95 MS',
     'P99 MS',
     'SENT',
+    ...(hasModels ? ['TOKENS IN', 'TOKENS OUT', 'FIRST MS', 'COST'] : []),
   ]
   const cells = rows.map((row) => [
     ...(hasTime ? [(row.time ?? '').replace(/\.000Z$/, 'Z')] : []),
@@ -34,6 +40,7 @@ export function renderTotals(
     durationText(row.p95Ms),
     durationText(row.p99Ms),
     bytesText(row.responseBytes),
+    ...(hasModels ? modelCells(row).map((cell) => cell ?? dim('-')) : []),
   ])
   return renderTable(head, cells, width)
 }
@@ -47,6 +54,17 @@ export type RenderOptions = {
 
 function groupText(value: unknown): string | null {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : null
+}
+
+/** Tokens, the median time to the first one, and the cost. Null: the row has no such value. */
+function modelCells(row: Row): readonly (string | number | null)[] {
+  const { inputTokens = null, outputTokens = null, firstTokenP50Ms = null, cost = 0 } = row
+  return [
+    inputTokens,
+    outputTokens,
+    firstTokenP50Ms === null ? null : durationText(firstTokenP50Ms),
+    cost === 0 ? null : cost.toFixed(cost >= 1 ? 2 : 6),
+  ]
 }
 
 /** The number, and its share if it matters. */

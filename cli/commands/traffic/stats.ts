@@ -16,6 +16,7 @@ export const STATS_COMMANDS = [
       ['raftway stats', 'The last hour, by Api'],
       ['raftway stats --by consumer --since 7d --filter api:petstore', 'Who calls an Api'],
       ['raftway stats --by path,status --filter status:5xx', 'What fails'],
+      ['raftway stats --by team,model --since 30d', 'Tokens and cost of calls to models'],
       ['raftway stats --by "" --every 1m --since 15m', 'One row a minute'],
     ],
     positionals: {},

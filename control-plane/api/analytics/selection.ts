@@ -111,6 +111,10 @@ const NUMBERS: readonly FilterField[] = [
   'responseBytes',
   'durationMs',
   'upstreamMs',
+  'inputTokens',
+  'outputTokens',
+  'firstTokenMs',
+  'cost',
 ]
 
 type NumberCondition =

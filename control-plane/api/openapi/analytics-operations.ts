@@ -38,6 +38,18 @@ const totalsSchema = z.strictObject({
       p50Ms: z.number().describe('Half of the requests took at most this long, within 5 %.'),
       p95Ms: z.number(),
       p99Ms: z.number(),
+      inputTokens: z
+        .int()
+        .optional()
+        .describe('Only in rows with calls to models, like the next four.'),
+      outputTokens: z.int().optional(),
+      cost: z.number().optional().describe('By the `prices` of the plugin `model`.'),
+      firstTokenP50Ms: z
+        .number()
+        .nullable()
+        .optional()
+        .describe('Of streams. Null: there were none.'),
+      firstTokenP95Ms: z.number().nullable().optional(),
     }),
   ),
   missing,
@@ -54,6 +66,14 @@ const partialSchema = z.strictObject({
       requestBytes: z.int(),
       responseBytes: z.int(),
       histogram: z.string(),
+      models: z
+        .strictObject({
+          inputTokens: z.int(),
+          outputTokens: z.int(),
+          cost: z.number(),
+          firstTokens: z.string().nullable(),
+        })
+        .optional(),
     }),
   ),
   hasMore: z.boolean(),

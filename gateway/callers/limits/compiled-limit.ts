@@ -1,5 +1,7 @@
 import { parseAddress } from '../../../shared/addresses/ip-address.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
+import { countsTokens, isForModels } from '../../../shared/callers/model-counts.ts'
+import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '../../../shared/protocols/reading-protocol.ts'
 import { claimText } from '../credentials/claims.ts'
@@ -24,6 +26,9 @@ export type CompiledLimit = {
    * apply.
    */
   readonly hashKey: (context: RequestContext, key: KeyParts) => boolean
+  /** What the limit counts of calls to models. Null: it applies to all requests. */
+  readonly ofModels: Counted | null
+  /** 0 for tokens: they count when the call has ended. */
   readonly costOf: (context: RequestContext) => number
   /** The limit's part of the RateLimit-Policy field. */
   readonly policy: string
@@ -57,8 +62,9 @@ export function compileLimit(spec: RateLimitSpec, place: LimitPlace): CompiledLi
       spec.only === undefined ? concerns : (context) => isFor(spec, context) && concerns(context),
     beginning,
     hashKey: hasherOf(spec, beginning),
-    costOf: costOf(spec.cost ?? 1),
-    policy: policyOf(spec.name, rule),
+    ofModels: isForModels(spec) ? spec : null,
+    costOf: costOf(countsTokens(spec) ? 0 : (spec.cost ?? 1)),
+    policy: policyOf(spec.name, rule) + (countsTokens(spec) ? ';qu="tokens"' : ''),
   }
 }
 
@@ -130,10 +136,12 @@ function hasherOf(
   const by = spec.by === undefined ? ['consumer' as const] : [spec.by].flat()
   const parts = by.map(partOf)
   const skips = spec.absent === 'skip'
+  const isByModel = by.includes('model')
   const isMadeUp = by.some(
-    (part) => part === 'ip' || (typeof part === 'object' && 'header' in part),
+    (part) => part === 'ip' || part === 'model' || (typeof part === 'object' && 'header' in part),
   )
   return (context, key) => {
+    if (isByModel && (context.model?.name ?? null) === null) return false
     key.start(a, b)
     if (isMadeUp) key.madeUp()
     for (const part of parts) {
@@ -163,7 +171,7 @@ function beginningOf(spec: CountedLimit, rule: Rule, place: LimitPlace): readonl
   return [hash.a, hash.b]
 }
 
-function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | object): PartOf {
+function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model' | object): PartOf {
   if (part === 'consumer') {
     return (context) => {
       const { identity } = context
@@ -177,6 +185,7 @@ function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | object): Par
   if (part === 'ip') return addressText
   if (part === 'route') return ({ route }) => route?.id ?? null
   if (part === 'api') return ({ route }) => route?.api ?? null
+  if (part === 'model') return ({ model }) => model?.name ?? null
   if (typeof part === 'object' && 'label' in part) {
     const label = String(part.label)
     return ({ identity }) => {

@@ -1,7 +1,13 @@
 import type { Rule } from './rules.ts'
 
 /** A charge of a request against a limit that is counted outside the gateway. */
-export type StoreCharge = { readonly key: string; readonly rule: Rule; readonly cost: number }
+export type StoreCharge = {
+  readonly key: string
+  readonly rule: Rule
+  readonly cost: number
+  /** The cost is spent already, so it counts even beyond the limit. Not for concurrency. */
+  readonly isSpent?: true
+}
 
 /** The result for all limits of a request, in the order of the charges. */
 export type StoreDecision = {

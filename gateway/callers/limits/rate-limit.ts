@@ -1,3 +1,4 @@
+import { isForCall } from '../../../shared/callers/model-counts.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { placeOf } from './limit-place.ts'
 import type { PluginServices } from '../../request/phases/plugin.ts'
@@ -11,6 +12,7 @@ import type { SharedCounts } from './shared-counts.ts'
 import { StoreKey } from './store-key.ts'
 import type { Check, RequestContext } from '../../request/context.ts'
 import { keepHold, overReply } from './over-limit.ts'
+import { countTokensLater } from './token-limits.ts'
 import { askStore, type StoredLimit } from './stored-limits.ts'
 
 type RateLimitOptions = {
@@ -70,7 +72,7 @@ export function rateLimit(options: RateLimitOptions, parts: PluginServices): Che
     let stored: StoredLimit[] | null = null
     const all = limits.of(options.isAlone ? null : context.entitlements)
     for (const limit of all) {
-      if (!limit.concerns(context)) continue
+      if (!limit.concerns(context) || !fitsCall(limit, context)) continue
       if (store !== null && limit.scope === 'cluster') {
         const one = storedLimit(context, limit)
         if (one !== null) (stored ??= []).push(one)
@@ -84,6 +86,7 @@ export function rateLimit(options: RateLimitOptions, parts: PluginServices): Che
     if (states.length === 0 && stored === null) return undefined
     if (isOldForm) context.responseDropped = OLD_FIELDS
     const refusing = states.length === 0 ? -1 : decide(context)
+    if (context.model !== null && refusing < 0) countTokensLater(context, states, stored, parts)
     // If a local limit refuses, the store need not be asked.
     if (store !== null && stored !== null && refusing < 0) {
       const here = states.map(({ limit }) => limit)
@@ -99,6 +102,10 @@ export function rateLimit(options: RateLimitOptions, parts: PluginServices): Che
     shareCounts(states, counters, sharedCounts)
     return undefined
   }
+}
+
+function fitsCall({ ofModels }: CompiledLimit, { model }: RequestContext): boolean {
+  return ofModels === null || isForCall(ofModels, model)
 }
 
 const NONE = { limits: [], states: [] }

@@ -10,7 +10,7 @@ export type Rule = {
   readonly burst: number
 }
 
-/** A charge: the rule, and how much to count. */
+/** A charge: the rule, and how much to count. A cost of 0 passes as a cost of 1 would, and counts nothing. */
 export type RuleCharge = { readonly rule: Rule; readonly cost: number }
 
 /**
@@ -41,11 +41,12 @@ export function waitMs(
   at: number,
   nowMs: number,
 ): number {
-  const { rule, cost } = charge
+  const { rule } = charge
+  const cost = charge.cost === 0 ? 1 : charge.cost
   const { algorithm, limit, windowMs, burst } = rule
   switch (algorithm) {
     case 'sliding-window':
-      return slidingWaitMs(charge, counter, at, nowMs)
+      return slidingWaitMs(cost === charge.cost ? charge : { rule, cost }, counter, at, nowMs)
     case 'fixed-window': {
       roll(counter, at, windowMs, nowMs)
       if (get(counter, at + B) + cost <= limit) return 0

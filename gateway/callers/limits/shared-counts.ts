@@ -25,11 +25,11 @@ export class SharedCounts {
     return true
   }
 
-  /** Adds a charge under a key. */
+  /** Adds a charge under a key. A cost of 0 only asks for the counts of others. */
   add(a: number, b: number, rule: Rule, cost: number): void {
     this.#isInUse = true
     const algorithm = SHARED_ALGORITHMS.findIndex((each) => each === rule.algorithm)
-    if (algorithm >= 0) {
+    if (algorithm >= 0 && cost > 0) {
       this.#sum.add([a, b, algorithm, rule.limit, rule.windowMs, rule.burst, cost])
     }
   }

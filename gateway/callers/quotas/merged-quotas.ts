@@ -1,4 +1,5 @@
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
+import { countsTokens, isForModels } from '../../../shared/callers/model-counts.ts'
 import { sharedName } from '../../../shared/callers/quota-count.ts'
 import type { RequestContext } from '../../request/context.ts'
 import type { Consumer } from '../consumers/consumer.ts'
@@ -12,6 +13,9 @@ export type MergedQuota = {
   readonly spec: QuotaSpec
   /** The name that its use is counted under. */
   readonly counted: string
+  /** Whether it applies only to calls of models, and whether it counts their tokens. */
+  readonly isForModels: boolean
+  readonly countsTokens: boolean
   /** Whether the Consumer or its Plan brings it, not the route. */
   readonly isConsumers: boolean
   /**
@@ -40,16 +44,20 @@ export function mergedQuotas(
     if (known !== undefined) return known
     const given = new Map(entitlements.quotas.map((spec) => [spec.name, spec]))
     const all: MergedQuota[] = entitlements.quotas.map((spec) => {
-      return { spec, counted: spec.name, isConsumers: true, takenBy: null }
+      return { ...unitOf(spec), counted: spec.name, isConsumers: true, takenBy: null }
     })
     for (const spec of own) {
       const takenBy = given.get(spec.name) ?? null
       if (takenBy !== null && takenBy.only === undefined) continue
-      all.push({ spec, counted: `${spec.name}@${api}`, isConsumers: false, takenBy })
+      all.push({ ...unitOf(spec), counted: `${spec.name}@${api}`, isConsumers: false, takenBy })
     }
     merged.set(entitlements, all)
     return all
   }
+}
+
+function unitOf(spec: QuotaSpec): Pick<MergedQuota, 'spec' | 'isForModels' | 'countsTokens'> {
+  return { spec, isForModels: isForModels(spec), countsTokens: countsTokens(spec) }
 }
 
 /** Returns whose use counts for a Consumer's quota, given the credential. */

@@ -52,9 +52,9 @@ export class RedisLimits implements LimitStore {
     const keys: string[] = []
     const args = this.#beginning()
     const leases = new Map<string, string>()
-    for (const { key, rule, cost } of charges) {
+    for (const { key, rule, cost, isSpent } of charges) {
       const { algorithm, limit, windowMs, burst } = rule
-      let lease = ''
+      let lease = isSpent ? 'spent' : ''
       if (algorithm === 'concurrency') {
         lease = `${this.#parts.owner}${this.#nextLease++}`
         leases.set(lease, key)

@@ -23,7 +23,7 @@ local leaseMs = tonumber(ARGV[2])
  *
  *     KEYS    one per counter
  *     ARGV    now or '', milliseconds of a lease;
- *             for each counter: algorithm, limit, windowMs, burst, cost, lease id
+ *             for each counter: algorithm, limit, windowMs, burst, cost, lease id or 'spent', which is never refused
  *     result  which one refuses (0: none), milliseconds to wait (-1: forever);
  *             for each counter: what is left, milliseconds to its reset
  *
@@ -163,7 +163,10 @@ for i, key in ipairs(KEYS) do
     if known then c.a, c.b, c.c = struct.unpack('<ddd', known) end
   end
   c.rule.load(c)
-  local wait = c.rule.wait(c)
+  local cost = c.cost
+  c.cost = max(1, cost)
+  local wait = c.lease == 'spent' and 0 or c.rule.wait(c)
+  c.cost = cost
   if wait > 0 and refusing == 0 then refusing = i end
   waitMs = max(waitMs, wait)
   counters[i] = c

@@ -15,17 +15,19 @@ export function mayGoTo(
   return urls.every((url) => secrets.getFor(secret, url) !== null)
 }
 
-/** Whether the target of a request may get a Secret. If only its mirror may not, the mirror gets no copy. */
+/** Whether the target of a request, and each provider of its model, may get a Secret. If only its mirror may not, the mirror gets no copy. */
 export function mayGoWith(
   secret: string,
   request: {
     readonly upstream: CompiledUpstream | null
+    readonly model: { readonly upstreams: readonly CompiledUpstream[] } | null
     mirrorUpstream: CompiledUpstream | null
   },
   secrets: Pick<Secrets, 'getFor'>,
 ): boolean {
-  const { mirrorUpstream, upstream } = request
+  const { mirrorUpstream, model, upstream } = request
   if (upstream !== null && !mayGoTo(secret, upstream, secrets)) return false
+  if (model?.upstreams.some((each) => !mayGoTo(secret, each, secrets)) === true) return false
   if (mirrorUpstream !== null && !mayGoTo(secret, mirrorUpstream, secrets)) {
     request.mirrorUpstream = null
   }

@@ -68,6 +68,9 @@ export const COUNTERS = {
     'limits_uncounted_total',
     'Rate limits not counted, because the table was full or the store failed.',
   ],
+  modelInputTokens: ['model_input_tokens_total', 'Input tokens of calls to models.'],
+  modelOutputTokens: ['model_output_tokens_total', 'Output tokens of calls to models.'],
+  modelFailovers: ['model_failovers_total', 'Calls to models that went on to the next provider.'],
 } as const satisfies Readonly<Record<string, readonly [name: string, help: string]>>
 
 export type Counter = keyof typeof COUNTERS

@@ -98,6 +98,7 @@ export class RecordBlocks {
     writer.text(texts.cache, null)
     writer.text(texts.notStored, null)
     writer.text(texts.stream, stream)
+    this.#addModel(null)
     writer.time(this.#parts.epochMs() - durationMs)
     writer.id(null)
     writer.id(null)
@@ -154,10 +155,10 @@ export class RecordBlocks {
   }
 
   /** Writes the fields that are usually equal in all requests to one route. Copying them takes a third of the time. */
-  #addCommon({ exchange, route, code, cache }: Recorded): void {
+  #addCommon({ exchange, route, code, cache, model }: Recorded): void {
     const { method, isTls, protocol } = exchange
     const writer = this.#writer
-    const last = this.#common.get(route)
+    const last = model === null ? this.#common.get(route) : undefined
     if (
       last !== undefined &&
       last.method === method &&
@@ -180,14 +181,27 @@ export class RecordBlocks {
     writer.text(texts.code, code)
     writer.text(texts.api, route?.api)
     writer.text(texts.route, route?.id)
-    writer.text(texts.upstream, route?.upstreamKey)
+    writer.text(texts.upstream, model?.upstreamKey ?? route?.upstreamKey)
     writer.text(texts.cache, cache?.outcome)
     writer.text(texts.notStored, cache?.reason)
     writer.text(texts.stream, null)
-    if (writer.literals > literals) return
+    this.#addModel(model)
+    if (writer.literals > literals || model !== null) return
     const { outcome, reason } = cache ?? {}
     const to = writer.length
     this.#common.set(route, { method, isTls, protocol, code, outcome, reason, from, to })
+  }
+
+  #addModel(model: Recorded['model']): void {
+    const writer = this.#writer
+    const texts = this.#texts
+    writer.text(texts.model, model?.name)
+    writer.text(texts.providerModel, model?.providerModel)
+    writer.text(texts.team, model?.team)
+    writer.whole(model?.inputTokens ?? 0)
+    writer.whole(model?.outputTokens ?? 0)
+    writer.millis(model?.firstTokenMs ?? null)
+    writer.amount(model?.cost ?? 0)
   }
 
   #hasRoom(): boolean {
@@ -247,6 +261,9 @@ function textsOf(writer: RecordWriter) {
     cache: writer.knownTexts(),
     notStored: writer.knownTexts(),
     operation: writer.knownTexts(),
+    model: writer.knownTexts(),
+    providerModel: writer.knownTexts(),
+    team: writer.knownTexts(),
     stream: writer.knownTexts(),
   }
 }

@@ -20,6 +20,7 @@ export type Recorded = Pick<
   | 'upstreamMs'
   | 'cache'
   | 'mcp'
+  | 'model'
 > & {
   readonly exchange: Pick<
     Exchange,
@@ -62,6 +63,7 @@ export function recordedRefusal(refused: RefusedRequest): Recorded {
     upstreamMs: null,
     cache: null,
     mcp: null,
+    model: null,
   }
 }
 

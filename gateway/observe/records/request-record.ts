@@ -57,7 +57,8 @@ const FIELDS: Readonly<Record<string, Field>> = {
   code: (lines, { context }, write) => write(lines, context.code),
   api: (lines, { context }, write) => write(lines, context.route?.api),
   route: (lines, { context }, write) => write(lines, context.route?.id),
-  upstream: (lines, { context }, write) => write(lines, context.route?.upstreamKey),
+  upstream: (lines, { context }, write) =>
+    write(lines, context.model?.upstreamKey ?? context.route?.upstreamKey),
   target: (lines, { context }, write) => write(lines, context.target),
   attempts: (lines, { context }) => lines.integer(context.attempts),
   requestBytes: (lines, { context }) => lines.integer(context.requestBytes),
@@ -71,6 +72,16 @@ const FIELDS: Readonly<Record<string, Field>> = {
   cache: (lines, { context }, write) => write(lines, context.cache?.outcome),
   notStored: (lines, { context }, write) => write(lines, context.cache?.reason),
   operation: (lines, { context }, write) => write(lines, recordedOperation(context)),
+  model: (lines, { context }, write) => write(lines, context.model?.name),
+  providerModel: (lines, { context }, write) => write(lines, context.model?.providerModel),
+  team: (lines, { context }, write) => write(lines, context.model?.team),
+  inputTokens: (lines, { context }) => lines.integer(context.model?.inputTokens ?? 0),
+  outputTokens: (lines, { context }) => lines.integer(context.model?.outputTokens ?? 0),
+  firstTokenMs: (lines, { context }, write) => {
+    const ms = context.model?.firstTokenMs ?? null
+    return ms === null ? write(lines, null) : lines.millis(ms)
+  },
+  cost: (lines, { context }) => lines.plain(context.model === null ? '0' : `${context.model.cost}`),
   clfTime: (lines, { moments, timing }) => moments.clf(lines, timing.startedAtMs),
   requestLine: (lines, { context, settings }, write) =>
     write(lines, requestLine(context, settings.query)),

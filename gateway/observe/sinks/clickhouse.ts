@@ -55,6 +55,7 @@ const TYPES: Readonly<Record<FieldKind, string>> = {
   'text?': 'LowCardinality(Nullable(String))',
   'id?': 'Nullable(String)',
   whole: 'UInt64',
+  amount: 'Float64',
   millis: 'Float64',
   'millis?': 'Nullable(Float64)',
 }

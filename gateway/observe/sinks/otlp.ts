@@ -19,7 +19,13 @@ const NAMES: Readonly<Record<string, string>> = {
   requestBytes: 'http.request.body.size',
   responseBytes: 'http.response.body.size',
   userAgent: 'user_agent.original',
+  model: 'gen_ai.request.model',
+  inputTokens: 'gen_ai.usage.input_tokens',
+  outputTokens: 'gen_ai.usage.output_tokens',
 }
+
+/** These are 0 in all records but those of calls to models. */
+const OF_MODELS = new Set(['inputTokens', 'outputTokens', 'cost'])
 
 const INFO = { severityNumber: 9, severityText: 'INFO' }
 const ERROR = { severityNumber: 17, severityText: 'ERROR' }
@@ -81,7 +87,7 @@ function logRecordOf({ time, traceId, ...fields }: Fields): object {
     ...(isFailed ? ERROR : INFO),
     body: { stringValue: what },
     attributes: Object.entries(fields).flatMap(([name, value]) =>
-      value === null || value === undefined || value === ''
+      value === null || value === undefined || value === '' || (value === 0 && OF_MODELS.has(name))
         ? []
         : [attributeOf(NAMES[name] ?? `raftway.${name}`, value)],
     ),

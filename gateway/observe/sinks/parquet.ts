@@ -18,6 +18,7 @@ const TYPES: Readonly<Record<FieldKind, string>> = {
   'text?': 'VARCHAR',
   'id?': 'VARCHAR',
   whole: 'BIGINT',
+  amount: 'DOUBLE',
   millis: 'DOUBLE',
   'millis?': 'DOUBLE',
 }

@@ -21,6 +21,7 @@ const TYPES: Readonly<Record<FieldKind, string>> = {
   'text?': 'text',
   'id?': 'text',
   whole: 'bigint',
+  amount: 'double precision',
   millis: 'double precision',
   'millis?': 'double precision',
 }

@@ -6,7 +6,7 @@ import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
 import { sendReply, type Reply } from '../reply.ts'
-import type { RequestContext } from '../context.ts'
+import type { ModelRequest, RequestContext } from '../context.ts'
 import type { RequestServices } from '../services.ts'
 import type {
   UpstreamCall,
@@ -110,6 +110,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#retry()
       return
     }
+    const { model } = this.#context
+    if (model !== null && this.#isDeclined(model, status, fields)) return
     if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
       this.#call?.abort()
       this.#attempts.judge(status < 500)
@@ -303,6 +305,25 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     else this.#after('attempt', delayMs, () => this.#attempt())
   }
 
+  /** Whether the client does not get this response of a model's provider. Then the next provider has the call, or it has ended. */
+  #isDeclined(model: ModelRequest, status: number, fields: Fields): boolean {
+    const refusal = model.accept(status, fields, this.#services.now)
+    const next = refusal === null && (status === 429 || status >= 500) ? model.next() : null
+    if (refusal === null && next === null) return false
+    this.#call?.abort()
+    this.#attempts.judge(status < 500)
+    if (next !== null) this.#failOver(next)
+    else if (refusal !== null) this.#fail(refusal)
+    return true
+  }
+
+  /** Leaves the call of a model to the next provider. */
+  #failOver(upstream: CompiledUpstream): void {
+    this.#close()
+    this.#services.metrics.count('modelFailovers')
+    new Forwarding(this.#context, upstream, this.#services).start()
+  }
+
   #mayRetryStatus(status: number): boolean {
     return this.#hedge === null && this.#attempts.mayRetryStatus(status, this.#isBodyGone)
   }
@@ -376,7 +397,13 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   #fail(given: Reply): void {
-    const { exchange, requestId } = this.#context
+    const { exchange, model, requestId } = this.#context
+    const isProviders = this.#phase === 'waiting' && given.code?.startsWith('UPSTREAM_') === true
+    const next = model !== null && isProviders ? model.next() : null
+    if (next !== null) {
+      this.#failOver(next)
+      return
+    }
     const reply = finalReply(this.#context, given, this.#services)
     this.#finish()
     sendReply(exchange, reply, requestId ?? '')

@@ -96,6 +96,11 @@ export type PluginSite = {
 export type CompiledPlugin = PluginPhases & {
   /** Checks a request before it is forwarded. */
   readonly request?: Check
+  /**
+   * Reads the gathered request body for limits and quotas. They then wait for the body, and run before `respond`. Not for
+   * operators' own plugins.
+   */
+  readonly beforeLimits?: Check
   /** Replaces the check of another plugin, and may run it. */
   readonly around?: {
     readonly plugin: PluginName

@@ -158,34 +158,48 @@ function byPhase(
     const all = plugins.flatMap((plugin) => plugin[name] ?? [])
     return all.length === 0 ? null : all
   }
+  const checks = checksOf(compiled)
+  const late = plugins.flatMap(({ beforeLimits }) => beforeLimits ?? [])
+  const limits = checks.get('rate-limit')
+  if (late.length > 0 && limits !== undefined) {
+    late.push(limits)
+    checks.delete('rate-limit')
+  }
   return {
-    checks: checksOf(compiled, services),
+    checks: inOrder(checks, compiled, services),
     serve: phase('serve'),
     requestHead: phase('requestHead'),
     requestBody: phase('requestBody'),
-    respond: phase('respond'),
+    respond: late.length === 0 ? phase('respond') : [...late, ...(phase('respond') ?? [])],
     responseHead: phase('responseHead'),
     responseBody: phase('responseBody'),
     responseWriter: phase('responseWriter'),
     changesResponse: plugins.some((plugin) => plugin.responseBody ?? plugin.responseWriter),
     ownResponse: phase('ownResponse'),
+    ownError: phase('ownError'),
     done: phase('done'),
     authenticators: plugins.flatMap(({ authenticator }) => authenticator ?? []),
   }
 }
 
-function checksOf(
-  compiled: ReadonlyMap<string, CompiledPlugin>,
-  services: PluginServices,
-): readonly Check[] {
-  const shed: readonly Check[] =
-    services.shedding === null ? [] : [(context) => shedLoad(context, services)]
+/** The checks by the names of their plugins. That of `rate-limit` includes the quotas. */
+function checksOf(compiled: ReadonlyMap<string, CompiledPlugin>): Map<string, Check> {
   const checks = new Map<string, Check>()
   for (const [name, { request }] of compiled) if (request !== undefined) checks.set(name, request)
   for (const { around } of compiled.values()) {
     if (around === undefined) continue
     checks.set(around.plugin, around.check(checks.get(around.plugin) ?? null))
   }
+  return checks
+}
+
+function inOrder(
+  checks: ReadonlyMap<string, Check>,
+  compiled: ReadonlyMap<string, CompiledPlugin>,
+  services: PluginServices,
+): readonly Check[] {
+  const shed: readonly Check[] =
+    services.shedding === null ? [] : [(context) => shedLoad(context, services)]
   const run = PLUGIN_NAMES.flatMap((name) => {
     const check = checks.get(name) ?? []
     // Shed load after authentication, which gives the priority, and before limits count the request.

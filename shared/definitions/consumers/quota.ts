@@ -8,6 +8,7 @@ import {
   URL_CHARS_MAX,
 } from '../../limits/limits.ts'
 import { accessRulesSchema } from './access-rule.ts'
+import { COUNTED_FIELDS } from './counted.ts'
 import { byLabelSchema, nameSchema } from '../common.ts'
 
 export const CALENDAR_PERIODS = ['hour', 'day', 'week', 'month', 'year'] as const
@@ -22,6 +23,7 @@ const quotaSchema = z
       'Name of the quota. If several have the same name, the Consumer’s wins, then the Plan’s, then the route’s.',
     ),
     limit: z.int().min(0).max(LIMIT_MAX).describe('How much may be used in one period.'),
+    ...COUNTED_FIELDS,
     period: z
       .enum(QUOTA_PERIODS)
       .optional()

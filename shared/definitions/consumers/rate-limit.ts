@@ -9,7 +9,9 @@ import {
   LIMITS_PER_OWNER_MAX,
   ROLES_MAX,
 } from '../../limits/limits.ts'
+import { countsTokens } from '../../callers/model-counts.ts'
 import { accessRulesSchema } from './access-rule.ts'
+import { COUNTED_FIELDS } from './counted.ts'
 import { byLabelSchema, labelsSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
 import { headerNameSchema } from '../key-source.ts'
 
@@ -17,7 +19,7 @@ import { headerNameSchema } from '../key-source.ts'
 const LIMIT_ALGORITHMS = ['sliding-window', 'fixed-window', 'token-bucket', 'concurrency'] as const
 
 const keyPartSchema = z.union([
-  z.enum(['consumer', 'key', 'ip', 'route', 'api']),
+  z.enum(['consumer', 'key', 'ip', 'route', 'api', 'model']),
   byLabelSchema,
   z.strictObject({ header: headerNameSchema }),
   z.strictObject({ claim: z.string().min(1).max(256) }),
@@ -52,7 +54,17 @@ const exemptSchema = z.strictObject({
 })
 
 /** Fields that only matter for counting. `unlimited` allows none of them. */
-const COUNTED = ['limit', 'windowMs', 'algorithm', 'burst', 'by', 'cost', 'bucket'] as const
+const COUNTED = [
+  'limit',
+  'windowMs',
+  'algorithm',
+  'burst',
+  'by',
+  'cost',
+  'bucket',
+  'count',
+  'models',
+] as const
 
 /** How often requests may come. */
 const rateLimitSchema = z
@@ -66,6 +78,7 @@ const rateLimitSchema = z
       .max(LIMIT_MAX)
       .optional()
       .describe('How many requests may come in one window. With concurrency: how many at a time.'),
+    ...COUNTED_FIELDS,
     unlimited: z
       .literal(true)
       .optional()
@@ -94,7 +107,7 @@ const rateLimitSchema = z
       .union([keyPartSchema, z.array(keyPartSchema).min(1).max(LIMIT_KEY_PARTS_MAX)])
       .optional()
       .describe(
-        'What requests are counted by: consumer (default), key, ip (for IPv6 the /64), route, api, {label} of the ' +
+        'What requests are counted by: consumer (default), key, ip (for IPv6 the /64), route, api, model, {label} of the ' +
           'Consumer, {header}, {claim} (`realm_access.tenant` for a nested one), or several of them.',
       ),
     absent: z
@@ -151,7 +164,9 @@ const rateLimitSchema = z
     if (limit.burst !== undefined && limit.algorithm !== 'token-bucket') {
       say('burst', 'is for algorithm token-bucket')
     }
+    if (countsTokens(limit) && limit.cost !== undefined) say('cost', 'is not for tokens')
     if (!isConcurrency) return
+    if (countsTokens(limit)) say('count', 'must be requests for algorithm concurrency')
     if (limit.windowMs !== undefined) say('windowMs', 'is not for algorithm concurrency')
     if (limit.cost !== undefined) say('cost', 'is not for algorithm concurrency')
   })

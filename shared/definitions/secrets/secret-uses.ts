@@ -111,9 +111,30 @@ function collectPlugins(
       sendTo(name === 'headers' ? targets : [], found, uses)
       continue
     }
+    if (name === 'model') {
+      collectProviders(root, targets, uses)
+      continue
+    }
     const places = PLUGIN_PLACES[name]
     if (places === undefined) collectAll(root, uses)
     else collect(root, places, uses)
+  }
+}
+
+/** The keys of the plugin `model`. Its own goes to `targets`, that of a provider to the provider's Upstream. */
+function collectProviders(root: Placed, targets: readonly SentTo[], uses: SecretUse[]): void {
+  const keyOf = (holder: Placed): SecretUse[] => {
+    const found: SecretUse[] = []
+    collectAll(memberOf(holder, 'key'), found)
+    return found
+  }
+  sendTo(targets, keyOf(root), uses)
+  const providers = memberOf(root, 'providers')
+  for (const name of Object.keys(providers.value ?? {})) {
+    const provider = memberOf(providers, name)
+    const { value, path } = memberOf(provider, 'upstream')
+    const servers = typeof value === 'string' ? [{ url: `${NAMED_UPSTREAM}${value}`, path }] : []
+    sendTo(servers, keyOf(provider), uses)
   }
 }
 

@@ -4,6 +4,7 @@ import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import type { Definition } from '../../definitions/kinds.ts'
 import { definitionKey } from '../../changes.ts'
 import { REGEX_SIZE_PER_API_MAX } from '../../limits/limits.ts'
+import { checkModelLimits, needsUpstream, providerReferences } from './check-models.ts'
 import { checkPlugins, ownPluginsOfApi, ownPluginsOfRoute } from './compile-plugins.ts'
 import { compileRoute, type ApiSettings, type RoutePlace } from './compile-route.ts'
 import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../types.ts'
@@ -95,7 +96,7 @@ export function* compileApi(
     const reportHere = within(report, at)
     const upstreamKey = upstreamKeyOf(route, at, settings)
     // With the plugin `reply` no target is asked.
-    if (upstreamKey === null && own.merged?.reply === undefined) {
+    if (upstreamKey === null && own.merged?.reply === undefined && needsUpstream(own.merged)) {
       reportHere('upstream', 'is required: neither the route nor its Api has an upstream')
     }
     // Compile the route anyway, so that its other issues are reported too.
@@ -106,6 +107,7 @@ export function* compileApi(
   const routes = compiled.every(isThere) ? compiled : compiled.filter(isThere)
   const upstreams = inlineUpstreams(definition, settings, before)
   checkTargets(spec, report)
+  checkModelLimits(spec, report)
   return {
     api: {
       definition,
@@ -149,16 +151,24 @@ export function referencesOf(
   if (typeof spec.upstream === 'string') {
     references.push({ path: 'spec.upstream', upstream: spec.upstream })
   }
-  references.push(...askedByScript(spec.plugins, 'spec.plugins'))
+  references.push(...askedByPlugins(spec.plugins, 'spec.plugins'))
   for (const [at, route] of spec.routes.entries()) {
     for (const { path, upstream } of placesOf(route)) {
       if (typeof upstream !== 'string') continue
       references.push({ path: `spec.routes.${at}.${path}`, upstream })
     }
     if (route.plugins === undefined) continue
-    references.push(...askedByScript(route.plugins, `spec.routes.${at}.plugins`))
+    references.push(...askedByPlugins(route.plugins, `spec.routes.${at}.plugins`))
   }
   return references
+}
+
+function askedByPlugins(
+  plugins: ApiSpec['plugins'],
+  path: string,
+): ReturnType<typeof referencesOf> {
+  if (plugins === undefined) return []
+  return [...askedByScript(plugins, path), ...providerReferences(plugins, path)]
 }
 
 /** Lists the Upstreams that the script among some plugins asks. */

@@ -44,6 +44,12 @@ export function compileDefaults(
     issues.push({ kind: 'Defaults', name, path: `spec.${path}`, message })
   }
   checkPlugins(spec.plugins, report)
+  if (spec.plugins?.model !== undefined) {
+    report(
+      'plugins.model',
+      'is for Apis and routes: in Defaults, it would refuse the requests of all other Apis',
+    )
+  }
   if (sizeOfRegexesIn(spec.plugins) > REGEX_SIZE_PER_API_MAX) {
     report(
       'plugins',

@@ -87,6 +87,7 @@ function endedRequest(at: number): RequestContext {
     upstreamMs: (at % 50) / 10,
     cache: null,
     mcp: null,
+    model: null,
   }
   return context as RequestContext
 }

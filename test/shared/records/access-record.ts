@@ -32,6 +32,13 @@ export function accessRecord(fields: Partial<AccessRecord>): AccessRecord {
     cache: null,
     notStored: null,
     operation: null,
+    model: null,
+    providerModel: null,
+    team: null,
+    inputTokens: 0,
+    outputTokens: 0,
+    firstTokenMs: null,
+    cost: 0,
     stream: null,
     ...fields,
   }

@@ -24,6 +24,7 @@ const ARBITRARY = {
   'text?': some,
   'id?': some,
   whole,
+  amount: whole.map((parts) => parts / 1e9),
   millis,
   'millis?': fc.option(millis),
 }

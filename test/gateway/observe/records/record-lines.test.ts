@@ -58,6 +58,16 @@ function requestOf(random: Random): RequestContext {
   }
   const route = { api: 'pets', id: 'pets/7', upstreamKey: 'Api/pets' }
   const mcp = { method: orNull(random, 'tools/call'), name: orNull(random, textOf(random)) }
+  const model = {
+    name: orNull(random, textOf(random)),
+    providerModel: orNull(random, textOf(random)),
+    upstreamKey: orNull(random, 'Upstream/openai'),
+    team: orNull(random, textOf(random)),
+    inputTokens: numberOf(random),
+    outputTokens: numberOf(random),
+    firstTokenMs: orNull(random, numberOf(random) / 999),
+    cost: numberOf(random) / 1e9,
+  }
   const context: Partial<RequestContext> = {
     exchange: exchange as RequestContext['exchange'],
     route: orNull(random, route as RequestContext['route']),
@@ -72,6 +82,7 @@ function requestOf(random: Random): RequestContext {
     upstreamMs: orNull(random, (numberOf(random) - 1_000) / 999),
     cache: orNull(random, { outcome: 'pass', reason: orNull(random, 'set-cookie') }),
     mcp: orNull(random, mcp as RequestContext['mcp']),
+    model: orNull(random, model as RequestContext['model']),
   }
   return context as RequestContext
 }

@@ -86,6 +86,13 @@ test('a record has exactly the fields that the reference lists', async () => {
     cache: null,
     notStored: null,
     operation: null,
+    model: null,
+    providerModel: null,
+    team: null,
+    inputTokens: 0,
+    outputTokens: 0,
+    firstTokenMs: null,
+    cost: 0,
   })
   expect(Math.abs(Date.parse(String(record['time'])) - startedMs)).toBeLessThan(5_000)
   expect(record['upstreamMs']).toBeLessThanOrEqual(record['durationMs'] as number)

@@ -11,10 +11,11 @@ export function referenceJson(
   context: RequestContext,
   { startedAtMs, durationMs }: Timing,
 ): string {
-  const { exchange, route, shown } = context
+  const { exchange, model, route, shown } = context
   const referer = exchange.header('referer')
   const { method = null, name = null } = context.mcp ?? {}
   const operation = method === null || name === null ? method : `${method} ${name}`
+  const firstTokenMs = model?.firstTokenMs ?? null
   const members: readonly (readonly [string, string])[] = [
     ['time', value(new Date(Math.trunc(startedAtMs)).toISOString())],
     ['gateway', value(gateway)],
@@ -33,7 +34,7 @@ export function referenceJson(
     ['code', value(context.code)],
     ['api', value(route?.api ?? null)],
     ['route', value(route?.id ?? null)],
-    ['upstream', value(route?.upstreamKey ?? null)],
+    ['upstream', value(model?.upstreamKey ?? route?.upstreamKey ?? null)],
     ['target', value(context.target)],
     ['attempts', String(context.attempts)],
     ['requestBytes', String(context.requestBytes)],
@@ -45,6 +46,13 @@ export function referenceJson(
     ['cache', value(context.cache?.outcome ?? null)],
     ['notStored', value(context.cache?.reason ?? null)],
     ['operation', value(operation)],
+    ['model', value(model?.name ?? null)],
+    ['providerModel', value(model?.providerModel ?? null)],
+    ['team', value(model?.team ?? null)],
+    ['inputTokens', String(model?.inputTokens ?? 0)],
+    ['outputTokens', String(model?.outputTokens ?? 0)],
+    ['firstTokenMs', firstTokenMs === null ? 'null' : referenceMillis(firstTokenMs)],
+    ['cost', JSON.stringify(model?.cost ?? 0)],
   ]
   return `{${members.map(([name, text]) => `"${name}":${text}`).join(',')}}\n`
 }

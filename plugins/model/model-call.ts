@@ -1,0 +1,211 @@
+import type { ModelRequest, RequestContext } from '../../gateway/request/context.ts'
+import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
+import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import type { Fields } from '../../shared/http1/fields.ts'
+import type { CompiledUpstream } from '../../shared/routing/types.ts'
+import { codingOf } from '../unpack.ts'
+import { endpointOf, formatOf, type Endpoint, type Format } from './endpoints.ts'
+import type { Price } from './options.ts'
+import { modelList, NO_RETRY_LINE, type ModelRefusal } from './own-responses.ts'
+import { providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
+import { readBody, type CallBody } from './request-body.ts'
+import { codedReader, jsonReader, streamReader, type ResponseReader } from './response-reader.ts'
+import { costOf, estimateInput, NO_USAGE } from './usage.ts'
+
+/** What all calls of one plugin share. */
+export type CallSettings = {
+  readonly api: string
+  readonly providers: Providers
+  readonly prices: ReadonlyMap<string, Price>
+  readonly teamLabel: string
+  readonly services: PluginServices
+}
+
+const NO_ENDPOINT = errorReply('NOT_FOUND.model-call')
+const NO_MODEL: ModelRefusal = { ...errorReply('NOT_FOUND.model'), openaiCode: 'model_not_found' }
+const NO_BODY = Buffer.alloc(0)
+const NO_KEY = errorReply('PLUGIN_UNUSABLE.secret')
+const NO_PROVIDER: Reply = { ...NO_KEY, lines: NO_KEY.lines + NO_RETRY_LINE }
+const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
+const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
+
+/** One call to a model: what it asks for, which provider has it, and the tokens that it used. */
+export class ModelCall implements ModelRequest {
+  name: string | null = null
+  providerModel: string | null = null
+  upstreamKey: string | null = null
+  readonly team: string | null
+  inputTokens = 0
+  outputTokens = 0
+  firstTokenMs: number | null = null
+  cost = 0
+  isStream = false
+  readonly endpoint: Endpoint | null
+  /** Reads the response of a provider that accepted the call. Null: there is none. */
+  reader: ResponseReader | null = null
+  readonly #context: RequestContext
+  readonly #settings: CallSettings
+  readonly #format: Format
+  /** Null: the route has no upstream. */
+  readonly #routeKey: string | null
+  #body: CallBody | null = null
+  #refusal: Reply | null = null
+  /** Who has not been tried yet. */
+  #choices: Choice[] = []
+  #current: Choice | null = null
+  /** The request as the route has prepared it, before a provider's key and path. */
+  #prepared = { lines: '', path: '' }
+  /** The current provider has refused the call, which costs nothing. */
+  #isDeclined = false
+
+  constructor(context: RequestContext, settings: CallSettings) {
+    const labels = context.identity?.consumer?.labels ?? {}
+    this.team = Object.hasOwn(labels, settings.teamLabel)
+      ? (labels[settings.teamLabel] ?? null)
+      : null
+    this.endpoint = endpointOf(context.exchange)
+    this.#format = formatOf(context.exchange)
+    this.#routeKey = context.upstream?.key ?? null
+    this.#context = context
+    this.#settings = settings
+  }
+
+  get upstreams(): readonly CompiledUpstream[] {
+    const { providers, services } = this.#settings
+    return providers.named.flatMap(
+      ({ named }) => providerUpstream(named?.upstreamKey ?? '', services) ?? [],
+    )
+  }
+
+  /** Reads the body, after the other plugins have changed it. `start` gives the refusal, so that limits count it first. */
+  read(): undefined {
+    const { endpoint } = this
+    if (endpoint === null || endpoint.type === 'list') return
+    const body = readBody(this.#context.gathered ?? NO_BODY, endpoint)
+    if ('status' in body) {
+      this.#refusal = body
+      return
+    }
+    this.#body = body
+    // Clients must not fill records and counters with names that nobody serves.
+    if (this.#choicesFor(body.model).length === 0) this.#refusal = NO_MODEL
+    else this.name = body.model
+  }
+
+  /** Addresses the request to the first provider. Returns a reply if the gateway responds itself. */
+  start(): Reply | undefined {
+    const context = this.#context
+    const { choices } = this.#settings.providers
+    if (this.endpoint === null) return NO_ENDPOINT
+    if (this.#refusal !== null) return this.#refusal
+    if (this.endpoint.type === 'list' && choices !== null) {
+      const names = [...choices.keys()].filter((name) => this.#choicesFor(name).length > 0)
+      return modelList(names, this.#format)
+    }
+    context.upgrade = null
+    this.#prepared = { lines: context.lines, path: context.targetPath }
+    this.#choices = this.#choicesFor(this.name ?? '')
+    return this.next() === null ? NO_PROVIDER : undefined
+  }
+
+  next(): CompiledUpstream | null {
+    const context = this.#context
+    const { api, services } = this.#settings
+    // A mirror gets one copy.
+    if (this.#current !== null && this.#choices.length > 0) context.mirrorUpstream = null
+    const before = context.upstream
+    for (let choice = this.#choices.shift(); choice !== undefined; choice = this.#choices.shift()) {
+      const { provider } = choice
+      const key = provider.named?.upstreamKey ?? this.#routeKey ?? ''
+      context.upstream = providerUpstream(key, services)
+      if (context.upstream === null) continue
+      const lines = withKey(
+        this.#prepared.lines,
+        { format: this.#format, provider },
+        context,
+        services,
+      )
+      if (lines === null) {
+        services.warn({ plugin: 'model', api, upstream: key, secret: provider.secret }, SKIPPED)
+        continue
+      }
+      context.lines = lines
+      this.upstreamKey = key
+      this.#address(choice)
+      return context.upstream
+    }
+    context.upstream = before
+    return null
+  }
+
+  accept(status: number, fields: Fields, now: () => number): Reply | null {
+    const context = this.#context
+    const body = this.#body
+    this.#isDeclined = true
+    // The client would take it for a word about its own key, and the message may show a part of ours.
+    if (status === 401 && this.#current?.provider.secret !== null) return KEY_REFUSED
+    if (status >= 300 || body === null || this.endpoint?.type === 'free') return null
+    const isStream = /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
+    // Clients read such a response as a stream without events, and report no error.
+    if (body.isStreamed && !isStream) return NO_EVENTS
+    this.#isDeclined = false
+    this.isStream = isStream
+    const coding = codingOf(fields.get('content-encoding'))
+    const plain = isStream
+      ? streamReader({
+          hidesUsage: body.hidesUsage,
+          flush: () => context.exchange.flush(),
+          onFirstToken: () => {
+            if (coding === null) this.firstTokenMs = now() - context.startedAtMs
+          },
+        })
+      : jsonReader()
+    this.reader = coding === null ? plain : codedReader(coding, plain)
+    return null
+  }
+
+  settle(): void {
+    const context = this.#context
+    const body = this.#body
+    const reading = this.reader?.reading()
+    // A provider has begun to work on a call that its client left.
+    const isLeft = context.status === 0 && context.attempts > 0 && !this.#isDeclined
+    if (body === null || this.endpoint?.type === 'free' || (reading === undefined && !isLeft))
+      return
+    if (reading?.isCut === true && context.status !== 0) context.code ??= 'UPSTREAM_BAD_RESPONSE'
+    const usage = reading?.usage ?? NO_USAGE
+    const estimate = this.endpoint?.type === 'embeddings' ? 0 : (reading?.estimate ?? 0)
+    this.inputTokens = usage.input ?? estimateInput(body.bytes)
+    this.outputTokens = usage.output ?? estimate
+    const { prices, services } = this.#settings
+    services.metrics.count('modelInputTokens', this.inputTokens)
+    services.metrics.count('modelOutputTokens', this.outputTokens)
+    const price = prices.get(this.providerModel ?? '') ?? prices.get(body.model)
+    if (price === undefined) return
+    this.cost = costOf({ ...usage, input: this.inputTokens, output: this.outputTokens }, price)
+  }
+
+  #choicesFor(name: string): Choice[] {
+    const { choices, ofRoute } = this.#settings.providers
+    if (choices === null) return [{ provider: ofRoute, model: null }]
+    const all = choices.get(name) ?? []
+    return all.filter(({ provider }) => (provider.format ?? this.#format) === this.#format)
+  }
+
+  #address(choice: Choice): void {
+    const context = this.#context
+    const { named } = choice.provider
+    const { path } = this.#prepared
+    const query = path.includes('?') ? path.slice(path.indexOf('?')) : ''
+    context.targetPath = named === null ? path : `${named.path}${this.endpoint?.path}${query}`
+    this.#current = choice
+    this.#isDeclined = false
+    if (this.#body === null) return
+    this.providerModel = choice.model ?? this.#body.model
+    context.gathered = this.#body.withModel(this.providerModel)
+    context.bodyLength = context.gathered.length
+  }
+}
+
+const SKIPPED =
+  'a provider gets no calls: the Secret with its key is missing, cannot be read, or its `hosts` do not have the targets'

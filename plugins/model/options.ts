@@ -1,0 +1,140 @@
+import { z } from 'zod'
+import { byLabelSchema, nameSchema } from '../../shared/definitions/common.ts'
+import { modelNameSchema } from '../../shared/definitions/consumers/counted.ts'
+import { headerNameSchema } from '../../shared/definitions/key-source.ts'
+import { secretNameSchema } from '../../shared/definitions/token-checks.ts'
+import { isEditable } from '../../shared/http1/gateway-fields.ts'
+import { URL_CHARS_MAX } from '../../shared/limits/limits.ts'
+import {
+  MODEL_BODY_BYTES_MAX,
+  MODEL_CHOICES_MAX,
+  MODEL_PRICE_MAX,
+  MODEL_PROVIDERS_MAX,
+  MODELS_MAX,
+} from '../../shared/limits/model-limits.ts'
+import { suggest } from '../../shared/text/suggest.ts'
+import { declarePlugin } from '../declare.ts'
+
+const keyHeaderSchema = headerNameSchema
+  .refine(isEditable, { message: 'is a header that only the gateway sets' })
+  .optional()
+  .describe(
+    'The header for `key`, such as api-key for Azure. Default: Authorization with Bearer for calls in OpenAI’s formats, ' +
+      'X-Api-Key for Anthropic’s.',
+  )
+
+const providerSchema = z.strictObject({
+  upstream: nameSchema.describe('Name of the Upstream with the provider’s targets.'),
+  path: z
+    .string()
+    .max(URL_CHARS_MAX)
+    .regex(/^(?:\/[\w~:@%+-][\w.~:@%+-]*)*\/?$/, 'must be a path such as /v1 or /openai/v1')
+    .optional()
+    .describe('What stands before /chat/completions, /messages and the like. Default /v1.'),
+  key: secretNameSchema.optional().describe('The provider’s API key. Omitted: it gets none.'),
+  keyHeader: keyHeaderSchema,
+  format: z
+    .enum(['openai', 'anthropic'])
+    .optional()
+    .describe(
+      'The only format that the provider speaks. Calls in the other one skip it: the gateway does not translate. Omitted: both.',
+    ),
+})
+
+const choiceSchema = z.strictObject({
+  provider: nameSchema.optional().describe('One of `providers`. Default: the route’s upstream.'),
+  model: modelNameSchema
+    .optional()
+    .describe('The provider’s name of the model. Default: the name that the client sent.'),
+})
+
+const amountSchema = z.number().min(0).max(MODEL_PRICE_MAX)
+
+const priceSchema = z.strictObject({
+  input: amountSchema.describe('The price of a million input tokens.'),
+  output: amountSchema.optional().describe('The price of a million output tokens. Default 0.'),
+  cacheRead: amountSchema
+    .optional()
+    .describe('For input tokens that the provider read from its cache. Default `input`.'),
+  cacheWrite: amountSchema
+    .optional()
+    .describe('For input tokens that the provider wrote to its cache. Default `input`.'),
+})
+
+/** A check for the size of a record. */
+function atMost(max: number, limit: string) {
+  return z.refine<object>((record) => Object.keys(record).length <= max, {
+    message: `at most ${max} entries (${limit})`,
+  })
+}
+
+const modelSchema = z
+  .strictObject({
+    key: secretNameSchema
+      .optional()
+      .describe('The API key for the route’s upstream. It replaces the caller’s.'),
+    keyHeader: keyHeaderSchema,
+    providers: z
+      .record(nameSchema, providerSchema)
+      .check(atMost(MODEL_PROVIDERS_MAX, 'MODEL_PROVIDERS_MAX'))
+      .optional()
+      .describe('Providers by name, for `models`.'),
+    models: z
+      .record(modelNameSchema, z.array(choiceSchema).min(1).max(MODEL_CHOICES_MAX))
+      .check(atMost(MODELS_MAX, 'MODELS_MAX'))
+      .optional()
+      .describe(
+        'The names that clients may send, and who serves each. The first in a list gets the call. If it says 429 or 5xx, or ' +
+          'does not respond, the next takes over. Omitted: all names go to the route’s upstream as they are.',
+      ),
+    prices: z
+      .record(modelNameSchema, priceSchema)
+      .check(atMost(MODELS_MAX, 'MODELS_MAX'))
+      .optional()
+      .describe(
+        'Prices for `cost` in access records, all in one currency. The provider’s name of the model is looked up first, then the client’s.',
+      ),
+    teamLabel: byLabelSchema.shape.label
+      .optional()
+      .describe('The label of Consumers that access records show as `team`. Default team.'),
+    bodyBytesMax: z
+      .int()
+      .min(1)
+      .max(MODEL_BODY_BYTES_MAX)
+      .optional()
+      .describe(
+        'The largest request body. The gateway holds it until the call ends. Default 32 MiB.',
+      ),
+  })
+  .superRefine(({ models, providers }, context) => {
+    if (providers !== undefined && models === undefined) {
+      const message = 'is required with `providers`: it says which provider serves which model'
+      context.addIssue({ code: 'custom', path: ['models'], message })
+    }
+    const names = Object.keys(providers ?? {})
+    for (const [name, choices] of Object.entries(models ?? {})) {
+      for (const [at, { provider }] of choices.entries()) {
+        if (provider === undefined || names.includes(provider)) continue
+        const meant = suggest(provider, names)
+        const message = `is not in \`providers\`${meant === null ? '' : `, did you mean "${meant}"?`}`
+        context.addIssue({ code: 'custom', path: ['models', name, at, 'provider'], message })
+      }
+    }
+  })
+
+export const declaration = declarePlugin({
+  name: 'model',
+  since: 'trust',
+  summary:
+    'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
+  example: {
+    key: { secret: 'openai-key' },
+    models: { fast: [{ model: 'gpt-5-mini' }, { model: 'gpt-5-nano' }] },
+    prices: { 'gpt-5-mini': { input: 0.25, output: 2 } },
+  },
+  codes: ['BAD_REQUEST', 'NOT_FOUND', 'PLUGIN_UNUSABLE', 'UPSTREAM_BAD_RESPONSE'],
+  options: modelSchema,
+})
+
+export type ModelOptions = z.infer<typeof modelSchema>
+export type Price = z.infer<typeof priceSchema>

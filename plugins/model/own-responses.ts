@@ -1,0 +1,71 @@
+import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import { JSON_LINE, type Reply } from '../../gateway/request/reply.ts'
+import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import type { Format } from './endpoints.ts'
+
+/** Stops the retries of OpenAI's and Anthropic's clients. */
+export const NO_RETRY_LINE = 'X-Should-Retry: false\r\n'
+
+/** Anthropic's types of errors by status. */
+const TYPES: Readonly<Record<number, string>> = {
+  401: 'authentication_error',
+  403: 'permission_error',
+  404: 'not_found_error',
+  413: 'request_too_large',
+  429: 'rate_limit_error',
+  503: 'overloaded_error',
+  504: 'timeout_error',
+}
+
+/** OpenAI's codes that applications look for. Other errors keep the gateway's code. */
+const CODES: Readonly<Partial<Record<ErrorCode, string>>> = {
+  API_KEY_INVALID: 'invalid_api_key',
+  OVER_RATE_LIMIT: 'rate_limit_exceeded',
+  OVER_QUOTA: 'insufficient_quota',
+}
+
+/** A refusal that says more than its code. */
+export type ModelRefusal = Reply & { readonly openaiCode?: string }
+
+/** Writes an error of the gateway as a provider would. */
+export function providerError(reply: ModelRefusal, format: Format, requestId: string): Reply {
+  const { code, message = '', status } = reply
+  const type = TYPES[status] ?? (status < 500 ? 'invalid_request_error' : 'api_error')
+  const known = reply.openaiCode ?? (code === null ? null : CODES[code])
+  const error =
+    format === 'anthropic'
+      ? { type: 'error', error: { type, message }, request_id: requestId }
+      : { error: { message, type, param: null, code: known ?? code } }
+  const idLine = format === 'anthropic' && requestId !== '' ? `Request-Id: ${requestId}\r\n` : ''
+  const lines = JSON_LINE + without(reply.lines, ['content-type']) + idLine + retryLine(reply)
+  return { ...reply, lines, body: Buffer.from(`${JSON.stringify(error)}\n`) }
+}
+
+/** Clients repeat 408, 409, 429 and 5xx. With Retry-After, the limit itself has said whether waiting helps. */
+function retryLine({ code, lines, status }: Reply): string {
+  if (/^(?:retry-after|x-should-retry):/im.test(lines)) return ''
+  const isCallers = status < 500 && status !== 408
+  const isFinal =
+    code !== null && Object.hasOwn(ERROR_CODES, code) && ERROR_CODES[code].retry === 'never'
+  return isCallers || isFinal ? NO_RETRY_LINE : ''
+}
+
+/** The response to `GET /models`. The gateway does not know when a model was made. */
+export function modelList(names: readonly string[], format: Format): Reply {
+  const list =
+    format === 'openai'
+      ? {
+          object: 'list',
+          data: names.map((id) => ({ id, object: 'model', created: 0, owned_by: 'raftway' })),
+        }
+      : {
+          data: names.map((id) => {
+            return { type: 'model', id, display_name: id, created_at: '1970-01-01T00:00:00Z' }
+          }),
+          has_more: false,
+          first_id: names[0] ?? null,
+          last_id: names.at(-1) ?? null,
+        }
+  const body = Buffer.from(`${JSON.stringify(list)}\n`)
+  return { status: 200, lines: JSON_LINE, body, code: null }
+}

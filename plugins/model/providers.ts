@@ -1,0 +1,123 @@
+import { mayGoWith } from '../../gateway/callers/secrets/secret-targets.ts'
+import type { RequestContext } from '../../gateway/request/context.ts'
+import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
+import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import { MODEL_SILENCE_MS_DEFAULT } from '../../shared/limits/model-limits.ts'
+import { upstreamOf } from '../../shared/routing/table.ts'
+import type { CompiledUpstream } from '../../shared/routing/types.ts'
+import type { Format } from './endpoints.ts'
+import type { ModelOptions } from './options.ts'
+
+/** Who serves calls. */
+export type Provider = {
+  /** Null: the route's upstream, with the path that the route gives. */
+  readonly named: { readonly upstreamKey: string; readonly path: string } | null
+  /** Name of the Secret with its key. Null: none. */
+  readonly secret: string | null
+  readonly keyHeader: string | null
+  /** Null: it speaks both. */
+  readonly format: Format | null
+}
+
+/** A provider, and its name of the model. Null: the name that the client sent. */
+export type Choice = { readonly provider: Provider; readonly model: string | null }
+
+/** The providers of one plugin. */
+export type Providers = {
+  readonly ofRoute: Provider
+  readonly named: readonly Provider[]
+  /** By the names that clients send. Null: every name goes to the route's upstream. */
+  readonly choices: ReadonlyMap<string, readonly Choice[]> | null
+}
+
+/** Compiles `providers` and `models` of the options. */
+export function compileProviders(options: ModelOptions): Providers {
+  const { key, keyHeader = null, models, providers = {} } = options
+  const ofRoute = { named: null, secret: key?.secret ?? null, keyHeader, format: null }
+  const byName = new Map<string | undefined, Provider>()
+  for (const [name, spec] of Object.entries(providers)) {
+    const upstreamKey = definitionKey('Upstream', spec.upstream)
+    byName.set(name, {
+      named: { upstreamKey, path: (spec.path ?? '/v1').replace(/\/$/, '') },
+      secret: spec.key?.secret ?? null,
+      keyHeader: spec.keyHeader ?? null,
+      format: spec.format ?? null,
+    })
+  }
+  const choices = Object.entries(models ?? {}).map(([name, list]) => {
+    const compiled = list.map(({ provider, model = null }): Choice => {
+      return { provider: byName.get(provider) ?? ofRoute, model }
+    })
+    return [name, compiled] as const
+  })
+  const named = [...byName.values()]
+  return { ofRoute, named, choices: models === undefined ? null : new Map(choices) }
+}
+
+/**
+ * Returns an upstream of the current table, with defaults for models. A provider knows only its own host name, and may think
+ * for minutes. Null: the upstream is gone.
+ */
+export function providerUpstream(
+  key: string,
+  { current }: Pick<PluginServices, 'current'>,
+): CompiledUpstream | null {
+  const upstream = upstreamOf(current.table, key)
+  if (upstream === undefined) return null
+  let fitted = FITTED.get(upstream)
+  if (fitted === undefined) {
+    const { api, hostHeader, timeouts } = upstream.spec
+    fitted = {
+      ...upstream,
+      hostHeader: hostHeader ?? (api === undefined ? 'target' : 'client'),
+      firstByteMs: timeouts?.firstByteMs ?? MODEL_SILENCE_MS_DEFAULT,
+      idleMs: timeouts?.idleMs ?? MODEL_SILENCE_MS_DEFAULT,
+    }
+    FITTED.set(upstream, fitted)
+  }
+  return fitted
+}
+
+const FITTED = new WeakMap<CompiledUpstream, CompiledUpstream>()
+
+/** What a caller says about its own account. With our key, it could choose another project of ours. */
+const OF_CALLER = [
+  'authorization',
+  'x-api-key',
+  'api-key',
+  'cookie',
+  'openai-organization',
+  'openai-project',
+]
+
+/** Removes a caller's account from the headers for providers that do not use it. */
+export function callerFields({ choices, ofRoute }: Providers): readonly string[] {
+  const isCallers = ({ provider }: Choice): boolean => provider === ofRoute
+  const onlyRoute = [...(choices?.values() ?? [])].every((list) => list.every(isCallers))
+  return ofRoute.secret === null && onlyRoute ? [] : OF_CALLER
+}
+
+/**
+ * Returns the header lines for a provider, with its key. `context.upstream` is the provider's. Null: the Secret is missing, or
+ * its `hosts` do not have the targets.
+ */
+export function withKey(
+  lines: string,
+  { format, provider }: { readonly format: Format; readonly provider: Provider },
+  context: RequestContext,
+  { secrets }: Pick<PluginServices, 'secrets'>,
+): string | null {
+  const { secret } = provider
+  if (secret === null) return lines
+  const going = { upstream: context.upstream, mirrorUpstream: context.mirrorUpstream, model: null }
+  const key = mayGoWith(secret, going, secrets) ? secrets.get(secret)?.trim() : undefined
+  if (key === undefined) return null
+  context.mirrorUpstream = going.mirrorUpstream
+  const header = provider.keyHeader ?? (format === 'openai' ? 'Authorization' : 'X-Api-Key')
+  const name = header.toLowerCase()
+  return (
+    without(lines, [name]) + fieldLine(header, name === 'authorization' ? `Bearer ${key}` : key)
+  )
+}

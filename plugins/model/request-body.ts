@@ -1,0 +1,93 @@
+import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { MODEL_NAME_CHARS_MAX } from '../../shared/limits/model-limits.ts'
+import type { Endpoint } from './endpoints.ts'
+import { JsonMembers, memberOf, type Member } from './json-members.ts'
+
+/** What the body of a call asks for. */
+export type CallBody = {
+  readonly bytes: Buffer
+  readonly model: string
+  readonly isStreamed: boolean
+  /** The gateway asks for the usage of a stream, and the client does not expect it. */
+  readonly hidesUsage: boolean
+  /** The body for a provider that has another name for the model. All other bytes stay as they are. */
+  readonly withModel: (model: string) => Buffer
+}
+
+/** Replaces bytes of a body. */
+type Edit = Pick<Member, 'from' | 'to'> & { readonly text: string }
+
+/** Members that decide what is counted. */
+const DECIDING = new Set(['model', 'stream', 'stream_options', 'background'])
+
+const NO_OBJECT = errorReply('BAD_REQUEST.model-body')
+const NO_MODEL = errorReply('BAD_REQUEST.model-name')
+const BACKGROUND = errorReply('BAD_REQUEST.model-background')
+
+/** Reads the body of a call. Returns a refusal if a provider could read it in another way, or if its tokens cannot be counted. */
+export function readBody(bytes: Buffer, { type }: Endpoint): CallBody | Reply {
+  const scanned = new JsonMembers((name) => DECIDING.has(folded(name)))
+  scanned.write(bytes)
+  if (scanned.endsAt < 0) return NO_OBJECT
+  const members = new Map<string, Member>()
+  for (const member of scanned.found) {
+    const name = folded(member.name)
+    if (name !== member.name || members.has(name) || !hasItsType(member))
+      return errorReply('BAD_REQUEST.model-member', { name })
+    members.set(name, member)
+  }
+  const named = members.get('model')
+  const model = named?.value
+  if (named === undefined || typeof model !== 'string') return NO_MODEL
+  if (model === '' || model.length > MODEL_NAME_CHARS_MAX) return NO_MODEL
+  if (members.get('background')?.value === true) return BACKGROUND
+  const mayStream = type !== 'embeddings' && type !== 'free'
+  const isStreamed = mayStream && members.get('stream')?.value === true
+  const options = members.get('stream_options')
+  const needsAsking = isStreamed && type === 'chat'
+  const edits = needsAsking ? [askForUsage(options, scanned.endsAt)] : []
+  return {
+    bytes,
+    model,
+    isStreamed,
+    hidesUsage: needsAsking && memberOf(options?.value, 'include_usage') !== true,
+    withModel: (other) =>
+      edited(
+        bytes,
+        other === model ? edits : [...edits, { ...named, text: JSON.stringify(other) }],
+      ),
+  }
+}
+
+/** Servers in Go match names in any case, also with a long s. */
+function folded(name: string): string {
+  return name.toUpperCase().toLowerCase()
+}
+
+/** Servers in Python take `"stream": 1` for true. */
+function hasItsType({ name, value }: Member): boolean {
+  if (name === 'model' || value === null) return true
+  if (name === 'stream_options') return typeof value === 'object' && !Array.isArray(value)
+  return typeof value === 'boolean'
+}
+
+/** A stream of Chat Completions has no usage unless the request asks for it. */
+function askForUsage(options: Member | undefined, endsAt: number): Edit {
+  const others = Object.entries(options?.value ?? {}).filter(
+    ([name]) => folded(name) !== 'include_usage',
+  )
+  const text = JSON.stringify({ ...Object.fromEntries(others), include_usage: true })
+  if (options !== undefined) return { ...options, text }
+  return { from: endsAt, to: endsAt, text: `,"stream_options":${text}` }
+}
+
+function edited(bytes: Buffer, edits: readonly Edit[]): Buffer {
+  if (edits.length === 0) return bytes
+  const pieces: Buffer[] = []
+  let at = 0
+  for (const { from, to, text } of edits.toSorted((a, b) => a.from - b.from)) {
+    pieces.push(bytes.subarray(at, from), Buffer.from(text))
+    at = to
+  }
+  return Buffer.concat([...pieces, bytes.subarray(at)])
+}

@@ -1,0 +1,114 @@
+import { brotliDecompressSync, constants, unzipSync, zstdDecompressSync } from 'node:zlib'
+import type { StreamedBody, TakeBytes } from '../../gateway/request/phases/body-filter.ts'
+import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { MODEL_READ_BYTES_MAX } from '../../shared/limits/model-limits.ts'
+import { EventReader } from './event-reader.ts'
+import { JsonMembers } from './json-members.ts'
+import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
+
+/** What a response has told until its end, or until it broke off. */
+export type Reading = {
+  readonly usage: Usage
+  /** Output tokens by the length of the response, if `usage` has none. */
+  readonly estimate: number
+  /** A stream lacks its last event. */
+  readonly isCut: boolean
+}
+
+/** A body filter that reads the tokens of a provider's response. */
+export type ResponseReader = StreamedBody & {
+  /** Call it when no more bytes come. */
+  readonly reading: () => Reading
+}
+
+const BROKEN = errorReply('UPSTREAM_BAD_RESPONSE')
+
+/** Reads a JSON response while it passes. */
+export function jsonReader(): ResponseReader {
+  const members = new JsonMembers((name) => name === 'usage')
+  let length = 0
+  return {
+    keepsLength: true,
+    data(bytes, from, to, pass) {
+      length += to - from
+      members.write(bytes.subarray(from, to))
+      return pass(bytes, from, to)
+    },
+    reading: () => ({
+      usage: readUsage(members.found.at(-1)?.value, NO_USAGE),
+      estimate: Math.ceil(length / BYTES_PER_TOKEN),
+      isCut: false,
+    }),
+  }
+}
+
+/**
+ * Reads an event stream while it passes. A stream that ends without its last event is broken off: clients would take it for a
+ * complete one. `flush` sends what came before, which may be the provider's error.
+ */
+export function streamReader(
+  options: ConstructorParameters<typeof EventReader>[0] & { readonly flush: () => void },
+): ResponseReader {
+  const events = new EventReader(options)
+  let rest: Buffer | null = null
+  return {
+    data(bytes, from, to, pass) {
+      const mayContinue = events.write(bytes, from, to, pass)
+      return events.isOverflowing ? BROKEN : mayContinue
+    },
+    end(pass): Reply | undefined {
+      rest ??= events.finish()
+      if (rest.length > 0) pass(rest, 0, rest.length)
+      if (events.isComplete) return undefined
+      options.flush()
+      return BROKEN
+    },
+    reading() {
+      rest ??= events.finish()
+      return { usage: events.usage, estimate: events.estimate, isCut: !events.isComplete }
+    },
+  }
+}
+
+const DROP: TakeBytes = () => true
+
+/**
+ * Reads a response that the provider compressed, although the gateway asked it not to. The bytes pass unchanged. `plain` gets
+ * them unpacked at the end.
+ */
+export function codedReader(coding: string, plain: ResponseReader): ResponseReader {
+  const pieces: Buffer[] = []
+  let length = 0
+  let reading: Reading | null = null
+  const read = (): Reading => {
+    const body = length > MODEL_READ_BYTES_MAX ? null : unpack(Buffer.concat(pieces), coding)
+    if (body === null) return { usage: NO_USAGE, estimate: length, isCut: false }
+    plain.data(body, 0, body.length, DROP)
+    return plain.reading()
+  }
+  return {
+    keepsLength: true,
+    data(bytes, from, to, pass) {
+      length += to - from
+      if (length <= MODEL_READ_BYTES_MAX) pieces.push(Buffer.from(bytes.subarray(from, to)))
+      return pass(bytes, from, to)
+    },
+    end: () => ((reading ??= read()).isCut ? BROKEN : undefined),
+    reading: () => (reading ??= read()),
+  }
+}
+
+/** Also unpacks a body that was cut off. Null: it is damaged or too large, or the coding is unknown. */
+function unpack(bytes: Buffer, coding: string): Buffer | null {
+  const maxOutputLength = MODEL_READ_BYTES_MAX
+  try {
+    if (coding === 'zstd')
+      return zstdDecompressSync(bytes, { maxOutputLength, finishFlush: constants.ZSTD_e_flush })
+    if (coding !== 'br')
+      return unzipSync(bytes, { maxOutputLength, finishFlush: constants.Z_SYNC_FLUSH })
+    const finishFlush = constants.BROTLI_OPERATION_FLUSH
+    return brotliDecompressSync(bytes, { maxOutputLength, finishFlush })
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,36 @@
+import type { Counted } from '../definitions/consumers/counted.ts'
+
+/** A limit or quota. */
+type Counting = Counted & { readonly by?: unknown }
+
+/** Whether a limit or quota counts tokens, not requests. */
+export function countsTokens({ count }: Counted): boolean {
+  return count !== undefined && count !== 'requests'
+}
+
+/** Whether a limit or quota applies only to calls of models. */
+export function isForModels(spec: Counting): boolean {
+  return countsTokens(spec) || spec.models !== undefined || [spec.by].flat().includes('model')
+}
+
+/** Whether one of these limits or quotas has a field that the first release lacked. */
+export function namesModelFields(specs: readonly Counting[] = []): boolean {
+  return specs.some((spec) => spec.count !== undefined || isForModels(spec))
+}
+
+/** Whether a limit or quota for models applies to a call. `call` is null on routes without the plugin `model`. */
+export function isForCall(
+  { models }: Counted,
+  call: { readonly name: string | null } | null,
+): boolean {
+  return call !== null && call.name !== null && (models?.includes(call.name) ?? true)
+}
+
+/** The tokens of a call that count against a limit or quota. */
+export function tokensOf(
+  { count }: Counted,
+  call: { readonly inputTokens: number; readonly outputTokens: number },
+): number {
+  if (count === 'input-tokens') return call.inputTokens
+  return count === 'output-tokens' ? call.outputTokens : call.inputTokens + call.outputTokens
+}

@@ -1,0 +1,27 @@
+import { z } from 'zod'
+import { MODEL_NAME_CHARS_MAX, MODELS_MAX } from '../../limits/model-limits.ts'
+
+/** The name of a model, as clients or providers write it. */
+export const modelNameSchema = z.string().min(1).max(MODEL_NAME_CHARS_MAX)
+
+/** The fields of limits and quotas for calls to models. */
+export const COUNTED_FIELDS = {
+  count: z
+    .enum(['requests', 'tokens', 'input-tokens', 'output-tokens'])
+    .optional()
+    .describe(
+      'What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is ' +
+        'left, and what it used counts when it ends.',
+    ),
+  models: z
+    .array(modelNameSchema)
+    .min(1)
+    .max(MODELS_MAX)
+    .optional()
+    .describe(
+      'Applies only to calls of these models, by the names that clients send. They count together. Omitted: to all requests.',
+    ),
+}
+
+/** What a limit or quota counts. */
+export type Counted = z.infer<z.ZodObject<typeof COUNTED_FIELDS>>

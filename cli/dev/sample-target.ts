@@ -2,6 +2,7 @@ import { createServer } from 'node:http'
 import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { sampleAnswer } from './sample-model.ts'
 import { packageRoot, pathFrom } from './words.ts'
 
 /** Most bytes of a request body that the response repeats. */
@@ -9,7 +10,7 @@ const BODY_SHOWN_BYTES = 1_024
 
 /**
  * Starts a target that responds to every request with what it received, as JSON: method, path, headers, and the start
- * of the body. Throws the system's error if the port is taken.
+ * of the body. It answers small calls of Chat Completions as a model would. Throws the system's error if the port is taken.
  */
 export async function startSampleTarget(port: number): Promise<{ stop(): Promise<void> }> {
   const server = createServer((request, response) => {
@@ -21,8 +22,13 @@ export async function startSampleTarget(port: number): Promise<{ stop(): Promise
     })
     request.on('end', () => {
       const { method, url, headers } = request
-      const body =
-        bytes === 0 ? {} : { body: Buffer.concat(shown).toString('utf8'), bodyBytes: bytes }
+      const begun = Buffer.concat(shown).toString('utf8')
+      const answer = url?.endsWith('/chat/completions') === true ? sampleAnswer(begun) : null
+      if (answer !== null) {
+        response.setHeader('content-type', answer.type).end(answer.text)
+        return
+      }
+      const body = bytes === 0 ? {} : { body: begun, bodyBytes: bytes }
       const text = `${JSON.stringify({ target: `127.0.0.1:${port}`, method, path: url, headers, ...body }, null, 2)}\n`
       response.setHeader('content-type', 'application/json')
       response.end(text)

@@ -277,7 +277,7 @@ export class Archive {
     if (file === undefined) return true
     const reason = (await this.#faultOf(id)) ?? ''
     // Other errors, such as too little memory, do not name the file.
-    if (!reason.includes(nameOf(id))) return false
+    if (!reason.includes(nameOf(id)) && !isDamage(reason)) return false
     await inTransaction(this.#connection, () => this.#remove(id))
     const path = this.#path(nameOf(id))
     await rename(path, `${path}.damaged`).catch(() => {}) // It may be missing.
@@ -285,6 +285,12 @@ export class Archive {
     this.#onTrouble(`${file.records} records are lost, because a file is damaged: ${reason}`)
     await this.#files()
     return true
+  }
+
+  /** Looks at the files until one is damaged, as `isGone` does. For an error that names no file. */
+  async isAnyGone(): Promise<boolean> {
+    for (const { id } of await this.#files()) if (await this.isGone(id)) return true
+    return false
   }
 
   /** A file no longer counts. */
@@ -317,6 +323,11 @@ export class Archive {
 }
 
 const FILE_NAME = /records-(\d+)\.parquet$/
+
+/** Whether an error comes from DuckDB's decoder of Parquet. It does not always name the file. */
+export function isDamage(reason: string): boolean {
+  return reason.includes('Invalid Error:')
+}
 
 /** The name of a file in the directory of the store. */
 export function nameOf(id: number): string {

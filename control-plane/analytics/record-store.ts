@@ -9,7 +9,7 @@ import {
 } from '@duckdb/node-api'
 import { Networks } from '../../shared/addresses/networks.ts'
 import { describeError } from '../../shared/errors.ts'
-import { Archive, inTransaction } from './archive.ts'
+import { Archive, inTransaction, isDamage } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
 import { exportRecords } from './export-records.ts'
 import type {
@@ -203,9 +203,12 @@ export class RecordStore {
       try {
         return await work()
       } catch (error) {
-        const [, id] = /records-(\d+)\.parquet/.exec(describeError(error)) ?? []
-        const isGone =
-          id !== undefined && (await this.#write(() => this.#archive.isGone(Number(id))))
+        const reason = describeError(error)
+        const [, id] = /records-(\d+)\.parquet/.exec(reason) ?? []
+        if (id === undefined && !isDamage(reason)) throw error
+        const isGone = await this.#write(() =>
+          id === undefined ? this.#archive.isAnyGone() : this.#archive.isGone(Number(id)),
+        )
         if (!isGone) throw error
       }
     }

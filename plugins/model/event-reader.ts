@@ -169,17 +169,20 @@ function firstText(holder: unknown, names: readonly string[]): string | null {
 
 /** Every usage has such a member: `prompt_tokens`, `output_tokens`. Within a JSON string, the quote would be escaped. */
 const NEEDLE = Buffer.from('t_tokens"')
+const LAST = NEEDLE.length - 1
+const QUOTE = 34
+const LOWER_S = 115
 /** How far the search moves on, by the byte under the end of the needle (Horspool 1980). */
 const SKIPS = new Uint8Array(256).fill(NEEDLE.length)
-for (const [at, byte] of NEEDLE.subarray(0, -1).entries()) SKIPS[byte] = NEEDLE.length - 1 - at
+for (const [at, byte] of NEEDLE.subarray(0, -1).entries()) SKIPS[byte] = LAST - at
 
-/** `Buffer.indexOf` takes no end, and would search the rest of the read buffer for each line. */
+/** For lines of a few hundred bytes, this is faster than a call of `Buffer.indexOf`. */
 function namesTokens(bytes: Buffer, from: number, to: number): boolean {
-  const last = NEEDLE.length - 1
-  for (let at = from + last; at < to; at += SKIPS[bytes[at] ?? 0] ?? 1) {
-    let same = 0
-    while (same <= last && bytes[at - same] === NEEDLE[last - same]) same += 1
-    if (same > last) return true
+  for (let at = from + LAST; at < to;) {
+    const byte = bytes[at] ?? 0
+    const isLikely = byte === QUOTE && bytes[at - 1] === LOWER_S && bytes[at - LAST] === NEEDLE[0]
+    if (isLikely && NEEDLE.compare(bytes, at - LAST, at + 1) === 0) return true
+    at += SKIPS[byte] ?? 1
   }
   return false
 }

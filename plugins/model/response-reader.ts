@@ -7,7 +7,7 @@ import { JsonMembers } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 
 /** What a response has told until its end, or until it broke off. */
-export type Reading = {
+type Reading = {
   readonly usage: Usage
   /** Output tokens by the length of the response, if `usage` has none. */
   readonly estimate: number

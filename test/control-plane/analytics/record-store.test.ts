@@ -488,3 +488,39 @@ test('the records of an earlier release, which had fewer fields, stay', async ()
     { path: '/before', operation: null },
   ])
 })
+
+test('tokens, cost and the time to the first token are summed up from open and closed records', async () => {
+  const call = { model: 'small', team: 'search', inputTokens: 30, outputTokens: 12, cost: 0.1 }
+  await add([{ ...call, firstTokenMs: 200 }, { ...call, team: 'shop' }, {}])
+  await store.maintain(Date.now() + HOUR)
+  await add([{ ...call, firstTokenMs: 200 }, { ...call, firstTokenMs: 900 }, { api: 'other' }])
+  const rows = await totals({ by: ['team'] })
+  expect(rows).toMatchObject([
+    { team: 'search', requests: 3, inputTokens: 90, outputTokens: 36, cost: 0.3 },
+    { team: null, requests: 2 },
+    { team: 'shop', inputTokens: 30, firstTokenP50Ms: null },
+  ])
+  expect(Number(rows[0]?.['firstTokenP50Ms']) / 200).toBeCloseTo(1, 1)
+  expect(Number(rows[0]?.['firstTokenP95Ms']) / 900).toBeCloseTo(1, 1)
+  expect(rows[1]).not.toHaveProperty('cost')
+  // These are read from rollups.
+  expect(await totals({ everyMs: 60_000 })).toMatchObject([{ requests: 6, cost: 0.4 }])
+  expect(await totals({ by: ['api'] })).toMatchObject([{ inputTokens: 120 }, { api: 'other' }])
+  expect(await count('firstTokenMs:>=500')).toBe(1)
+})
+
+test('a closed file of an earlier release, which had fewer fields, can be read', async () => {
+  await add([{ path: '/before' }])
+  await store.maintain(Date.now() + HOUR)
+  await store.close()
+  const file = join(dir, 'records-1.parquet')
+  const instance = await DuckDBInstance.create(join(dir, 'live.duckdb'))
+  const connection = await instance.connect()
+  await connection.run(`CREATE TEMP TABLE old AS SELECT * EXCLUDE (model, cost) FROM '${file}'`)
+  await connection.run(`COPY old TO '${file}'; ALTER TABLE files DROP COLUMN has_models`)
+  connection.closeSync()
+  instance.closeSync()
+  store = await RecordStore.open(storeOptions(dir))
+  expect(await totals({ by: ['model'] })).toMatchObject([{ model: null, requests: 1 }])
+  expect(await listed()).toEqual(['/before'])
+})

@@ -38,7 +38,11 @@ const CALLERS = Object.entries({ ann: 'search', bob: 'search', eve: 'shop' }).ma
 )
 
 export function secret(name: string, hosts?: readonly string[]): DefinitionInput {
-  return { kind: 'Secret', name, spec: { value: `sk-${name}`, ...(hosts && { hosts: [...hosts] }) } }
+  return {
+    kind: 'Secret',
+    name,
+    spec: { value: `sk-${name}`, ...(hosts && { hosts: [...hosts] }) },
+  }
 }
 
 export async function modelBench(plugins: PluginSet, more: More = {}): Promise<ModelBench> {
@@ -57,7 +61,7 @@ export async function modelBench(plugins: PluginSet, more: More = {}): Promise<M
   worker.adopt(...(more.definitions ?? []))
   onTestFinished(async () => {
     await Promise.all([first.close(), second.close()])
-    await worker.stop()
+    await worker.stop({ drainMs: 0 })
   })
   return {
     worker,
@@ -144,4 +148,7 @@ export const STREAMED = Object.entries(STREAMS).map(([name, stream]): [string, A
 ])
 
 /** Every format, streamed and not. */
-export const ALL_CALLS: readonly (readonly [string, Ask])[] = [...Object.entries(WHOLE), ...STREAMED]
+export const ALL_CALLS: readonly (readonly [string, Ask])[] = [
+  ...Object.entries(WHOLE),
+  ...STREAMED,
+]

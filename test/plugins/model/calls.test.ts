@@ -3,25 +3,34 @@
  * ends. Method: their packages for Node, a worker with real sockets, and a stand-in for the provider.
  */
 import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib'
-import Anthropic from '@anthropic-ai/sdk'
-import OpenAI from 'openai'
+import { AuthenticationError as AnthropicAuthenticationError } from '@anthropic-ai/sdk'
+import { APIUserAbortError, AuthenticationError, type OpenAI } from 'openai'
 import { describe, expect, test } from 'vitest'
 import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
 import { until } from '../../gateway/support/until.ts'
-import { ALL_CALLS, anthropic, MESSAGES, modelBench, openai, STREAMED, STREAMS, WHOLE } from './bench.ts'
-import { answerTo, failWith, respondWell, TEXT, USED, WORDS, type Respond } from './stand-in.ts'
+import {
+  ALL_CALLS,
+  anthropic,
+  MESSAGES,
+  modelBench,
+  openai,
+  STREAMED,
+  STREAMS,
+  WHOLE,
+} from './bench.ts'
+import {
+  answerTo,
+  failWith,
+  respondWell,
+  stopsEarly,
+  TEXT,
+  thinksOn,
+  USED,
+  WORDS,
+} from './stand-in.ts'
 
 const COUNTED = { inputTokens: USED.input, outputTokens: USED.output }
 const CHAT = '/v1/chat/completions'
-
-/** Sends the events until the third word. `then` gets the open response. */
-function stopsEarly(then: (response: Parameters<Respond>[0]) => void): Respond {
-  return (response, { type, pieces }) => {
-    const third = pieces.findIndex((piece) => piece.includes(`"${WORDS[2]}"`))
-    response.setHeader('Content-Type', type)
-    response.write(pieces.slice(0, third + 1).join(''), () => then(response))
-  }
-}
 
 describe.each(ALL_CALLS)('%s', (name, ask) => {
   test('the client gets its answer, and the record has model, team, tokens and cost', async () => {
@@ -48,7 +57,14 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
         response.writeHead(200, { 'Content-Type': type, 'Content-Encoding': coding })
         response.end(compress(pieces.join('')))
       }
-      expect(await ask(bench.worker)).toBe(TEXT)
+      // A compressed stream keeps the chunk with the usage. OpenAI's helper expects it.
+      const text =
+        name === 'OpenAI Chat, streamed'
+          ? openai(bench.worker)
+              .chat.completions.stream({ model: 'small', messages: MESSAGES })
+              .finalContent()
+          : ask(bench.worker)
+      expect(await text).toBe(TEXT)
     }
     expect(await bench.records(3)).toMatchObject([COUNTED, COUNTED, COUNTED])
     expect(bench.first.calls[0]?.headers['accept-encoding']).toBe('identity')
@@ -56,16 +72,17 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
 
   test('a refusal is an error of the client’s own type, which it does not repeat', async () => {
     const bench = await modelBench({})
-    const error = await ask({ ...bench.worker, key: 'wrong', maxRetries: 2 }).catch((e: unknown) => e)
+    const error = await ask({ ...bench.worker, key: 'wrong', maxRetries: 2 }).catch(
+      (e: unknown) => e,
+    )
     const message = 'the API key is not known'
-    if (name.startsWith('OpenAI')) {
-      expect(error).toBeInstanceOf(OpenAI.AuthenticationError)
-      expect(error).toMatchObject({ code: 'invalid_api_key', message: `401 ${message}` })
-    } else {
-      expect(error).toBeInstanceOf(Anthropic.AuthenticationError)
-      const body = { type: 'error', error: { type: 'authentication_error', message } }
-      expect(error).toMatchObject({ error: body })
-    }
+    const isOpenai = name.startsWith('OpenAI')
+    expect(error).toBeInstanceOf(isOpenai ? AuthenticationError : AnthropicAuthenticationError)
+    expect(error).toMatchObject(
+      isOpenai
+        ? { code: 'invalid_api_key', message: `401 ${message}` }
+        : { error: { type: 'error', error: { type: 'authentication_error', message } } },
+    )
     expect(await bench.records(1)).toMatchObject([{ code: 'API_KEY_INVALID' }])
   })
 
@@ -116,7 +133,7 @@ test.each(Object.entries(STREAMS))(
   '%s: events arrive one by one; a client that leaves ends the call, and what it got is counted',
   async (_name, stream) => {
     const bench = await modelBench({})
-    bench.first.respond = stopsEarly(() => {})
+    bench.first.respond = thinksOn
     for await (const word of stream(bench.worker)) if (word === WORDS[2]) break
     await bench.first.calls[0]?.closed
     const [record] = await bench.records(1)
@@ -134,7 +151,7 @@ test('a client that leaves before the response is counted for its input, and an 
   const asked = openai(bench.worker).chat.completions.create(body, { signal: leaving.signal })
   await until('the call', () => bench.first.calls.length === 1)
   leaving.abort()
-  await expect(asked).rejects.toThrow(OpenAI.APIUserAbortError)
+  await expect(asked).rejects.toThrow(APIUserAbortError)
   expect(await bench.records(1)).toMatchObject([{ inputTokens: 2_521, outputTokens: 0 }])
 })
 
@@ -152,7 +169,9 @@ test('Anthropic’s client does not repeat a call whose response was cut', async
 
 test('a Chat stream has a chunk with the usage only if the client asked for it', async () => {
   const bench = await modelBench({})
-  const usages = async (options: OpenAI.ChatCompletionStreamOptions): Promise<readonly unknown[]> => {
+  const usages = async (
+    options: OpenAI.ChatCompletionStreamOptions,
+  ): Promise<readonly unknown[]> => {
     const body = { model: 'small', messages: MESSAGES, stream_options: options }
     const stream = await openai(bench.worker).chat.completions.create({ ...body, stream: true })
     return (await Array.fromAsync(stream)).flatMap(({ usage }) => usage?.total_tokens ?? [])
@@ -204,7 +223,9 @@ test('calls whose tokens cannot be counted never reach the provider', async () =
   for (const [path, body, status, words] of refused) {
     const response = await bench.post(path, body, { Accept: 'text/html' })
     expect([response.status, response.headers.get('x-should-retry')]).toEqual([status, 'false'])
-    expect(await response.json()).toMatchObject({ error: { message: expect.stringContaining(words) } })
+    expect(await response.json()).toMatchObject({
+      error: { message: expect.stringContaining(words) },
+    })
   }
   expect(bench.first.calls).toEqual([])
 })

@@ -9,7 +9,7 @@ import { api } from '../../gateway/support/definitions.ts'
 import { limitsOf, longWindowMs, REDIS, RedisServer } from '../../gateway/support/redis-server.ts'
 import { plan, withKey } from '../support.ts'
 import { ALL_CALLS, modelBench, STREAMS, WHOLE, type Ask, type ModelBench } from './bench.ts'
-import { failWith, respondWell } from './stand-in.ts'
+import { failWith, respondWell, thinksOn } from './stand-in.ts'
 
 const MINUTE = { name: 'minute', windowMs: 60_000, count: 'tokens' } as const
 const MONTH = { name: 'month', period: 'month', count: 'tokens' } as const
@@ -25,7 +25,12 @@ async function statuses(
     const [caller, model = 'small'] = call.split(' ')
     const before = bench.worker.allRecords().length
     const asked = ask({ url: bench.worker.url, key: `key-of-${caller}`, model })
-    all.push(await asked.then(() => 200, (error: { status: number }) => error.status))
+    all.push(
+      await asked.then(
+        () => 200,
+        (error: { status: number }) => error.status,
+      ),
+    )
     await bench.records(before + 1)
   }
   return all.join(' ')
@@ -76,9 +81,7 @@ describe.each<readonly [string, (fields: Fields) => PluginSet]>([
     const bench = await modelBench(pluginsOf({ limit: 1 }))
     bench.first.respond = failWith(500)
     expect(await statuses(bench, ['ann', 'ann'])).toBe('500 500')
-    bench.first.respond = (response, { type, pieces }) => {
-      response.writeHead(200, { 'Content-Type': type }).write(pieces.slice(0, 2).join(''))
-    }
+    bench.first.respond = thinksOn
     for await (const word of STREAMS['OpenAI Chat'](bench.worker)) if (word !== '') break
     await bench.records(3)
     bench.first.respond = respondWell
@@ -89,7 +92,9 @@ describe.each<readonly [string, (fields: Fields) => PluginSet]>([
 test.each(['sliding-window', 'fixed-window', 'token-bucket'] as const)(
   'a %s admits calls again after a while',
   async (algorithm) => {
-    const bench = await modelBench({ 'rate-limit': { limits: [{ ...MINUTE, limit: 40, algorithm }] } })
+    const bench = await modelBench({
+      'rate-limit': { limits: [{ ...MINUTE, limit: 40, algorithm }] },
+    })
     expect(await statuses(bench, ['ann', 'ann'])).toBe('200 429')
     const refused = await bench.post('/v1/messages', { model: 'small' })
     expect(await refused.json()).toMatchObject({ error: { type: 'rate_limit_error' } })
@@ -115,14 +120,22 @@ test('the tokens of a Plan count behind an internal Api, and stop no other reque
   const spec = { limits: [{ ...MINUTE, limit: 100 }], quotas: [{ ...MONTH, limit: 43 }] }
   const definitions = [
     plan('small', spec),
-    { kind: 'Consumer', name: 'ann', spec: { ...withKey('key-of-ann'), plans: ['small'] } } as const,
+    {
+      kind: 'Consumer',
+      name: 'ann',
+      spec: { ...withKey('key-of-ann'), plans: ['small'] },
+    } as const,
     api('inner', '/', 'first', { internal: true, plugins: { model: {}, authentication: {} } }),
     api('models', '/', { api: 'inner' }, { plugins: keyAuth }),
     api('other', '/other', 'second', { plugins: keyAuth }),
   ]
   const bench = await modelBench({}, { definitions })
   const statusOf = async (path: string): Promise<number> => {
-    const response = await bench.post(path, { model: 'small' }, { Authorization: 'Bearer key-of-ann' })
+    const response = await bench.post(
+      path,
+      { model: 'small' },
+      { Authorization: 'Bearer key-of-ann' },
+    )
     await response.text()
     return response.status
   }
@@ -132,18 +145,21 @@ test('the tokens of a Plan count behind an internal Api, and stop no other reque
   expect(all).toEqual([200, 200, 429, 200])
 })
 
-test.skipIf(REDIS === null)('gateways count tokens together in a Redis, beyond the limit too', async () => {
-  const server = await RedisServer.open()
-  const { limits: limitStore } = await limitsOf(server.settings)
-  onTestFinished(async () => {
-    limitStore.close()
-    await server.close()
-  })
-  const limit = { ...MINUTE, windowMs: longWindowMs(), limit: 84, scope: 'cluster' } as const
-  const open = (more: Partial<RateLimitSpec>): Promise<ModelBench> =>
-    modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { worker: { limitStore } })
-  const [one, other] = [await open({}), await open({})]
-  expect(await statuses(one, ['ann'])).toBe('200')
-  expect(await statuses(other, ['ann', 'ann', 'bob'])).toBe('200 429 200')
-  expect(await statuses(await open({ name: 'tiny', limit: 1 }), ['ann', 'ann'])).toBe('200 429')
-})
+test.skipIf(REDIS === null)(
+  'gateways count tokens together in a Redis, beyond the limit too',
+  async () => {
+    const server = await RedisServer.open()
+    const { limits: limitStore } = await limitsOf(server.settings)
+    onTestFinished(async () => {
+      limitStore.close()
+      await server.close()
+    })
+    const limit = { ...MINUTE, windowMs: longWindowMs(), limit: 84, scope: 'cluster' } as const
+    const open = (more: Partial<RateLimitSpec>): Promise<ModelBench> =>
+      modelBench({ 'rate-limit': { limits: [{ ...limit, ...more }] } }, { worker: { limitStore } })
+    const [one, other] = [await open({}), await open({})]
+    expect(await statuses(one, ['ann'])).toBe('200')
+    expect(await statuses(other, ['ann', 'ann', 'bob'])).toBe('200 429 200')
+    expect(await statuses(await open({ name: 'tiny', limit: 1 }), ['ann', 'ann'])).toBe('200 429')
+  },
+)

@@ -2,7 +2,7 @@
  * Goal: own names of models lead to their providers, the next provider takes over after a failure, and keys go only where they
  * may. Method: real clients, a worker, and two stand-ins.
  */
-import OpenAI from 'openai'
+import { BadRequestError } from 'openai'
 import { expect, test } from 'vitest'
 import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
 import type { ModelOptions } from '../../../plugins/model/options.ts'
@@ -28,27 +28,30 @@ const MODEL: ModelOptions = {
 }
 const ask = WHOLE['OpenAI Chat']
 
-test.each(ALL_CALLS)('%s: after a 429 the next provider gets the call, with its own name, path and key', async (_name, call) => {
-  const bench = await modelBench({ model: MODEL })
-  bench.first.respond = failWith(429)
-  expect(await call(bench.worker)).toBe(TEXT)
-  const [before, after] = [bench.first.calls[0], bench.second.calls[0]]
-  expect(before?.body['model']).toBe('main-mini')
-  expect(after?.body).toEqual({ ...before?.body, model: 'spare-mini' })
-  expect(after?.path).toBe(before?.path.replace('/v1', '/spare/v2'))
-  expect(JSON.stringify(after?.headers).match(/sk-\w+|key-of-\w+/g)).toEqual(['sk-second'])
-  expect(await bench.records(1)).toMatchObject([
-    {
-      model: 'small',
-      providerModel: 'spare-mini',
-      upstream: 'Upstream/second',
-      attempts: 2,
-      inputTokens: USED.input,
-      cost: 0.003,
-    },
-  ])
-  expect(bench.worker.slots[SLOT.modelFailovers]).toBe(1)
-})
+test.each(ALL_CALLS)(
+  '%s: after a 429 the next provider gets the call, with its own name, path and key',
+  async (_name, call) => {
+    const bench = await modelBench({ model: MODEL })
+    bench.first.respond = failWith(429)
+    expect(await call(bench.worker)).toBe(TEXT)
+    const [before, after] = [bench.first.calls[0], bench.second.calls[0]]
+    expect(before?.body['model']).toBe('main-mini')
+    expect(after?.body).toEqual({ ...before?.body, model: 'spare-mini' })
+    expect(after?.path).toBe(before?.path.replace('/v1', '/spare/v2'))
+    expect(JSON.stringify(after?.headers).match(/sk-\w+|key-of-\w+/g)).toEqual(['sk-second'])
+    expect(await bench.records(1)).toMatchObject([
+      {
+        model: 'small',
+        providerModel: 'spare-mini',
+        upstream: 'Upstream/second',
+        attempts: 2,
+        inputTokens: USED.input,
+        cost: 0.003,
+      },
+    ])
+    expect(bench.worker.slots[SLOT.modelFailovers]).toBe(1)
+  },
+)
 
 test.each<readonly [string, Respond]>([
   ['says 500', failWith(500)],
@@ -73,7 +76,7 @@ test('the next provider takes over if the first is silent, or cannot be reached'
 test('no other provider gets a call that the first one found wrong, or has begun to answer', async () => {
   const bench = await modelBench({ model: MODEL })
   bench.first.respond = failWith(400)
-  await expect(ask(bench.worker)).rejects.toThrow(OpenAI.BadRequestError)
+  await expect(ask(bench.worker)).rejects.toThrow(BadRequestError)
   bench.first.respond = (response, { type, pieces }) => {
     response.setHeader('Content-Type', type)
     response.write(pieces[0], () => response.destroy())
@@ -103,7 +106,8 @@ test('clients see and call only the names that are served in their format', asyn
     models: { small: [{ provider: 'main' }, { provider: 'spare' }], large: [{ provider: 'main' }] },
   }
   const { worker, first, second } = await modelBench({ model })
-  const idsOf = async (list: AsyncIterable<{ id: string }>) => (await Array.fromAsync(list)).map(({ id }) => id)
+  const idsOf = async (list: AsyncIterable<{ id: string }>) =>
+    (await Array.fromAsync(list)).map(({ id }) => id)
   expect(await idsOf(openai(worker).models.list())).toEqual(['small', 'large'])
   expect(await idsOf(anthropic(worker).models.list())).toEqual(['small'])
   for (const name of ['other', 'constructor']) {

@@ -32,12 +32,18 @@ test('the members of an object are those that JSON.parse finds', () => {
   fc.assert(fc.property(objects, fc.nat(2), fc.integer({ min: 1, max: 40 }), holds), { seed: 1 })
 })
 
-test.each(['', '{"a":1', '{"a":1}{}', '{"a":1,}', '{a:1}', '{"a":1 "b":2}', '{"a":1/**/}', '{"a":1]'])(
-  '%j is not one object',
-  (text) => {
-    expect(scan(Buffer.from(text), 100).endsAt).toBe(-1)
-  },
-)
+test.each([
+  '',
+  '{"a":1',
+  '{"a":1}{}',
+  '{"a":1,}',
+  '{a:1}',
+  '{"a":1 "b":2}',
+  '{"a":1/**/}',
+  '{"a":1]',
+])('%j is not one object', (text) => {
+  expect(scan(Buffer.from(text), 100).endsAt).toBe(-1)
+})
 
 function read(text: string, pieceBytes: number, hidesUsage = false) {
   const reader = streamReader({ hidesUsage, onFirstToken: () => {}, flush: () => {} })
@@ -57,7 +63,12 @@ test.each(['/chat/completions', '/responses', '/messages'])(
   'a stream of %s passes unchanged and is counted, however it is split and its lines end',
   (path) => {
     const whole = answerTo(path, STREAMED).pieces.join('')
-    const forms = [whole, whole.replaceAll('\n', '\r\n'), whole.replaceAll('data: ', 'data:'), whole.trim()]
+    const forms = [
+      whole,
+      whole.replaceAll('\n', '\r\n'),
+      whole.replaceAll('data: ', 'data:'),
+      whole.trim(),
+    ]
     for (const text of forms) {
       for (const pieceBytes of [1, 2, 7, 64, 333, text.length * 2]) {
         expect(read(text, pieceBytes)).toMatchObject({

@@ -1,6 +1,6 @@
 // A provider of models for tests. It speaks the formats as the types of the packages openai and @anthropic-ai/sdk have them.
 import { once } from 'node:events'
-import { createServer, type IncomingHttpHeaders, type ServerResponse } from 'node:http'
+import { createServer, type IncomingHttpHeaders, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 
@@ -47,13 +47,31 @@ export function failWith(status: number): Respond {
   }
 }
 
+/** Sends the events until the third word. `then` gets the open response. */
+export function stopsEarly(then: (response: ServerResponse) => void): Respond {
+  return (response, { type, pieces }) => {
+    const third = pieces.findIndex((piece) => piece.includes(`"${WORDS[2]}"`))
+    response.setHeader('Content-Type', type)
+    response.write(pieces.slice(0, third + 1).join(''), () => then(response))
+  }
+}
+
+/** Stays open after the third word, and sends comments. The gateway notices at a write that a client has left. */
+export const thinksOn = stopsEarly((response) => {
+  const timer = setInterval(() => response.write(': thinking\n\n'), 10)
+  response.on('close', () => clearInterval(timer))
+})
+
 export async function startStandIn(): Promise<StandIn> {
   const calls: Call[] = []
-  const server = createServer(async (request, response) => {
+  const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const body = (request.method === 'GET' ? {} : await json(request)) as Call['body']
     const path = request.url ?? ''
     calls.push({ path, headers: request.headers, body, closed: once(response, 'close') })
     standIn.respond(response, answerTo(path.replace(/\?.*/, ''), body))
+  }
+  const server = createServer((request, response) => {
+    serve(request, response).catch(() => response.destroy())
   })
   await once(server.listen(0, '127.0.0.1'), 'listening')
   const standIn: StandIn = {
@@ -78,7 +96,8 @@ export function answerTo(path: string, body: Call['body']): Answer {
     }
     return isStreamed ? chatEvents(model, hasUsage) : whole(chat(model))
   }
-  if (path.endsWith('/responses')) return isStreamed ? responseEvents(model) : whole(response(model))
+  if (path.endsWith('/responses'))
+    return isStreamed ? responseEvents(model) : whole(response(model))
   if (path.endsWith('/messages')) return isStreamed ? messageEvents(model) : whole(message(model))
   if (path.endsWith('/count_tokens')) return whole({ input_tokens: USED.input })
   if (path.endsWith('/models')) return whole({ object: 'list', data: [{ id: 'of-the-provider' }] })
@@ -110,11 +129,22 @@ const CHAT_USAGE = {
 function chat(model: string): object {
   const message = { role: 'assistant', content: TEXT, refusal: null }
   const choices = [{ index: 0, message, logprobs: null, finish_reason: 'stop' }]
-  return { id: 'chatcmpl-1', object: 'chat.completion', created: 1, model, choices, usage: CHAT_USAGE }
+  return {
+    id: 'chatcmpl-1',
+    object: 'chat.completion',
+    created: 1,
+    model,
+    choices,
+    usage: CHAT_USAGE,
+  }
 }
 
 /** `words`: the pieces of the answer. */
-export function chatEvents(model: string, hasUsage: boolean, words: readonly string[] = WORDS): Answer {
+export function chatEvents(
+  model: string,
+  hasUsage: boolean,
+  words: readonly string[] = WORDS,
+): Answer {
   const head = {
     id: 'chatcmpl-B9MHDbslfkBeAs8l4bebGdFOJ6PeG',
     object: 'chat.completion.chunk',
@@ -139,7 +169,13 @@ export function chatEvents(model: string, hasUsage: boolean, words: readonly str
 }
 
 const PART = { type: 'output_text', text: TEXT, annotations: [] }
-const ITEM = { type: 'message', id: 'msg_1', status: 'completed', role: 'assistant', content: [PART] }
+const ITEM = {
+  type: 'message',
+  id: 'msg_1',
+  status: 'completed',
+  role: 'assistant',
+  content: [PART],
+}
 
 function response(model: string): object {
   return {
@@ -169,7 +205,12 @@ function responseEvents(model: string): Answer {
     { type: 'response.created', response: begun },
     { type: 'response.output_item.added', output_index: 0, item: { ...ITEM, content: [] } },
     { type: 'response.content_part.added', ...place, part: { ...PART, text: '' } },
-    ...WORDS.map((delta) => ({ type: 'response.output_text.delta', ...place, delta, logprobs: [] })),
+    ...WORDS.map((delta) => ({
+      type: 'response.output_text.delta',
+      ...place,
+      delta,
+      logprobs: [],
+    })),
     { type: 'response.output_text.done', ...place, text: TEXT, logprobs: [] },
     { type: 'response.content_part.done', ...place, part: PART },
     { type: 'response.output_item.done', output_index: 0, item: ITEM },

@@ -11,7 +11,7 @@ const LIMIT = 1_000_000
 test('tokens used at one gateway count at the other, and in analytics', async () => {
   const [fleet, provider] = [await Fleet.open(), await startStandIn()]
   onTestFinished(async () => void (await Promise.all([fleet.close(), provider.close()])))
-  await fleet.form(1)
+  await fleet.form(1, ['--analytics', 'on'])
   const node = fleet.nodes[0]?.url
   const tokens = { name: 'team', count: 'tokens', limit: LIMIT, by: { label: 'team' } }
   const plugins = {

@@ -7,7 +7,7 @@ import type { PluginSet } from '../../../plugins/schema.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { api } from '../../gateway/support/definitions.ts'
 import { limitsOf, longWindowMs, REDIS, RedisServer } from '../../gateway/support/redis-server.ts'
-import { plan, withKey } from '../support.ts'
+import { consumer, plan, withKey } from '../support.ts'
 import { ALL_CALLS, modelBench, STREAMS, WHOLE, type Ask, type ModelBench } from './bench.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
 
@@ -120,11 +120,7 @@ test('the tokens of a Plan count behind an internal Api, and stop no other reque
   const spec = { limits: [{ ...MINUTE, limit: 100 }], quotas: [{ ...MONTH, limit: 43 }] }
   const definitions = [
     plan('small', spec),
-    {
-      kind: 'Consumer',
-      name: 'ann',
-      spec: { ...withKey('key-of-ann'), plans: ['small'] },
-    } as const,
+    consumer('ann', { ...withKey('key-of-ann'), plans: ['small'] }),
     api('inner', '/', 'first', { internal: true, plugins: { model: {}, authentication: {} } }),
     api('models', '/', { api: 'inner' }, { plugins: keyAuth }),
     api('other', '/other', 'second', { plugins: keyAuth }),

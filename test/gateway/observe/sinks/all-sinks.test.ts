@@ -44,8 +44,10 @@ const PLACES: Readonly<Record<string, Place>> = {
     async paths({ url }) {
       const client = new Client({ connectionString: url })
       await client.connect()
-      const { rows } = await client.query<{ path: string }>('SELECT path FROM access')
-      await client.end()
+      // The query fails until the Sink has created its table.
+      const { rows } = await client
+        .query<{ path: string }>('SELECT path FROM access')
+        .finally(() => client.end())
       return rows.map(({ path }) => path)
     },
   },

@@ -33,7 +33,6 @@ export class Http2Connection implements EngineEvents {
   readonly deadlines: Deadlines
   readonly idleMs: number
   readonly bodyBytesMin: number
-  readonly exchanges = new Set<Http2Exchange>()
   readonly #parts: ConnectionParts
   readonly #http2: Http2Parts
   readonly #socket: Socket
@@ -112,7 +111,9 @@ export class Http2Connection implements EngineEvents {
 
   /** The drain time is over. Every request gets an error response or is reset. */
   cutOff(): void {
-    for (const exchange of this.exchanges) exchange.cutOff()
+    for (const { handler } of this.#engine.streams()) {
+      if (handler instanceof Http2Exchange) handler.cutOff()
+    }
     this.close()
   }
 

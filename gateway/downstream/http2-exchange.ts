@@ -23,8 +23,6 @@ type StreamConnection = {
   readonly bodyBytesMin: number
   readonly idleMs: number
   readonly sentBytes: number
-  /** The exchanges whose stream is open. Each adds and removes itself. */
-  readonly exchanges: Set<Http2Exchange>
   wake(): void
   refuse(stream: Http2Stream, refusal: Http2Refusal, head: null): void
 }
@@ -99,7 +97,6 @@ export class Http2Exchange implements Exchange, StreamHandler {
     this.expectsContinue = request.expectsContinue
     this.wantsUpgrade = request.isWebSocket
     this.#isBodyWhole = request.bodyLength === 0 && !request.isWebSocket
-    connection.exchanges.add(this)
     stream.handler = this
     if (stream.isRead || request.isWebSocket) return
     if (request.bodyLength !== null) stream.expectLength(request.bodyLength)
@@ -188,7 +185,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
 
   switchProtocols(lines: string): ByteStream {
     this.#isOver = true
-    this.#leave()
+    this.#deadline?.remove()
     const head = headOf(200, lines)
     const at = head.indexOf(NO_ACCEPT)
     if (at !== -1) head.splice(at, 2)
@@ -256,7 +253,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
   }
 
   onClose(_code: number, cause: CloseCause): void {
-    this.#leave()
+    this.#deadline?.remove()
     // Both messages are complete. The handler ends the exchange itself.
     if (this.#isOver || cause === 'complete') return
     this.#isOver = true
@@ -279,11 +276,6 @@ export class Http2Exchange implements Exchange, StreamHandler {
     const fields: string[] = []
     addLines(fields, trailers)
     this.#stream.end(fields.length === 0 ? null : fields)
-  }
-
-  #leave(): void {
-    this.#deadline?.remove()
-    this.#connection.exchanges.delete(this)
   }
 
   /** Starts the idle timeout for the client's body. */

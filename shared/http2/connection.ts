@@ -16,6 +16,7 @@ import { priorityOf, readPriority, type Priority } from './priority.ts'
 import { ConnectionWindow } from './receive-windows.ts'
 import { SendScheduler } from './send-scheduler.ts'
 import { applySetting, initialSettings, SETTING, SETTING_BYTES } from './settings.ts'
+import { StreamTable } from './stream-table.ts'
 import { Http2Stream, type StreamHandler, type StreamLink } from './stream.ts'
 import type { UnreadBytes } from './unread-bytes.ts'
 
@@ -69,7 +70,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   readonly #decoder: HpackDecoder
   readonly #budget: AbuseBudget
   /** The streams that are open or half-closed. Only clients open streams, because there is no push. */
-  readonly #streams = new Map<number, Http2Stream>()
+  readonly #streams = new StreamTable()
   /** Streams with a higher id are idle (RFC 9113 5.1.1). */
   #lastId = 0
   /** The last id that the client left out. */
@@ -104,6 +105,11 @@ export class Http2Engine implements FrameSink, StreamLink {
 
   get streamCount(): number {
     return this.#streams.size
+  }
+
+  /** Returns the streams that are open or half-closed. */
+  streams(): readonly Http2Stream[] {
+    return this.#streams.list()
   }
 
   /** Whether a client can ever open another stream (RFC 9113 5.1.1 and 6.8). `peer.streamsMax` may still say "not now". */
@@ -155,7 +161,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.#lastId += this.#lastId === 0 ? 1 : 2
     const stream = new Http2Stream(this, this.#lastId, this.peer.windowBytes)
     stream.handler = handler
-    this.#streams.set(stream.id, stream)
+    this.#streams.add(stream)
     return stream
   }
 
@@ -178,7 +184,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   destroy(): void {
     this.#isDead = true
     this.#reader.stop()
-    for (const stream of this.#streams.values()) stream.onAborted(ERROR.CANCEL, 'lost')
+    for (const stream of this.#streams.list()) stream.onAborted(ERROR.CANCEL, 'lost')
   }
 
   /** DATA, RFC 9113 6.1. It counts against the connection's window even if its stream is closed (6.9). */
@@ -236,7 +242,7 @@ export class Http2Engine implements FrameSink, StreamLink {
       if (id === SETTING.HEADER_TABLE_SIZE) this.writer.encoder.limitTable(value)
     }
     // RFC 9113 6.9.2.
-    for (const stream of this.#streams.values()) {
+    for (const stream of this.#streams.list()) {
       if (!stream.onWindow(this.peer.windowBytes - windowBefore)) return this.#failWindow()
     }
     this.writer.settings(FLAG.ACK, [])
@@ -259,7 +265,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   onGoAway(lastStreamId: number, code: number): void {
     this.#hasPeerLeft = true
     this.#events.onGoAway(code)
-    for (const stream of this.role === 'client' ? this.#streams.values() : []) {
+    for (const stream of this.role === 'client' ? this.#streams.list() : []) {
       if (stream.id > lastStreamId) stream.onAborted(ERROR.REFUSED_STREAM, 'peer')
     }
     this.charge('empty-frames', 1)
@@ -337,7 +343,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   }
 
   onStreamClosed(stream: Http2Stream, isUseful: boolean): void {
-    this.#streams.delete(stream.id)
+    this.#streams.remove(stream)
     if (isUseful) this.#budget.refill(HTTP2_RESET_COST)
     else if (this.role === 'server') this.charge('resets', HTTP2_RESET_COST)
     this.#events.onStreamClosed()
@@ -367,7 +373,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     stream.priority = this.#earlyPriorities?.get(streamId) ?? priorityOf(fields)
     this.#earlyPriorities?.delete(streamId)
     stream.secrets = this.#decoder.neverIndexed
-    this.#streams.set(streamId, stream)
+    this.#streams.add(stream)
     stream.onRequest(isEnd)
     this.#events.onRequest?.(stream, fields, isEnd)
   }

@@ -3,7 +3,7 @@ import type { Abuse } from '../../shared/http2/abuse-budget.ts'
 import type { EngineEvents, Http2Engine } from '../../shared/http2/connection.ts'
 import { ERROR, type RawFields } from '../../shared/http2/frames.ts'
 import type { Http2Stream } from '../../shared/http2/stream.ts'
-import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX } from '../../shared/limits/limits.ts'
+import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX, HTTP2_UNSENT_BYTES_MAX } from '../../shared/limits/limits.ts'
 import { FrameSocket } from '../http2/frame-socket.ts'
 import { UNREAD } from '../http2/unread.ts'
 import type { Deadline, Deadlines } from '../process/deadlines.ts'
@@ -206,7 +206,10 @@ export class Http2Connection implements EngineEvents {
 
   /** A request that was reset within the same read is not served: its client does not wait for it. */
   #serveArrived(): void {
-    for (const exchange of this.#arrived) if (!exchange.isOver) this.#parts.serve(exchange)
+    for (const exchange of this.#arrived) {
+      if (this.#engine.scheduler.unsentBytes > HTTP2_UNSENT_BYTES_MAX) exchange.decline()
+      if (!exchange.isOver) this.#parts.serve(exchange)
+    }
     this.#arrived.length = 0
   }
 

@@ -200,6 +200,11 @@ export class Http2Exchange implements Exchange, StreamHandler {
     this.#stream.reset(ERROR.INTERNAL_ERROR)
   }
 
+  /** Tells the client that the request was not processed (RFC 9113 8.7). Call it instead of serving the exchange. */
+  decline(): void {
+    this.#stream.reset(ERROR.REFUSED_STREAM)
+  }
+
   /** The drain time is over. */
   cutOff(): void {
     if (!this.#isOver) this.#handler?.onCutOff('GATEWAY_STOPPING')

@@ -1,3 +1,4 @@
+import type { TLSSocket } from 'node:tls'
 import {
   Http2Engine,
   type EngineEvents,
@@ -25,6 +26,9 @@ export class FrameSocket {
   /** Sends our preface. */
   constructor(socket: ByteStream, options: EngineOptions, events: EngineEvents) {
     this.#socket = socket
+    // RFC 9113 9.2.1: renegotiation ends the connection. Node reports it as an error, and leaves the socket open.
+    if (isTls(socket)) socket.disableRenegotiation()
+    socket.on('error', () => socket.destroy())
     this.engine = new Http2Engine(options, events, this)
     this.engine.start()
   }
@@ -80,4 +84,8 @@ export class FrameSocket {
     this.#isHeldBack = false
     this.#socket.resume()
   }
+}
+
+function isTls(socket: ByteStream): socket is TLSSocket {
+  return 'encrypted' in socket
 }

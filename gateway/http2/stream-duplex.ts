@@ -27,7 +27,9 @@ export function duplexOf(stream: Http2Stream): Duplex {
       else waiting = done
     },
     destroy(error, done) {
-      stream.reset(error === null ? ERROR.CANCEL : ERROR.INTERNAL_ERROR)
+      // After our end, NO_ERROR lets the peer keep what it has not read yet (RFC 9113 8.1).
+      const code = stream.isSent ? ERROR.NO_ERROR : ERROR.CANCEL
+      stream.reset(error === null ? code : ERROR.INTERNAL_ERROR)
       done(error)
     },
   })

@@ -16,6 +16,8 @@ export class SendScheduler {
   window = WINDOW_BYTES_DEFAULT
   /** Bytes of all DATA frames so far. */
   sentBytes = 0
+  /** Bytes that wait in all streams. The streams count them. */
+  unsentBytes = 0
   readonly #writer: FrameWriter
   /** In the order of their turns. */
   readonly #waiting: Sender[] = []

@@ -155,6 +155,7 @@ export class Http2Stream {
     if (at === to || this.#isClosed) return !this.#needsDrain
     this.#unsent ??= new ByteQueue()
     this.#unsent.push(bytes, at, to)
+    this.#link.scheduler.unsentBytes += to - at
     this.#schedule()
     this.#needsDrain ||= this.#unsent.size >= OUTPUT_BYTES_FULL
     return !this.#needsDrain
@@ -256,8 +257,10 @@ export class Http2Stream {
   sendNext(): void {
     const unsent = this.#unsent
     if (unsent === null) return
-    unsent.drop(this.#sendFrame(unsent.first, unsent.from, unsent.to))
+    const size = this.#sendFrame(unsent.first, unsent.from, unsent.to)
     if (this.#isClosed) return
+    unsent.drop(size)
+    this.#link.scheduler.unsentBytes -= size
     if (unsent.size === 0) this.#unsent = null
     this.#schedule()
     const isEnding = this.#sending === 'ending'
@@ -379,6 +382,7 @@ export class Http2Stream {
       this.#isClosed = true
       this.#code = code
       this.#cause = cause
+      this.#link.scheduler.unsentBytes -= this.#unsent?.size ?? 0
       this.#unsent = null
       this.#schedule()
       this.#link.onStreamClosed(this, this.#sending === 'ended' && this.#refusal === null)

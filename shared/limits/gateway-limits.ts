@@ -311,6 +311,8 @@ export const HTTP2_STREAM_WINDOW_BYTES_MAX = 16 * MIB
 export const HTTP2_TARGET_WINDOW_BYTES_MAX = 1 * MIB
 /** The flow-control window of an HTTP/2 connection. It grows with the windows of its streams. */
 export const HTTP2_CONNECTION_WINDOW_BYTES = 1 * MIB
+/** Response bytes that wait for one HTTP/2 client. Beyond this, its new streams are refused, and it may retry them. */
+export const HTTP2_UNSENT_BYTES_MAX = 32 * MIB
 /** Received bytes that wait for slow targets or clients, in all HTTP/2 connections of a worker together. */
 export const HTTP2_UNREAD_BYTES_MAX = 128 * MIB
 /** How much useless work one HTTP/2 connection may cause at once, and then per second. See AbuseBudget. */

@@ -9,7 +9,9 @@ import { Http1Listener } from '../../../gateway/downstream/http1.ts'
 import { http2PartsOf } from '../../../gateway/downstream/http2-parts.ts'
 import { ClientCount } from '../../../gateway/observe/metrics/client-count.ts'
 import { makeMetrics } from '../../../gateway/observe/metrics/slots.ts'
-import { CLIENT_LINGER_MS } from '../../../shared/limits/limits.ts'
+import { ERROR } from '../../../shared/http2/frames.ts'
+import { CLIENT_LINGER_MS, HTTP2_UNSENT_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { END_HEADERS, END_STREAM, FRAME, frame, FrameClient, literals } from '../support/frames.ts'
 import { responseOf, connectHttp2 } from '../support/http2-client.ts'
 import { readToEnd } from '../support/raw-client.ts'
 import { until } from '../support/until.ts'
@@ -29,12 +31,12 @@ type Served = {
   readonly stop: () => Promise<void>
 }
 
-async function serve(bounds: Partial<ClientBounds>): Promise<Served> {
+async function serve(bounds: Partial<ClientBounds>, pieceBytes = 60_000): Promise<Served> {
   const deadlines = new Deadlines(() => performance.now())
   const clients = new ClientCount(makeMetrics(1, 'full'), 0)
   const sizes: number[] = []
   const listener = new Http1Listener({
-    serve: (exchange) => void sizes.push(fill(exchange)),
+    serve: (exchange) => void sizes.push(fill(exchange, pieceBytes)),
     nextRequestId: () => 'id',
     onRefused: () => {},
     onTooMany: () => {},
@@ -53,7 +55,7 @@ async function serve(bounds: Partial<ClientBounds>): Promise<Served> {
 }
 
 /** Responds with more than the client's system buffers, and reports the size. */
-function fill(exchange: Exchange): number {
+function fill(exchange: Exchange, pieceBytes: number): number {
   exchange.attach({
     onBodyData: () => true,
     onBodyEnd: () => {},
@@ -64,7 +66,7 @@ function fill(exchange: Exchange): number {
   })
   if (exchange.bodyLength !== 0) exchange.startBody()
   exchange.start(200, '', null)
-  const piece = Buffer.alloc(60_000, 'a')
+  const piece = Buffer.alloc(pieceBytes, 'a')
   let size = piece.length
   while (exchange.write(piece, 0, piece.length)) size += piece.length
   exchange.end()
@@ -146,4 +148,22 @@ test('an HTTP/2 client may take time to read a response before its request is co
   await pause(CLIENT_LINGER_MS + 300)
   const { body, code } = await responseOf(stream)
   expect([body.length, code]).toEqual([sizes[0], 0])
+})
+
+test('an HTTP/2 client that leaves large responses unread gets no more, until it gives them up', async () => {
+  const { port, sizes } = await serve({}, (5 / 8) * HTTP2_UNSENT_BYTES_MAX)
+  const client = await FrameClient.open(port)
+  closing.push(() => void client.socket.destroy())
+  const head = literals([
+    [':method', 'GET'],
+    [':scheme', 'http'],
+    [':path', '/'],
+    [':authority', 'a.test'],
+  ])
+  const request = (id: number): Buffer => frame(FRAME.HEADERS, END_HEADERS | END_STREAM, id, head)
+  await client.send(Buffer.concat([1, 3, 5].map(request)))
+  const reset = await until('the refusal', () => client.ofType(FRAME.RST_STREAM)[0])
+  expect([reset.stream, reset.payload.readUInt32BE(0)]).toEqual([5, ERROR.REFUSED_STREAM])
+  await client.send(Buffer.concat([frame(FRAME.RST_STREAM, 0, 1, Buffer.alloc(4)), request(7)]))
+  await until('the third response', () => sizes.length === 3)
 })

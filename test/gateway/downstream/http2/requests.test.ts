@@ -4,7 +4,7 @@ import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
 import type { Http2Mode } from '../../../../gateway/downstream/http2-parts.ts'
 import { SLOT } from '../../../../gateway/observe/metrics/slots.ts'
-import { ERROR } from '../../../../shared/http2/frames.ts'
+import { ERROR, PREFACE } from '../../../../shared/http2/frames.ts'
 import { api, targets } from '../../support/definitions.ts'
 import {
   END_HEADERS,
@@ -166,3 +166,20 @@ test.each([
     expect(response.startsWith('HTTP/1.1 ')).toBe(!isPlain)
   },
 )
+
+test('9.2.1: a TLS renegotiation ends the connection', async () => {
+  const { gateway } = await stage()
+  const authority = await TestAuthority.make('servers')
+  gateway.adopt({ kind: 'Certificate', name: 'a', spec: await authority.issue(['a.test']) })
+  const options = { servername: 'a.test', ca: authority.pem, ALPNProtocols: ['h2'] }
+  const socket = connect({ port: gateway.httpsPort ?? 0, host: '127.0.0.1', maxVersion: 'TLSv1.2', ...options })
+  closing.push(() => void socket.destroy())
+  socket.on('error', () => {})
+  socket.write(Buffer.concat([PREFACE, frame(FRAME.SETTINGS, 0, 0)]))
+  await new Promise((resolve) => socket.once('data', resolve))
+  const outcome = await new Promise((resolve) => {
+    socket.once('close', () => resolve('closed'))
+    socket.renegotiate({}, (error) => resolve(error === null ? 'renegotiated' : 'closed'))
+  })
+  expect(outcome).toBe('closed')
+})

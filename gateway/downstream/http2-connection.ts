@@ -3,7 +3,11 @@ import type { Abuse } from '../../shared/http2/abuse-budget.ts'
 import type { EngineEvents, Http2Engine } from '../../shared/http2/connection.ts'
 import { ERROR, type RawFields } from '../../shared/http2/frames.ts'
 import type { Http2Stream } from '../../shared/http2/stream.ts'
-import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX, HTTP2_UNSENT_BYTES_MAX } from '../../shared/limits/limits.ts'
+import {
+  CLIENT_LINGER_MS,
+  HTTP2_HEAD_BYTES_MAX,
+  HTTP2_UNSENT_BYTES_MAX,
+} from '../../shared/limits/limits.ts'
 import { FrameSocket } from '../http2/frame-socket.ts'
 import { UNREAD } from '../http2/unread.ts'
 import type { Deadline, Deadlines } from '../process/deadlines.ts'

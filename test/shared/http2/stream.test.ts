@@ -77,7 +77,7 @@ class Pair {
   }
 
   settle(): void {
-    for (let isBusy = true; isBusy; ) {
+    for (let isBusy = true; isBusy;) {
       isBusy = [this.carry(0, Infinity), this.carry(1, Infinity)].includes(true)
     }
   }
@@ -99,7 +99,18 @@ class Pair {
   }
 }
 
-const ACTIONS = ['write', 'write', 'write', 'carry', 'carry', 'carry', 'sip', 'flow', 'end', 'reset'] as const
+const ACTIONS = [
+  'write',
+  'write',
+  'write',
+  'carry',
+  'carry',
+  'carry',
+  'sip',
+  'flow',
+  'end',
+  'reset',
+] as const
 const step = fc.tuple(fc.constantFrom(...ACTIONS), fc.nat(5), fc.nat(SIZE_MAX))
 
 test('bodies arrive whole, and nothing is left behind', () => {
@@ -128,11 +139,21 @@ test('bodies arrive whole, and nothing is left behind', () => {
       }
       pair.settle()
       for (const [i, side] of pair.sides.entries()) {
-        expect([side.isIntact, side.isClosed, side.hasEnd || wasReset.has(i >> 1)]).toEqual([true, true, true])
+        expect([side.isIntact, side.isClosed, side.hasEnd || wasReset.has(i >> 1)]).toEqual([
+          true,
+          true,
+          true,
+        ])
         expect(!side.hasEnd || side.read === pair.sides[i ^ 1]?.written).toBe(true)
       }
-      expect([pair.errors, pair.unread.held, pair.unread.growthLeft]).toEqual([[], 0, BOUND_BYTES / 2])
-      const left = pair.engines.map(({ streamCount, scheduler }) => streamCount + scheduler.unsentBytes)
+      expect([pair.errors, pair.unread.held, pair.unread.growthLeft]).toEqual([
+        [],
+        0,
+        BOUND_BYTES / 2,
+      ])
+      const left = pair.engines.map(
+        ({ streamCount, scheduler }) => streamCount + scheduler.unsentBytes,
+      )
       expect(left).toEqual([0, 0])
     }),
     { numRuns: 60 },

@@ -172,7 +172,12 @@ test('9.2.1: a TLS renegotiation ends the connection', async () => {
   const authority = await TestAuthority.make('servers')
   gateway.adopt({ kind: 'Certificate', name: 'a', spec: await authority.issue(['a.test']) })
   const options = { servername: 'a.test', ca: authority.pem, ALPNProtocols: ['h2'] }
-  const socket = connect({ port: gateway.httpsPort ?? 0, host: '127.0.0.1', maxVersion: 'TLSv1.2', ...options })
+  const socket = connect({
+    port: gateway.httpsPort ?? 0,
+    host: '127.0.0.1',
+    maxVersion: 'TLSv1.2',
+    ...options,
+  })
   closing.push(() => void socket.destroy())
   socket.on('error', () => {})
   socket.write(Buffer.concat([PREFACE, frame(FRAME.SETTINGS, 0, 0)]))

@@ -1,5 +1,5 @@
 // npm run package -- deb|rpm|image … [--arch amd64|arm64]: writes installable packages into dist/packages.
-import { cp, mkdir, rm } from 'node:fs/promises'
+import { mkdir, rm } from 'node:fs/promises'
 import { join, relative } from 'node:path'
 import { parseArgs } from 'node:util'
 import { ARCHITECTURES, type Architecture, type Build } from './architectures.ts'
@@ -38,15 +38,20 @@ async function main(): Promise<void> {
   const build = { architecture, version: MANIFEST.version, epoch: epoch.trim(), work, out }
   try {
     await writeProgram(build, join(work, 'program'))
-    for (const format of formats) {
-      const tree = join(work, format)
-      await cp(join(work, 'program'), tree, { recursive: true, verbatimSymlinks: true })
-      const file = await FORMATS[format]?.(build, tree)
-      console.log(relative(process.cwd(), file ?? ''))
-    }
+    const made = formats.map((format) => make(format, build))
+    // The work folder must stay until all have ended, also if one fails.
+    await Promise.allSettled(made)
+    for (const file of await Promise.all(made)) console.log(relative(process.cwd(), file))
   } finally {
     await rm(work, { recursive: true, force: true })
   }
+}
+
+/** Makes one package of a copy of the program. Returns its path. */
+async function make(format: string, build: Build): Promise<string> {
+  const tree = join(build.work, format)
+  await run('cp', ['-a', join(build.work, 'program'), tree])
+  return (await FORMATS[format]?.(build, tree)) ?? ''
 }
 
 function readArguments(): {
@@ -58,7 +63,7 @@ function readArguments(): {
   const isKnown = positionals.every((format) => Object.hasOwn(FORMATS, format))
   if (positionals.length === 0 || !isKnown || !isArchitecture(architecture))
     throw new PackageError(`usage: ${USAGE}`)
-  return { formats: positionals, architecture }
+  return { formats: [...new Set(positionals)], architecture }
 }
 
 function parsed(): { values: { arch?: string }; positionals: string[] } {

@@ -19,7 +19,6 @@ import { run } from './run.ts'
 /** The checkout. */
 export const ROOT = join(import.meta.dirname, '../..')
 
-/** Where the program lies on a machine. */
 /** What the package tool needs of package.json. */
 type Manifest = {
   readonly version: string
@@ -31,6 +30,7 @@ type Manifest = {
 /** package.json of the checkout. */
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
 
+/** Where the program lies on a machine. */
 const PROGRAM_DIR = 'usr/lib/raftway'
 export const DOC_DIR = 'usr/share/doc/raftway'
 

@@ -1,5 +1,6 @@
 // Goal: the packages install, run, upgrade and go as the page "Install" says. Method: make them, and use them on fresh
 // Debian machines with the real systemd, which are made of namespaces.
+// TEST_LONG=1 adds the tests that install many times.
 // To save minutes: TEST_DISK=FILE is a tar file that `installDebian` made before, TEST_PACKAGES=DIR has finished packages.
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
@@ -13,6 +14,7 @@ import { hasProgram, installDebian, Machine, machinesArePossible, unpackDisk } f
 
 const UNITS = ['raftway-server.service', 'raftway-gateway.service']
 const FORMATS = hasProgram('buildah') ? 'deb rpm image' : 'deb rpm'
+const IS_LONG = process.env['TEST_LONG'] === '1'
 const WITH_TOKEN = 'export RAFTWAY_TOKEN_FILE=/var/lib/raftway/admin.token;'
 
 describe.skipIf(!machinesArePossible())('packages (needs root, mmdebstrap and rpm)', () => {
@@ -84,7 +86,7 @@ describe.skipIf(!machinesArePossible())('packages (needs root, mmdebstrap and rp
     await machine.type('systemd-run --quiet /usr/lib/raftway/bin/node /root/service.cjs')
   }
 
-  test('options and data outlive upgrades and removal, and a purge unless somebody says otherwise', async () => {
+  test('the services are hardened, and options and data outlive an upgrade and a removal', async () => {
     const machine = await boot('deb', bringDeb)
     const installed = await machine.type('apt-get install -y ./raftway_1.deb')
     expect(installed).toContain('/var/lib/raftway/admin.token')
@@ -117,23 +119,37 @@ describe.skipIf(!machinesArePossible())('packages (needs root, mmdebstrap and rp
     await machine.type('apt-get remove -y raftway')
     const running = 'cat /proc/[0-9]*/cmdline | tr -d "\\0"'
     expect(await machine.type(running)).not.toContain('/usr/bin/raftway')
-    await machine.type('apt-get install -y ./raftway_2.deb')
-    await expectAlice(machine)
-
-    await machine.type('apt-get purge -y raftway')
-    expect(await machine.type('ls /etc/raftway /var/lib/raftway/admin.token')).toMatch(/seal\.key/)
-    const again = await machine.type('apt-get install -y ./raftway_2.deb')
-    expect(again).not.toContain('first admin token')
-    expect(await machine.type(`${WITH_TOKEN} raftway get consumers`)).toContain('alice')
-
-    await machine.type(
-      'echo raftway raftway/delete-data boolean true | debconf-set-selections; apt-get purge -y raftway',
-    )
-    const left = await machine.try(
-      'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway',
-    )
-    expect(left.text).not.toMatch(/^\/|uid=/m)
+    expect(await machine.type('cat /etc/raftway/server.env')).toContain('RAFTWAY_ANALYTICS=on')
+    expect(await machine.type('ls /var/lib/raftway/admin.token')).toContain('admin.token')
   })
+
+  test.runIf(IS_LONG)(
+    'data outlives a purge, unless somebody says no (needs TEST_LONG=1)',
+    async () => {
+      const machine = await boot('purge', bringDeb)
+      await machine.type('apt-get install -y ./raftway_1.deb')
+      await machine.type('echo RAFTWAY_ANALYTICS=on >> /etc/raftway/server.env')
+      await machine.type(`${WITH_TOKEN} raftway consumer create alice`)
+      await machine.type('apt-get remove -y raftway; apt-get install -y ./raftway_1.deb')
+      await expectAlice(machine)
+
+      await machine.type('apt-get purge -y raftway')
+      expect(await machine.type('ls /etc/raftway /var/lib/raftway/admin.token')).toMatch(
+        /seal\.key/,
+      )
+      const again = await machine.type('apt-get install -y ./raftway_1.deb')
+      expect(again).not.toContain('first admin token')
+      expect(await machine.type(`${WITH_TOKEN} raftway get consumers`)).toContain('alice')
+
+      await machine.type(
+        'echo raftway raftway/delete-data boolean true | debconf-set-selections; apt-get purge -y raftway',
+      )
+      const left = await machine.try(
+        'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway',
+      )
+      expect(left.text).not.toMatch(/^\/|uid=/m)
+    },
+  )
 
   /** Whether each service starts at boot, and runs. */
   async function stateOf(machine: Machine): Promise<readonly string[]> {

@@ -42,9 +42,9 @@ test('the text has every family once, with help, type and valid values', () => {
   expect(new Set(families).size).toBe(families.length)
   for (const line of text.trimEnd().split('\n')) {
     expect(line).toMatch(
-      /^(# (HELP|TYPE) \S+ .+|[a-z_]+(\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\})? [0-9.e+-]+)$/,
+      /^(# (HELP|TYPE) \S+ .+|[a-z_][a-z0-9_]*(\{[a-z]+="[^"]*"(,[a-z]+="[^"]*")*\})? [0-9.e+-]+)$/,
     )
-    const name = /^[a-z_]+/.exec(line)?.[0] ?? ''
+    const name = /^[a-z0-9_]+/.exec(line)?.[0] ?? ''
     if (name === '') continue
     const family = families.find((known) =>
       [known, `${known}_bucket`, `${known}_sum`, `${known}_count`].includes(name),

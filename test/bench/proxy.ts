@@ -33,6 +33,8 @@ type Running = { readonly peer: Peer; readonly server: BenchServer }
 /** Prints each server's figures in each scene, and their ratios to ours in the same rounds. */
 export async function run(): Promise<void> {
   const { env } = process
+  // Node obeys the system's choice of TLS groups, and nginx has its own. All programs get OpenSSL's defaults.
+  env['OPENSSL_CONF'] = '/dev/null'
   const how = {
     rounds: Number(env['BENCH_ROUNDS'] ?? 3),
     seconds: Math.max(1, Math.round(Number(env['BENCH_ROUND_MS'] ?? 2_000) / 1_000)),

@@ -1,5 +1,6 @@
 // Goal: if a target's host name moves to a new address, the gateway follows even under constant traffic. Method: a
 // server stops listening but serves its open connections, and another one takes its address.
+import { once } from 'node:events'
 import { createServer, type Server } from 'node:http'
 import { createServer as createHttp2Server, type Http2Server } from 'node:http2'
 import { Server as NetServer, type AddressInfo } from 'node:net'
@@ -47,6 +48,7 @@ test.each(['http1', 'http2'] as const)(
     const ask = async (path = '/') => (await fetch(gateway.url + path)).text()
     expect(await ask()).toBe('before')
     const slow = ask('/slow')
+    await once(before, 'request')
     // An HTTP server would close connections too.
     NetServer.prototype.close.call(before)
     await listen(protocol, 'after', port)

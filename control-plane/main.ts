@@ -68,6 +68,8 @@ export type Server = {
   readonly ended: Promise<unknown>
   /** Reads the files of `apiCert` again now. The node also does this regularly. */
   reload(): Promise<void>
+  /** Tells the other members that this process is about to pause, so that they start no election. */
+  announcePause(): void
   /** Transfers leadership, finishes running work and closes everything. */
   stop(): Promise<void>
 }
@@ -257,6 +259,7 @@ class ServerProcess {
       formed,
       ended: this.#ended.promise,
       reload: async () => this.#security?.reload(),
+      announcePause: () => this.#node?.announcePause(),
       stop: () => (this.#stopping ??= this.#stop()),
     }
   }

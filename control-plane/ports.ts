@@ -231,4 +231,6 @@ export type ControlPlane = {
    * may still be lost with the leadership: `state.fleet` has what was committed.
    */
   rememberFleet(memory: FleetMemory | null): boolean
+  /** Runs work that fills the heap. While it lasts, the members start no election over a pause of this node. */
+  whileBusy<T>(work: () => Promise<T>): Promise<T>
 }

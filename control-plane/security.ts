@@ -156,6 +156,7 @@ export class Security {
   handling(handler: PeerHandler): PeerHandler {
     return {
       onMessage: (message) => handler.onMessage(message),
+      onSlowFrame: (from, term) => handler.onSlowFrame(from, term),
       onNote: (from, note) => handler.onNote(from, note),
       onSnapshot: (message, chunks) => handler.onSnapshot(message, chunks),
       onUnreachable: (id) => handler.onUnreachable(id),

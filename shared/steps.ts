@@ -5,3 +5,16 @@ export function runToEnd<T>(steps: Generator<undefined, T>): T {
     if (step.done === true) return step.value
   }
 }
+
+/** Like `Array.from` with a function, but yields after each item. */
+export function* mapInSteps<T, U>(
+  items: Iterable<T>,
+  map: (item: T) => U,
+): Generator<undefined, U[]> {
+  const mapped: U[] = []
+  for (const item of items) {
+    mapped.push(map(item))
+    yield
+  }
+  return mapped
+}

@@ -200,7 +200,7 @@ const START = defineCommand({
     return runUntilStopped(terminal, logger, async () => {
       const server = await startServer(options).catch(refuseOptions(OPTION_NAMES))
       logger.info({ api: server.apiUrl, peer: server.peer }, 'listening')
-      boundHeap()
+      boundHeap(() => server.announcePause())
       compileEarly()
       // A failure to form a cluster is reported through `ended`.
       server.formed.then(

@@ -18,9 +18,10 @@ import {
  * freed only after a longer pause. Clients that pause for a few seconds would otherwise resume at two thirds of the
  * rate.
  *
- * Call this after the start, so that the start is not slowed down.
+ * Call this after the start, so that the start is not slowed down. `onLongPause` is called before a collection
+ * that may take long.
  */
-export function boundHeap(): void {
+export function boundHeap(onLongPause: () => void): void {
   setFlagsFromString('--no-parallel-scavenge')
   let factor = 0
   const bound = (): void => {
@@ -32,7 +33,7 @@ export function boundHeap(): void {
   // V8 shrinks the space of an idle process to 1 MiB, where a write takes almost twice the processor time. So it may
   // always grow back in one step.
   setInterval(bound, NODE_YOUNG_LOOK_MS).unref()
-  settleHeap(SETTLE_AGAIN_MS, NODE_REST_MS)
+  settleHeap(SETTLE_AGAIN_MS, NODE_REST_MS, onLongPause)
 }
 
 /** Returns how much can be allocated between two collections. */

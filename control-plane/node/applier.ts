@@ -2,7 +2,8 @@ import { unreachable } from '../../shared/assert.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { levelOf } from '../../shared/features.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { Clock } from '../clock.ts'
+import { runToEnd } from '../../shared/steps.ts'
+import { nextTurn, type Clock } from '../clock.ts'
 import type {
   AppliedBatch,
   AppliedChange,
@@ -17,13 +18,13 @@ import type {
   WriteResult,
 } from '../ports.ts'
 import { decodeConfChange, type ConfChange } from '../raft/raw-node.ts'
-import { decodeCommand } from '../state-machine/command.ts'
+import { decodeInSteps } from '../state-machine/command.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
 import type { WindowBounds } from '../state-machine/idempotency.ts'
 import { ReplicatedState, type Applied } from '../state-machine/state.ts'
 import type { UsageApplied } from '../state-machine/usage.ts'
 import { decodeMemberContext } from './membership/member-change.ts'
-import { inSlices, SMALL_WRITE_OPERATIONS } from './slices.ts'
+import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
 
 /** A busy node may have this many committed entries that it has not applied yet. */
 const CAUGHT_UP_ENTRIES = 1_024
@@ -112,13 +113,19 @@ export class Applier {
   }
 
   /**
-   * Applies entries in index order. Only one call may run at a time. Writes of many definitions run in slices, so that
-   * the node stays responsive. Rejects with STORAGE_CORRUPT for a damaged entry. Rejects with VERSION_TOO_OLD for an
+   * Applies entries in index order. Only one call may run at a time. Large writes and long runs of entries are applied in
+   * slices. Rejects with STORAGE_CORRUPT for a damaged entry. Rejects with VERSION_TOO_OLD for an
    * entry of a later version, which stays in the log for that version.
    */
   async apply(entries: readonly Entry[]): Promise<AppliedBatch> {
     const records: AppliedRecord[] = []
+    let bytes = 0
     for (const entry of entries) {
+      if (bytes > SMALL_WRITE_BYTES) {
+        await nextTurn(this.#clock)
+        bytes = 0
+      }
+      bytes += entry.data.length
       // A snapshot that was installed in the meantime already contains it.
       if (entry.index <= this.#index) continue
       const applied = this.#applyEntry(entry)
@@ -139,14 +146,24 @@ export class Applier {
   #applyEntry(entry: Entry): readonly AppliedRecord[] | Promise<readonly AppliedRecord[]> {
     if (entry.type !== 'normal') return this.#applyMembership(entry)
     if (entry.data.length === 0) return []
-    const command = this.#hooks.takeProposed?.(entry.data) ?? this.#decode(entry)
+    const proposed = this.#hooks.takeProposed?.(entry.data) ?? null
+    if (proposed !== null) return this.#applyCommand(proposed, entry)
+    const steps = this.#decode(entry)
+    if (entry.data.length <= SMALL_WRITE_BYTES) return this.#applyCommand(runToEnd(steps), entry)
+    return inSlices(this.#clock, steps).then((command) => this.#applyCommand(command, entry))
+  }
+
+  #applyCommand(
+    command: Command,
+    entry: Entry,
+  ): readonly AppliedRecord[] | Promise<readonly AppliedRecord[]> {
     const level = this.#levelOf(command)
     const used: AppliedRecord[] = this.#state.useFeatures(level)
       ? [{ type: 'feature-level', level }]
       : NOTHING
     switch (command.type) {
       case 'write':
-        return this.#applyWrite(command, entry.index, used)
+        return this.#applyWrite(command, entry, used)
       case 'member':
         // The member may have been removed before this entry. It must not be added again.
         if (!membersOf(this.#confState).has(command.address.id)) return used
@@ -168,9 +185,9 @@ export class Applier {
   }
 
   /** Adds to the error which version may have written the entry. */
-  #decode({ data, index }: Entry): Command {
+  *#decode({ data, index }: Entry): Generator<undefined, Command> {
     try {
-      return decodeCommand(data)
+      return yield* decodeInSteps(data)
     } catch (error) {
       if (!isRaftwayError(error, 'VERSION_TOO_OLD')) throw error
       const newest = [...this.#state.members.values()].reduce(
@@ -192,10 +209,10 @@ export class Applier {
 
   #applyWrite(
     command: WriteCommand,
-    index: number,
+    { index, data }: Entry,
     used: readonly AppliedRecord[],
   ): readonly AppliedRecord[] | Promise<readonly AppliedRecord[]> {
-    if (command.operations.length <= SMALL_WRITE_OPERATIONS) {
+    if (command.operations.length <= SMALL_WRITE_OPERATIONS && data.length <= SMALL_WRITE_BYTES) {
       return this.#tell(command, this.#state.apply(command, index), used)
     }
     const steps = this.#state.applyInSteps(command, index)

@@ -97,6 +97,11 @@ export class ConsensusLoop {
     if (!this.#isStopped && this.#raw.hasReady()) this.wake()
   }
 
+  /** Runs a turn now. Never call it from a hook. */
+  flush(): void {
+    this.#drain()
+  }
+
   /** Stops the loop. Resolves when running writes are on disk. Nothing is sent or applied afterwards. */
   async stop(): Promise<void> {
     this.#isStopped = true

@@ -42,7 +42,10 @@ const NOTHING: StateReader = {
     yield
     return { matched: null, candidates: [] }
   },
-  explainStream: () => ({ matched: null, candidates: [] }),
+  *explainStream() {
+    yield
+    return { matched: null, candidates: [] }
+  },
 }
 
 /**
@@ -166,6 +169,10 @@ export class ControlPlaneProxy implements ControlPlane {
 
   rememberFleet(memory: FleetMemory | null): boolean {
     return this.#node?.rememberFleet(memory) ?? false
+  }
+
+  whileBusy<T>(work: () => Promise<T>): Promise<T> {
+    return this.#node?.whileBusy(work) ?? work()
   }
 
   async openBackup(): Promise<OutgoingBackup> {

@@ -5,10 +5,11 @@ import {
   type StreamExplanation,
   type StreamView,
 } from '../../shared/routing/match/explain-stream.ts'
-import { explainInSteps } from '../../shared/routing/table.ts'
+import { explainInSteps, type RoutingTable } from '../../shared/routing/table.ts'
 import type { Explanation, ExplainedRequest } from '../../shared/routing/types.ts'
 import type {
   ClusterAccess,
+  ControlPlane,
   FleetMemory,
   SnapshotView,
   HistoryRecord,
@@ -16,6 +17,7 @@ import type {
   NodeId,
   StateReader,
 } from '../ports.ts'
+import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
 
@@ -23,10 +25,12 @@ import type { Applier } from './applier.ts'
 export class NodeState implements StateReader {
   readonly #applier: Applier
   readonly #store: NodeStore
+  readonly #node: Pick<ControlPlane, 'whileBusy'>
 
-  constructor(applier: Applier, store: NodeStore) {
+  constructor(applier: Applier, store: NodeStore, node: Pick<ControlPlane, 'whileBusy'>) {
     this.#applier = applier
     this.#store = store
+    this.#node = node
   }
 
   get revision(): number {
@@ -90,14 +94,20 @@ export class NodeState implements StateReader {
   }
 
   configAt(revision: number): Promise<Definition[]> {
-    return this.#store.past.configAt(revision, this.#applier.state)
+    return this.#node.whileBusy(() => this.#store.past.configAt(revision, this.#applier.state))
   }
 
-  explain(request: ExplainedRequest): Generator<undefined, Explanation> {
-    return explainInSteps(this.#applier.state.table, request)
+  *explain(request: ExplainedRequest): Generator<undefined, Explanation> {
+    return yield* explainInSteps(yield* this.#table(), request)
   }
 
-  explainStream(question: StreamView): StreamExplanation {
-    return explainStream(this.#applier.state.table, question)
+  *explainStream(question: StreamView): Generator<undefined, StreamExplanation> {
+    return explainStream(yield* this.#table(), question)
+  }
+
+  /** A follower may have to compile thousands of definitions first. */
+  *#table(): Generator<undefined, RoutingTable> {
+    while (this.#applier.state.compileSome(ROUTES_AT_ONCE) > 0) yield
+    return this.#applier.state.table
   }
 }

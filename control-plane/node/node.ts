@@ -37,6 +37,7 @@ import { Reads } from './reads.ts'
 import { noteRemoval } from './membership/removal.ts'
 import { Snapshots } from './recovery/snapshots.ts'
 import { TableCompiler } from './table-compiler.ts'
+import { Ticker } from './ticker.ts'
 import { UsageService } from './usage-service.ts'
 import { Waiters } from './waiters.ts'
 
@@ -61,6 +62,7 @@ export class Node implements ControlPlane, PeerHandler {
   readonly #images: ImageKeeper
   readonly #healing: Healing
   readonly #compiler: TableCompiler
+  readonly #ticker: Ticker
   readonly #applied: Waiters
   readonly #revisions: Waiters
   readonly #listeners = new ChangeListeners()
@@ -75,7 +77,7 @@ export class Node implements ControlPlane, PeerHandler {
     this.identity = options.identity
     this.self = self
     this.#applier = new Applier(store.restored, this.#applierHooks(), options)
-    this.state = new NodeState(this.#applier, store)
+    this.state = new NodeState(this.#applier, store, this)
     this.#raw = new RawNode(coreOptions(options, this.#applier))
     const wake = () => this.#loop.wake()
     this.#loop = new ConsensusLoop({
@@ -90,6 +92,7 @@ export class Node implements ControlPlane, PeerHandler {
     this.#revisions = new Waiters(clock, this.#applier.state.revision)
     this.#proposals = new Proposals({
       clock,
+      whileBusy: (work) => this.whileBusy(work),
       gate: () => this.#members.gate,
       makeId: options.makeId,
       state: this.#applier.state,
@@ -105,6 +108,7 @@ export class Node implements ControlPlane, PeerHandler {
     })
     const onFatal = (error: unknown) => this.#fail(error)
     const shared = { ...options, raw: this.#raw, applier: this.#applier, wake }
+    this.#ticker = new Ticker({ ...shared, loop: this.#loop })
     this.#snapshots = new Snapshots({ ...shared, onFatal })
     this.#leadership = new Leadership({
       ...shared,
@@ -206,6 +210,15 @@ export class Node implements ControlPlane, PeerHandler {
     return this.#members.gateways
   }
 
+  whileBusy<T>(work: () => Promise<T>): Promise<T> {
+    return this.#ticker.during(work)
+  }
+
+  /** Tells the members that this process is about to pause, so that they start no election. */
+  announcePause(): void {
+    this.#ticker.announce()
+  }
+
   onMessage(message: Message): void {
     // The API forwards writes to the leader, which plans them. So no node of this version sends proposals through Raft.
     if (isLocalMessage(message.type) || message.type === 'prop' || message.to !== this.self.id)
@@ -216,7 +229,16 @@ export class Node implements ControlPlane, PeerHandler {
     this.#loop.wakeIfReady()
   }
 
+  /**
+   * Heartbeats wait behind a large entry: 16 MiB take 1.3 s at 100 Mbit/s. So its bytes count as a heartbeat that commits
+   * nothing and confirms no read. The leader could have sent it at the start of its term, and Raft tolerates late messages.
+   */
+  onSlowFrame(from: NodeId, term: number): void {
+    this.onMessage({ type: 'heartbeat', from, to: this.self.id, term, commit: 0, context: '' })
+  }
+
   onNote(from: NodeId, note: PeerNote): void {
+    if (note.type === 'busy') this.#ticker.onBusy(from)
     if (note.type === 'progress') this.#members.view.onProgressNote(note.body)
     if (note.type === 'standing') this.#members.digests.onNote(from, note.body)
     if (note.type === 'gateways') this.#members.gateways.onNote(from, note.body)
@@ -376,7 +398,7 @@ export class Node implements ControlPlane, PeerHandler {
     const { clock, tickMs } = this.#options
     this.#stops.push(
       clock.every(tickMs, () => {
-        this.#raw.tick()
+        this.#ticker.tick()
         this.#reads.onTick()
         this.#loop.wake()
       }),

@@ -1,19 +1,29 @@
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { PROPOSALS_PER_BATCH_MAX, UNCOMMITTED_BYTES_MAX } from '../../shared/limits/limits.ts'
-import { nextTurn, type Clock } from '../clock.ts'
+import type { Clock } from '../clock.ts'
 import type { WriteResponse, WriteCommand, WriteRequest, WriteResult } from '../ports.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
-import { encodeCommand } from '../state-machine/command.ts'
+import { inputText } from '../../shared/definitions/text.ts'
+import { encodeCommand, encodeInSteps } from '../state-machine/command.ts'
 import { keyOf } from '../state-machine/idempotency.ts'
-import { fingerprintOf, WritePlanner, type Plan } from '../state-machine/propose.ts'
+import {
+  fingerprintInSteps,
+  fingerprintOf,
+  WritePlanner,
+  type Plan,
+  type PlanContext,
+} from '../state-machine/propose.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 import type { FeatureGate } from './feature-gate.ts'
-import { inSlices, SMALL_WRITE_OPERATIONS } from './slices.ts'
+import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
 
 type Pending = {
   readonly resolve: (result: Extract<WriteResult, { ok: true }>) => void
   readonly reject: (error: Error) => void
 }
+
+/** A plan, with its encoded command if that is known already. */
+type Prepared = Plan & { readonly payload?: Uint8Array }
 
 /**
  * Pending writes of the leader. Each write is planned against the state that earlier writes will leave, so every
@@ -28,6 +38,7 @@ export class Proposals {
   readonly #wake: () => void
   readonly #gate: () => Pick<FeatureGate, 'admits' | 'assertAdmitted' | 'taken'>
   readonly #confirm: (revision: number) => Promise<void>
+  readonly #whileBusy: <T>(work: () => Promise<T>) => Promise<T>
   #planner: WritePlanner
   /** Planned writes that the core does not have yet, in order. */
   #gathered: { readonly command: WriteCommand; readonly payload: Uint8Array }[] = []
@@ -46,7 +57,7 @@ export class Proposals {
    * state may lack acknowledged writes (NO_LEADER, NOT_LEADER). `propose` passes a batch to the core and returns
    * whether it was accepted. `isClosed` returns whether it would be refused now. `wake` requests a `flush` soon.
    * `confirm` resolves when a revision is applied on this node and a majority has since confirmed the leader. It
-   * rejects with TIMEOUT or NO_LEADER.
+   * rejects with TIMEOUT or NO_LEADER. `whileBusy` runs a large write, from its plan to its result.
    */
   constructor(options: {
     readonly clock: Clock
@@ -58,6 +69,7 @@ export class Proposals {
     readonly wake: () => void
     readonly gate: () => Pick<FeatureGate, 'admits' | 'assertAdmitted' | 'taken'>
     readonly confirm: (revision: number) => Promise<void>
+    readonly whileBusy: <T>(work: () => Promise<T>) => Promise<T>
   }) {
     this.#clock = options.clock
     this.#makeId = options.makeId
@@ -67,6 +79,7 @@ export class Proposals {
     this.#wake = options.wake
     this.#gate = options.gate
     this.#confirm = options.confirm
+    this.#whileBusy = options.whileBusy
     this.#planner = new WritePlanner(options.state)
   }
 
@@ -84,28 +97,55 @@ export class Proposals {
     const context = {
       atMs: this.#clock.now(),
       key: keyOf(request.key ?? this.#makeId(), request),
-      fingerprint: fingerprintOf(request),
       configAtRollback,
     }
+    // A node that has just become leader may have to compile its routing table first.
+    if (!isSmall(request) || this.#planner.uncompiledCount > SMALL_WRITE_OPERATIONS)
+      return this.#whileBusy(() => this.#writeInSlices(request, context))
     // Small writes are planned synchronously, so that those that arrive together share a batch.
-    if (isSmall(request)) {
-      const plan = orRefusal(() => this.#planner.plan(request, context))
-      return plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
-    }
+    const fingerprint = fingerprintOf(request)
+    const plan = orRefusal(() => this.#planner.plan(request, { ...context, fingerprint }))
+    return plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
+  }
+
+  async #writeInSlices(
+    request: WriteRequest,
+    context: Omit<PlanContext, 'fingerprint'>,
+  ): Promise<WriteResponse> {
     const turn = Promise.withResolvers<void>()
     this.#planning = turn.promise
     let answer: Promise<WriteResponse>
     try {
-      // Computing the fingerprint of a large write has taken long enough for one turn.
-      await nextTurn(this.#clock)
-      const steps = this.#planner.planInSteps(request, context)
-      const plan = await inSlices(this.#clock, steps).catch(asRefusal)
+      const plan = await inSlices(this.#clock, this.#prepare(request, context))
       answer = plan instanceof RaftwayError ? this.#refuse(plan) : this.#carryOut(request, plan)
     } finally {
       this.#planning = null
       turn.resolve()
     }
     return answer
+  }
+
+  /** Plans and encodes a write, or returns its refusal. Starts again if the plan becomes void while it is encoded. */
+  *#prepare(
+    request: WriteRequest,
+    context: Omit<PlanContext, 'fingerprint'>,
+  ): Generator<undefined, Prepared | RaftwayError> {
+    const fingerprint = yield* fingerprintInSteps(request)
+    for (;;) {
+      const planner = this.#planner
+      let plan: Plan
+      try {
+        plan = yield* planner.planInSteps(request, { ...context, fingerprint })
+      } catch (error) {
+        if (planner === this.#planner) return asRefusal(error)
+        continue
+      }
+      const { epoch } = planner
+      const { command } = plan
+      const isLogged = command !== null && !request.dryRun
+      const prepared = isLogged ? { ...plan, payload: yield* encodeInSteps(command) } : plan
+      if (planner === this.#planner && planner.epoch === epoch) return prepared
+    }
   }
 
   /** Passes collected writes to the core, in order and in batches. While the log is closed, they stay collected. */
@@ -184,14 +224,14 @@ export class Proposals {
   /** Must run in the same turn as the planning: the next write is planned on top of this one. */
   #carryOut(
     request: WriteRequest,
-    { command, predicted, unchanged }: Plan,
+    { command, predicted, unchanged, payload: encoded }: Prepared,
   ): Promise<WriteResponse> {
     if (command !== null) this.#gate().assertAdmitted(command)
     if (request.dryRun) return Promise.resolve({ ...predicted, unchanged })
     if (command === null) return this.#withoutEntry({ ...predicted, unchanged })
     // Leadership may have been lost and regained while a large write was planned. Then other writes came in between.
     this.#assertWritable()
-    const payload = encodeCommand(command)
+    const payload = encoded ?? encodeCommand(command)
     if (this.#bytes + payload.length > UNCOMMITTED_BYTES_MAX / 2) {
       const detail = `more than ${UNCOMMITTED_BYTES_MAX / 2} bytes of writes wait to commit`
       throw new RaftwayError('OVERLOADED', detail)
@@ -271,11 +311,14 @@ function isSmall({ action }: WriteRequest): boolean {
   if (action.type !== 'operations' || action.operations.length > SMALL_WRITE_OPERATIONS)
     return false
   let routes = 0
+  let chars = 0
   for (const each of action.operations) {
     // Every Api may have to be checked with new Defaults.
     if ((each.op === 'put' ? each.definition.kind : each.kind) === 'Defaults') return false
-    if (each.op === 'put' && each.definition.kind === 'Api')
-      routes += each.definition.spec.routes.length
+    if (each.op === 'delete') continue
+    if (each.definition.kind === 'Api') routes += each.definition.spec.routes.length
+    chars += inputText(each.definition).length
+    if (chars > SMALL_WRITE_BYTES) return false
   }
   return routes <= SMALL_WRITE_OPERATIONS
 }

@@ -5,6 +5,8 @@ const SLICE_MS = 8
 
 /** Writes with at most this many operations and routes are processed in one go, which takes some milliseconds. */
 export const SMALL_WRITE_OPERATIONS = 128
+/** The same for the size of a write, and of the entries that are applied in one go. */
+export const SMALL_WRITE_BYTES = 256 * 1024
 
 /**
  * Runs a computation in steps, and yields to the event loop after each slice. Rejects with the error that it throws.

@@ -1,17 +1,14 @@
 import type { Clock } from '../clock.ts'
+import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import type { Applier } from './applier.ts'
 import { inSlices } from './slices.ts'
 
-/** Routes compiled between two checks of the clock, which takes some milliseconds. */
-const ROUTES_AT_ONCE = 64
 /**
  * How long changes are collected. Several changes of one definition are then compiled once. Compiling after half a
  * second took an eighth of a follower's time per write.
  */
 const GATHER_MS = 5_000
-/**
- * Compile earlier if this many definitions wait. A new leader must compile all of them first, which takes some 40 ms.
- */
+/** Compile earlier if this many definitions wait. The first write of a new leader waits for them, some 40 ms. */
 const GATHERED_MAX = 4_096
 
 /**

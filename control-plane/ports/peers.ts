@@ -8,6 +8,8 @@ export type PeerNote = { readonly type: string; readonly body: unknown }
 export type PeerHandler = {
   /** A Raft message from a member; never a local one. */
   onMessage(message: Message): void
+  /** More of a slow frame has arrived from a member whose last message showed it as the leader of `term`. */
+  onSlowFrame(from: NodeId, term: number): void
   /** A note without a response. */
   onNote(from: NodeId, note: PeerNote): void
   /** A note with a response. A rejection is sent back as an error. */
@@ -48,7 +50,10 @@ export type PeerIdentity = NodeAddress &
  * reorder them on one connection.
  */
 export type Transport = {
-  /** Returns false if the message was dropped, because the peer is unknown or its queue is full. */
+  /**
+   * Returns false if the message was dropped, because the peer is unknown or its queue is full. A congested link also
+   * drops repeats of an append.
+   */
   send(message: Message): boolean
   /** A caller waits at another member for a commit, so commits must be sent at once for a while. */
   readonly expediteCommits?: () => void

@@ -87,7 +87,7 @@ export type StateReader = {
   }): Promise<HistoryRecord[]>
   /** All definitions at a revision. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND. */
   configAt(revision: number): Promise<Definition[]>
-  /** Runs in steps, so that other work can run in between. */
+  /** Both run in steps, so that other work can run in between. */
   explain(request: ExplainedRequest): Generator<undefined, Explanation>
-  explainStream(question: StreamView): StreamExplanation
+  explainStream(question: StreamView): Generator<undefined, StreamExplanation>
 }

@@ -116,6 +116,11 @@ export class RawNode {
     tick(this.#raft)
   }
 
+  /** Makes a leader send heartbeats now, beside those that its ticks cause. */
+  heartbeat(): void {
+    this.#local('beat', NO_NODE)
+  }
+
   /** Handles a message from another member, or a response of the storage threads. */
   step(message: Message): Outcome {
     const isStranger =
@@ -269,7 +274,10 @@ export class RawNode {
     return step(raft, { type: 'prop', from: raft.id, to: raft.id, term: 0, entries })
   }
 
-  #local(type: 'hup' | 'transfer-leader' | 'forget-leader' | 'unreachable', from: NodeId): void {
+  #local(
+    type: 'hup' | 'beat' | 'transfer-leader' | 'forget-leader' | 'unreachable',
+    from: NodeId,
+  ): void {
     step(this.#raft, { type, from, to: this.#raft.id, term: 0 })
   }
 

@@ -5,7 +5,8 @@ import { inputText } from '../../shared/definitions/text.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
 import { LEAST_LEVEL, OWN_RELEASE } from '../../shared/features.ts'
 import { ENTRY_BYTES_MAX } from '../../shared/limits/limits.ts'
-import type { AskedOperation, Command, LoggedOperation } from '../ports.ts'
+import { runToEnd } from '../../shared/steps.ts'
+import type { Command, LoggedOperation } from '../ports.ts'
 import { levelOfCommand } from './feature-level.ts'
 
 /** First byte of every command. Each later format gets the next number. */
@@ -29,37 +30,51 @@ const TYPES: readonly string[] = [
   'fleet',
 ] satisfies Command['type'][]
 
+/** Text that is encoded in one step. */
+const PIECE_CHARS = 64 * 1024
+
 const decoder = new TextDecoder('utf-8', { fatal: true })
 
 /** Encodes a command for the log: one byte with the format version, then JSON. Throws BODY_TOO_LARGE. */
 export function encodeCommand(command: Command): Uint8Array {
-  const data = Buffer.from(FORMAT_PREFIX + textOf(command))
-  if (data.length > ENTRY_BYTES_MAX) {
-    const detail = `the write takes ${data.length} bytes, ${ENTRY_BYTES_MAX} is the most (ENTRY_BYTES_MAX)`
-    throw new RaftwayError('BODY_TOO_LARGE', detail)
-  }
-  return data
+  return runToEnd(encodeInSteps(command))
 }
 
 /**
- * The JSON text of a command. A write also contains the length of each operation, so that a node can apply it without
- * parsing the definitions. Older versions read the same text as plain JSON.
+ * Like `encodeCommand`, but yields after each operation. A write also contains the length of each operation, so that a
+ * node can apply it without parsing the definitions. Older versions read the same text as plain JSON.
  */
-function textOf(command: Command): string {
-  if (command.type !== 'write') return JSON.stringify(command)
+export function* encodeInSteps(command: Command): Generator<undefined, Uint8Array> {
+  if (command.type !== 'write')
+    return withinBound(Buffer.from(FORMAT_PREFIX + JSON.stringify(command)))
   const { operations, ...about } = command
-  const texts = operations.map(operationText)
-  const lengths = texts.map(({ length }) => length)
-  const head = JSON.stringify({ ...about, level: levelOfCommand(command), lengths })
-  return `${head.slice(0, -1)}${OPERATIONS}${texts.join()}]}`
+  const lengths: number[] = []
+  const pieces: Buffer[] = []
+  let text = ''
+  for (const operation of operations) {
+    if (text.length >= PIECE_CHARS) {
+      pieces.push(Buffer.from(text))
+      text = ''
+    }
+    const next = operationText(operation)
+    text += lengths.length === 0 ? next : `,${next}`
+    lengths.push(next.length)
+    yield
+  }
+  const members = JSON.stringify({ ...about, level: levelOfCommand(command), lengths })
+  const head = `${FORMAT_PREFIX}${members.slice(0, -1)}${OPERATIONS}`
+  if (pieces.length === 0) return withinBound(Buffer.from(`${head}${text}]}`))
+  return withinBound(Buffer.concat([Buffer.from(head), ...pieces, Buffer.from(`${text}]}`)]))
 }
 
-/** The JSON of operations, identical to that of `JSON.stringify`. */
-export function operationsText(operations: readonly AskedOperation[]): string {
-  return `[${operations.map(operationText).join()}]`
+function withinBound(data: Uint8Array): Uint8Array {
+  if (data.length <= ENTRY_BYTES_MAX) return data
+  const detail = `the write takes ${data.length} bytes, ${ENTRY_BYTES_MAX} is the most (ENTRY_BYTES_MAX)`
+  throw new RaftwayError('BODY_TOO_LARGE', detail)
 }
 
-function operationText(operation: LoggedOperation & { readonly ifChanged?: true }): string {
+/** The JSON of an operation, identical to that of `JSON.stringify`. */
+export function operationText(operation: LoggedOperation & { readonly ifChanged?: true }): string {
   if (operation.op === 'delete') return JSON.stringify(operation)
   const { definition, ifRevision, ifChanged } = operation
   const text = definition instanceof UnreadInput ? definition.text : inputText(definition)
@@ -72,13 +87,18 @@ function operationText(operation: LoggedOperation & { readonly ifChanged?: true 
  * version. An unreadable command must stop the node: skipping it would make replicas differ.
  */
 export function decodeCommand(data: Uint8Array): Command {
+  return runToEnd(decodeInSteps(data))
+}
+
+/** Like `decodeCommand`, but yields after each operation. */
+export function* decodeInSteps(data: Uint8Array): Generator<undefined, Command> {
   const version = data[0]
   if (version === undefined) throw new RaftwayError('STORAGE_CORRUPT', 'a command has no bytes')
   if (version > FORMAT_VERSION) {
     const detail = `a command has format ${version}, this version of raftway reads ${FORMAT_VERSION}: upgrade this node`
     throw new RaftwayError('VERSION_TOO_OLD', detail)
   }
-  const command = version === FORMAT_VERSION ? parse(data.subarray(1)) : null
+  const command = version === FORMAT_VERSION ? yield* parse(data.subarray(1)) : null
   const later = laterOf(command)
   if (later !== null) {
     const detail = `a command has the ${later}, which this version of raftway does not know: upgrade this node`
@@ -107,10 +127,10 @@ function laterOf(command: unknown): string | null {
   return level > OWN_RELEASE.featureLevel ? `feature level ${level}` : null
 }
 
-function parse(json: Uint8Array): unknown {
+function* parse(json: Uint8Array): Generator<undefined, unknown> {
   try {
     const text = decoder.decode(json)
-    return text.startsWith(WRITE) ? parseWrite(text) : JSON.parse(text)
+    return text.startsWith(WRITE) ? yield* parseWrite(text) : JSON.parse(text)
   } catch (error) {
     const detail = `a command cannot be read: ${describeError(error)}`
     throw new RaftwayError('STORAGE_CORRUPT', detail, { cause: error })
@@ -121,18 +141,19 @@ function parse(json: Uint8Array): unknown {
  * Parses a write without its definitions. User text cannot imitate the fixed parts, because quotes inside strings are
  * escaped. Writes of older versions contain no lengths and are parsed completely.
  */
-function parseWrite(text: string): unknown {
+function* parseWrite(text: string): Generator<undefined, unknown> {
   const headEnd = text.indexOf(OPERATIONS)
   const { lengths, ...about } = JSON.parse(`${text.slice(0, headEnd)}}`) as {
     readonly lengths?: readonly number[]
   }
   if (lengths === undefined) return JSON.parse(text)
   let at = headEnd + OPERATIONS.length
-  const operations = lengths.map((length) => {
-    const operation = parseOperation(text.slice(at, at + length))
+  const operations: unknown[] = []
+  for (const length of lengths) {
+    yield
+    operations.push(parseOperation(text.slice(at, at + length)))
     at += length + 1
-    return operation
-  })
+  }
   assert(
     text.length === Math.max(at, headEnd + OPERATIONS.length + 1) + 1,
     'operations are as long as they should be',

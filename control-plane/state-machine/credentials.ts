@@ -73,12 +73,12 @@ export function credentialChangesOf(changes: readonly StoredChange[]): readonly 
 
 /**
  * Credentials of changed Consumers that another Consumer has, or that two changed Consumers share. `ownerOf` returns
- * the owner before the changes.
+ * the owner before the changes. Yields after each change.
  */
-export function clashesOf(
+export function* clashesOf(
   changes: readonly StoredChange[],
   ownerOf: (digest: string) => string | null,
-): readonly CompileIssue[] {
+): Generator<undefined, readonly CompileIssue[]> {
   if (!changes.some(isConsumer)) return NOTHING
   const staged = new Map<string, string | null>()
   const owner = (digest: string): string | null => {
@@ -88,6 +88,7 @@ export function clashesOf(
   for (const { name, before } of changes) {
     for (const { digest } of credentialsOf(before?.value ?? null))
       if (owner(digest) === name) staged.set(digest, null)
+    yield
   }
   const issues: CompileIssue[] = []
   for (const { kind, name, after } of changes) {
@@ -96,6 +97,7 @@ export function clashesOf(
       if (other === null || other === name) staged.set(digest, name)
       else issues.push({ kind, name, path, message: `Consumer "${other}" has this ${what}` })
     }
+    yield
   }
   return issues
 }

@@ -16,12 +16,14 @@ import { RaftwayError, type Issue } from '../../shared/errors.ts'
 import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits/limits.ts'
 import { withUses } from '../../shared/callers/token-uses.ts'
 import { isInScope } from '../../shared/definitions/token-scope.ts'
+import { mapInSteps } from '../../shared/steps.ts'
 import type { AskedOperation, Operation, WriteRequest } from '../ports.ts'
 
 /** The config that an action is applied to. */
 export type ConfigView = {
   get(kind: Kind, name: string): Definition | undefined
-  list(): readonly Definition[]
+  /** All definitions at this moment. They are read on demand. */
+  view(): Iterable<Definition>
 }
 
 /** The operations of an action, and the path of each definition in the request. */
@@ -43,18 +45,18 @@ export type Expanded = {
  *
  * `replace` and `rollback` delete no definitions that control access. A rollback does not change them at all: it could
  * restore a revoked token, or delete the token that it uses. A rollback needs `configAtRollback` (see `rolledBack`).
- * Throws INVALID_REQUEST.
+ * Throws INVALID_REQUEST. Yields after each definition.
  */
-export function expandAction(
+export function* expandAction(
   { action, scope }: Pick<WriteRequest, 'action' | 'scope'>,
   config: ConfigView,
   configAtRollback: readonly Definition[] | null,
-): Expanded {
+): Generator<undefined, Expanded> {
   switch (action.type) {
     case 'operations':
       return withinBound(
-        wanted(config, storedOperations(config, action.operations)),
-        pathsOf(action.operations.map(subject), 'operations'),
+        yield* wanted(config, yield* storedOperations(config, action.operations)),
+        yield* pathsOf(action.operations.map(subject), 'operations'),
       )
     case 'edit': {
       const current = config.get(action.kind, action.name)
@@ -63,21 +65,22 @@ export function expandAction(
       const ifRevision = current?.revision ?? 0
       return {
         operations: isSame ? [] : [{ op: 'put', definition, ifRevision }],
-        paths: pathsOf([definition], 'operations'),
+        paths: yield* pathsOf([definition], 'operations'),
       }
     }
     case 'replace': {
-      const paths = pathsOf(action.definitions, 'definitions')
+      const paths = yield* pathsOf(action.definitions, 'definitions')
       // A config that was read may have such definitions. They stay as they are.
       const own = action.definitions.filter(({ kind }) => writerOf(kind) === null)
-      const definitions = own.map((each) => asStored(config, each))
-      return withinBound(difference(config, definitions, scope), paths)
+      const definitions = yield* mapInSteps(own, (each) => asStored(config, each))
+      return withinBound(yield* difference(config, definitions, scope), paths)
     }
     case 'rollback': {
       assert(configAtRollback !== null, 'a rollback comes with the config that it asks for')
       const then = configAtRollback.filter(isReplaced)
-      const definitions = action.access === true ? then.map(inputOf) : rolledBack(config, then)
-      return withinBound(difference(config, definitions), new Map())
+      const definitions =
+        action.access === true ? then.map(inputOf) : yield* rolledBack(config, then)
+      return withinBound(yield* difference(config, definitions), new Map())
     }
     default:
       return unreachable(action)
@@ -95,14 +98,14 @@ function withinBound(
   throw new RaftwayError('INVALID_REQUEST', detail)
 }
 
-function storedOperations(
+function* storedOperations(
   config: ConfigView,
   operations: readonly AskedOperation[],
-): readonly AskedOperation[] {
+): Generator<undefined, readonly AskedOperation[]> {
   // Most writes contain neither.
   if (!operations.some((each) => ['Token', 'Consumer'].includes(subject(each).kind)))
     return operations
-  return operations.map((each) =>
+  return yield* mapInSteps(operations, (each) =>
     each.op === 'delete' ? each : { ...each, definition: asStored(config, each.definition) },
   )
 }
@@ -125,15 +128,22 @@ function asStored(config: ConfigView, definition: DefinitionInput): DefinitionIn
  * Evaluated here and not when the request arrives: a repeated request must have the same fingerprint, whatever the
  * state is by then.
  */
-function wanted(config: ConfigView, operations: readonly AskedOperation[]): readonly Operation[] {
+function* wanted(
+  config: ConfigView,
+  operations: readonly AskedOperation[],
+): Generator<undefined, readonly Operation[]> {
   if (!operations.some(({ ifChanged }) => ifChanged === true)) return operations
-  return operations.flatMap(({ ifChanged, ...operation }): readonly Operation[] => {
-    if (ifChanged !== true || operation.op === 'delete') return [operation]
-    const { definition } = operation
-    const current = config.get(definition.kind, definition.name)
-    const isSame = current !== undefined && contentOf(current) === contentOf(definition)
-    return isSame ? [] : [operation]
-  })
+  const kept = yield* mapInSteps(
+    operations,
+    ({ ifChanged, ...operation }): readonly Operation[] => {
+      if (ifChanged !== true || operation.op === 'delete') return [operation]
+      const { definition } = operation
+      const current = config.get(definition.kind, definition.name)
+      const isSame = current !== undefined && contentOf(current) === contentOf(definition)
+      return isSame ? [] : [operation]
+    },
+  )
+  return kept.flat()
 }
 
 type Subject = { readonly kind: Kind; readonly name: string }
@@ -143,7 +153,10 @@ function subject(operation: Operation): Subject {
 }
 
 /** Throws INVALID_REQUEST if a definition occurs twice: it would be unclear which one is meant. */
-function pathsOf(subjects: readonly Subject[], root: string): ReadonlyMap<string, string> {
+function* pathsOf(
+  subjects: readonly Subject[],
+  root: string,
+): Generator<undefined, ReadonlyMap<string, string>> {
   const paths = new Map<string, string>()
   const issues: Issue[] = []
   for (const [at, { kind, name }] of subjects.entries()) {
@@ -152,6 +165,7 @@ function pathsOf(subjects: readonly Subject[], root: string): ReadonlyMap<string
     const first = paths.get(key)
     if (first === undefined) paths.set(key, path)
     else issues.push({ path, message: `${kind} "${name}" is named twice, first in ${first}` })
+    yield
   }
   if (issues.length === 0) return paths
   throw new RaftwayError('INVALID_REQUEST', 'a definition may be named once in a write', {
@@ -160,21 +174,24 @@ function pathsOf(subjects: readonly Subject[], root: string): ReadonlyMap<string
 }
 
 /** Deletes definitions that are no longer wanted, as far as the caller may write them. */
-function difference(
+function* difference(
   config: ConfigView,
   wanted: readonly DefinitionInput[],
   scope?: WriteRequest['scope'],
-): readonly Operation[] {
+): Generator<undefined, readonly Operation[]> {
   const operations: Operation[] = []
   const kept = new Set<string>()
   for (const definition of wanted) {
+    yield
     const { kind, name } = definition
     kept.add(definitionKey(kind, name))
     const current = config.get(kind, name)
     if (current !== undefined && contentOf(current) === contentOf(definition)) continue
     operations.push({ op: 'put', definition, ifRevision: null })
   }
-  for (const definition of config.list().filter(isReplaced)) {
+  for (const definition of config.view()) {
+    yield
+    if (!isReplaced(definition)) continue
     const { kind, name } = definition
     if (kept.has(definitionKey(kind, name)) || !mayPrune(definition, scope)) continue
     operations.push({ op: 'delete', kind, name, ifRevision: null })
@@ -192,10 +209,13 @@ function difference(
  * So a rollback re-admits nobody (through a revoked key, a disabled or deleted Consumer, or an old Secret), and locks
  * out nobody who got access later.
  */
-function rolledBack(config: ConfigView, then: readonly Definition[]): DefinitionInput[] {
+function* rolledBack(
+  config: ConfigView,
+  then: readonly Definition[],
+): Generator<undefined, DefinitionInput[]> {
   const former = new Map(then.map((each) => [definitionKey(each.kind, each.name), each]))
   const plans = new Set<string>()
-  const current = config.list()
+  const current = yield* mapInSteps(config.view(), (each) => each)
   const consumers = current.flatMap((each): readonly Definition[] => {
     if (each.kind !== 'Consumer') return []
     const before = former.get(definitionKey('Consumer', each.name))

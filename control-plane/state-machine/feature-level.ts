@@ -2,13 +2,14 @@ import { unreachable } from '../../shared/assert.ts'
 import { readInput } from '../../shared/definitions/stored.ts'
 import { levelOfDefinition } from '../../shared/definitions/definition-level.ts'
 import { FEATURES } from '../../shared/features.ts'
+import { runToEnd } from '../../shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'
 
 /** The feature level that a node needs to apply a command. */
 export function levelOfCommand(command: Command): number {
   switch (command.type) {
     case 'write':
-      return command.level ?? levelOfOperations(command.operations)
+      return command.level ?? runToEnd(levelInSteps(command.operations))
     case 'member':
     case 'access':
       return FEATURES.base
@@ -21,12 +22,15 @@ export function levelOfCommand(command: Command): number {
   }
 }
 
-/** The feature level that a write with these operations needs. */
-export function levelOfOperations(operations: readonly LoggedOperation[]): number {
+/** The feature level that a write with these operations needs. Yields after each operation. */
+export function* levelInSteps(
+  operations: readonly LoggedOperation[],
+): Generator<undefined, number> {
   let level: number = FEATURES.base
   for (const operation of operations) {
     if (operation.op === 'put')
       level = Math.max(level, levelOfDefinition(readInput(operation.definition)))
+    yield
   }
   return level
 }

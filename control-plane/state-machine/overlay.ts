@@ -34,15 +34,10 @@ export class Overlay {
     return this.find(kind, name)?.value
   }
 
-  /** In the order of KINDS, then by name. */
-  list(): readonly Definition[] {
-    const applied = this.#state.list()
-    if (this.#layers.size === 0) return applied
-    const untouched = applied.filter(
-      ({ kind, name }) => !this.#layers.has(definitionKey(kind, name)),
-    )
-    const changed = [...this.#layers.values()].flatMap(({ definition }) => definition?.value ?? [])
-    return [...untouched, ...changed].sort(byKindAndName)
+  /** The definitions at this moment, in the order of KINDS, then by name. They are read on demand. */
+  view(): Iterable<Definition> {
+    const applied = this.#state.view()
+    return this.#layers.size === 0 ? applied : merged(applied, new Map(this.#layers))
   }
 
   /** Adds the changes of `owner`. */
@@ -63,6 +58,23 @@ export class Overlay {
   clear(): void {
     this.#layers.clear()
   }
+}
+
+/** Merges sorted definitions with the layers over them. */
+function* merged(
+  applied: Iterable<Definition>,
+  layers: ReadonlyMap<string, Layer>,
+): Generator<Definition> {
+  const changed = [...layers.values()].flatMap(({ definition }) => definition?.value ?? [])
+  const rest = changed.sort(byKindAndName).values()
+  let next = rest.next().value
+  for (const definition of applied) {
+    for (; next !== undefined && byKindAndName(next, definition) <= 0; next = rest.next().value)
+      yield next
+    if (!layers.has(definitionKey(definition.kind, definition.name))) yield definition
+  }
+  if (next !== undefined) yield next
+  yield* rest
 }
 
 /** The order of a config: by kind as in KINDS, then by name in code units. */

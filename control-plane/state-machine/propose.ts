@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto'
+import { createHash, hash, type Hash } from 'node:crypto'
 import { definitionKey } from '../../shared/changes.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../shared/definitions/stored.ts'
@@ -9,15 +9,15 @@ import type { CompileIssue } from '../../shared/routing/types.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { OperationResult, StoredChange, WriteCommand, WriteRequest } from '../ports.ts'
 import { CredentialReservations } from './credential-reservations.ts'
-import { operationsText } from './command.ts'
+import { operationText } from './command.ts'
 import { clashesOf } from './credentials.ts'
 import { expandAction, type Expanded } from './expand.ts'
-import { levelOfOperations } from './feature-level.ts'
+import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
 import { refuseOutOfScope } from './scope-rules.ts'
 import { missingSecretIssues, secretRuleIssues } from './secret-rules.ts'
-import { definitionChange, type ReplicatedState } from './state.ts'
+import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
 
 /** What the leader adds to a request. */
@@ -32,16 +32,49 @@ export type PlanContext = {
   readonly configAtRollback: readonly Definition[] | null
 }
 
+/** Text that is hashed in one step. */
+const HASHED_CHARS = 64 * 1024
+
 /** SHA-256 of a request in hexadecimal. Two requests with the same fingerprint are the same write. */
 export function fingerprintOf(request: WriteRequest): string {
+  return runToEnd(fingerprintInSteps(request))
+}
+
+/** Like `fingerprintOf`, but yields after each definition. */
+export function* fingerprintInSteps(request: WriteRequest): Generator<undefined, string> {
   const { action, ifConfigRevision, message } = request
-  // JSON omits the function of an edit. Definitions are canonical, and the other members always come in the same order.
-  const what =
-    action.type === 'operations'
-      ? `{"type":"operations","operations":${operationsText(action.operations)}}`
-      : JSON.stringify(action)
-  const about = JSON.stringify({ ifConfigRevision, message }).slice(1)
-  return hash('sha256', `{"action":${what},${about}`, 'hex')
+  // Most requests are short, and one call hashes them faster.
+  let sum: Hash | null = null
+  let text = '{"action":'
+  for (const piece of actionTexts(action)) {
+    text += piece
+    yield
+    if (text.length < HASHED_CHARS) continue
+    sum = (sum ?? createHash('sha256')).update(text)
+    text = ''
+  }
+  text += `,${JSON.stringify({ ifConfigRevision, message }).slice(1)}`
+  return sum === null ? hash('sha256', text, 'hex') : sum.update(text).digest('hex')
+}
+
+/**
+ * The JSON of an action, in pieces. JSON omits the function of an edit. Definitions are canonical, and the other members
+ * always come in the same order.
+ */
+function* actionTexts(action: WriteRequest['action']): Generator<string> {
+  if (action.type === 'operations') {
+    yield '{"type":"operations","operations":['
+    for (const [at, each] of action.operations.entries())
+      yield (at === 0 ? '' : ',') + operationText(each)
+    yield ']}'
+  } else if (action.type === 'replace') {
+    yield '{"type":"replace","definitions":['
+    for (const [at, each] of action.definitions.entries())
+      yield (at === 0 ? '' : ',') + JSON.stringify(each)
+    yield ']}'
+  } else {
+    yield JSON.stringify(action)
+  }
 }
 
 /** The result of planning a request. */
@@ -91,7 +124,6 @@ export class WritePlanner {
   readonly #byKey = new Map<string, Step>()
   /** `taken` uses it if no other write came in between. */
   #planned: Step | null = null
-  /** Incremented when an unfinished plan becomes void. */
   #epoch = 0
 
   constructor(state: ReplicatedState) {
@@ -103,6 +135,16 @@ export class WritePlanner {
   /** The revision after all pending writes. */
   get revision(): number {
     return this.#inFlight.at(-1)?.revision ?? this.#state.revision
+  }
+
+  /** Changes whenever a plan that was not taken yet becomes void. */
+  get epoch(): number {
+    return this.#epoch
+  }
+
+  /** Number of applied definitions that the next plan must compile first. */
+  get uncompiledCount(): number {
+    return this.#inFlight.length === 0 ? this.#state.uncompiledCount : 0
   }
 
   get inFlightCount(): number {
@@ -141,8 +183,8 @@ export class WritePlanner {
     if (scope !== undefined) {
       yield* refuseOutOfScope(action, scope, (kind, name) => this.#overlay.get(kind, name))
     }
-    const expanded = expandAction(request, this.#overlay, context.configAtRollback)
-    yield
+    const expanded = yield* expandAction(request, this.#overlay, context.configAtRollback)
+    const level = yield* levelInSteps(expanded.operations)
     const command: WriteCommand = {
       type: 'write',
       key: context.key,
@@ -153,10 +195,9 @@ export class WritePlanner {
       message: request.message,
       operations: expanded.operations,
       ifConfigRevision: request.ifConfigRevision,
-      level: levelOfOperations(expanded.operations),
+      level,
     }
-    yield
-    const transaction = runTransaction(this.#view(), command)
+    const transaction = yield* runTransaction(this.#view(), command)
     if (!transaction.ok) throw refusalError(transaction)
     if (command.operations.length === 0) {
       return { command: null, predicted: { revision: this.revision, results: [] }, unchanged: true }
@@ -165,13 +206,14 @@ export class WritePlanner {
     yield
     const find = (kind: Kind, name: string): Definition | undefined => this.#overlay.get(kind, name)
     const mayWriteSecrets = request.mayWriteSecrets === true
-    const forbidden = secretRuleIssues(changes, { mayWriteSecrets, scope, find })
+    const forbidden = yield* secretRuleIssues(changes, { mayWriteSecrets, scope, find })
     if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
     const missing = missingSecretIssues(changes, find)
     if (missing.length > 0) throw compileError(missing, expanded)
     yield
-    const clashes = clashesOf(changes, (digest) => this.#reservations.ownerOf(digest))
+    const clashes = yield* clashesOf(changes, (digest) => this.#reservations.ownerOf(digest))
     if (clashes.length > 0) throw compileError(clashes, expanded)
+    while (this.uncompiledCount > 0 && this.#state.compileSome(ROUTES_AT_ONCE) > 0) yield
     const compiled = yield* applyInSteps(this.#table, changes.map(definitionChange))
     if (!compiled.ok) throw compileError(compiled.issues, expanded)
     this.#planned = { command, revision, results, changes, table: compiled.table }
@@ -256,7 +298,7 @@ export class WritePlanner {
     const table = this.#table
     const nothing = { command, revision: this.revision, results: [], changes: [], table }
     if (this.#byKey.has(command.key) || this.#state.findResult(command) !== null) return nothing
-    const transaction = runTransaction(this.#view(), command)
+    const transaction = runToEnd(runTransaction(this.#view(), command))
     if (!transaction.ok) return nothing
     const { revision, results, changes } = transaction
     const compiled = applyChanges(table, changes.map(definitionChange))

@@ -26,9 +26,9 @@ type Secret = Extract<Definition, { kind: 'Secret' }>
 /**
  * Issues with the use of Secrets in changed definitions. A definition may refer to a Secret that the caller must not
  * use, or send it to a host that the Secret does not allow. Unchanged definitions were checked before. `find` returns a
- * definition from before the changes.
+ * definition from before the changes. Yields after each change.
  */
-export function secretRuleIssues(
+export function* secretRuleIssues(
   changes: readonly StoredChange[],
   caller: {
     readonly mayWriteSecrets: boolean
@@ -36,7 +36,7 @@ export function secretRuleIssues(
     readonly scope?: TokenScope | undefined
     readonly find: Find
   },
-): readonly CompileIssue[] {
+): Generator<undefined, readonly CompileIssue[]> {
   const issues: CompileIssue[] = []
   const written = new Map(
     changes.map(({ kind, name, after }) => [definitionKey(kind, name), after?.value] as const),
@@ -75,6 +75,7 @@ export function secretRuleIssues(
     },
   }
   for (const { kind, name, before, after } of changes) {
+    yield
     const uses = after === null ? [] : secretUsesOf(after.value)
     if (after === null || uses.length === 0) continue
     if (before !== null && contentOf(before.value) === contentOf(after.value)) continue

@@ -34,6 +34,9 @@ import { Usage, type UsageApplied } from './usage.ts'
  */
 const REMOVED_MAX = 1_000
 
+/** Routes that `compileSome` should compile in one step, which takes some milliseconds. */
+export const ROUTES_AT_ONCE = 64
+
 /** The effect of one command. Without changes, `change` is null and `records` is empty. */
 export type Applied = {
   readonly result: WriteResult
@@ -252,7 +255,7 @@ export class ReplicatedState {
   *applyInSteps(command: WriteCommand, index: number): Generator<undefined, Applied> {
     const known = this.findResult(command)
     if (known !== null) return { result: known, change: null, records: [] }
-    const transaction = runTransaction(this, command)
+    const transaction = yield* runTransaction(this, command)
     if (!transaction.ok) return { result: transaction, change: null, records: [] }
     const sum = this.#sum.copy()
     const prepared: (PreparedConsumer | null)[] = []

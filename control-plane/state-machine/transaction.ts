@@ -29,9 +29,12 @@ export type Transaction =
 
 /**
  * Runs a command on a view, all or nothing. Each operation sees the result of the earlier ones. The result depends only
- * on the view and the command, so planning and applying agree on all nodes.
+ * on the view and the command, so planning and applying agree on all nodes. Yields after each operation.
  */
-export function runTransaction(view: TransactionView, command: WriteCommand): Transaction {
+export function* runTransaction(
+  view: TransactionView,
+  command: WriteCommand,
+): Generator<undefined, Transaction> {
   const { ifConfigRevision } = command
   if (ifConfigRevision !== null && ifConfigRevision !== view.revision) {
     const detail = `the config is at revision ${view.revision}, not at ${ifConfigRevision}`
@@ -62,6 +65,7 @@ export function runTransaction(view: TransactionView, command: WriteCommand): Tr
       revision,
       created: after !== null && before === null,
     })
+    yield
   }
   return { ok: true, revision, results, changes }
 }

@@ -1,6 +1,7 @@
 import { Level } from 'level'
 import { assert } from '../../shared/assert.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
+import { sliced } from '../../shared/process/slices.ts'
 import type { Disk, DiskSnapshot, WalkOptions, Write, WriteJob } from './disk.ts'
 import type { KeyRange } from './keys.ts'
 import { checkTables } from './table-check.ts'
@@ -18,6 +19,10 @@ const OPEN_FILES_MAX = 74
 const TABLE_BYTES = 1024 * 1024
 /** The buffer is flushed only above this size, because each flush creates a table that must be merged later. */
 const BUFFER_WORTH_BYTES = 1024 * 1024
+
+/** Larger batches would block the event loop for more than 30 ms: each write takes 4 µs. */
+const WRITES_AT_ONCE = 8_000
+const BYTES_AT_ONCE = 8 * 1024 * 1024
 
 type Database = Level<Buffer, Buffer>
 
@@ -85,8 +90,10 @@ export class LevelDisk implements Disk {
     const batch = job.batch()
     try {
       if (job.sync) await syncWriteAheadLogs(this.path, this.#syncFile)
-      this.#writtenBytes += bytesOf(batch)
-      if (batch.length > 0) await this.#db.batch([...batch], { sync: job.sync })
+      const bytes = bytesOf(batch)
+      this.#writtenBytes += bytes
+      if (batch.length > WRITES_AT_ONCE || bytes > BYTES_AT_ONCE) await this.#writeLarge(batch, job)
+      else if (batch.length > 0) await this.#db.batch([...batch], { sync: job.sync })
     } catch (error) {
       const detail = `the database in ${this.path} failed a write: ${describeError(error)}`
       this.#failure = new RaftwayError('STORAGE_FAILED', detail, { cause: error })
@@ -94,6 +101,16 @@ export class LevelDisk implements Disk {
       throw this.#failure
     }
     job.done?.()
+  }
+
+  /** Passes the writes to LevelDB in slices. They still take effect together. */
+  async #writeLarge(batch: readonly Write[], { sync }: WriteJob): Promise<void> {
+    const chained = this.#db.batch()
+    for await (const write of sliced(batch)) {
+      if (write.type === 'put') chained.put(write.key, write.value)
+      else chained.del(write.key)
+    }
+    await chained.write({ sync })
   }
 
   settled(): Promise<void> {

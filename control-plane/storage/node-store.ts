@@ -98,6 +98,7 @@ export class NodeStore {
     readonly disk: Disk
     readonly log: LogStore
     readonly state: StateStore
+    readonly clock: StoreOptions['clock']
     readonly logger: Logger
     readonly retention: Retention
     readonly image: ConsumerImage | null
@@ -115,7 +116,7 @@ export class NodeStore {
     this.#restored = options.restored
     this.nodeId = options.nodeId
     this.notes = new Notes(options.disk)
-    this.past = new HistoryReader(options.disk, options.state)
+    this.past = new HistoryReader(options.disk, options.state, options.clock)
   }
 
   /**
@@ -142,6 +143,7 @@ export class NodeStore {
         disk,
         log,
         state,
+        clock,
         logger,
         retention,
         image,

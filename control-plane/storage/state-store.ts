@@ -187,10 +187,13 @@ export class StateStore {
 
   async #applyNext({ encoded, writes, changed, reached, done }: Gathered): Promise<void> {
     await encoded
-    let count = 0
+    let [count, bytes] = [0, 0]
     for (const write of definitionWrites(this.#generation, changed)) {
       writes.push(write)
-      if (++count % DEFINITIONS_AT_ONCE === 0) await nextTurn(this.#clock)
+      if (write.type === 'put') bytes += write.value.length
+      if (++count < DEFINITIONS_AT_ONCE && bytes < BYTES_AT_ONCE) continue
+      await nextTurn(this.#clock)
+      count = bytes = 0
     }
     await this.#untilRoom()
     let mark = this.#mark

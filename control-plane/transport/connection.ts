@@ -6,6 +6,7 @@ import {
   PEER_FRAME_MS_MAX,
   PEER_HELLO_BYTES_MAX,
   PEER_SILENT_MS_MAX,
+  PEER_SLOW_FRAME_MS,
 } from '../../shared/limits/limits.ts'
 import type { FrameSeals } from './secret-proof.ts'
 import { FRAME, PING } from './wire.ts'
@@ -19,6 +20,8 @@ export type ConnectionOwner = {
   onFrame(frame: Frame): void
   /** Called whenever data arrives. */
   onHeard?(): void
+  /** Called at most every PEER_SLOW_FRAME_MS, when more of a frame has arrived that is still not complete. */
+  onSlowFrame?(): void
   /** Called once. No frames follow. */
   onClose(reason: RaftwayError): void
 }
@@ -38,6 +41,8 @@ export class Connection {
   #heardMs = performance.now()
   /** When the current incomplete frame began to arrive. */
   #frameMs = this.#heardMs
+  /** When `onSlowFrame` was last called. */
+  #slowMs = 0
   #waiting: (() => void)[] = []
   #seals: FrameSeals | null = null
 
@@ -160,6 +165,9 @@ export class Connection {
       if (!isRaftwayError(error, 'FRAME_CORRUPT')) throw error
       this.close(error)
     }
+    if (this.#heardMs - Math.max(this.#frameMs, this.#slowMs) < PEER_SLOW_FRAME_MS) return
+    this.#slowMs = this.#heardMs
+    if (this.#closed === null) this.#owner.onSlowFrame?.()
   }
 
   // Combines all writes of one callback into one system call. The consensus loop already batches its work before it

@@ -6,7 +6,15 @@ import {
   REFUSAL_LOG_MS,
 } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { Membership, NodeId, PeerHandler, PeerIdentity, PeerNote, Proof } from '../ports.ts'
+import type {
+  Membership,
+  Message,
+  NodeId,
+  PeerHandler,
+  PeerIdentity,
+  PeerNote,
+  Proof,
+} from '../ports.ts'
 import { malformed } from './bytes.ts'
 import { serveCalls } from './call-server.ts'
 import { unreachable, type Connection, type ConnectionOwner } from './connection.ts'
@@ -35,6 +43,8 @@ export type InboundOptions = {
 
 /** Calls that a node without a cluster may send to a member. */
 const OPEN_CALLS: readonly string[] = ['hello', 'join']
+
+const LEADER_MESSAGES: readonly Message['type'][] = ['app', 'heartbeat', 'read-index-resp']
 
 /** Incoming connections: decides which ones are accepted, and passes their frames on. */
 export class Inbound {
@@ -194,9 +204,22 @@ export class Inbound {
     // Messages left in the old connection must not arrive after those of the new one.
     old?.connection.close(unreachable(connection.remote, 'the peer opened a new connection'))
     this.#options.onLink(from)
+    const { handler, self } = this.#options
+    /** The term of the peer's latest message, if only a leader sends such messages. */
+    let leadsTerm: number | null = null
     return {
       onHeard: () => this.#options.onHeard(from.id),
-      onFrame: (frame) => this.#onFrame(from.id, frame),
+      onFrame: (frame) => {
+        if (frame.type === FRAME.note) return handler.onNote(from.id, decodeNote(frame.payload))
+        const message = messageOf(frame)
+        // The message was meant for the previous node at this address.
+        if (message.to !== self().id) return
+        leadsTerm = LEADER_MESSAGES.includes(message.type) ? message.term : null
+        handler.onMessage(message)
+      },
+      onSlowFrame() {
+        if (leadsTerm !== null) handler.onSlowFrame(from.id, leadsTerm)
+      },
       onClose: (reason) => {
         if (this.#links.get(from.id)?.connection !== connection) return
         this.#links.delete(from.id)
@@ -208,13 +231,12 @@ export class Inbound {
       },
     }
   }
+}
 
-  #onFrame(from: NodeId, { type, payload }: Frame): void {
-    if (type === FRAME.note) return this.#options.handler.onNote(from, decodeNote(payload))
-    if (type !== FRAME.message) throw malformed(`frame ${type} among messages`)
-    const message = decodeMessage(payload)
-    if (message.type === 'snap') throw malformed('a snapshot among messages')
-    // Otherwise the message was meant for the previous node at this address.
-    if (message.to === this.#options.self().id) this.#options.handler.onMessage(message)
-  }
+/** Decodes a frame of a connection for messages. Throws FRAME_CORRUPT. */
+function messageOf({ type, payload }: Frame): Message {
+  if (type !== FRAME.message) throw malformed(`frame ${type} among messages`)
+  const message = decodeMessage(payload)
+  if (message.type === 'snap') throw malformed('a snapshot among messages')
+  return message
 }

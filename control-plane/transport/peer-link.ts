@@ -8,11 +8,14 @@ import {
 import type { Logger } from '../../shared/logger.ts'
 import type { Random } from '../../shared/random.ts'
 import type { NodeAddress } from '../ports.ts'
+import type { MessageOf } from '../raft/messages.ts'
 import type { Connection } from './connection.ts'
 import type { Adopt } from './greeting.ts'
 
 /** A connection that lasted this long counts as good: the next attempt follows immediately. */
 const LASTED_MS = 250
+/** With more queued bytes than this, a link counts as congested. */
+const CONGESTED_BYTES = 256 * 1024
 
 export type PeerLinkOptions = {
   /** Opens a connection for messages; see `dial`. */
@@ -51,6 +54,8 @@ export class PeerLink {
   /** When the last good connection broke, or the first attempt failed. */
   #lostMs = 0
   #isWarned = false
+  #lastAppend: { readonly term: number; readonly after: number; readonly count: number } | null =
+    null
 
   constructor(address: NodeAddress, options: PeerLinkOptions) {
     this.address = address
@@ -66,6 +71,18 @@ export class PeerLink {
   /** Number of consecutive failed attempts. */
   get failures(): number {
     return this.#failures
+  }
+
+  /**
+   * Whether the previous append had the same entries, and the link is still congested. A leader repeats a probe after
+   * each heartbeat, and one entry may have 16 MiB. Call it for every append, and send those that are no repeats.
+   */
+  isRepeat({ term, prev, entries }: MessageOf<'app'>): boolean {
+    const last = this.#lastAppend
+    const count = entries.length
+    this.#lastAppend = { term, after: prev.index, count }
+    const isSame = last?.term === term && last.after === prev.index && last.count === count
+    return isSame && (this.#connection?.queuedBytes ?? this.#queueBytes) > CONGESTED_BYTES
   }
 
   /** Sends a frame in order. Returns false if the frame was dropped. */

@@ -148,6 +148,7 @@ export class TcpTransport implements Transport {
   #sendNow(message: Message): boolean {
     const link = this.#linkTo(message.to)
     if (link === undefined) return false
+    if (message.type === 'app' && link.isRepeat(message)) return true
     const frame = encodeMessage(message, FRAME_HEAD_BYTES)
     sealFrame(FRAME.message, frame)
     return link.send(frame)

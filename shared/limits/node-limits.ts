@@ -97,6 +97,8 @@ export const PEER_STRANGER_BYTES_MAX = 256 * KIB
 export const PEER_CONNECTIONS_MAX = 256
 /** How often each side of a link sends something, at least. A link that is silent for PEER_SILENT_MS_MAX is dead. */
 export const PEER_PING_MS = 1_000
+/** While one frame of a leader takes longer than this to arrive, each such period counts as a heartbeat. */
+export const PEER_SLOW_FRAME_MS = 50
 /** How long a new commit index waits for entries to travel with. */
 export const COMMIT_NEWS_HELD_MS = 2
 /** After a forwarded write, the commit index does not wait for this long. */

@@ -23,13 +23,21 @@ type Settled = { readonly atMs: number; readonly usedBytes: number; readonly res
  *
  * `againMs` is the least time between two collections (Infinity: collect once). Load right after a collection has to
  * allocate everything anew. If load comes and goes, wait for `restMs` without any.
+ *
+ * A heap that has grown may hold garbage or live objects. Only a collection tells, and it may take a second.
+ * `onLongPause` is called before such a collection.
  */
-export function settleHeap(againMs = SETTLE_AGAIN_MS, restMs = 0): void {
+export function settleHeap(
+  againMs = SETTLE_AGAIN_MS,
+  restMs = 0,
+  onLongPause = (): void => {},
+): void {
   let utilization = performance.eventLoopUtilization()
   let lookedMs = performance.now()
   let busyMs = lookedMs
   let settled: Settled | null = null
   const settle = async (): Promise<void> => {
+    if (heapNow().usedBytes > SETTLE_HEAP_BYTES_MAX) onLongPause()
     const collected = collectGarbage()
     if (collected === null) return
     await collected

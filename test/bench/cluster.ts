@@ -4,7 +4,7 @@
 // etcd is also called over gRPC, its native protocol. Both sides write the log to disk before they respond. They share
 // the cores of the machine, so each rate comes with the processor time per call.
 // Other figures: the time from killing the leader to the next acknowledged write, the cost of one change for 1,000
-// watchers, and memory after 100 and after 10,000 revisions.
+// watchers, memory after 100 and after 10,000 revisions, writes of 20,000 Apis, and the cost of a thread for Raft.
 // Each side warms up for BENCH_WARM_MS. BENCH_ROUNDS, BENCH_ROUND_MS and BENCH_ONLY (prefix of a figure) make the run
 // shorter.
 import { Fleet } from '../processes/processes.ts'
@@ -12,7 +12,9 @@ import { compare } from './cluster/compare.ts'
 import { Etcd, etcdVersion } from './cluster/etcd.ts'
 import { measureFailover } from './cluster/failover.ts'
 import { measureFanOut } from './cluster/fan-out.ts'
+import { measureLargeWrites } from './cluster/large-writes.ts'
 import { measureMemory } from './cluster/memory.ts'
+import { measureRaftThread } from './cluster/raft-thread.ts'
 import { printFigure } from './figures.ts'
 
 /** Prefixes of the figures that are compared with etcd. */
@@ -34,6 +36,8 @@ export async function run(): Promise<void> {
   if ('resident memory'.startsWith(only)) await withFleet(measureMemory)
   if ('fan-out'.startsWith(only)) await withFleet(measureFanOut)
   if ('failover'.startsWith(only)) await withFleet(measureFailover)
+  if ('large writes'.startsWith(only)) await withFleet(measureLargeWrites)
+  if ('raft thread'.startsWith(only)) await measureRaftThread(pace)
 }
 
 async function withFleet(work: (fleet: Fleet) => Promise<void>): Promise<void> {

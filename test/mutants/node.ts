@@ -111,6 +111,22 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     suites: ['test/control-plane/node/proposals.test.ts'],
   },
   {
+    name: 'void-plan-proposed',
+    fatal: 'a large write is committed that was checked without a write of another leader',
+    file: 'control-plane/node/proposals.ts',
+    text: ` && planner.epoch === epoch) return prepared`,
+    replacement: ` && planner.epoch >= epoch) return prepared`,
+    suites: ['test/control-plane/node/large-writes.test.ts'],
+  },
+  {
+    name: 'heartbeats-counted-in-turns',
+    fatal: 'a leader loses its office after three slow turns of its event loop',
+    file: 'control-plane/node/ticker.ts',
+    text: `(isLate || isSlowed) &&`,
+    replacement: `isSlowed &&`,
+    suites: ['test/simulation/busy-leaders.test.ts'],
+  },
+  {
     name: 'everybody-watches-as-a-gateway',
     fatal:
       'whoever may watch is sent every secret in its sealed form, and is waited for like a gateway',

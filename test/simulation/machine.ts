@@ -233,6 +233,7 @@ export class Machine {
         network,
         handler: {
           onMessage: (message) => running.peers.onMessage(message),
+          onSlowFrame: (from, term) => running.peers.onSlowFrame(from, term),
           onNote: (from, note) => running.peers.onNote(from, note),
           onCall: (from, call) => running.peers.onCall(from, call),
           onSnapshot: (message, chunks) => running.peers.onSnapshot(message, chunks),

@@ -49,8 +49,10 @@ function readExplainQuery(query: Query, atMs: number): Decide {
   // Connections have no method and no headers.
   query.text('method')
   query.all('header', EXPLAIN_HEADERS_MAX)
-  return (state, sees) =>
-    shownStreams(state.explainStream(question), (stream) => sees('Stream', stream))
+  return async (state, sees) =>
+    shownStreams(await runInSlices(state.explainStream(question)), (stream) =>
+      sees('Stream', stream),
+    )
 }
 
 /**

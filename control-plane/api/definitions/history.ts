@@ -150,9 +150,9 @@ function historyItem(record: HistoryRecord, sees: Sees): readonly object[] {
   return [item]
 }
 
-async function configAt(api: ApiContext, revision: number): Promise<Definition[]> {
+async function configAt(api: ApiContext, revision: number): Promise<Iterable<Definition>> {
   const { state } = api.plane
-  return revision === state.revision ? [...state.view()] : state.configAt(revision)
+  return revision === state.revision ? state.view() : state.configAt(revision)
 }
 
 type Difference = {

@@ -18,6 +18,9 @@ type PlanWrite = (
   request: ApiRequest,
 ) => WritePlan | Promise<WritePlan>
 
+/** Parsing a larger body may cause a long garbage collection. */
+const LARGE_BODY_BYTES = 1024 * 1024
+
 /** Client headers that are forwarded to the leader. */
 const FORWARDED_HEADERS = [
   'content-type',
@@ -48,6 +51,7 @@ export async function runWrite(
     // Runs in parallel with the write. The call waits for all gateways that were connected when it started.
     const asked =
       waitMs === null ? null : api.gateways.refresh(Math.min(waitMs, GATEWAYS_ASK_MS_MAX))
+    const parse = async () => plan(api, await parseBody(bytes, syntax), request)
     const written = await carryOutWrite(api, {
       method: methodOf(request),
       target: forwardedTarget(request, options),
@@ -56,7 +60,7 @@ export async function runWrite(
       isForwarded: isForwarded(request),
       caller: api.authenticator.admitted(request).caller,
       options,
-      plan: async () => plan(api, await parseBody(bytes, syntax), request),
+      plan: () => (bytes.length > LARGE_BODY_BYTES ? api.plane.whileBusy(parse) : parse()),
     })
     return { answer: written, everyGateway: asked }
   })

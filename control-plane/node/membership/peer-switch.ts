@@ -24,6 +24,10 @@ export class PeerSwitch implements PeerHandler {
     this.#node?.onMessage(message)
   }
 
+  onSlowFrame(from: NodeId, term: number): void {
+    this.#node?.onSlowFrame(from, term)
+  }
+
   onNote(from: NodeId, note: PeerNote): void {
     this.#node?.onNote(from, note)
   }

@@ -1,4 +1,5 @@
 import type { Definition } from '../../../shared/definitions/kinds.ts'
+import { nextTurn, type Clock } from '../../clock.ts'
 import type { HistoryRecord } from '../../ports.ts'
 import type { Disk } from '../disk.ts'
 import {
@@ -13,16 +14,21 @@ import { SECTION, sectionRange } from '../keys.ts'
 import type { RevisionAge } from './retention.ts'
 import type { StateStore } from '../state-store.ts'
 
-type Config = { readonly revision: number; list(): readonly Definition[] }
+type Config = { readonly revision: number; view(): Iterable<Definition> }
+
+/** Definitions parsed between two turns of the event loop, which takes some milliseconds. */
+const DEFINITIONS_AT_ONCE = 1_000
 
 /** Reads the history of revisions from disk. Each read waits for all earlier writes. */
 export class HistoryReader {
   readonly #disk: Disk
   readonly #state: StateStore
+  readonly #clock: Pick<Clock, 'defer'>
 
-  constructor(disk: Disk, state: StateStore) {
+  constructor(disk: Disk, state: StateStore, clock: Pick<Clock, 'defer'>) {
     this.#disk = disk
     this.#state = state
+    this.#clock = clock
   }
 
   /** Revisions after < revision ≤ upTo, ascending. Rejects with REVISION_COMPACTED. */
@@ -40,11 +46,14 @@ export class HistoryReader {
   }
 
   /**
-   * All definitions at a revision, ordered by kind and name. `current` is the current state. It is read synchronously,
+   * All definitions at a revision, ordered by kind and name. `current` is the current state. Its view is taken at once,
    * and the disk must catch up with it first. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND.
    */
   async configAt(revision: number, current: Config): Promise<Definition[]> {
-    const now = { revision: current.revision, definitions: current.list() }
+    const now = { revision: current.revision, definitions: [] as Definition[] }
+    for (const definition of current.view()) {
+      if (now.definitions.push(definition) % DEFINITIONS_AT_ONCE === 0) await nextTurn(this.#clock)
+    }
     await this.#state.written(now.revision)
     return this.#inHistory((place) => readConfigAt(place, revision, now))
   }

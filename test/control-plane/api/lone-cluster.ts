@@ -177,6 +177,10 @@ export class LoneNode implements ControlPlane {
     return { ...predicted, unchanged }
   }
 
+  whileBusy<T>(work: () => Promise<T>): Promise<T> {
+    return work()
+  }
+
   rememberFleet(memory: FleetMemory | null): boolean {
     for (const { replica } of this.#cluster.nodes) replica.applyFleet(memory)
     return this.isLeader

@@ -127,7 +127,8 @@ export class LoneState implements StateReader {
     return explainInSteps(this.#replica().table, request)
   }
 
-  explainStream(question: StreamView): StreamExplanation {
+  *explainStream(question: StreamView): Generator<undefined, StreamExplanation> {
+    yield
     return explainStream(this.#replica().table, question)
   }
 

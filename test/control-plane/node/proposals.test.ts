@@ -41,6 +41,7 @@ function setUp(): {
       if (leadership.refusal !== null) throw leadership.refusal
     },
     wake: () => {},
+    whileBusy: (work) => work(),
     gate: () => ({
       admits: (level) => level <= members.level,
       assertAdmitted: () => {},

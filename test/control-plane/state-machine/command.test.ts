@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import {
   decodeCommand,
   encodeCommand,
-  operationsText,
+  operationText,
 } from '../../../control-plane/state-machine/command.ts'
 import type { WriteCommand } from '../../../control-plane/ports.ts'
 import { levelOfCommand } from '../../../control-plane/state-machine/feature-level.ts'
@@ -88,7 +88,7 @@ test('a command of an earlier version can be read', () => {
 test('the fingerprint of a request depends on the JSON of its operations', () => {
   const asked = { ...put(api('pets')), ifChanged: true } as const
   const operations = [asked, put(structuredClone(api('odd')), 4), del('Api', 'old')]
-  expect(operationsText(operations)).toBe(JSON.stringify(operations))
+  expect(`[${operations.map(operationText).join()}]`).toBe(JSON.stringify(operations))
 })
 
 test('text in a command is never mistaken for the structure around it', () => {

@@ -341,6 +341,28 @@ test('a definition that changes again before it is compiled is compiled once', (
   expect(follower.table.routeCount).toBe(2)
 })
 
+test('the fingerprint of a long request is the hash of its JSON too', () => {
+  const definitions = Array.from({ length: 2_000 }, (_, at) => api(`a-${at}`))
+  const operations = definitions.map((each) => put(each))
+  for (const action of [
+    { type: 'replace', definitions },
+    { type: 'operations', operations },
+  ] as const) {
+    const asked = request(action, { message: 'why' })
+    const text = JSON.stringify({ action, ifConfigRevision: null, message: 'why' })
+    expect(fingerprintOf(asked)).toBe(hash('sha256', text, 'hex'))
+  }
+})
+
+test('a replacement deletes applied and pending definitions in the order of their names', () => {
+  settle(propose(ops(...['b', 'd', 'f', 'g'].map((name) => put(api(name))))))
+  propose(
+    ops(...['i', 'a', 'h', 'c'].map((name) => put(api(name))), put(api('d')), del('Api', 'f')),
+  )
+  const { operations } = propose(request({ type: 'replace', definitions: [] }))
+  expect(operations).toEqual(['a', 'b', 'c', 'd', 'g', 'h', 'i'].map((name) => del('Api', name)))
+})
+
 test('the fingerprint of a write is the hash of its request as JSON', () => {
   const operations = [put(api('pets'), 3), del('Api', 'old')]
   const asked = request({ type: 'operations', operations }, { message: 'why' })

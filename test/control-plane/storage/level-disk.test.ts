@@ -2,7 +2,7 @@ import { readdirSync, statSync } from 'node:fs'
 import { rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
-import type { WriteJob } from '../../../control-plane/storage/disk.ts'
+import type { Write, WriteJob } from '../../../control-plane/storage/disk.ts'
 import { LevelDisk } from '../../../control-plane/storage/level-disk.ts'
 import { metaKey } from '../../../control-plane/storage/keys.ts'
 import { syncIfThere } from '../../../control-plane/storage/log/wal-sync.ts'
@@ -26,6 +26,28 @@ test('writes happen in the order of their calls, and each batch is built when it
   ])
   expect(order).toEqual(['make a', 'done a', 'make b', 'done b', 'make c', 'done c'])
   expect((await disk.get(metaKey('k')))?.toString()).toBe('c')
+  await disk.close()
+})
+
+test('a large batch is built in slices, and takes effect in order and at once', async () => {
+  const disk = await LevelDisk.open(await temporaryDirectory())
+  const put = (name: string): Write => ({
+    type: 'put',
+    key: metaKey(name),
+    value: Buffer.from(name),
+  })
+  const batch = Array.from({ length: 10_000 }, (_, at) => put(`k${at}`))
+  batch.push({ type: 'del', key: metaKey('k1') }, put('last'))
+  const written = disk.write({ sync: true, batch: () => batch })
+  for (let isWritten = false; !isWritten;) {
+    const snapshot = disk.snapshot()
+    isWritten = (await disk.get(metaKey('last'), snapshot)) !== null
+    expect((await disk.get(metaKey('k0'), snapshot)) !== null).toBe(isWritten)
+    await snapshot.close()
+  }
+  await written
+  expect(await disk.get(metaKey('k1'))).toBeNull()
+  expect((await disk.get(metaKey('k9999')))?.toString()).toBe('k9999')
   await disk.close()
 })
 

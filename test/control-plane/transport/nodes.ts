@@ -21,12 +21,17 @@ class Recorder implements PeerHandler {
   readonly notes: { readonly from: NodeId; readonly note: PeerNote }[] = []
   readonly unreachable: NodeId[] = []
   readonly gone: NodeId[] = []
+  readonly slowFrames: { readonly from: NodeId; readonly term: number }[] = []
   answer: (from: PeerIdentity, call: PeerNote) => Promise<unknown> = (_from, call) =>
     Promise.resolve(call.body)
   takeSnapshot: PeerHandler['onSnapshot'] = () => Promise.reject(new Error('not expected'))
 
   onMessage(message: Message): void {
     this.messages.push(message)
+  }
+
+  onSlowFrame(from: NodeId, term: number): void {
+    this.slowFrames.push({ from, term })
   }
 
   onNote(from: NodeId, note: PeerNote): void {

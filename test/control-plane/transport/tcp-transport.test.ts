@@ -1,4 +1,5 @@
 // Goal: peer links keep the guarantees in ports.ts on real sockets, whatever happens to bytes and peers.
+import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
 import { RaftwayError } from '../../../shared/errors.ts'
@@ -7,6 +8,7 @@ import { PEER_HELLO_BYTES_MAX, PEER_QUEUE_BYTES_MAX } from '../../../shared/limi
 import type { Message, NodeAddress } from '../../../control-plane/ports.ts'
 import { makeEntry } from '../../../control-plane/raft/entry.ts'
 import { tcpLinks } from '../../../control-plane/transport/links.ts'
+import { encodeMessage } from '../../../control-plane/transport/message-codec.ts'
 import { encodeHello, FRAME } from '../../../control-plane/transport/wire.ts'
 import { TestNodes, until, type TestNode } from './nodes.ts'
 
@@ -113,6 +115,52 @@ describe('messages', () => {
     expect(taken * size).toBeGreaterThan(PEER_QUEUE_BYTES_MAX - 2 * size)
     await until('the queue arrived', () => b.handler.messages.length === taken)
     expect(a.transport.send(append(a, b, 1))).toBe(true)
+  })
+
+  test('that repeat a large append are dropped while it is queued, and sent afterwards', async () => {
+    const [a, b] = await pair()
+    const large = append(a, b, 1, 1024 * 1024)
+    for (let i = 0; i < 5; i++) expect(a.transport.send(large)).toBe(true)
+    a.transport.send(beat(a, b, 1))
+    await until('the heartbeat arrived', () => commits(b).includes(1))
+    // The sender learns of the written bytes in a later turn than the receiver may.
+    await until('a repeat arrived', () => a.transport.send(large) && commits(b).length > 2)
+    expect(commits(b).slice(0, 3)).toEqual([-1, 1, -1])
+  })
+})
+
+describe('a frame that arrives slowly', () => {
+  /** Connects as node 1, sends `first`, and starts a long frame. Returns the receiver and a function that sends a byte. */
+  async function begin(first: Message): Promise<[TestNode, () => boolean]> {
+    const b = await nodes.open(2)
+    const socket = connect({ port: b.transport.port, host: '127.0.0.1', noDelay: true })
+    socket.on('error', () => {}).resume()
+    socket.write(encodeHello({ ...b.address, id: 1, name: 'n1', peer: '127.0.0.1:1' }, 'messages'))
+    await once(socket, 'data')
+    socket.write(encodeFrame(FRAME.message, encodeMessage(first)))
+    socket.write(encodeFrame(FRAME.message, Buffer.alloc(1024 * 1024)).subarray(0, 100))
+    await until('the first message arrived', () => b.handler.messages.length === 1)
+    const drip = (): true => {
+      socket.write('x')
+      return true
+    }
+    return [b, drip]
+  }
+  const route = { from: 1, to: 2, term: 7, context: '' }
+
+  test('from a leader is reported with its term, again and again', async () => {
+    const [b, drip] = await begin({ type: 'heartbeat', ...route, commit: 3 })
+    await until('two reports', () => drip() && b.handler.slowFrames.length >= 2)
+    expect(b.handler.slowFrames[1]).toEqual({ from: 1, term: 7 })
+    expect(b.handler.messages).toHaveLength(1)
+  })
+
+  test('from a follower is not reported', async () => {
+    const [b, drip] = await begin({ type: 'heartbeat-resp', ...route })
+    // A leader's frame that began later shows when the reports would have come.
+    const [other, dripOther] = await begin({ type: 'heartbeat', ...route, commit: 3 })
+    await until('two reports', () => drip() && dripOther() && other.handler.slowFrames.length >= 2)
+    expect(b.handler.slowFrames).toEqual([])
   })
 })
 

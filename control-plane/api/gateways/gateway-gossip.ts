@@ -5,6 +5,8 @@ import type { ControlPlane, GatewayNews, GatewayStatus } from '../../ports.ts'
 /** The time between two notes grows with the number of gateways, in milliseconds for each. */
 const LIST_MS_EACH = 1 / 10
 const NEWS_MS_EACH = 1 / 100
+/** How long a report without any change may wait for a note. Nobody waits for it. */
+const UNCHANGED_MS = 1_000
 
 /** The gateways that a node tells the others about, and where it puts what they tell. */
 export type GossipSource = {
@@ -48,7 +50,9 @@ export class GatewayGossip {
   constructor(source: GossipSource) {
     this.#source = source
     const { gateways } = source.plane
+    const timer = setInterval(() => this.#progressed.size > 0 && this.#sendSoon(), UNCHANGED_MS)
     this.#stops = [
+      () => clearInterval(timer),
       gateways.onGateways((node, list) => this.#onList(node, list)),
       gateways.onNews((node, news) => this.#onNews(node, news)),
     ]
@@ -62,9 +66,10 @@ export class GatewayGossip {
   }
 
   /** This gateway has reported, and only its progress may have changed. */
-  progressed(name: string, progress: Progress): void {
-    if (!this.#changed.has(name)) this.#progressed.set(name, progress)
-    this.#sendSoon()
+  progressed(name: string, before: Progress, progress: Progress): void {
+    if (this.#changed.has(name)) return
+    this.#progressed.set(name, progress)
+    if (!isSameProgress(before, progress)) this.#sendSoon()
   }
 
   /** Sends the whole list now. */
@@ -144,13 +149,16 @@ export class GatewayGossip {
   /** Groups neighbours with the same progress. After a change, nearly all gateways have the same. */
   #progress(): GatewayNews['progressed'] {
     const groups: { readonly progress: Progress; readonly names: string[] }[] = []
-    for (const [name, { revision, hash, routes }] of this.#progressed) {
+    for (const [name, progress] of this.#progressed) {
       const last = groups.at(-1)
-      const { progress } = last ?? {}
-      if (progress?.revision === revision && progress.hash === hash && progress.routes === routes)
-        last?.names.push(name)
+      const { revision, hash, routes } = progress
+      if (last !== undefined && isSameProgress(last.progress, progress)) last.names.push(name)
       else groups.push({ progress: { revision, hash, routes }, names: [name] })
     }
     return groups
   }
+}
+
+function isSameProgress(a: Progress, b: Progress): boolean {
+  return a.revision === b.revision && a.hash === b.hash && a.routes === b.routes
 }

@@ -174,10 +174,11 @@ export class GatewayRegistry {
       this.#resync(gateway, fields)
     }
     const now = performance.now()
-    const isProgress = isConnected(gateway, now) && isSameButProgress(gateway.report, report)
+    const before = isConnected(gateway, now) ? gateway.report : null
     gateway.report = report
     gateway.heardAt = now
-    if (isProgress) this.#gossip.progressed(name, report)
+    if (before !== null && isSameButProgress(before, report))
+      this.#gossip.progressed(name, before, report)
     else this.#gossip.changed(name)
     this.#tell(name)
   }

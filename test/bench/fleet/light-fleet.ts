@@ -10,6 +10,7 @@ const TICK_MS = 10
 /** Scenes give up after this time. */
 export const PATIENCE_MS = 120_000
 
+/** Starts the gateways, lets them report regularly, and notes when they apply each revision. */
 export class LightFleet {
   readonly gateways: LightGateway[] = []
   readonly shared: Surroundings

@@ -21,6 +21,14 @@ const REST_OF_REPORT =
   '"version":"0.0.0","workers":2,"source":"control-plane","status":"serving","http":"0.0.0.0:8080",' +
   '"failing":[],"quarantined":[]'
 
+/**
+ * TLS handshakes in progress. Each takes this one thread 3 ms. With 5,000 at once, all would run into the gateway's
+ * timeout without any fault of the nodes.
+ */
+const HANDSHAKES_MAX = 300
+let handshakes = 0
+const waitingToDial = new Set<LightGateway>()
+
 type Call = (typeof CALLS)[number]
 
 /** What all gateways of a run share. */
@@ -36,6 +44,7 @@ export type Surroundings = {
   readonly tally: Record<'changes' | 'misordered' | 'sums' | 'totals' | 'refused', number>
 }
 
+/** One gateway. `connect` starts it, and it reconnects by itself until `stop`. */
 export class LightGateway {
   readonly name: string
   /** Null: it has no config. */
@@ -67,6 +76,11 @@ export class LightGateway {
   }
 
   connect(): void {
+    if (this.#context === null || handshakes < HANDSHAKES_MAX) this.#dial()
+    else waitingToDial.add(this)
+  }
+
+  #dial(): void {
     const address = { port: this.#ports[this.#at % 3] ?? 0, context: this.#context }
     const onHead = (head: string): void => this.#opened(head, address)
     const socket = dial(
@@ -75,9 +89,17 @@ export class LightGateway {
     )
     this.#socket = socket
     this.#timer = setTimeout(() => socket.destroy(), WATCH_CONNECT_MS_MAX)
-    socket.once(this.#context === null ? 'connect' : 'secureConnect', () => {
-      clearTimeout(this.#timer)
-    })
+    let isDialling = true
+    handshakes++
+    const dialled = (): void => {
+      if (!isDialling) return
+      isDialling = false
+      handshakes--
+      if (this.#socket === socket) clearTimeout(this.#timer)
+      const [next] = waitingToDial
+      if (next !== undefined && waitingToDial.delete(next)) next.connect()
+    }
+    socket.once(this.#context === null ? 'connect' : 'secureConnect', dialled).once('close', dialled)
     socket.once('close', () => this.#socket === socket && this.#ended())
     const from = this.revision === null ? '' : `&from=${this.revision}`
     const offer = this.#all.offersLink ? `Connection: Upgrade\r\nUpgrade: ${LINK_PROTOCOL}\r\n` : ''
@@ -194,6 +216,7 @@ export class LightGateway {
   }
 
   #disconnect(): void {
+    waitingToDial.delete(this)
     clearTimeout(this.#timer)
     this.#socket?.destroy()
     for (const poster of this.#posters?.values() ?? []) poster.close()

@@ -33,13 +33,15 @@ export const SCENES: Readonly<Record<string, (stage: Stage) => Promise<Figures>>
 
 /** Processor time of all nodes for each gateway and change: to deliver it, and to take and pass on the report. */
 async function report({ nodes, fleet }: Stage): Promise<Figures> {
-  const count = 10
+  // A small fleet needs more changes, for the compiler to warm up and to rise above the noise.
+  const count = fleet.gateways.length > 1_000 ? 10 : 25
   const change = () => paced(count, MEASURED_MS / count, () => nodes.change())
   await change()
-  const idleMs = await cpuMsDuring(nodes.all, () => pause(MEASURED_MS))
+  await change()
   const bothMs = await cpuMsDuring(nodes.all, change)
   fleet.shared.reportsChanges = false
   const deliverMs = await cpuMsDuring(nodes.all, change)
+  const idleMs = await cpuMsDuring(nodes.all, () => pause(MEASURED_MS))
   fleet.shared.reportsChanges = true
   const each = count * fleet.gateways.length
   return {

@@ -52,6 +52,17 @@ test('after a change, a node sends the revision once and the names, and no list'
   expect(reportsOf(far)).toEqual(NAMES.map(() => reportOf(2)))
 })
 
+test('regular reports without a change share one note a second', async () => {
+  let notes = 0
+  cluster.node(1).gateways.onNews(() => notes++)
+  for (const name of NAMES) {
+    near.report(name, reportOf(1))
+    await vi.advanceTimersByTimeAsync(10)
+  }
+  expect(notes).toBe(2)
+  expect(far.status('gw-150')?.lastReportMs).toBeLessThan(1_000)
+})
+
 test.each<Partial<GatewayReport>>([
   { quarantined: [{ kind: 'Api', name: 'pets', reason: 'no key' }] },
   { status: 'stopped' },

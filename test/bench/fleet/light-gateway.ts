@@ -99,7 +99,9 @@ export class LightGateway {
       const [next] = waitingToDial
       if (next !== undefined && waitingToDial.delete(next)) next.connect()
     }
-    socket.once(this.#context === null ? 'connect' : 'secureConnect', dialled).once('close', dialled)
+    socket
+      .once(this.#context === null ? 'connect' : 'secureConnect', dialled)
+      .once('close', dialled)
     socket.once('close', () => this.#socket === socket && this.#ended())
     const from = this.revision === null ? '' : `&from=${this.revision}`
     const offer = this.#all.offersLink ? `Connection: Upgrade\r\nUpgrade: ${LINK_PROTOCOL}\r\n` : ''

@@ -5,10 +5,13 @@ import { defineConfig } from 'vitest/config'
 // port, which loses what arrives between the last accept and the close: microseconds, unless somebody else has the core just then.
 /** Tests that start nodes, gateways or stores. `npm run check` leaves them out: it takes less than two minutes. */
 const SERVERS = [
+  'test/cli/{cache,client,commands,consumers,credentials,defaults,proxy,tokens,watch-errors}.test.ts',
+  'test/cli/import/**/*.test.ts',
   'test/control-plane/*.test.ts',
   'test/control-plane/{analytics,api,cluster,node,storage,tls,transport}/**/*.test.ts',
   'test/gateway/**/*.test.ts',
   'test/plugins/**/*.test.ts',
+  'test/shared/http2/fuzz/*.test.ts',
   'test/simulation/*.test.ts',
 ]
 const STORMS = 'test/simulation/storms*'

@@ -9,6 +9,7 @@ import type { Definition, DefinitionInput } from '../../../shared/definitions/ki
 import { withRevision } from '../../../shared/definitions/parse.ts'
 import { FEATURES } from '../../../shared/features.ts'
 import { compileTable } from '../../../shared/routing/table.ts'
+import { runToEnd } from '../../../shared/steps.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 
 const OPENAI = targets('https://api.openai.com')
@@ -73,7 +74,8 @@ test.each([
     const find = (kind: string): Definition => (kind === 'Secret' ? secret : stored(UPSTREAM))
     const change = { kind: 'Api', name: 'a', before: null, after: { value: stored(definition) } }
     const changes = [change] as unknown as Parameters<typeof secretRuleIssues>[0]
-    return secretRuleIssues(changes, { mayWriteSecrets: true, find }).map((issue) => issue.path)
+    const issues = runToEnd(secretRuleIssues(changes, { mayWriteSecrets: true, find }))
+    return issues.map((issue) => issue.path)
   }
   expect(pathsFor('api.openai.com')).toEqual([])
   expect(pathsFor('api.anthropic.com')).toEqual([path])

@@ -26,7 +26,15 @@ export function isSignedSession(text: string): boolean {
   return text.startsWith(MARK)
 }
 
-/** Encodes a session, signed with the cluster's forwarding secret. */
+/**
+ * Returns the secret that signs sessions in a cluster with TLS. The forwarding secret is in the database and in every
+ * backup, so the authority's seed is needed too. A new authority ends all sessions.
+ */
+export function sessionSecretWith(seed: Uint8Array, forwardingSecret: string): string {
+  return createHmac('sha256', seed).update(`raftway-session\n${forwardingSecret}`).digest('hex')
+}
+
+/** Encodes and signs a session. */
 export function signSession(session: SignedSession, secret: string): string {
   const text = Buffer.from(JSON.stringify(session)).toString('base64url')
   return `${MARK}${text}.${macOf(text, secret).toString('base64url')}`
@@ -56,7 +64,7 @@ export function isEnded(
   )
 }
 
-/** The first line separates these signatures from those of forwarded callers, which use the same secret. */
+/** The first line separates these signatures from those of forwarded callers, which use the same secret without TLS. */
 function macOf(text: string, secret: string): Buffer {
   return createHmac('sha256', secret).update(`raftway-session\n${text}`).digest()
 }

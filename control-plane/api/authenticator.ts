@@ -12,7 +12,7 @@ import {
 } from '../access/caller.ts'
 import { claimOf } from '../access/gateway-names.ts'
 import { missingRight, type Need } from '../access/rights.ts'
-import { isEnded, isSignedSession, readSignedSession } from '../access/signed-session.ts'
+import { isEnded, isSignedSession, readSignedSession, sessionSecretWith } from '../access/signed-session.ts'
 import {
   revocationSpecOf,
   stillHolds,
@@ -38,6 +38,10 @@ export type AccessOptions = PageGuardOptions & {
   readonly peerOf: (request: RequestHead) => Peer | null
   /** Nodes use client certificates. Then only a certificate proves that a call comes from a node. */
   readonly isMutual?: boolean
+  /** With TLS: returns the authority's seed, or null while this node lacks it. */
+  readonly seedOf?: () => Uint8Array | null
+  /** Whether people log in by OpenID. Otherwise no signed session counts. */
+  readonly hasOpenId?: boolean
   /** Records that a gateway with this name uses the caller's token. Resolves when this node has applied it. */
   readonly enrolBearer?: (caller: Caller, gateway: string) => Promise<void>
 }
@@ -153,6 +157,16 @@ export class Authenticator {
   /** Admits the holder of a token, like a call with this token. Throws like `admit`. */
   admitToken(request: RequestHead, token: string): Admitted | Promise<Admitted> {
     return this.#byToken(request, { right: 'discover' }, token)
+  }
+
+  /** The secret that signs sessions of the console. Null without a login by OpenID, and until this node has it. */
+  sessionSecret(): string | null {
+    const { hasOpenId, seedOf } = this.#options
+    const secret = this.#plane.state.access?.forwardingSecret
+    if (hasOpenId !== true || secret === undefined) return null
+    if (seedOf === undefined) return secret
+    const seed = seedOf()
+    return seed === null ? null : sessionSecretWith(seed, secret)
   }
 
   /** The caller of an admitted call. */
@@ -276,14 +290,14 @@ export class Authenticator {
 
   /** Admits somebody who has logged in by OpenID. */
   #bySession(request: RequestHead, text: string): Admitted {
-    const secret = this.#plane.state.access?.forwardingSecret ?? ''
+    const secret = this.sessionSecret()
     const holder = () => {
-      const session = readSignedSession(text, secret, this.#clock.now())
+      const session = secret === null ? null : readSignedSession(text, secret, this.#clock.now())
       const isOver = session === null || isEnded(session, this.#plane.state.view('Revocation'))
       return isOver ? null : session
     }
     const session = holder()
-    if (secret === '' || session === null)
+    if (session === null)
       throw new RaftwayError('UNAUTHENTICATED', 'The session has ended. Sign in again.')
     const { name, role } = session
     // Older nodes know no other way for somebody who is no node.

@@ -293,10 +293,13 @@ function createAuthenticator(
     readonly certificates: ClientCertificates | null
   },
 ): Authenticator {
-  const access = { ...OPEN_ACCESS, enrolBearer, ...options.access }
+  const hasOpenId = (options.openId ?? null) !== null
+  const access = { ...OPEN_ACCESS, enrolBearer, hasOpenId, ...options.access }
   if (certificates === null) return new Authenticator(options.plane, options.clock, access)
   const peerOf: AccessOptions['peerOf'] = (request) => certificates.peerOf(request)
-  return new Authenticator(options.plane, options.clock, { ...access, isMutual: true, peerOf })
+  const seedOf = () => options.tls?.credentials.seed ?? null
+  const mutual = { ...access, isMutual: true, peerOf, seedOf }
+  return new Authenticator(options.plane, options.clock, mutual)
 }
 
 function listenerFor(tls: ApiTls | null, options: HttpOptions): Server {

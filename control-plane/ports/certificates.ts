@@ -5,6 +5,8 @@ import type { CertificateIdentity } from '../../shared/callers/certificate.ts'
 export type NodeCredentials = PairSource & {
   /** Certificate of the authority that issued this one, and those of all nodes and gateways of the cluster. */
   readonly authority: X509Certificate
+  /** The secret of the authority; null until a member hands it over. */
+  readonly seed: Uint8Array | null
 }
 
 /** A certificate and its key in PEM. They may be replaced while they are in use. */

@@ -43,7 +43,7 @@ async function finish(api: ApiContext, request: Request, response: Response): Pr
     if (login === null)
       throw new RaftwayError('LOGIN_FAILED', 'The login took too long. Sign in again.')
     const { name, role } = await client.finish(login, parametersOf(request.url))
-    const secret = api.plane.state.access?.forwardingSecret ?? null
+    const secret = api.authenticator.sessionSecret()
     if (secret === null) throw new RaftwayError('NOT_FORMED', 'The cluster is not formed yet.')
     const untilMs = api.clock.now() + SESSION_MS
     const { revision } = api.plane.state

@@ -14,6 +14,7 @@ import { secretFor } from './secrets-of-sink.ts'
 import { RecordsRefused, type SinkPlace, type SinkRecord } from './sink.ts'
 
 const PORT = 5432
+const NO_PASSWORD = 'the server asks for a password: name a Secret in `password`'
 
 const TYPES: Readonly<Record<FieldKind, string>> = {
   time: 'timestamptz NOT NULL',
@@ -72,27 +73,31 @@ async function connect(
   const host = hostname.replace(/^\[(.*)\]$/, '$1')
   const place = { host, port: Number(port || PORT) }
   const scheme = tls === false ? 'http' : 'https'
+  const text = password === undefined ? null : secretFor(secrets, password, `${scheme}://${hostname}:${place.port}`)
+  const socket = new Socket()
   const client = new Client({
     ...place,
     user: decodeURIComponent(username),
     database: decodeURIComponent(pathname.slice(1)),
-    ...(password === undefined
-      ? {}
-      : { password: secretFor(secrets, password, `${scheme}://${hostname}:${place.port}`) }),
+    // A function keeps the library from sending PGPASSWORD or ~/.pgpass of the gateway to a server that a definition names.
+    password: () => text ?? Promise.reject(new Error(NO_PASSWORD)),
     ssl: tls === false ? false : { ...tlsSourceOf(host, tls).get() },
     application_name: `raftway ${gateway}`,
     connectionTimeoutMillis: SINK_CONNECT_MS_MAX,
     query_timeout: SINK_RESPONSE_MS_MAX,
     statement_timeout: SINK_RESPONSE_MS_MAX,
     stream: () => {
-      const socket = new Socket()
       process.nextTick(() => guardSocket(socket, guard, place))
       return socket
     },
   })
   // Also when the server ends the connection between two batches.
   client.on('error', onEnd)
-  await client.connect()
+  await client.connect().catch((error: unknown) => {
+    // The server may still be waiting for a password.
+    socket.destroy()
+    throw error
+  })
   return client
 }
 

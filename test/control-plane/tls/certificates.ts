@@ -47,6 +47,7 @@ export async function aPair(
 
 /** Credentials whose key pair a test can replace. */
 export class TestCredentials implements NodeCredentials {
+  readonly seed = null
   readonly authority
   pair: { readonly key: string; readonly cert: string }
   readonly #listeners = new Set<() => void>()

@@ -3,6 +3,7 @@ import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypt
 import { cp, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
+import type { ServerOptions } from '../../../control-plane/options.ts'
 import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { openPinnedCalls } from '../../../control-plane/transport/call-client.ts'
@@ -14,9 +15,9 @@ export type Pair = { readonly key: string; readonly cert: string }
 /** A cluster of one that requires tokens, and the token of its first admin. */
 export type Lone = { readonly node: SecureServer; readonly admin: string; readonly ca: string }
 
-export async function lone(nodes: SecureNodes): Promise<Lone> {
+export async function lone(nodes: SecureNodes, options: Partial<ServerOptions> = {}): Promise<Lone> {
   const told = Promise.withResolvers<string>()
-  const node = await nodes.start('n1', { auth: 'on', announceToken: told.resolve })
+  const node = await nodes.start('n1', { auth: 'on', announceToken: told.resolve, ...options })
   await node.server.formed
   const ca = await readFile(join(node.dataDir, 'tls/authority.crt'), 'utf8')
   const admin = await told.promise
@@ -84,7 +85,7 @@ export async function secretIn(nodes: SecureNodes, dataDir: string): Promise<str
 export async function two(
   nodes: SecureNodes,
   cluster: Lone,
-  dataDir?: string,
+  options: Partial<ServerOptions> = {},
 ): Promise<{ readonly second: SecureServer; readonly token: string }> {
   const { node } = cluster
   const token = await joinToken(cluster)
@@ -93,7 +94,7 @@ export async function two(
     auth: 'on',
     joinToken: token,
     join,
-    ...(dataDir === undefined ? {} : { dataDir }),
+    ...options,
   })
   await second.server.formed
   await until('n2 votes', async () => (await membersOf(cluster)).includes('n2 voter'))

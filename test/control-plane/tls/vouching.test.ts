@@ -109,7 +109,7 @@ describe('a certificate whose holder never joined', () => {
     await mkdir(join(dataDir, 'tls'))
     const key = privateKey.export({ type: 'pkcs8', format: 'pem' })
     await writeFile(join(dataDir, 'tls/node.pem'), key)
-    const { second } = await two(nodes, cluster, dataDir)
+    const { second } = await two(nodes, cluster, { dataDir })
     const subject = readCertificate((await pairOf(second)).cert)?.toLegacyObject().subject
     const nodeId = Number((subject as Record<string, string> | undefined)?.['serialNumber'])
     const member = { name: 'n2', nodeId }

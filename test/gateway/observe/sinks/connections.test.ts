@@ -4,7 +4,7 @@
  */
 import type { Socket } from 'node:net'
 import { TLSSocket } from 'node:tls'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import { TargetGuard } from '../../../../shared/net/target-guard.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
@@ -119,3 +119,21 @@ test.each(TYPES)(
   },
   30_000,
 )
+
+test('postgres: a password in the environment of the gateway is sent to no server', async () => {
+  vi.stubEnv('PGPASSWORD', 'of-the-operator')
+  onTestFinished(() => void vi.unstubAllEnvs())
+  // AuthenticationCleartextPassword of the PostgreSQL protocol.
+  const askForPassword = Buffer.from([0x52, 0, 0, 0, 8, 0, 0, 0, 3])
+  let received = ''
+  const database = await startRawTarget((socket, data) => {
+    if (received === '') socket.write(askForPassword)
+    else socket.destroy()
+    received += data.toString('latin1')
+  })
+  onTestFinished(() => database.close())
+  const url = `postgres://u@${database.authority}/d`
+  const failure = await failureOf({ postgres: { url, table: 't', tls: false } }, OPEN_GUARD)
+  expect(received).not.toContain('of-the-operator')
+  expect(failure).toContain('name a Secret in `password`')
+}, 30_000)

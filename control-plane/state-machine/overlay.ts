@@ -40,6 +40,14 @@ export class Overlay {
     return this.#layers.size === 0 ? applied : merged(applied, new Map(this.#layers))
   }
 
+  /** The definitions of one kind, in no stated order. */
+  listOf(kind: Kind): readonly Definition[] {
+    const applied = this.#state.list(kind)
+    const untouched = applied.filter(({ name }) => !this.#layers.has(definitionKey(kind, name)))
+    const layers = [...this.#layers.values()].filter((layer) => layer.kind === kind)
+    return [...untouched, ...layers.flatMap(({ definition }) => definition?.value ?? [])]
+  }
+
   /** Adds the changes of `owner`. */
   put(changes: readonly StoredChange[], owner: object): void {
     for (const { kind, name, after } of changes) {

@@ -15,7 +15,7 @@ import { expandAction, type Expanded } from './expand.ts'
 import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
-import { refuseOutOfScope } from './scope-rules.ts'
+import { orphanedNameIssues, refuseOutOfScope } from './scope-rules.ts'
 import { missingSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
@@ -208,6 +208,10 @@ export class WritePlanner {
     const mayWriteSecrets = request.mayWriteSecrets === true
     const forbidden = yield* secretRuleIssues(changes, { mayWriteSecrets, scope, find })
     if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
+    if (scope !== undefined) {
+      const orphaned = orphanedNameIssues(changes, scope, (kind) => this.#overlay.listOf(kind))
+      if (orphaned.length > 0) throw forbiddenError(orphaned, expanded)
+    }
     const missing = missingSecretIssues(changes, find)
     if (missing.length > 0) throw compileError(missing, expanded)
     yield

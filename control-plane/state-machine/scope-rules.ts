@@ -1,4 +1,6 @@
 import { unreachable } from '../../shared/assert.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import type { ApiSpec } from '../../shared/definitions/api.ts'
 import type { Definition, DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
 import { isInScope, labelsText, type TokenScope } from '../../shared/definitions/token-scope.ts'
 import type { SinkSpec } from '../../shared/definitions/sinks/sink.ts'
@@ -6,7 +8,9 @@ import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
 import { REQUEST_EVENTS } from '../../shared/events.ts'
 import { ISSUES_MAX } from '../../shared/limits/limits.ts'
-import type { WriteRequest, WriteScope } from '../ports.ts'
+import { placesOfCalls } from '../../shared/routing/compile/api-calls.ts'
+import type { CompileIssue } from '../../shared/routing/types.ts'
+import type { StoredChange, WriteRequest, WriteScope } from '../ports.ts'
 import { outsideOf, readPlaces } from './served-places.ts'
 
 type Find = (kind: Kind, name: string) => Definition | undefined
@@ -52,6 +56,36 @@ export function* refuseOutOfScope(
   throw new RaftwayError('FORBIDDEN', detail, { issues: issues.slice(0, ISSUES_MAX) })
 }
 
+/**
+ * Deleted Apis that a Sink or Webhook of the caller still names. Another team could take the name, and the caller would
+ * get its records. `listOf` returns definitions from before the changes.
+ */
+export function orphanedNameIssues(
+  changes: readonly StoredChange[],
+  scope: TokenScope,
+  listOf: (kind: Kind) => readonly Definition[],
+): readonly CompileIssue[] {
+  const deleted = new Set(
+    changes.flatMap(({ kind, name, after }) => (kind === 'Api' && after === null ? [name] : [])),
+  )
+  if (deleted.size === 0) return []
+  // `refuseOutOfScope` has checked those that are written now.
+  const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
+  return [...listOf('Sink'), ...listOf('Webhook')].flatMap((each) => {
+    if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
+    const message = `is still named by ${each.kind} "${each.name}": take it out there first, or in the same call`
+    const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
+    return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
+  })
+}
+
+/** The Apis that a Sink or Webhook selects by name alone. */
+function apisNamedBy({ kind, spec }: Definition, scope: TokenScope): readonly string[] {
+  if (kind === 'Webhook') return spec.apis ?? []
+  if (kind !== 'Sink' || isInScope(scope, { labels: spec.only?.labels ?? {} })) return []
+  return spec.only?.apis ?? []
+}
+
 function subjectsOf(
   action: Exclude<WriteRequest['action'], { readonly type: 'edit' }>,
 ): readonly Subject[] {
@@ -95,6 +129,7 @@ function scopeChecker(
     if (wanted === null) return []
     return [
       ...(isInScope(scope, wanted) ? [] : [issueOfLabels(scope)]),
+      ...(wanted.kind === 'Api' ? issuesOfCalls(wanted.spec, find(kind, name), isOwnApi) : []),
       ...(wanted.kind === 'Webhook' ? issuesOfWebhook(wanted.spec, isOwnApi) : []),
       ...(wanted.kind === 'Sink' ? issuesOfSink(wanted.spec, scope, isOwnApi) : []),
       ...(places === null ? [] : outsideOf(wanted, places)),
@@ -119,6 +154,26 @@ function issueOfOthers(scope: TokenScope): Issue {
 function issueOfLabels(scope: TokenScope): Issue {
   const message = `must have the label ${labelsText(scope)}: this token may write only definitions with it`
   return { path: 'labels', message }
+}
+
+/**
+ * An internal Api often checks no caller, and may add Secrets to requests. So a team may call only its own, and those
+ * that `current` calls already.
+ */
+function issuesOfCalls(
+  spec: ApiSpec,
+  current: Definition | undefined,
+  isOwnApi: (name: string) => boolean,
+): readonly Issue[] {
+  const before = placesOfCalls(current?.kind === 'Api' ? current.spec : undefined)
+  const granted = new Set(before.map(({ api }) => api))
+  return placesOfCalls(spec).flatMap(({ path, api }) => {
+    if (granted.has(api) || isOwnApi(api)) return []
+    const message =
+      `calls the Api "${api}", which this token may not see, or which does not exist: ` +
+      'have the call added once with a token for all definitions'
+    return [{ path, message }]
+  })
 }
 
 /** A Webhook receives data about callers. So it may only cover Apis that the caller may see. */

@@ -9,8 +9,10 @@ import {
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
+import type { ApiRequest } from '../gateways/exchange.ts'
 import type { WritePlan } from './carry-out-write.ts'
 import { Envelope, isRevision } from './envelope.ts'
+import { seenBy, type Sees } from './shown.ts'
 import { manyWritten } from './transactions.ts'
 
 /** Revisions in one call. */
@@ -22,7 +24,7 @@ const REVISIONS_MAX = 1_000
  *
  * Like a rollback, it lets nobody in again: revoked keys stay revoked, and deleted Consumers stay deleted.
  */
-export async function planRevert(api: ApiContext, body: unknown): Promise<WritePlan> {
+export async function planRevert(api: ApiContext, body: unknown, request: ApiRequest): Promise<WritePlan> {
   const envelope = new Envelope(body, ['revisions', 'message'])
   const given = envelope.array('revisions', { min: 1, max: REVISIONS_MAX })
   const revisions = given.filter(isRevision).toSorted((a, b) => a - b)
@@ -32,8 +34,10 @@ export async function planRevert(api: ApiContext, body: unknown): Promise<WriteP
   // A new leader may not have applied them yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const changes = new Map<string, HistoryChange>()
+  const sees = seenBy(api, request)
   for (const revision of revisions) {
     for (const change of await changesOf(api, revision)) {
+      assertSeen(change, revision, sees)
       const key = definitionKey(change.kind, change.name)
       const { before } = changes.get(key) ?? change
       changes.set(key, { ...change, before })
@@ -52,6 +56,13 @@ async function changesOf(
   const [record] = revision > plane.state.revision ? [] : await plane.state.history(range)
   if (record !== undefined) return record.changes
   throw new RaftwayError('REVISION_NOT_FOUND', `There is no revision ${revision} to revert.`)
+}
+
+/** Throws FORBIDDEN without a name. Later checks would tell a team the names of the definitions of others. */
+function assertSeen({ before, after }: HistoryChange, revision: number, sees: Sees): void {
+  if ([before, after].every((each) => each === null || sees(each))) return
+  const detail = `Revision ${revision} changed definitions that this token may not see.`
+  throw new RaftwayError('FORBIDDEN', detail)
 }
 
 /** The guard holds while the definition is as the change left it. */

@@ -79,7 +79,7 @@ function guessApi(table: RoutingTable, name: string): string {
 }
 
 /** Lists every place where an Api calls another one. */
-function placesOfCalls(
+export function placesOfCalls(
   spec: ApiSpec | undefined,
 ): readonly { readonly path: string; readonly api: string }[] {
   if (spec === undefined) return []

@@ -1,0 +1,83 @@
+// Goal: a token for one team gets at nothing of other teams by way of internal Apis, names or reverts.
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import type { Reply } from '../../../conformance/api-client.ts'
+import { addToken, ADMIN, callAs, startSecured } from '../secured-cluster.ts'
+import type { Running } from '../start.ts'
+
+const A = { team: 'a' }
+const B = { team: 'b' }
+const upstream = { targets: [{ url: 'http://127.0.0.1:9' }] }
+const routes = [{ path: '/' }]
+const INTERNAL = { internal: true, routes, upstream }
+
+let running: Running
+const tokens = { admin: ADMIN.text, a: '' }
+
+beforeEach(async () => {
+  running = await startSecured(1)
+  tokens.a = await addToken(running.url(0), 'team-a', { role: 'editor', scope: { labels: A } })
+})
+afterEach(() => running.close())
+
+function as(who: keyof typeof tokens, line: string, json?: unknown): Promise<Reply> {
+  return callAs(tokens[who], running.url(0), line, json === undefined ? {} : { json })
+}
+
+const payroll = { upstream: { api: 'payroll' } }
+
+test.for([
+  ['spec.upstream.api', { routes, ...payroll }],
+  ['spec.routes.0.upstream.api', { routes: [{ path: '/', ...payroll }] }],
+  [
+    'spec.routes.0.split.branches.0.upstream.api',
+    { routes: [{ path: '/', split: { branches: [payroll] } }] },
+  ],
+] as const)('a team calls no internal Api of another team: %s', async ([path, spec]) => {
+  await as('admin', 'PUT /v1/apis/payroll', { labels: B, spec: INTERNAL })
+  const { body } = await as('a', 'PUT /v1/apis/shop', { labels: A, spec })
+  expect(body).toMatchObject({ code: 'FORBIDDEN', issues: [{ path }] })
+})
+
+test('a team calls its own internal Apis, and keeps a call that an admin has written', async () => {
+  const put = (who: 'a' | 'admin', name: string, spec: object) =>
+    as(who, `PUT /v1/apis/${name}`, { labels: A, spec })
+  await put('a', 'stock', INTERNAL)
+  expect((await put('a', 'shop', { routes, upstream: { api: 'stock' } })).status).toBe(201)
+  await as('admin', 'PUT /v1/apis/payroll', { labels: B, spec: INTERNAL })
+  await put('admin', 'shop', { routes, ...payroll })
+  const changed = { routes: [{ path: '/new' }], ...payroll }
+  expect((await put('a', 'shop', changed)).status).toBe(200)
+})
+
+test.for([
+  ['Sink', { http: { url: 'http://h' }, only: { apis: ['shop'] } }],
+  ['Webhook', { url: 'http://h', events: ['auth-failed'], apis: ['shop'] }],
+] as const)('a team leaves no %s waiting for the name of a deleted Api', async ([kind, spec]) => {
+  const write = (...operations: readonly object[]) =>
+    as('a', 'POST /v1/transactions', { operations })
+  const shop = { kind: 'Api', name: 'shop' }
+  const log = { kind, name: 'log' }
+  const made = await write(
+    { op: 'put', ...shop, labels: A, spec: { routes, upstream } },
+    { op: 'put', ...log, labels: A, spec },
+  )
+  expect(made.status).toBe(200)
+  const refused = await as('a', 'DELETE /v1/apis/shop')
+  expect(refused.status).toBe(403)
+  expect(refused.body.detail).toContain(`${kind} "log"`)
+  expect((await write({ op: 'delete', ...shop }, { op: 'delete', ...log })).status).toBe(200)
+})
+
+test('a team reverts its own revisions, and learns no names from those of others', async () => {
+  const spec = { routes, upstream }
+  const created = await as('admin', 'PUT /v1/apis/payroll', { labels: B, spec })
+  const deleted = await as('admin', 'DELETE /v1/apis/payroll')
+  const own = await as('a', 'PUT /v1/apis/shop', { labels: A, spec })
+  const revert = ({ body }: Reply) => as('a', 'POST /v1/revert', { revisions: [body.revision] })
+  for (const written of [created, deleted]) {
+    const { status, text } = await revert(written)
+    expect(status).toBe(403)
+    expect(text).not.toContain('payroll')
+  }
+  expect((await revert(own)).status).toBe(200)
+})

@@ -48,6 +48,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: RAFTWAY_SEAL_KEY
+              valueFrom: { secretKeyRef: { name: raftway-seal, key: key, optional: true } }
           ports:
             - name: http
               containerPort: 8080

@@ -241,6 +241,8 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            - name: RAFTWAY_SEAL_KEY
+              valueFrom: { secretKeyRef: { name: raftway-seal, key: key, optional: true } }
           ports:
             - name: http
               containerPort: 8080
@@ -344,6 +346,8 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            - name: RAFTWAY_SEAL_KEY
+              valueFrom: { secretKeyRef: { name: raftway-seal, key: key, optional: true } }
           ports:
             - { name: api, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }

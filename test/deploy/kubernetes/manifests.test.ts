@@ -43,6 +43,15 @@ test('the definitions of the sidecar are valid', () => {
   for (const text of texts) expect(parseDefinition(parse(text))).toMatchObject({ ok: true })
 })
 
+test('nodes and gateways get the same seal key, if there is one', () => {
+  const containers = (['raftway.yaml', 'gateway-daemonset.yaml'] as const)
+    .flatMap((file) => resourcesOf(file))
+    .flatMap(({ spec }) => spec?.template?.spec.containers ?? [])
+  expect(containers).toHaveLength(3)
+  const valueFrom = { secretKeyRef: { name: 'raftway-seal', key: 'key', optional: true } }
+  for (const { env } of containers) expect(env).toContainEqual({ name: 'RAFTWAY_SEAL_KEY', valueFrom })
+})
+
 test('pods get more time to stop than their gateway takes', () => {
   const gateway = resourcesOf('raftway.yaml').find(({ kind }) => kind === 'Deployment')
   const option = (name: string): number =>

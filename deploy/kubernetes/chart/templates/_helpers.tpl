@@ -26,3 +26,9 @@ seccompProfile: { type: RuntimeDefault }
 {{- end }}
 {{- join "," $urls }}
 {{- end }}
+
+{{/* The key that encrypts Secrets. Without it, nodes refuse Secrets and Certificates. */}}
+{{- define "raftway.sealKey" -}}
+- name: RAFTWAY_SEAL_KEY
+  valueFrom: { secretKeyRef: { name: {{ .Release.Name }}-seal, key: key, optional: true } }
+{{- end }}

@@ -45,6 +45,7 @@ spec:
           env:
             - name: POD_NAME
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
+            {{- include "raftway.sealKey" . | nindent 12 }}
           ports:
             - name: http
               containerPort: 8080

@@ -66,6 +66,7 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            {{- include "raftway.sealKey" . | nindent 12 }}
           ports:
             - { name: api, containerPort: 7400 }
             - { name: peer, containerPort: 7401 }

@@ -12,7 +12,12 @@ import {
 } from '../access/caller.ts'
 import { claimOf } from '../access/gateway-names.ts'
 import { missingRight, type Need } from '../access/rights.ts'
-import { isEnded, isSignedSession, readSignedSession, sessionSecretWith } from '../access/signed-session.ts'
+import {
+  isEnded,
+  isSignedSession,
+  readSignedSession,
+  sessionSecretWith,
+} from '../access/signed-session.ts'
 import {
   revocationSpecOf,
   stillHolds,

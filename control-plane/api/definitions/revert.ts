@@ -24,7 +24,11 @@ const REVISIONS_MAX = 1_000
  *
  * Like a rollback, it lets nobody in again: revoked keys stay revoked, and deleted Consumers stay deleted.
  */
-export async function planRevert(api: ApiContext, body: unknown, request: ApiRequest): Promise<WritePlan> {
+export async function planRevert(
+  api: ApiContext,
+  body: unknown,
+  request: ApiRequest,
+): Promise<WritePlan> {
   const envelope = new Envelope(body, ['revisions', 'message'])
   const given = envelope.array('revisions', { min: 1, max: REVISIONS_MAX })
   const revisions = given.filter(isRevision).toSorted((a, b) => a - b)

@@ -73,7 +73,10 @@ async function connect(
   const host = hostname.replace(/^\[(.*)\]$/, '$1')
   const place = { host, port: Number(port || PORT) }
   const scheme = tls === false ? 'http' : 'https'
-  const text = password === undefined ? null : secretFor(secrets, password, `${scheme}://${hostname}:${place.port}`)
+  const text =
+    password === undefined
+      ? null
+      : secretFor(secrets, password, `${scheme}://${hostname}:${place.port}`)
   const socket = new Socket()
   const client = new Client({
     ...place,

@@ -59,9 +59,8 @@ test('a login counts on every node, and a session that is signed with the secret
   const { second } = await two(nodes, cluster, withOpenId())
   const cookie = await logIn(cluster)
   expect(await isSignedIn(node.server.apiUrl, ca, cookie)).toBe(true)
-  await until(
-    'the second node has the authority',
-    () => isSignedIn(second.server.apiUrl, ca, cookie),
+  await until('the second node has the authority', () =>
+    isSignedIn(second.server.apiUrl, ca, cookie),
   )
   await nodes.stop(second)
   const secret = await secretIn(nodes, second.dataDir)

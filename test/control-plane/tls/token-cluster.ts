@@ -15,7 +15,10 @@ export type Pair = { readonly key: string; readonly cert: string }
 /** A cluster of one that requires tokens, and the token of its first admin. */
 export type Lone = { readonly node: SecureServer; readonly admin: string; readonly ca: string }
 
-export async function lone(nodes: SecureNodes, options: Partial<ServerOptions> = {}): Promise<Lone> {
+export async function lone(
+  nodes: SecureNodes,
+  options: Partial<ServerOptions> = {},
+): Promise<Lone> {
   const told = Promise.withResolvers<string>()
   const node = await nodes.start('n1', { auth: 'on', announceToken: told.resolve, ...options })
   await node.server.formed

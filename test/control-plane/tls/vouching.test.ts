@@ -54,7 +54,7 @@ async function peerWith({ node }: Lone, pair: Pair, clusterId: string | null): P
   const subject = certificate?.toLegacyObject().subject as Record<string, string>
   const authority = readCertificate(await readFile(join(node.dataDir, 'tls/authority.crt')))
   if (authority === null) throw new Error('a node with TLS has an authority')
-  const links = linksOf({ credentials: { authority, pair, onRenewal: () => () => {} } })
+  const links = linksOf({ credentials: { seed: null, authority, pair, onRenewal: () => () => {} } })
   const peer = await strangers.open(Number(subject['serialNumber']), { links, clusterId })
   peer.identity = { ...peer.identity, name: subject['CN'] ?? '' }
   return peer

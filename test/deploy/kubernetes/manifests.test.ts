@@ -49,7 +49,8 @@ test('nodes and gateways get the same seal key, if there is one', () => {
     .flatMap(({ spec }) => spec?.template?.spec.containers ?? [])
   expect(containers).toHaveLength(3)
   const valueFrom = { secretKeyRef: { name: 'raftway-seal', key: 'key', optional: true } }
-  for (const { env } of containers) expect(env).toContainEqual({ name: 'RAFTWAY_SEAL_KEY', valueFrom })
+  for (const { env } of containers)
+    expect(env).toContainEqual({ name: 'RAFTWAY_SEAL_KEY', valueFrom })
 })
 
 test('pods get more time to stop than their gateway takes', () => {

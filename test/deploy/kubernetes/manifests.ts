@@ -6,7 +6,11 @@ import { parseAllDocuments } from 'yaml'
 export const FOLDER = join(import.meta.dirname, '../../../deploy/kubernetes')
 export const FILES = ['raftway.yaml', 'gateway-daemonset.yaml', 'sidecar.yaml'] as const
 
-type Container = { readonly name: string; readonly args?: readonly string[]; readonly env?: readonly object[] }
+type Container = {
+  readonly name: string
+  readonly args?: readonly string[]
+  readonly env?: readonly object[]
+}
 export type Resource = {
   readonly kind: string
   readonly metadata: { readonly name: string }

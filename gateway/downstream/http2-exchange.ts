@@ -180,7 +180,10 @@ export class Http2Exchange implements Exchange, StreamHandler {
     const stream = this.#stream
     if (!stream.isClosed)
       this.#setDeadline(stream.isSent ? CLIENT_LINGER_MS : this.#connection.idleMs)
-    if (!stream.isRead) stream.resume()
+    if (stream.isRead) return
+    // The client may fill its window before it sees the response. curl 7.88 drops a response that comes with a reset.
+    this.#droppable += stream.grantedBytes
+    stream.resume()
   }
 
   switchProtocols(lines: string): ByteStream {

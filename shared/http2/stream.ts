@@ -123,6 +123,11 @@ export class Http2Stream {
     return this.#receiving === 'ended'
   }
 
+  /** Body bytes that can still reach the handler without a new WINDOW_UPDATE. */
+  get grantedBytes(): number {
+    return (this.#window?.open ?? 0) + (this.#unread?.size ?? 0)
+  }
+
   get isPaused(): boolean {
     return this.#isPaused
   }

@@ -55,7 +55,7 @@ function Traffic({ data, view }: { readonly data: Analytics; readonly view: View
         <section class="panel">
           <Chart
             {...chart}
-            label={`Requests in ${stepText(everySeconds)}. Drag to zoom in`}
+            label={`Requests per ${stepText(everySeconds)}. Drag to zoom in`}
             format={formatShort}
             series={[
               { label: 'Requests', colour: 'accent', values: counts('requests') },
@@ -66,7 +66,7 @@ function Traffic({ data, view }: { readonly data: Analytics; readonly view: View
         <section class="panel">
           <Chart
             {...chart}
-            label="Duration of 50, 95 and 99 of 100 requests"
+            label="Latency"
             format={formatMs}
             series={[
               { label: 'p50', colour: 'muted', values: times95('p50Ms') },
@@ -86,7 +86,7 @@ function Totals({ rows }: { readonly rows: readonly Row[] }) {
   const requests = sum('requests')
   return (
     <p>
-      <strong>{formatShort(requests)}</strong> requests,{' '}
+      <strong>{formatShort(requests)}</strong> {requests === 1 ? 'request' : 'requests'},{' '}
       <strong>{formatShare(sum('errors'), requests)}</strong> failed,{' '}
       <strong>{formatBytes(sum('responseBytes'))}</strong> sent
     </p>
@@ -94,7 +94,7 @@ function Totals({ rows }: { readonly rows: readonly Row[] }) {
 }
 
 function stepText(seconds: number): string {
-  if (seconds % 3_600 === 0) return seconds === 3_600 ? 'an hour' : `${seconds / 3_600} hours`
-  if (seconds % 60 === 0) return seconds === 60 ? 'a minute' : `${seconds / 60} minutes`
-  return seconds === 1 ? 'a second' : `${seconds} seconds`
+  if (seconds % 3_600 === 0) return seconds === 3_600 ? 'hour' : `${seconds / 3_600} hours`
+  if (seconds % 60 === 0) return seconds === 60 ? 'minute' : `${seconds / 60} minutes`
+  return seconds === 1 ? 'second' : `${seconds} seconds`
 }

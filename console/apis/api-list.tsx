@@ -166,6 +166,7 @@ const COLUMNS: readonly Column<Row>[] = [
 /** Says who may call: everybody, or those with a key, a token … */
 export function AccessBadge({ access }: { readonly access: Access }) {
   if (access.type === 'open') return <span class="badge warning">open</span>
+  if (access.type === 'internal') return <span class="badge">internal</span>
   const by = access.by.join(', ')
   return access.type === 'partly' ? (
     <span class="badge warning">partly open, {by}</span>

@@ -9,7 +9,7 @@ import { useDefinitions } from '../shell/definitions.ts'
 import { analyticsHref } from '../shell/analytics-link.ts'
 import { href } from '../shell/router.ts'
 import { AccessBadge } from './api-list.tsx'
-import { accessOf, upstreamText } from './api-summary.ts'
+import { accessOf, addressText, otherTargetText, upstreamText } from './api-summary.ts'
 import type { StoredApi } from './stored-api.ts'
 import { CurlLine } from './curl-line.tsx'
 import { ApiProblems } from './api-problems.tsx'
@@ -23,26 +23,34 @@ export function ApiOverview({ api }: { readonly api: StoredApi }) {
   const defaults = useDefinitions<DefaultsSpec>('Defaults').items[0]?.spec.plugins
   const filter = `api:${api.name}`
   const access = accessOf(api.spec, defaults)
+  const isInternal = api.spec.internal === true
   return (
     <>
       <section class="panel">
         <div class="title">
           <h2>Call it</h2>
           <div class="actions">
-            {access.type === 'open' && api.spec.internal !== true ? (
-              <ProtectButton name={api.name} />
-            ) : null}
-            {access.type !== 'open' && access.by.includes('key-auth') ? (
+            {access.type === 'open' ? <ProtectButton name={api.name} /> : null}
+            {'by' in access && access.by.includes('key-auth') ? (
               <a class="button" href={href(['consumers'], { new: 'key' })}>
                 Make a key
               </a>
             ) : null}
           </div>
         </div>
-        <CurlLine spec={api.spec} />
+        {isInternal ? (
+          <p>
+            Clients cannot call this Api. Other Apis reach it with{' '}
+            <code>{`upstream: { api: ${api.name} }`}</code>.
+          </p>
+        ) : (
+          <CurlLine spec={api.spec} />
+        )}
       </section>
       <section class="panel facts">
-        <Fact title="Reached at">{(api.spec.hosts ?? ['any host']).join(', ')}</Fact>
+        <Fact title="Reached at">
+          {isInternal ? addressText(api.spec) : (api.spec.hosts ?? ['any host']).join(', ')}
+        </Fact>
         <Fact title="Access">
           <AccessBadge access={access} />
         </Fact>
@@ -152,9 +160,9 @@ function Routes({ api }: { readonly api: StoredApi }) {
   const { byName, isOff } = useTraffic('route', `api:${api.name}`)
   const { spec, name } = api
   const rows = spec.routes.map((route, at): RouteRow => {
-    const upstream = route.upstream ?? spec.upstream
+    const upstream = route.split === undefined ? (route.upstream ?? spec.upstream) : undefined
     const { requests = 0, errors = 0 } = byName.get(`${name}/${at}`) ?? {}
-    const target = upstream === undefined ? 'by split' : upstreamText(upstream)
+    const target = upstream === undefined ? otherTargetText([route]) : upstreamText(upstream)
     return { at, route, target, requests, errors }
   })
   return (

@@ -13,9 +13,10 @@ const AUTHENTICATION = [
 
 type Plugins = Readonly<Partial<Record<string, unknown>>>
 
-/** Who may call an Api. `partly`: some routes are open. */
+/** Who may call an Api. `partly`: some routes are open. `internal`: only other Apis. */
 export type Access =
   | { readonly type: 'open' }
+  | { readonly type: 'internal' }
   | { readonly type: 'partly' | 'protected'; readonly by: readonly string[] }
 
 /** Finds out how the routes of an Api are protected. `defaults`: the plugins of Defaults. */
@@ -25,7 +26,7 @@ export function accessOf(spec: ApiSpec, defaults: Plugins = {}): Access {
     return AUTHENTICATION.filter((name) => plugins[name] !== undefined && plugins[name] !== false)
   })
   const by = [...new Set(ways.flat())]
-  if (by.length === 0) return { type: 'open' }
+  if (by.length === 0) return { type: spec.internal === true ? 'internal' : 'open' }
   return { type: ways.every((way) => way.length > 0) ? 'protected' : 'partly', by }
 }
 
@@ -35,7 +36,14 @@ export function targetText({ upstream, routes }: ApiSpec): string {
     (each) => each !== undefined,
   )
   const texts = [...new Set(all.map(upstreamText))]
-  return texts.length > 1 ? `${texts[0]} and ${texts.length - 1} more` : (texts[0] ?? 'by split')
+  return texts.length > 1
+    ? `${texts[0]} and ${texts.length - 1} more`
+    : (texts[0] ?? otherTargetText(routes))
+}
+
+/** Where requests of routes without an upstream go. */
+export function otherTargetText(routes: readonly RouteSpec[]): string {
+  return routes.some(({ split }) => split !== undefined) ? 'by split' : 'answered by the gateway'
 }
 
 export function upstreamText(upstream: NonNullable<RouteSpec['upstream']>): string {
@@ -47,7 +55,8 @@ export function upstreamText(upstream: NonNullable<RouteSpec['upstream']>): stri
 }
 
 /** Hosts and paths in a few words: `api.example.com/pets/ and 2 more`. */
-export function addressText({ hosts = [], routes }: ApiSpec): string {
+export function addressText({ hosts = [], internal, routes }: ApiSpec): string {
+  if (internal === true) return 'from other Apis'
   const [first] = routes
   const count = Math.max(1, hosts.length) * routes.length
   const address = `${hosts[0] ?? ''}${first?.path ?? ''}`

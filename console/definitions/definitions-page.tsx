@@ -78,7 +78,7 @@ const COLUMNS: readonly Column<StoredDefinition>[] = [
   },
   {
     id: 'revision',
-    title: 'Changed in revision',
+    title: 'Revision',
     cell: ({ revision }) => revision,
     sort: ({ revision }) => revision,
     isNumber: true,

@@ -47,7 +47,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
         setStep(done)
         return
       }
-      toast(`As at revision ${revision} again, in revision ${done.revision}. Gateways serve it.`)
+      toast(`Rolled back to revision ${revision}, as revision ${done.revision}. Gateways serve it.`)
       onClose()
       go(['history', String(done.revision)])
     } catch (reason) {

@@ -1,4 +1,5 @@
 import { Ago } from '../components/time.tsx'
+import { changesText, type Revision } from '../history/types.ts'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
@@ -43,18 +44,6 @@ function FirstSteps() {
   )
 }
 
-type Revision = {
-  readonly revision: number
-  readonly at: string
-  readonly author: string
-  readonly message: string | null
-  readonly changes: readonly {
-    readonly op: 'put' | 'delete'
-    readonly kind: string
-    readonly name: string
-  }[]
-}
-
 function LatestChanges() {
   const { data } = useApi<Page<Revision>>('v1/history?limit=5', { on: ['*'] })
   if (data === null || data.items.length === 0) return null
@@ -66,9 +55,7 @@ function LatestChanges() {
       <ul class="rows">
         {data.items.map(({ revision, at, author, message, changes }) => (
           <li key={revision}>
-            <a href={href(['history', String(revision)])}>
-              {message ?? changes.map(({ kind, name }) => `${kind} ${name}`).join(', ')}
-            </a>
+            <a href={href(['history', String(revision)])}>{message ?? changesText(changes)}</a>
             <span class="muted">
               {author}, <Ago time={at} />
             </span>

@@ -68,17 +68,17 @@ function Charts({ slots }: { readonly slots: readonly Slot[] }) {
       />
       <Measure
         figure={formatShare(failed, total)}
-        text={failedText(total)}
+        text={`of ${formatShort(total)} ${total === 1 ? 'request' : 'requests'} failed`}
         link={failed === 0 ? null : href(['analytics'], { filter: 'status%3A5xx' })}
-        label="Errors a second"
+        label="Errors a second, last 15 minutes"
         times={times}
         format={formatShort}
         series={[{ label: 'Errors', colour: 'bad', values: rate('errors') }]}
       />
       <Measure
         figure={latestLatency(slots)}
-        text={total === 0 ? 'no latency without requests' : 'or less for 95 of 100 requests'}
-        label="Latency: half of the requests, and 95 of 100"
+        text={total === 0 ? 'no requests' : 'p95 latency'}
+        label="Latency"
         times={times}
         format={formatMs}
         series={[
@@ -88,11 +88,6 @@ function Charts({ slots }: { readonly slots: readonly Slot[] }) {
       />
     </div>
   )
-}
-
-function failedText(total: number): string {
-  if (total === 0) return 'failed: there were no requests in 15 minutes'
-  return `of ${formatShort(total)} ${total === 1 ? 'request' : 'requests'} failed in 15 minutes`
 }
 
 type MeasureProps = ChartProps & {

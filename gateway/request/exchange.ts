@@ -106,7 +106,10 @@ export type Exchange = {
 export type ResponseWriter = Pick<
   Exchange,
   'start' | 'write' | 'flush' | 'endResponse' | 'end' | 'abort'
->
+> & {
+  /** Drops a response whose body a plugin still gathers, so that a reply can replace it. Returns false if there is none. */
+  withdraw?(): boolean
+}
 
 /** Why the gateway ends a request in flight. */
 export type CutOff = 'ROUTE_REMOVED' | 'GATEWAY_STOPPING' | 'ACCESS_REVOKED'

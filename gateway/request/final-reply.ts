@@ -35,7 +35,7 @@ export function finalReply(context: RequestContext, given: Reply, services: Shar
   if (changes !== null) for (const change of changes) sent = change(context, sent)
   context.status = sent.status
   context.code = sent.code
-  context.responseBytes += sent.body.length
+  context.responseBytes = sent.body.length
   return sent
 }
 

@@ -93,6 +93,12 @@ export class ScriptedResponse implements ResponseWriter {
     this.#out.abort()
   }
 
+  withdraw(): boolean {
+    if (!this.#isGathering || this.#end !== null) return false
+    this.#phase = 'closed'
+    return true
+  }
+
   #hold(end: End): void {
     const isFirst = this.#end === null
     this.#end = end

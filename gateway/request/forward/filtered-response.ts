@@ -24,7 +24,7 @@ type Parts = {
  * Runs `record` when the status for the client is certain. That is at once, unless a plugin still reads the whole body, and may
  * refuse it. Call it before `end`.
  */
-export function whenDecided(response: ResponseWriter, record: () => void): void {
+export function whenDecided(response: ResponseWriter | null, record: () => void): void {
   if (response instanceof WholeResponse) response.whenDecided(record)
   else record()
 }
@@ -86,6 +86,10 @@ class StreamedResponse implements ResponseWriter {
   abort(): void {
     this.#parts.out.abort()
   }
+
+  withdraw(): boolean {
+    return this.#parts.out.withdraw?.() === true
+  }
 }
 
 /** Gathers the body, and sends the response when it is complete. */
@@ -137,6 +141,10 @@ class WholeResponse implements ResponseWriter {
 
   abort(): void {
     this.#parts.out.abort()
+  }
+
+  withdraw(): boolean {
+    return this.#sending === null
   }
 
   async #send(trailers: string): Promise<void> {

@@ -359,6 +359,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   /** Ends a response that has started. The client must not take it for a complete one. */
   #breakOff({ code }: UpstreamFailure): void {
+    if (this.#response.withdraw?.() === true) return this.#fail(replyFor({ code }))
     const { exchange } = this.#context
     this.#context.code = code
     this.#finish()

@@ -1,7 +1,8 @@
 import { createReadStream, type ReadStream } from 'node:fs'
 import type { RequestContext } from '../../../gateway/request/context.ts'
 import type { CutOff, ResponseWriter } from '../../../gateway/request/exchange.ts'
-import type { ResponseHandler } from '../../../gateway/request/reply.ts'
+import type { Reply, ResponseHandler } from '../../../gateway/request/reply.ts'
+import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
 import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
 import type { Asked } from './asked.ts'
 
@@ -71,9 +72,10 @@ export class FileSender implements ResponseHandler {
     else this.#breakOff()
   }
 
-  /** Nobody can ask the target again by now. */
-  onRefused(): void {
-    if (this.#end()) this.#breakOff()
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (!this.#end()) return
+    if (isStarted) this.#breakOff()
+    else this.#asked.forwarder.reply(this.#context, reply)
   }
 
   onBodyData(): boolean {
@@ -101,7 +103,7 @@ export class FileSender implements ResponseHandler {
       this.#breakOff()
       return
     }
-    this.#asked.forwarder.ended(this.#context)
+    whenDecided(this.#response, () => this.#asked.forwarder.ended(this.#context))
     this.#response?.end()
   }
 

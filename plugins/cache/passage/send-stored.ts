@@ -1,7 +1,7 @@
 import type { RequestContext } from '../../../gateway/request/context.ts'
 import { storedHead } from '../../../gateway/request/forward/response-head.ts'
 import type { Exchange, ResponseWriter } from '../../../gateway/request/exchange.ts'
-import type { ResponseHandler } from '../../../gateway/request/reply.ts'
+import type { Reply, ResponseHandler } from '../../../gateway/request/reply.ts'
 import { responseWriter, whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
 import { without } from '../../../gateway/request/forward/hop-by-hop.ts'
 import { answerFor, notModifiedLines } from '../policy/conditions.ts'
@@ -54,9 +54,11 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
     return
   }
   if (hasBody) context.responseBytes += to - from
-  const writer = begin(new ServedResponse(context.exchange))
+  const owner = new ServedResponse(context.exchange)
+  const writer = begin(owner)
   if (hasBody && 'bytes' in body) writer.write(body.bytes, body.from + from, body.from + to)
   how.release()
+  if (owner.refusal !== null) return forwarder.reply(context, owner.refusal)
   // Count first: a client that has the response must find it in the metrics.
   whenDecided(writer, () => forwarder.ended(context))
   writer.end()
@@ -101,15 +103,17 @@ export function writerOf(context: RequestContext, owner: ResponseHandler): Respo
 
 /** Owns a stored response while plugins still send it. The request was recorded before. */
 class ServedResponse implements ResponseHandler {
+  /** The reply of a plugin that refused the body while it was written. */
+  refusal: Reply | null = null
   readonly #exchange: Exchange
 
   constructor(exchange: Exchange) {
     this.#exchange = exchange
   }
 
-  /** Nobody can ask the target again by now. */
-  onRefused(): void {
-    this.#exchange.abort()
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (isStarted) this.#exchange.abort()
+    else this.refusal = reply
   }
 
   onCutOff(): void {

@@ -1,5 +1,6 @@
 import type { CutOff, ResponseWriter } from '../../../gateway/request/exchange.ts'
 import { storedHead } from '../../../gateway/request/forward/response-head.ts'
+import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
 import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
 import type { Reply, ResponseHandler } from '../../../gateway/request/reply.ts'
 import { answerFor } from '../policy/conditions.ts'
@@ -28,6 +29,7 @@ type WaiterParts = {
   readonly alone: (asked: Asked) => void
 }
 
+const BROKEN_OFF = replyFor({ code: 'UPSTREAM_BAD_RESPONSE' })
 const JOINED_LINE = 'Cache-Status: raftway; fwd=miss; collapsed\r\n'
 const MISS_LINE = 'Cache-Status: raftway; fwd=miss; stored\r\n'
 const PASS_LINE = 'Cache-Status: raftway; fwd=miss\r\n'
@@ -107,7 +109,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onEnd(trailers: string): void {
     if (this.#isOver) return
     this.#end()
-    this.#asked.forwarder.ended(this.#asked.context)
+    whenDecided(this.#response, () => this.#asked.forwarder.ended(this.#asked.context))
     this.#response?.end(trailersFor(this.#asked, trailers))
   }
 
@@ -129,7 +131,8 @@ export class Waiter implements ResponseHandler, FirstFollower {
     this.#asked.forwarder.reply(this.#asked.context, reply)
   }
 
-  onBreak(): void {
+  onBreak(reply = BROKEN_OFF): void {
+    if (this.#response?.withdraw?.() === true) return this.onReply(reply)
     this.#end()
     this.#asked.forwarder.ended(this.#asked.context)
     const { exchange } = this.#asked.context
@@ -147,11 +150,11 @@ export class Waiter implements ResponseHandler, FirstFollower {
     this.#parts.again(this.#asked)
   }
 
-  /** Nobody can ask the target again by now. */
-  onRefused(): void {
+  onRefused(reply: Reply, isStarted: boolean): void {
     if (this.#isOver) return
     this.#source?.leave(this, false)
-    this.onBreak()
+    if (isStarted) this.onBreak(reply)
+    else this.onReply(reply)
   }
 
   onBodyData(): boolean {
@@ -182,7 +185,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
     this.#leave(false)
     this.#asked.context.code = code
     if (this.#response === null) this.onReply(replyFor({ code }))
-    else this.onBreak()
+    else this.onBreak(replyFor({ code }))
   }
 
   #begin(status: number, lines: string, length: number | null): void {

@@ -68,7 +68,7 @@ function Charts({ slots }: { readonly slots: readonly Slot[] }) {
       />
       <Measure
         figure={formatShare(failed, total)}
-        text={`of ${formatShort(total)} ${total === 1 ? 'request' : 'requests'} failed`}
+        text={failedText(total)}
         link={failed === 0 ? null : href(['analytics'], { filter: 'status%3A5xx' })}
         label="Errors a second, last 15 minutes"
         times={times}
@@ -88,6 +88,11 @@ function Charts({ slots }: { readonly slots: readonly Slot[] }) {
       />
     </div>
   )
+}
+
+function failedText(total: number): string {
+  if (total === 0) return 'failed: no requests'
+  return `of ${formatShort(total)} ${total === 1 ? 'request' : 'requests'} failed`
 }
 
 type MeasureProps = ChartProps & {

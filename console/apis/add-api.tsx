@@ -6,7 +6,8 @@ import { ApiError } from '../shell/api.ts'
 import { toast } from '../components/toast.tsx'
 import { go, href } from '../shell/router.ts'
 import { savedText } from '../editor/save/rollout-notice.tsx'
-import { saveDefinition, issuesOf } from '../editor/save/write.ts'
+import { ReviewDialog } from '../editor/save/review-dialog.tsx'
+import { issuesOf, tryWrite, type Written } from '../editor/save/write.ts'
 import { draftApi, exampleOf, nameFrom, type NewApi } from './new-api.ts'
 
 const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
@@ -23,6 +24,7 @@ export function AddApi() {
   const [api, setApi] = useState(EMPTY)
   const [error, setError] = useState<unknown>(null)
   const [isBusy, setBusy] = useState(false)
+  const [isReviewed, setReviewed] = useState(false)
   const set = (changes: Partial<NewApi>): void => setApi({ ...api, ...changes })
   const issues = error instanceof ApiError ? issuesOf(error) : []
   const issueOf = (field: keyof NewApi): string | null => {
@@ -35,14 +37,17 @@ export function AddApi() {
     event.preventDefault()
     setBusy(true)
     setError(null)
-    const draft = draftApi(api)
-    try {
-      toast(savedText(await saveDefinition(draft, { ifRevision: 0 })))
-      go(['apis', draft.name])
-    } catch (reason) {
-      setError(reason)
-      setBusy(false)
-    }
+    // Mistakes show beside their fields, before the dialog opens.
+    await tryWrite(draftApi(api), { ifRevision: 0 }).then(() => setReviewed(true), setError)
+    setBusy(false)
+  }
+  const onSaved = (written: Written): void => {
+    toast(savedText(written))
+    go(['apis', draftApi(api).name])
+  }
+  const onConflict = (): void => {
+    setReviewed(false)
+    toast('Somebody else has just added an Api of this name. Nothing was saved.')
   }
   return (
     <>
@@ -53,6 +58,14 @@ export function AddApi() {
       <NewApiForm {...{ api, set, issueOf, isBusy, save }}>
         {error === null || isPlaced ? null : <Problem error={error} />}
       </NewApiForm>
+      {isReviewed ? (
+        <ReviewDialog
+          stored={null}
+          value={draftApi(api)}
+          onClose={() => setReviewed(false)}
+          {...{ onSaved, onConflict }}
+        />
+      ) : null}
     </>
   )
 }
@@ -115,7 +128,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
       {children}
       <div class="actions">
         <button type="submit" class="primary" disabled={isBusy}>
-          {isBusy ? 'Waiting for the gateways …' : 'Add the Api'}
+          Add the Api
         </button>
       </div>
     </form>

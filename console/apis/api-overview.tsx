@@ -30,7 +30,7 @@ export function ApiOverview({ api }: { readonly api: StoredApi }) {
         <div class="title">
           <h2>Call it</h2>
           <div class="actions">
-            {access.type === 'open' ? <ProtectButton name={api.name} /> : null}
+            {access.type === 'open' ? <ProtectButton api={api} /> : null}
             {'by' in access && access.by.includes('key-auth') ? (
               <a class="button" href={href(['consumers'], { new: 'key' })}>
                 Make a key

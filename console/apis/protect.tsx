@@ -1,46 +1,45 @@
 import { useState } from 'preact/hooks'
-import { Confirm } from '../components/dialog.tsx'
+import { userPart } from '../../shared/text/comparable.ts'
 import { toast } from '../components/toast.tsx'
-import { saveDefinition } from '../editor/save/write.ts'
+import { ReviewDialog } from '../editor/save/review-dialog.tsx'
 import { savedText } from '../editor/save/rollout-notice.tsx'
-import { call } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import type { StoredApi } from './stored-api.ts'
 
 /** A button that makes an Api ask its callers for a key. */
-export function ProtectButton({ name }: { readonly name: string }) {
+export function ProtectButton({ api }: { readonly api: StoredApi }) {
   const mayWrite = useMay('write')
-  const [isOpen, setOpen] = useState(false)
+  /** The Api as it was when the dialog opened. */
+  const [stored, setStored] = useState<StoredApi | null>(null)
   if (!mayWrite) return null
-  const protect = async (): Promise<void> => {
-    const api = await call<StoredApi>(`GET v1/apis/${encodeURIComponent(name)}`)
-    const plugins = { ...api.spec.plugins, 'key-auth': {} }
-    const { kind, labels, spec, revision } = api
-    const next = { kind, name, ...(labels && { labels }), spec: { ...spec, plugins } }
-    const written = await saveDefinition(next, {
-      ifRevision: revision,
-      message: 'Ask for API keys',
-    })
-    toast(savedText(written))
+  const end = (text: string): void => {
+    setStored(null)
+    toast(text)
   }
   return (
     <>
-      <button type="button" onClick={() => setOpen(true)}>
+      <button type="button" onClick={() => setStored(api)}>
         Protect it
       </button>
-      {isOpen ? (
-        <Confirm
-          title={`Ask callers of ${name} for a key?`}
-          action="Protect it"
-          onConfirm={protect}
-          onClose={() => setOpen(false)}
+      {stored === null ? null : (
+        <ReviewDialog
+          stored={stored}
+          value={{ ...userPart(stored), spec: withKeys(stored.spec) }}
+          why="Ask for API keys"
+          onSaved={(written) => end(savedText(written))}
+          onConflict={() => end('Somebody else changed this Api. Nothing was saved: try again.')}
+          onClose={() => setStored(null)}
         >
           <p>
             Requests without a valid API key get 401 from now on. Keys belong to Consumers. A key is
             sent in the header X-Api-Key.
           </p>
-        </Confirm>
-      ) : null}
+        </ReviewDialog>
+      )}
     </>
   )
+}
+
+function withKeys(spec: StoredApi['spec']): StoredApi['spec'] {
+  return { ...spec, plugins: { ...spec.plugins, 'key-auth': {} } }
 }

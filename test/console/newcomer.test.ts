@@ -49,11 +49,12 @@ test.skipIf(!hasChromium)(
     await page.getByLabel('Name').fill('orders')
     await page.getByLabel('Target').fill(targetUrl)
     await page.getByRole('button', { name: 'Add the Api' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     const url = /http:\S+/.exec(await page.getByText(/^curl /).innerText())?.[0] ?? ''
     expect(await statusOf(url)).toBe(200)
 
     await page.getByRole('button', { name: 'Protect it' }).click()
-    await page.getByRole('dialog').getByRole('button', { name: 'Protect it' }).click()
+    await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     await page.getByRole('link', { name: 'Make a key' }).click()
     await page.getByLabel('Name').fill('me')
     await page.getByRole('button', { name: 'Add the Consumer and make a key' }).click()

@@ -111,7 +111,12 @@ export class NodeApi {
     const start = await watchStart(this.#context, from)
     if (isGone()) return
     this.hub.assertRoom()
-    this.hub.open(sink, start, { view: 'sealed', ignoresDefaults: false, of: needs, largeForm: 'plain' })
+    this.hub.open(sink, start, {
+      view: 'sealed',
+      ignoresDefaults: false,
+      of: needs,
+      largeForm: 'plain',
+    })
   }
 
   async close(): Promise<void> {

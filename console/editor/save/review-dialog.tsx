@@ -1,3 +1,4 @@
+import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import type { Comparable } from '../../../shared/text/comparable.ts'
 import { DefinitionDiff } from '../../components/diff.tsx'
@@ -15,6 +16,10 @@ export type ReviewDialogProps = {
   readonly onConflict: () => void
   readonly onSaved: (written: Written) => void
   readonly onClose: () => void
+  /** Suggested text for the history. */
+  readonly why?: string
+  /** What the change means, above the difference. */
+  readonly children?: ComponentChildren
 }
 
 type Step =
@@ -25,9 +30,10 @@ type Step =
   | { readonly type: 'behind'; readonly written: Written }
 
 /** Shows what a save changes, after the node has tried it. Then saves, and waits until gateways serve it. */
-export function ReviewDialog({ stored, value, onConflict, onSaved, onClose }: ReviewDialogProps) {
+export function ReviewDialog(props: ReviewDialogProps) {
+  const { stored, value, onConflict, onSaved, onClose, children } = props
   const [step, setStep] = useState<Step>({ type: 'checking' })
-  const [message, setMessage] = useState('')
+  const [message, setMessage] = useState(props.why ?? '')
   const ifRevision = stored?.revision ?? 0
   const refuse = (error: unknown): void => {
     if (error instanceof ApiError && error.code === 'REVISION_CONFLICT') onConflict()
@@ -62,7 +68,7 @@ export function ReviewDialog({ stored, value, onConflict, onSaved, onClose }: Re
   const actions = (
     <>
       <button type="button" onClick={onClose}>
-        Back to editing
+        Back
       </button>
       <button
         type="button"
@@ -77,6 +83,7 @@ export function ReviewDialog({ stored, value, onConflict, onSaved, onClose }: Re
   const title = stored === null ? `Add ${value.name}` : `Save changes of ${value.name}`
   return (
     <Dialog title={title} actions={actions} onClose={onClose} isLarge>
+      {children}
       <DefinitionDiff label="Changes" before={stored} after={value} />
       <TextField
         label="Why (optional)"

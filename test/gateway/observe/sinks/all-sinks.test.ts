@@ -45,10 +45,12 @@ const PLACES: Readonly<Record<string, Place>> = {
       const client = new Client({ connectionString: url })
       await client.connect()
       // The query fails until the Sink has created its table.
-      const { rows } = await client
-        .query<{ path: string }>('SELECT path FROM access')
-        .finally(() => client.end())
-      return rows.map(({ path }) => path)
+      try {
+        const { rows } = await client.query<{ path: string }>('SELECT path FROM access')
+        return rows.map(({ path }) => path)
+      } finally {
+        await client.end()
+      }
     },
   },
   'clickhouse-engine': {

@@ -176,10 +176,11 @@ async function countsSince(
     totalsResponse,
   )
   const errors = new Map(failed.rows.map((row) => [row['api'], row.requests]))
+  // Late records may be in the second response only. The errors of the first one, which include all 5xx, bound it.
   const counts = new Map(
     all.rows.map((row) => [
       String(row['api']),
-      { requests: row.requests, errors: errors.get(row['api']) ?? 0 },
+      { requests: row.requests, errors: Math.min(errors.get(row['api']) ?? 0, row.errors) },
     ]),
   )
   return { counts, to: all.to }

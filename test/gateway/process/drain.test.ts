@@ -131,7 +131,8 @@ test('so is a response that its client reads slowly', async () => {
   socket.pause()
   socket.write(OLD_GET)
   await until('the request', () => replies.length === 1)
-  replies[0]?.write(Buffer.alloc(4 * 1024 * 1024))
+  // Far more than the buffers of the system hold. They take 4 MiB, and would deliver such a response whole.
+  replies[0]?.write(Buffer.alloc(32 * 1024 * 1024))
   replies[0]?.end()
   await gateway.stop({ drainMs: DRAIN_MS })
   socket.resume()

@@ -174,7 +174,7 @@ async function fillFile(
   ) TO '${path}' (${CLOSED_FILE_SQL})`)
   const records = `read_parquet('${path}')`
   await connection.run(`INSERT INTO files
-    SELECT nextval('file_ids'), min("time"), max("time"), count(*), 1 FROM ${records}`)
+    SELECT nextval('file_ids'), min("time"), max("time"), count(*), 1, FALSE FROM ${records}`)
   await rollUp(connection, { file, records: count, source: records })
 }
 

@@ -62,7 +62,8 @@ describe.skipIf(!hasChromium)('Analytics', () => {
     await page.getByText('1 request,').waitFor()
     const copy = await browser.open(page.url())
     await copy.getByText('1 request,').waitFor()
-    await copy.locator('tbody').last().getByRole('button').first().click()
+    // The list of requests may come after the table of groups.
+    await copy.getByRole('row', { name: '/pay' }).getByRole('button').first().click()
     const record = copy.getByRole('dialog')
     await record.getByText('request-7', { exact: true }).waitFor()
     await expectAccessible(copy)

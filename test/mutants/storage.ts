@@ -74,7 +74,7 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     file: 'control-plane/storage/seal.ts',
     text: `return crc32(sealed.subarray(SEAL_BYTES), crc32(name)) === sealed.readUInt32BE(0)`,
     replacement: `return crc32(sealed.subarray(SEAL_BYTES), crc32(name)) >= 0`,
-    suites: ['test/control-plane/storage/scrub.test.ts'],
+    suites: ['test/control-plane/storage/bit-flips.test.ts'],
   },
   {
     name: 'snapshot-cut-short-accepted',

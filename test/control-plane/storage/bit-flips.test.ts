@@ -4,7 +4,7 @@ import { cp, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
-import { isRaftwayError } from '../../../shared/errors.ts'
+import { describeError, isRaftwayError } from '../../../shared/errors.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { Random } from '../../../shared/random.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
@@ -33,13 +33,12 @@ async function contentOf(dir: string): Promise<string> {
   }
 }
 
-/** The content, or a mark that it is damaged. */
+/** The content, a mark that it is damaged, or any other error. */
 async function readingOf(dir: string): Promise<string> {
   try {
     return await contentOf(dir)
   } catch (error) {
-    if (isRaftwayError(error, 'STORAGE_CORRUPT')) return 'damaged'
-    throw error
+    return isRaftwayError(error, 'STORAGE_CORRUPT') ? 'damaged' : describeError(error)
   }
 }
 
@@ -105,7 +104,7 @@ test('a flipped bit anywhere in the files of database and log has no effect, or 
     await flipFileBit(file.replace(dir, copy), offset, bit)
     const reading = await readingOf(copy)
     if (reading === 'damaged') damaged++
-    // The result is neither the written content nor an error.
+    // The result is neither the written content nor a report of damage.
     else if (reading !== expected) wrong.push({ round, file, offset, bit, reading })
   }
   expect({ seed, wrong }).toEqual({ seed, wrong: [] })

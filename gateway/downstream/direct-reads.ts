@@ -1,4 +1,4 @@
-import { Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { READ_BYTES } from '../../shared/limits/limits.ts'
 
 /**
@@ -13,44 +13,59 @@ export type ReadTaker = { onBytes(bytes: Buffer, size: number): void }
 /** A socket and the way to read it. `reads` is null if the socket emits `data` events. */
 export type SocketInput = { readonly socket: Socket; readonly reads: DirectReads | null }
 
+/** The keys under which a socket keeps its option `onread`. */
+type OnReadKeys = { readonly buffer: symbol; readonly callback: symbol }
+
+let onReadKeys: OnReadKeys | null = null
+
 /**
- * An accepted connection that reads into one shared buffer. Otherwise each read gets its own 64 KiB, which costs an
- * eighth of a small request (test/bench/README.md, proxy). Node offers `onread` only for outgoing connections. So this
- * class moves the handle of the accepted socket into a new socket.
+ * Makes an accepted connection, plain or TLS, read into one shared buffer. Otherwise each read gets its own memory,
+ * which costs an eighth of a small request (test/bench/README.md, proxy). Node offers `onread` only for outgoing
+ * connections. So this class sets what that option sets.
  */
 export class DirectReads {
-  /** Replaces the accepted socket. */
-  readonly socket: Socket
-  /** Receives the bytes. Null: the socket emits them like any stream. */
+  /**
+   * Receives the bytes. Over TLS it may get some after `pause`: the rest of what was read already. Null: the socket
+   * emits them like any stream.
+   */
   taker: ReadTaker | null = null
+  readonly #socket: Socket
 
   /** Returns false to stop reading until the socket is resumed. */
   readonly #onRead = (size: number): boolean => {
-    if (this.taker === null) return this.socket.push(Buffer.from(READ_BUFFER.subarray(0, size)))
+    if (this.taker === null) return this.#socket.push(Buffer.from(READ_BUFFER.subarray(0, size)))
     this.taker.onBytes(READ_BUFFER, size)
     return true
   }
 
-  private constructor(accepted: Socket, handle: object) {
-    const onread = { buffer: READ_BUFFER, callback: this.#onRead }
-    const options: object = { handle, onread, allowHalfOpen: accepted.allowHalfOpen }
-    this.socket = new Socket(options)
-    // The server waits until every accepted socket is closed.
-    this.socket.once('close', () => accepted.destroy())
+  private constructor(socket: Socket) {
+    this.#socket = socket
   }
 
   /**
-   * Takes over an accepted connection that is still unread. Returns null, and changes nothing, if this version of Node
-   * does not allow it.
+   * Takes over the reads of a socket. Returns null, and changes nothing, if the socket holds bytes, or if this version of
+   * Node does not allow it.
    */
-  static of(accepted: Socket): DirectReads | null {
-    const handle: unknown = Reflect.get(accepted, '_handle')
-    if (!canReadDirectly(handle) || !Reflect.set(accepted, '_handle', null)) return null
-    return new DirectReads(accepted, handle)
+  static of(socket: Socket): DirectReads | null {
+    onReadKeys ??= onReadKeysOf(socket)
+    const handle: unknown = Reflect.get(socket, '_handle')
+    if (onReadKeys === null || !takesBuffer(handle) || socket.readableLength > 0) return null
+    const reads = new DirectReads(socket)
+    Reflect.set(socket, onReadKeys.buffer, READ_BUFFER)
+    Reflect.set(socket, onReadKeys.callback, reads.#onRead)
+    handle.useUserBuffer(READ_BUFFER)
+    return reads
   }
 }
 
-function canReadDirectly(handle: unknown): handle is object {
+function onReadKeysOf(socket: Socket): OnReadKeys | null {
+  const keys = Object.getOwnPropertySymbols(socket)
+  const buffer = keys.find(({ description }) => description === 'kBuffer')
+  const callback = keys.find(({ description }) => description === 'kBufferCb')
+  return buffer === undefined || callback === undefined ? null : { buffer, callback }
+}
+
+function takesBuffer(handle: unknown): handle is { useUserBuffer(buffer: Buffer): void } {
   if (typeof handle !== 'object' || handle === null) return false
   return 'useUserBuffer' in handle && typeof handle.useUserBuffer === 'function'
 }

@@ -1,4 +1,4 @@
-import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import {
   DRAIN_LAST_REPLY_MS,
   DRAIN_TELL_SHARE,
@@ -20,6 +20,10 @@ import { DirectReads, type SocketInput } from './direct-reads.ts'
 import type { ConnectionParts, KeepAlive } from './connection-parts.ts'
 import { Http2Connection } from './http2-connection.ts'
 import type { Http2Parts } from './http2-parts.ts'
+import { ListeningPort, type ListenAddress } from './listening-port.ts'
+
+/** Listening sockets of a worker. It accepts as many connections in a turn. */
+const SOCKETS_A_PORT = 16
 
 /** What a listener needs from its owner. */
 export type ListenerParts = {
@@ -48,19 +52,12 @@ export type ListenerParts = {
 /** Times of a drain: `quietMs` for idle connections, `drainMs` for requests in progress. */
 export type DrainTimes = { readonly quietMs: number; readonly drainMs: number }
 
-export type ListenAddress = {
-  readonly host: string
-  readonly port: number
-  /** Share the port with other workers. */
-  readonly isShared: boolean
-}
-
 /**
  * Accepts HTTP/1.1 and HTTP/2 connections, plain or TLS, and turns requests into exchanges. Malformed heads get an
  * error response and never become exchanges.
  */
 export class Http1Listener {
-  readonly #server: Server
+  readonly #port = new ListeningPort(SOCKETS_A_PORT, (socket) => this.#accept(socket))
   readonly #parts: ConstructorParameters<typeof ClientConnection>[2]
   readonly #clients: ClientCount
   readonly #onTooMany: () => void
@@ -100,28 +97,13 @@ export class Http1Listener {
     this.#proxyProtocol = parts.proxyProtocol ?? 'off'
     this.#tls = parts.tls ?? null
     if (this.#tls !== null) this.#tls.certificates.offersHttp2 = http2 !== null
-    // A client may close its side and still wait for its response.
-    const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: this.#isDirect }
-    this.#server = createServer(options, (socket) => this.#accept(socket))
-  }
-
-  /** Whether a connection starts with HTTP, not with TLS or a PROXY header. */
-  get #isDirect(): boolean {
-    return this.#tls === null && this.#proxyProtocol === 'off'
   }
 
   /** Resolves with the port once the server accepts connections. */
-  listen(address: ListenAddress): Promise<number> {
-    return new Promise((resolve, reject) => {
-      this.#server.once('error', reject)
-      const { host, port, isShared } = address
-      this.#server.listen({ host, port, reusePort: isShared, backlog: 4_096 }, () => {
-        this.#server.off('error', reject)
-        const bound = this.#server.address() as AddressInfo // A TCP server has a TCP address.
-        if (this.#tls !== null) this.#tls.port = bound.port
-        resolve(bound.port)
-      })
-    })
+  async listen(address: ListenAddress): Promise<number> {
+    const port = await this.#port.open(address)
+    if (this.#tls !== null) this.#tls.port = port
+    return port
   }
 
   /**
@@ -129,10 +111,9 @@ export class Http1Listener {
    * after the port closes. Clients reconnect at once, and by then the other workers have closed the port too. Idle
    * connections whose client was not told stay open for `quietMs`: a request may already be on its way.
    */
-  drain({ quietMs, drainMs }: DrainTimes): Promise<void> {
+  async drain({ quietMs, drainMs }: DrainTimes): Promise<void> {
     this.#keepAlive.ms = Math.min(this.#keepAlive.ms, quietMs)
     this.#keepAlive.lines = keepAliveLines(this.#keepAlive.ms)
-    const { promise, resolve } = Promise.withResolvers<void>()
     const timers = [
       setTimeout(() => this.#announceEnd(), quietMs / DRAIN_TELL_SHARE),
       // Processes requests that have already arrived in this turn.
@@ -141,15 +122,9 @@ export class Http1Listener {
       setTimeout(() => this.#cutOff(), drainMs),
       setTimeout(() => this.#closeAll(), drainMs + DRAIN_LAST_REPLY_MS),
     ]
-    // Close after this turn's connections. Closing earlier would reset those that the system has accepted but Node has
-    // not.
-    setImmediate(() => {
-      this.#server.close(() => {
-        for (const timer of timers) clearTimeout(timer)
-        resolve()
-      })
-    })
-    return promise
+    await this.#port.takeBacklog(quietMs / DRAIN_TELL_SHARE / 2)
+    await this.#port.close()
+    for (const timer of timers) clearTimeout(timer)
   }
 
   #announceEnd(): void {
@@ -188,19 +163,17 @@ export class Http1Listener {
     return connection
   }
 
-  #accept(accepted: Socket): void {
+  #accept(socket: Socket): void {
     if (this.#clients.inAll >= this.#parts.bounds.connectionsMax) {
-      this.#turnAway(accepted)
+      this.#turnAway(socket)
       return
     }
     this.#clients.opened()
-    const reads = this.#isDirect ? DirectReads.of(accepted) : null
-    const socket = reads?.socket ?? accepted
     socket.once('close', this.#onSocketClosed)
     const address = addressOf(socket)
-    if (this.#proxyProtocol === 'off') this.#begin(socket, address, reads)
+    if (this.#proxyProtocol === 'off') this.#begin(socket, address)
     else if (this.#parts.trusted?.networks.hasText(address) === true) this.#read(socket, address)
-    else if (this.#proxyProtocol === 'accept') this.#begin(socket, address, null)
+    else if (this.#proxyProtocol === 'accept') this.#begin(socket, address)
     else this.#refuse(socket)
   }
 
@@ -213,8 +186,7 @@ export class Http1Listener {
       isOptional: this.#proxyProtocol === 'accept',
       onTaken: (endpoints) => {
         this.#beginning.delete(socket)
-        this.#begin(socket, endpoints?.source.address ?? address, null)
-        socket.resume()
+        this.#begin(socket, endpoints?.source.address ?? address)
       },
       onRefused: () => this.#refuse(socket),
     })
@@ -235,14 +207,14 @@ export class Http1Listener {
     socket.destroy()
   }
 
-  #begin(socket: Socket, address: string, reads: DirectReads | null): void {
+  #begin(socket: Socket, address: string): void {
     const ofAddress = this.#perAddress.get(address) ?? 0
     if (ofAddress >= this.#parts.bounds.connectionsPerAddressMax) {
       this.#turnAway(socket)
       return
     }
     this.#perAddress.set(address, ofAddress + 1)
-    if (this.#tls === null) this.#serve(socket, { address, tls: null }, reads)
+    if (this.#tls === null) this.#serve(socket, { address, tls: null })
     else this.#handshake(this.#tls, socket, address)
   }
 
@@ -254,14 +226,14 @@ export class Http1Listener {
     acceptor.accept(socket, (secure, tls) => {
       carriedBy(secure, socket)
       this.#handshakes.delete(socket)
-      this.#serve(secure, { address, tls }, null)
+      this.#serve(secure, { address, tls })
     })
   }
 
-  #serve(socket: Socket, client: ClientFacts, reads: DirectReads | null): void {
+  #serve(socket: Socket, client: ClientFacts): void {
+    const reads = DirectReads.of(socket)
     this.#connections.add(new ClientConnection(socket, client, this.#parts, reads))
-    // A connection that was accepted paused starts reading now.
-    if (reads === null && socket.isPaused()) socket.resume()
+    socket.resume()
   }
 
   #onClosed(connection: ClientConnection): void {

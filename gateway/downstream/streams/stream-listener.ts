@@ -1,4 +1,4 @@
-import { createServer, type Server, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { CLIENT_HELLO_MS_MAX } from '../../../shared/limits/limits.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import {
@@ -10,7 +10,7 @@ import type { Networks } from '../../../shared/addresses/networks.ts'
 import type { Deadlines } from '../../process/deadlines.ts'
 import { FirstBytes } from '../first-bytes.ts'
 import { takeProxyHeader } from '../proxy-intake.ts'
-import type { ListenAddress } from '../http1.ts'
+import { ListeningPort, type ListenAddress } from '../listening-port.ts'
 import type { ProxyEndpoints } from '../proxy-protocol/proxy-header.ts'
 import { readClientHello, type HelloRead } from '../tls/client-hello.ts'
 
@@ -35,12 +35,17 @@ export type StreamListenerParts = {
   readonly onRefused: (code: ErrorCode) => void
 }
 
+/** Listening sockets of a worker. Few, because a gateway may have a thousand of these ports. */
+const SOCKETS_A_PORT = 2
+/** How long a port that closes goes on accepting, while connections keep coming. */
+const CLOSING_MS_MAX = 50
+
 /** The fatal alert `unrecognized_name` (RFC 6066 3), in a record that every TLS version understands. */
 const UNRECOGNIZED_NAME = Uint8Array.of(21, 3, 3, 0, 2, 2, 112)
 
 /** One TCP port and its Streams. Finds the Stream for each connection. */
 export class StreamListener {
-  readonly #server: Server
+  readonly #listening = new ListeningPort(SOCKETS_A_PORT, (socket) => this.#accept(socket))
   readonly #parts: StreamListenerParts
   #port: StreamPort
   #isOpen = false
@@ -48,11 +53,6 @@ export class StreamListener {
   constructor(port: StreamPort, parts: StreamListenerParts) {
     this.#port = port
     this.#parts = parts
-    // A client may close its side and still wait for a response.
-    this.#server = createServer(
-      { allowHalfOpen: true, noDelay: true, pauseOnConnect: true },
-      (socket) => this.#accept(socket),
-    )
   }
 
   /** Whether the port accepts connections. */
@@ -61,17 +61,9 @@ export class StreamListener {
   }
 
   /** Rejects with the system's error if the port cannot be opened. */
-  listen({ host, port, isShared }: ListenAddress): Promise<void> {
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#server.once('error', reject)
-    this.#server.listen({ host, port, reusePort: isShared, backlog: 4_096 }, () => {
-      this.#server.off('error', reject)
-      // Later errors concern single connections. Without this listener they would end the process.
-      this.#server.on('error', () => {})
-      this.#isOpen = true
-      resolve()
-    })
-    return promise
+  async listen(address: ListenAddress): Promise<void> {
+    await this.#listening.open(address)
+    this.#isOpen = true
   }
 
   /** Replaces the Streams for new connections. */
@@ -79,12 +71,11 @@ export class StreamListener {
     this.#port = port
   }
 
-  /** Stops accepting. Connections that were handed over continue. */
-  close(): void {
+  /** Resolves when the port is closed. Connections that were handed over continue. */
+  async close(): Promise<void> {
     this.#isOpen = false
-    // Close after this turn's connections. Closing earlier would reset those that the system has accepted but Node has
-    // not.
-    setImmediate(() => this.#server.close())
+    await this.#listening.takeBacklog(CLOSING_MS_MAX)
+    void this.#listening.close()
   }
 
   #accept(socket: Socket): void {

@@ -79,23 +79,20 @@ export class StreamPorts {
   }
 
   /** Stops accepting, and resolves when every connection is closed. They have `drainMs` for that. */
-  drain(): Promise<void> {
+  async drain(): Promise<void> {
     const { drainMs } = this.#parts
     this.#isShared = null
     if (this.#retry !== null) clearTimeout(this.#retry)
-    for (const listener of this.#listeners.values()) listener.close()
+    const closed = Promise.all([...this.#listeners.values()].map((listener) => listener.close()))
     this.#listeners.clear()
     for (const socket of this.#beginning) socket.destroy()
     for (const connections of this.#connections.values()) {
       for (const connection of connections) connection.drain(drainMs, 'GATEWAY_STOPPING')
     }
-    const { promise, resolve } = Promise.withResolvers<void>()
-    this.#whenEmpty = resolve
-    // Runs after the connections that the system has already accepted: listeners take them before they close.
-    setImmediate(() => {
-      if (this.#count === 0) resolve()
-    })
-    return promise
+    // Listeners still take the connections that the system has already accepted.
+    this.#whenEmpty = () => {}
+    await closed
+    if (this.#count > 0) await new Promise<void>((resolve) => (this.#whenEmpty = resolve))
   }
 
   #reconcile(): void {
@@ -163,7 +160,7 @@ export class StreamPorts {
 
   #onOpened(port: number, listener: StreamListener): void {
     if (this.#listeners.get(port) !== listener) {
-      listener.close()
+      void listener.close()
       return
     }
     this.#failures.delete(port)
@@ -186,7 +183,7 @@ export class StreamPorts {
 
   #close(port: number, listener: StreamListener): void {
     this.#listeners.delete(port)
-    listener.close()
+    void listener.close()
   }
 
   #take({ socket, stream, endpoints, serverName }: Arrival): void {

@@ -76,7 +76,7 @@ export class TlsAcceptor {
       this.#waiting.set(id, { shown: found, serverName: hello.serverName, onSecure })
       this.#handshake(socket, found, hello.ticket)
     }
-    socket.on('data', onData)
+    socket.on('data', onData).resume()
   }
 
   #handshake(socket: Socket, shown: ShownCertificate, ticket: Uint8Array | null): void {

@@ -4,58 +4,66 @@
  */
 import { once } from 'node:events'
 import { connect, createServer, Socket, type AddressInfo, type Server } from 'node:net'
-import { afterEach, expect, test } from 'vitest'
+import { connect as connectTls, createServer as createTlsServer } from 'node:tls'
+import { expect, onTestFinished, test } from 'vitest'
 import { assert } from '../../../shared/assert.ts'
 import { DirectReads } from '../../../gateway/downstream/direct-reads.ts'
+import { TestAuthority } from '../support/test-authority.ts'
 import { until } from '../support/until.ts'
 
-const closing: (() => void)[] = []
+const KINDS = ['plain', 'TLS'] as const
+const pair = await (await TestAuthority.make('reads')).issue(['reads.test'])
 
-afterEach(() => {
-  for (const close of closing.splice(0)) close()
-})
+type Pair = { readonly client: Socket; readonly socket: Socket }
 
-type Accepted = { readonly server: Server; readonly client: Socket; readonly reads: DirectReads }
-
-async function accept(): Promise<Accepted> {
-  const server = createServer({ pauseOnConnect: true, allowHalfOpen: true })
-  server.listen(0, '127.0.0.1')
-  await once(server, 'listening')
+async function connected(kind: (typeof KINDS)[number]): Promise<Pair> {
+  const server: Server =
+    kind === 'plain'
+      ? createServer({ pauseOnConnect: true, allowHalfOpen: true })
+      : createTlsServer({ cert: pair.certificate, key: pair.key, allowHalfOpen: true })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
   const { port } = server.address() as AddressInfo // A TCP server has a TCP address.
-  const client = connect(port, '127.0.0.1')
-  const [accepted] = (await once(server, 'connection')) as [Socket] // As documented for this event.
-  const reads = DirectReads.of(accepted)
-  assert(reads !== null, 'Node has a way to it')
-  closing.push(() => {
+  const to = { port, host: '127.0.0.1' }
+  const client = kind === 'plain' ? connect(to) : connectTls({ ...to, rejectUnauthorized: false })
+  const event = kind === 'plain' ? 'connection' : 'secureConnection'
+  const [socket] = (await once(server, event)) as [Socket] // As documented for these events.
+  onTestFinished(() => {
     client.destroy()
-    reads.socket.destroy()
+    socket.destroy()
     server.close()
   })
-  return { server, client, reads }
+  return { client, socket }
 }
 
-test('reads go to the taker, and writes to the client', async () => {
-  const { client, reads } = await accept()
+async function accept(kind: (typeof KINDS)[number]): Promise<Pair & { reads: DirectReads }> {
+  const { client, socket } = await connected(kind)
+  const reads = DirectReads.of(socket)
+  assert(reads !== null, 'Node has a way to it')
+  socket.resume()
+  return { client, socket, reads }
+}
+
+test.each(KINDS)('%s: reads go to the taker, and writes to the client', async (kind) => {
+  const { client, socket, reads } = await accept(kind)
   const pieces: string[] = []
   reads.taker = {
     onBytes(bytes, size) {
       pieces.push(bytes.toString('latin1', 0, size))
-      reads.socket.write('answer')
+      socket.write('answer')
     },
   }
   client.write('question')
   const [answer] = (await once(client, 'data')) as [Buffer] // Without an encoding, a socket emits buffers.
   expect([pieces, answer.toString()]).toEqual([['question'], 'answer'])
-  expect(reads.socket.remotePort).toBe(client.localPort)
 })
 
-test('a paused socket reads nothing until it is resumed', async () => {
-  const { client, reads } = await accept()
+test.each(KINDS)('%s: a paused socket reads nothing until it is resumed', async (kind) => {
+  const { client, socket, reads } = await accept(kind)
   let size = 0
   reads.taker = {
     onBytes(_bytes, read) {
       size += read
-      reads.socket.pause()
+      socket.pause()
     },
   }
   client.write('a')
@@ -63,18 +71,18 @@ test('a paused socket reads nothing until it is resumed', async () => {
   client.write('bc')
   await new Promise((resolve) => client.write('d', resolve))
   expect(size).toBe(1)
-  reads.socket.resume()
+  socket.resume()
   await until('the rest', () => (size === 4 ? true : null))
 })
 
-test('without a taker the socket emits its data and its end', async () => {
-  const { client, reads } = await accept()
+test.each(KINDS)('%s: without a taker the socket emits its data and its end', async (kind) => {
+  const { client, socket, reads } = await accept(kind)
   const taken = new Promise<void>((resolve) => {
     reads.taker = {
       onBytes() {
         reads.taker = null
-        reads.socket.pause()
-        reads.socket.unshift(Buffer.from('held '))
+        socket.pause()
+        socket.unshift(Buffer.from('held '))
         resolve()
       },
     }
@@ -84,21 +92,17 @@ test('without a taker the socket emits its data and its end', async () => {
   const rest = Buffer.alloc(1_000_000, 'x')
   client.end(rest)
   const pieces: Buffer[] = []
-  for await (const piece of reads.socket) pieces.push(piece as Buffer) // As above.
+  for await (const piece of socket) pieces.push(piece as Buffer) // As above.
   const all = Buffer.concat(pieces)
   expect([all.length, all.toString('latin1', 0, 6)]).toEqual([1_000_005, 'held x'])
 })
 
-test('a closing server waits for the connection', async () => {
-  const { server, client, reads } = await accept()
-  let isClosed = false
-  server.close(() => (isClosed = true))
-  await new Promise(setImmediate)
-  expect(isClosed).toBe(false)
-  client.resume()
-  reads.socket.end()
-  reads.socket.destroySoon()
-  await until('the server is closed', () => isClosed || null)
+test('a socket that holds bytes keeps emitting them', async () => {
+  const { client, socket } = await connected('plain')
+  socket.unshift(Buffer.from('held '))
+  expect(DirectReads.of(socket)).toBeNull()
+  client.end('rest')
+  expect((await socket.toArray()).join('')).toBe('held rest')
 })
 
 test('a socket without a handle is left unchanged', () => {

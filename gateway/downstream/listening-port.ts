@@ -1,0 +1,85 @@
+import { once } from 'node:events'
+import { createServer, type AddressInfo, type Server, type Socket } from 'node:net'
+import { setImmediate as endOfTurn } from 'node:timers/promises'
+
+/** Connections that may wait for one worker, in all its sockets together. */
+const BACKLOG = 8_192
+
+export type ListenAddress = {
+  readonly host: string
+  readonly port: number
+  /** Share the port with other workers. */
+  readonly isShared: boolean
+}
+
+/**
+ * One worker's part of a TCP port. Node accepts one connection for each listening socket and turn of the event loop
+ * (findings/node-one-accept-a-turn.sh). A busy worker has few turns, so it opens several sockets.
+ */
+export class ListeningPort {
+  readonly #sockets: number
+  readonly #onAccepted: (socket: Socket) => void
+  readonly #servers: Server[] = []
+  /** Counts the connections that were accepted. */
+  #accepted = 0
+
+  /**
+   * Only a shared port can have several `sockets`. `onAccepted` gets each connection paused. A client may close its side
+   * and still wait for a response.
+   */
+  constructor(sockets: number, onAccepted: (socket: Socket) => void) {
+    this.#sockets = sockets
+    this.#onAccepted = onAccepted
+  }
+
+  /** Resolves with the number of the port. Rejects with the system's error, and then nothing listens. */
+  async open({ host, port, isShared }: ListenAddress): Promise<number> {
+    const count = isShared ? this.#sockets : 1
+    const options = { host, port, reusePort: isShared, backlog: BACKLOG / count }
+    try {
+      for (let opened = 0; opened < count; opened++) {
+        const server = this.#newServer()
+        await once(server.listen(options), 'listening')
+        const bound = server.address() as AddressInfo // A TCP server has a TCP address.
+        // The other sockets need no name lookup, so they open in this turn.
+        options.host = bound.address
+        options.port = bound.port
+      }
+    } catch (error) {
+      void this.close()
+      throw error
+    }
+    return options.port
+  }
+
+  /**
+   * Resolves after a turn without a new connection, or after `withinMs`. Call it before `close`: closing resets the
+   * connections that the system has accepted but Node has not.
+   */
+  async takeBacklog(withinMs: number): Promise<void> {
+    const endMs = performance.now() + withinMs
+    await endOfTurn()
+    let seen
+    do {
+      seen = this.#accepted
+      await endOfTurn()
+    } while (seen !== this.#accepted && performance.now() < endMs)
+  }
+
+  /** Stops accepting at once. Resolves when every accepted connection is closed. */
+  async close(): Promise<void> {
+    await Promise.all(this.#servers.splice(0).map((server) => once(server.close(), 'close')))
+  }
+
+  #newServer(): Server {
+    const options = { allowHalfOpen: true, noDelay: true, pauseOnConnect: true }
+    const server = createServer(options, (socket) => {
+      this.#accepted += 1
+      this.#onAccepted(socket)
+    })
+    // Later errors concern single connections. Without this listener they would end the worker.
+    server.on('error', () => {})
+    this.#servers.push(server)
+    return server
+  }
+}

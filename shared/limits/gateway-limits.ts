@@ -374,7 +374,13 @@ export const WATCH_RECONNECT_MS_MAX = 2_000
 export const WATCH_REFUSED_MS_MAX = 30_000
 /** How long a node may send nothing before the gateway leaves it. Nodes send a bookmark every BOOKMARK_MS. */
 export const WATCH_SILENCE_MS_MAX = 25_000
+/** How long a gateway waits for a TCP connection to a node. */
 export const WATCH_CONNECT_MS_MAX = 3_000
+/**
+ * How long it then waits for the TLS handshake. When a fleet starts, hundreds wait in the node's backlog. If they left
+ * before their turn, the node would spend all its time on handshakes with nobody.
+ */
+export const WATCH_HANDSHAKE_MS_MAX = 20_000
 export const REPORT_RESPONSE_MS_MAX = 5_000
 /** Shortest time between two saves of the config. A new config is on disk after this time at the latest. */
 export const LAST_GOOD_SAVE_MS = 50

@@ -1,12 +1,12 @@
 import type { Agent, ClientRequest, request as httpRequest } from 'node:http'
 import { connectWithin } from '../../../shared/net/connect-within.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { WATCH_CONNECT_MS_MAX } from '../../../shared/limits/limits.ts'
+import { WATCH_CONNECT_MS_MAX, WATCH_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { http } from '../../process/node-http.ts'
 
 /**
  * Sends a request to a node with node:http. The status port has loaded that module anyway; another client would cost an
- * idle gateway 7 MB. Fails if the connection takes longer than WATCH_CONNECT_MS_MAX, or if no data moves for
+ * idle gateway 7 MB. Fails if the connection or its TLS handshake takes too long, or if no data moves for
  * `silenceMs` (TIMEOUT). All errors go to the `error` event.
  */
 export function controlRequest(options: {
@@ -30,7 +30,7 @@ export function controlRequest(options: {
     headers: token === null ? headers : { ...headers, Authorization: `Bearer ${token}` },
     agent,
   })
-  connectWithin(request, WATCH_CONNECT_MS_MAX)
+  connectWithin(request, WATCH_CONNECT_MS_MAX, WATCH_HANDSHAKE_MS_MAX)
   request.setTimeout(silenceMs, () => {
     request.destroy(new RaftwayError('TIMEOUT', `no data for ${silenceMs} ms`))
   })

@@ -58,11 +58,17 @@ async function measure({ root, ...about }: Run): Promise<void> {
     for (const [name, scene] of Object.entries(SCENES)) {
       if (!ONLY.includes(name)) continue
       const { term } = await nodes.leader()
+      const { refused, reconnects } = fleet.shared.tally
       const figures = await scene({ nodes, fleet, seconds: SECONDS }).catch(failureOf)
-      print(name, { ...figures, 'new terms': (await nodes.leader()).term - term })
+      print(name, {
+        ...figures,
+        'new terms': (await nodes.leader()).term - term,
+        reconnects: fleet.shared.tally.reconnects - reconnects,
+        'calls refused': fleet.shared.tally.refused - refused,
+      })
     }
-    const { changes, misordered, refused } = fleet.shared.tally
-    print('all', { deliveries: changes, 'lost, doubled or out of order': misordered, refused })
+    const { changes, misordered } = fleet.shared.tally
+    print('all', { deliveries: changes, 'lost, doubled or out of order': misordered })
   } catch (error) {
     print('all', failureOf(error))
   } finally {

@@ -10,6 +10,7 @@ import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { percentile, printFigure } from './figures.ts'
 import type { BenchServer } from './proxy/bench-server.ts'
 import { measureFarUpload, UPLOAD_SCENE } from './proxy/far-upload.ts'
+import { HANDSHAKE_SCENE, measureHandshakes } from './proxy/handshakes.ts'
 import { IDLE_SCENE, measureIdleMemory } from './proxy/idle-memory.ts'
 import { apply, type Answered, type Pace } from './proxy/loads.ts'
 import {
@@ -33,8 +34,6 @@ type Running = { readonly peer: Peer; readonly server: BenchServer }
 /** Prints each server's figures in each scene, and their ratios to ours in the same rounds. */
 export async function run(): Promise<void> {
   const { env } = process
-  // Node obeys the system's choice of TLS groups, and nginx has its own. All programs get OpenSSL's defaults.
-  env['OPENSSL_CONF'] = '/dev/null'
   const how = {
     rounds: Number(env['BENCH_ROUNDS'] ?? 3),
     seconds: Math.max(1, Math.round(Number(env['BENCH_ROUND_MS'] ?? 2_000) / 1_000)),
@@ -66,6 +65,8 @@ export async function run(): Promise<void> {
     const site = { targetPort: target.port, targetProtocol: 'http1', routes: 1, ...pair } as const
     const able = peers.filter((peer) => peer.speaksHttp2)
     if (isWanted(IDLE_SCENE, env['BENCH_ONLY'])) await measureIdleMemory(able, site)
+    if (isWanted(HANDSHAKE_SCENE, env['BENCH_ONLY']))
+      await measureHandshakes(able, site, how.rounds)
     if (isWanted(UPLOAD_SCENE, env['BENCH_ONLY'])) await measureFarUpload(able, site, how.rounds)
   } finally {
     await target.close()

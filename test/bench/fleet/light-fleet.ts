@@ -24,7 +24,7 @@ export class LightFleet {
       ports: nodes.all.map(({ url }) => Number(new URL(url).port)),
       reportsChanges: true,
       onApplied: (from, to) => this.#onApplied(from ?? to, to),
-      tally: { changes: 0, misordered: 0, sums: 0, totals: 0, refused: 0 },
+      tally: { changes: 0, misordered: 0, sums: 0, totals: 0, refused: 0, reconnects: 0 },
     }
   }
 

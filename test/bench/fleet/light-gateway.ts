@@ -6,7 +6,7 @@ import type { SecureContext } from 'node:tls'
 import { nodeOrder } from '../../../gateway/config/nodes/node-order.ts'
 import { reconnectMs } from '../../../gateway/config/nodes/reconnect.ts'
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
-import { WATCH_CONNECT_MS_MAX } from '../../../shared/limits/limits.ts'
+import { WATCH_CONNECT_MS_MAX, WATCH_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
 import { dial, Poster, streamReader, type Address } from './wire.ts'
 
@@ -21,14 +21,6 @@ const REST_OF_REPORT =
   '"version":"0.0.0","workers":2,"source":"control-plane","status":"serving","http":"0.0.0.0:8080",' +
   '"failing":[],"quarantined":[]'
 
-/**
- * TLS handshakes in progress. Each takes this one thread 3 ms. With 5,000 at once, all would run into the gateway's
- * timeout without any fault of the nodes.
- */
-const HANDSHAKES_MAX = 300
-let handshakes = 0
-const waitingToDial = new Set<LightGateway>()
-
 type Call = (typeof CALLS)[number]
 
 /** What all gateways of a run share. */
@@ -41,7 +33,10 @@ export type Surroundings = {
   reportsChanges: boolean
   readonly onApplied: (from: number | null, to: number) => void
   /** `misordered`: changes that were not the next revision. `sums`: sums of shared counts that arrived. */
-  readonly tally: Record<'changes' | 'misordered' | 'sums' | 'totals' | 'refused', number>
+  readonly tally: Record<
+    'changes' | 'misordered' | 'sums' | 'totals' | 'refused' | 'reconnects',
+    number
+  >
 }
 
 /** One gateway. `connect` starts it, and it reconnects by itself until `stop`. */
@@ -76,11 +71,6 @@ export class LightGateway {
   }
 
   connect(): void {
-    if (this.#context === null || handshakes < HANDSHAKES_MAX) this.#dial()
-    else waitingToDial.add(this)
-  }
-
-  #dial(): void {
     const address = { port: this.#ports[this.#at % 3] ?? 0, context: this.#context }
     const onHead = (head: string): void => this.#opened(head, address)
     const socket = dial(
@@ -88,20 +78,15 @@ export class LightGateway {
       streamReader(onHead, (bytes) => this.#read(bytes)),
     )
     this.#socket = socket
-    this.#timer = setTimeout(() => socket.destroy(), WATCH_CONNECT_MS_MAX)
-    let isDialling = true
-    handshakes++
-    const dialled = (): void => {
-      if (!isDialling) return
-      isDialling = false
-      handshakes--
-      if (this.#socket === socket) clearTimeout(this.#timer)
-      const [next] = waitingToDial
-      if (next !== undefined && waitingToDial.delete(next)) next.connect()
-    }
-    socket
-      .once(this.#context === null ? 'connect' : 'secureConnect', dialled)
-      .once('close', dialled)
+    // This thread may be late. A real gateway would have seen the events that wait.
+    const leave = () => setImmediate(() => socket.connecting && socket.destroy())
+    this.#timer = setTimeout(leave, WATCH_CONNECT_MS_MAX)
+    socket.once('connect', () => {
+      clearTimeout(this.#timer)
+      if (this.#context !== null)
+        this.#timer = setTimeout(() => socket.destroy(), WATCH_HANDSHAKE_MS_MAX)
+    })
+    socket.once('secureConnect', () => clearTimeout(this.#timer))
     socket.once('close', () => this.#socket === socket && this.#ended())
     const from = this.revision === null ? '' : `&from=${this.revision}`
     const offer = this.#all.offersLink ? `Connection: Upgrade\r\nUpgrade: ${LINK_PROTOCOL}\r\n` : ''
@@ -218,7 +203,6 @@ export class LightGateway {
   }
 
   #disconnect(): void {
-    waitingToDial.delete(this)
     clearTimeout(this.#timer)
     this.#socket?.destroy()
     for (const poster of this.#posters?.values() ?? []) poster.close()
@@ -231,6 +215,7 @@ export class LightGateway {
   #ended(): void {
     this.#disconnect()
     this.#at++
+    this.#all.tally.reconnects++
     const failed = { failures: ++this.#failures, nodes: 3, isRefused: false, chance: Math.random() }
     const waitMs = reconnectMs({ ...failed, fleetSize: this.#fleetSize })
     this.#timer = setTimeout(() => this.connect(), waitMs)

@@ -1,5 +1,6 @@
 // What happens to a fleet. Each scene returns its figures.
 import { setTimeout as pause } from 'node:timers/promises'
+import { describeError } from '../../../shared/errors.ts'
 import { COUNTS_MS, USAGE_ASK_MS, USAGE_REPORT_MS } from '../../../shared/limits/limits.ts'
 import { until, type Json, type Process } from '../../processes/processes.ts'
 import { cpuMsOf } from '../cluster/load.ts'
@@ -143,7 +144,10 @@ async function cold({ nodes, fleet }: Stage): Promise<Figures> {
   for (const gateway of fleet.gateways) gateway.stop()
   await pause(WARM_UP_MS)
   let failed = 0
-  const timer = setInterval(() => void nodes.change().catch(() => failed++), 1_000)
+  const onFailed = (error: unknown): void => {
+    if (failed++ === 0) console.error(`a write failed: ${describeError(error)}`)
+  }
+  const timer = setInterval(() => void nodes.change().catch(onFailed), 1_000)
   const beganMs = performance.now()
   try {
     const cpuMs = await cpuMsDuring(nodes.all, () => {

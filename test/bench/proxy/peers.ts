@@ -40,6 +40,7 @@ export const PEERS: readonly Peer[] = [
   raftway('raftway', ['--metrics', 'off']),
   raftway('raftway, records and metrics', ['--access-log', 'access.log']),
   nodeChild('node:http + undici', 'node-proxy-child.ts'),
+  nodeChild('bare relay', 'bare-relay-child.ts'),
   nodeChild('httpxy', 'httpxy-child.ts'),
   { name: 'nginx', program: 'nginx', speaksHttp2: true, routesMax: 1e6, prepare: nginxProxy },
   { name: 'haproxy', program: 'haproxy', speaksHttp2: true, routesMax: 1e6, prepare: haproxy },
@@ -154,7 +155,7 @@ function nginxProxy(site: Site, { dir, port, tlsPort }: Place, program: string) 
     `upstream target { server 127.0.0.1:${site.targetPort}; keepalive ${module === 'grpc' ? 1024 : 256}; keepalive_requests 1000000; }
   server {
     listen 127.0.0.1:${port} backlog=4096; listen 127.0.0.1:${tlsPort} ssl http2 backlog=4096;
-    ssl_certificate cert.pem; ssl_certificate_key key.pem;
+    ssl_certificate cert.pem; ssl_certificate_key key.pem; ssl_protocols TLSv1.2 TLSv1.3;
     proxy_http_version 1.1; proxy_set_header Connection ""; client_max_body_size 0;
     ${module}_set_header Host $http_host; ${module}_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
     ${module}_set_header X-Forwarded-Proto $scheme; ${module}_set_header X-Forwarded-Host $http_host;

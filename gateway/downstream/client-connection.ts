@@ -169,7 +169,7 @@ export class ClientConnection {
    * that the connection closes, and would lose its next request.
    */
   onReplyEnd(): void {
-    this.output.flush()
+    this.output.finish()
     if (this.#step !== 'serving') return
     if (this.#body.isDone) {
       this.#complete()

@@ -13,6 +13,13 @@ type Batch = { onDue(): void }
 /** Batches to write at the end of this turn of the event loop. */
 const due: Batch[] = []
 
+/** After this many turns in a row with only one batch, the thread is quiet. Waiting for other output then gains nothing. */
+const QUIET_TURNS = 4
+/** Messages that a quiet thread sends at once. Then it batches again, to see whether it is still quiet. */
+const SENT_AT_ONCE_MAX = 60
+let lonelyTurns = 0
+let atOnceLeft = 0
+
 /**
  * Batches the output of one socket into few writes. Heads and small pieces are collected as text, one character per
  * byte. `flush` sends them at the end of the turn, together with the output of other sockets. Switching to the kernel
@@ -55,6 +62,15 @@ export class WriteBatcher {
     return !this.#socket.writableNeedDrain
   }
 
+  /** Like `flush`, for the end of a message. A quiet thread sends it at once, which saves a tenth of a lone request. */
+  finish(): void {
+    if (atOnceLeft === 0 || this.#isDue) this.flush()
+    else {
+      atOnceLeft -= 1
+      this.onDue()
+    }
+  }
+
   /** Writes the collected output now. Call it before closing or handing over the socket. False: wait for `drain`. */
   write(): boolean {
     if (this.#text === '') return !this.#socket.writableNeedDrain
@@ -93,6 +109,9 @@ export function writeAtEndOfTurn(batch: Batch): void {
 }
 
 function writeDue(): void {
+  lonelyTurns = due.length === 1 ? lonelyTurns + 1 : 0
+  atOnceLeft = lonelyTurns === QUIET_TURNS ? SENT_AT_ONCE_MAX : 0
+  lonelyTurns %= QUIET_TURNS
   // No new batches are added during this loop: sockets report errors and drains later.
   for (const output of due) output.onDue()
   due.length = 0

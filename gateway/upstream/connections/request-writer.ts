@@ -25,7 +25,7 @@ export class RequestWriter {
     this.isWhole = request.bodyLength === 0
     this.#isChunked = request.bodyLength === null
     this.#output.add(headOf(request, mustAsk ? 'Expect: 100-continue\r\n' : ''))
-    if (this.isWhole) this.#output.flush()
+    if (this.isWhole) this.#output.finish()
     else this.#expectBody()
   }
 

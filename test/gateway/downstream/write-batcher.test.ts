@@ -114,3 +114,26 @@ test('a peer that does not read is reported at the end of the turn, and a drain 
   await drained
   expect(output.flush()).toBe(true)
 })
+
+test('a quiet thread sends whole messages at once, and batches them again when several come in a turn', async () => {
+  const pairs = await openPairs(2)
+  const outputs = pairs.map(({ near }) => ({ near, output: new WriteBatcher(near, never) }))
+  /** Returns how many messages of 64 turns left at once. */
+  const sentAtOnce = async (sockets: number): Promise<number> => {
+    let count = 0
+    for (let at = 0; at < 64; at++) {
+      for (const { near, output } of outputs.slice(0, sockets)) {
+        const before = near.bytesWritten
+        output.add('m')
+        output.finish()
+        count += near.bytesWritten - before
+      }
+      await turn()
+    }
+    return count
+  }
+  expect(await sentAtOnce(1)).toBeGreaterThan(48)
+  await sentAtOnce(2)
+  expect(await sentAtOnce(2)).toBe(0)
+  expect(pairs.map(({ near }) => near.bytesWritten)).toEqual([192, 128])
+})

@@ -5,6 +5,8 @@
 // After its turn at full load, each server gets half that rate, because latency is meaningful only without queues.
 // BENCH_ROUNDS, BENCH_ROUND_MS (whole seconds), BENCH_ONLY (prefixes of scenes) and BENCH_SERVERS (prefixes of servers,
 // ours is always included) make the run shorter. Separate prefixes with a |.
+import { setTimeout as pause } from 'node:timers/promises'
+import { SETTLE_LOOK_MS } from '../../shared/limits/limits.ts'
 import { programOf } from '../gateway/support/programs.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { percentile, printFigure } from './figures.ts'
@@ -23,8 +25,10 @@ import {
 } from './proxy/peers.ts'
 import { SCENES, type Scene } from './proxy/scenes.ts'
 
-/** How long V8 optimizes on the server's core. A long-running process does not. */
-const WARM_UP_SECONDS = 5
+/** V8 optimizes on the server's core for so many requests. A long-running process does not. */
+const WARM_UP_REQUESTS = 200_000
+const WARM_UP_SECONDS = 3
+const WARM_UPS_MAX = 4
 
 type How = { readonly rounds: number; readonly seconds: number }
 type Measured = Answered & { readonly cpuUs: number }
@@ -100,6 +104,8 @@ async function measureAll(
     for (const peer of peers) {
       if (peer.routesMax >= site.routes) running.push({ peer, server: await startPeer(peer, site) })
     }
+    // A new worker collects its heap in its first quiet second. After the warm-up, V8 would have to optimize again.
+    await pause(3 * SETTLE_LOOK_MS)
     for (const scene of scenes) await measure(running, scene, { target, ...how })
   } finally {
     await Promise.all(running.map(({ server }) => server.close()))
@@ -122,9 +128,7 @@ async function measure(
   const isLatency = scene.connections === 1 && scene.protocol === 'http'
   if (isLatency) servers.push(target)
   const turns = servers.map((): Turn[] => [])
-  for (const server of servers) {
-    await once(scene, server, { type: 'full' }, { program, seconds: WARM_UP_SECONDS })
-  }
+  for (const server of servers) await warmUp(scene, server, program)
   for (let round = 0; round < rounds; round++) {
     for (const [at, server] of servers.entries()) {
       const full = await once(scene, server, { type: 'full' }, { program, seconds })
@@ -135,6 +139,16 @@ async function measure(
   }
   const direct = isLatency ? (turns.at(-1) ?? []) : null
   servers.forEach(({ name }, at) => print(scene, name, turns[at] ?? [], turns[0] ?? [], direct))
+}
+
+/** V8 optimizes after a number of calls, not after a time. So even a scene with one connection first gets many. */
+async function warmUp(scene: Scene, server: BenchServer, program: string): Promise<void> {
+  const crowded = { ...scene, connections: Math.max(scene.connections, 64) }
+  const how = { program, seconds: WARM_UP_SECONDS }
+  let requests = 0
+  for (let at = 0; at < WARM_UPS_MAX && requests < WARM_UP_REQUESTS; at++)
+    requests += (await once(crowded, server, { type: 'full' }, how)).requests
+  await once(scene, server, { type: 'full' }, { program, seconds: 1 })
 }
 
 async function once(

@@ -51,6 +51,8 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.fragment': 'the request target has a fragment',
   'BAD_REQUEST.no-host': 'there is no Host',
   'BAD_REQUEST.two-hosts': 'there is more than one Host',
+  'BAD_REQUEST.loop':
+    'the request is in a loop: the target of this route leads back to the gateway',
   'BAD_REQUEST.host': 'the host is malformed',
   'BAD_REQUEST.no-authority': 'there is neither :authority nor Host',
   'BAD_REQUEST.other-authority': ':authority and Host differ',

@@ -1,11 +1,14 @@
 import { KEEP_PATH } from '../../shared/routing/compile/rewrite.ts'
 import { requestEdits } from './phases/head-edits.ts'
-import type { StageResult } from './reply.ts'
+import { errorReply, type StageResult } from './reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { requestIdOf, type RequestIds } from './request-id.ts'
 import { addressTarget } from './target-address.ts'
 import { rewriteRequest } from './forward/rewrite-request.ts'
+
+/** RFC 9110 7.6.3. Not 508: with a 5xx, a client's own Via header could make a gateway behind this one look unhealthy. */
+const LOOP = errorReply('BAD_REQUEST.loop')
 
 /** Prepares the request for the target: path, query and headers. */
 export function rewriteStage(
@@ -28,7 +31,8 @@ export function rewriteStage(
   }
   const { dropped, added } = context
   const ids = plugins === null ? requestIds : idsOf(context, requestIds)
-  const { lines: given, requestId } = rewriteRequest(exchange, ids, dropped)
+  const { lines: given, requestId, isLoop } = rewriteRequest(exchange, ids, dropped)
+  if (isLoop) return LOOP
   const lines = given + added
   context.lines = tracer === null ? lines : tracer.carry(context, lines)
   context.requestId = requestId

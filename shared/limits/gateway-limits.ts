@@ -235,6 +235,8 @@ export const DRAIN_LAST_REPLY_MS = 1_000
 export const DRAIN_GRACE_MS = 3_000
 export const STATUS_HEAD_BYTES_MAX = 8 * KIB
 export const REQUEST_ID_CHARS_MAX = 128
+/** Gateways that a request may pass, by its Via header. More are a loop. */
+export const GATEWAY_HOPS_MAX = 10
 /**
  * Requests that wait for a connection to one target of one worker, or for the first discovery. Beyond this, 503
  * UPSTREAM_BUSY.

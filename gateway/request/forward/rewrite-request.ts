@@ -1,11 +1,16 @@
+import { GATEWAY_HOPS_MAX } from '../../../shared/limits/limits.ts'
 import type { Exchange } from '../exchange.ts'
 import { FIELD } from '../../../shared/http1/field-names.ts'
 import { IDENTITY_FIELDS } from '../../callers/credentials/identity-fields.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
 import { namedByConnection, VIA, without } from './hop-by-hop.ts'
 
-/** The request header lines for a target, each with its CRLF. */
-export type RewrittenHead = { readonly lines: string; readonly requestId: string }
+/** The request header lines for a target, each with its CRLF. `isLoop`: the request has passed too many gateways. */
+export type RewrittenHead = {
+  readonly lines: string
+  readonly requestId: string
+  readonly isLoop: boolean
+}
 
 /** Begins with the CRLF of the line before it. */
 const VIA_LINE = `\r\nVia: ${VIA}\r\n`
@@ -63,7 +68,7 @@ export function rewriteRequest(
   lines += `X-Request-Id: ${requestId}${via === '' ? VIA_LINE : `\r\nVia: ${via}, ${VIA}\r\n`}`
   if (dropped !== null && dropped !== IDENTITY_FIELDS && dropsAdded(dropped))
     lines = without(lines, dropped)
-  return { lines, requestId }
+  return { lines, requestId, isLoop: via !== '' && via.split(VIA).length > GATEWAY_HOPS_MAX }
 }
 
 function dropsAdded(dropped: readonly string[]): boolean {

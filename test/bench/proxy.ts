@@ -11,6 +11,7 @@ import { programOf } from '../gateway/support/programs.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { percentile, printFigure } from './figures.ts'
 import type { BenchServer } from './proxy/bench-server.ts'
+import { BURST_SCENE, measureBurst } from './proxy/burst.ts'
 import { measureFarUpload, UPLOAD_SCENE } from './proxy/far-upload.ts'
 import { HANDSHAKE_SCENE, measureHandshakes } from './proxy/handshakes.ts'
 import { IDLE_SCENE, measureIdleMemory } from './proxy/idle-memory.ts'
@@ -71,6 +72,7 @@ export async function run(): Promise<void> {
     if (isWanted(IDLE_SCENE, env['BENCH_ONLY'])) await measureIdleMemory(able, site)
     if (isWanted(HANDSHAKE_SCENE, env['BENCH_ONLY']))
       await measureHandshakes(able, site, how.rounds)
+    if (isWanted(BURST_SCENE, env['BENCH_ONLY'])) await measureBurst(able, site, wrk)
     if (isWanted(UPLOAD_SCENE, env['BENCH_ONLY'])) await measureFarUpload(able, site, how.rounds)
   } finally {
     await target.close()

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { LINK_CALLS_MAX, LINK_LINE_BYTES_MAX } from '../../../shared/limits/limits.ts'
-import { takeTurn } from '../../../shared/process/turns.ts'
+import { otherWork, takeTurn } from '../../../shared/process/turns.ts'
 import { isCounted, type Counted } from '../../../shared/protocols/count-sum.ts'
 import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
 import type { LinkLine, Progress } from '../../../shared/protocols/link-protocol.ts'
@@ -22,6 +22,8 @@ const progressSchema = gatewayReportSchema.pick({ revision: true, hash: true, ro
 
 /** Pieces up to this size are read at once. Larger ones wait for their turn. */
 const SMALL_BYTES_MAX = 4 * 1024
+/** Lines that are read in one step. A piece may hold thousands, and refusing them takes longer than an election. */
+const STEP_LINES_MAX = 8
 /** A gateway with more unsent bytes misses a round of counts. */
 const QUEUED_BYTES_MAX = 256 * 1024
 
@@ -61,15 +63,24 @@ export class GatewayLink {
   listen(first: Buffer): void {
     const { socket } = this.#gateway
     socket.once('close', () => this.#counts.end())
-    this.#read(first)
-    socket.on('data', (piece: Buffer) => {
-      if (piece.length <= SMALL_BYTES_MAX) return this.#read(piece)
-      socket.pause()
-      takeTurn(() => {
-        this.#read(piece)
-        socket.resume()
-      })
-    })
+    socket.on('data', (piece: Buffer) => this.#onPiece(piece))
+    this.#onPiece(first)
+  }
+
+  #onPiece(piece: Buffer): void {
+    if (piece.length <= SMALL_BYTES_MAX && endOfStep(piece) === piece.length)
+      return this.#read(piece)
+    this.#gateway.socket.pause()
+    takeTurn(() => this.#readInSteps(piece))
+  }
+
+  #readInSteps(piece: Buffer): void {
+    const { socket } = this.#gateway
+    const end = endOfStep(piece)
+    this.#read(piece.subarray(0, end))
+    if (end === piece.length || !socket.writable) socket.resume()
+    // `#read` handles its own errors.
+    else void otherWork().then(() => this.#readInSteps(piece.subarray(end)))
   }
 
   #read(piece: Buffer): void {
@@ -147,6 +158,14 @@ export class GatewayLink {
     socket.uncork()
     return true
   }
+}
+
+/** The position after STEP_LINES_MAX lines, or the end of a piece with fewer. */
+function endOfStep(piece: Buffer): number {
+  let end = 0
+  for (let lines = 0; lines < STEP_LINES_MAX && end < piece.length; lines++)
+    end = piece.indexOf(10, end) + 1 || piece.length
+  return end
 }
 
 /** Skips counts that this release does not know. They must not cost a gateway its watch. */

@@ -135,6 +135,20 @@ test.each([
   expect(await link.line(({ type }) => type === 'closed')).toMatchObject({ code })
 })
 
+test('a link that sends thousands of lines at once does not hold up another link', async () => {
+  const [busy, other] = [await openLink('?gateway=edge-1'), await openLink('?gateway=edge-1')]
+  const report = reportOf(await busy.line(({ type }) => type === 'snapshot-end'))
+  // All of it fits into one read of the node.
+  const bad = '{"link":"report","id":1}\n'.repeat(2_400)
+  const last = JSON.stringify({ link: 'report', id: 2, body: { ...report, version: 'last' } })
+  busy.socket.write(`${bad}${last}\n`)
+  await once(busy.socket, 'data')
+  other.send({ link: 'report', id: 2, body: { ...report, version: 'between' } })
+  for (const link of [other, busy]) await link.line(({ id }) => id === 2)
+  expect(await listed(1)).toMatchObject([{ version: 'last' }])
+  expect(busy.lines().filter(({ id }) => id === 1)).toHaveLength(2_400)
+})
+
 test('usage on the link of a follower is counted by the leader, once', async () => {
   await callAs(ADMIN.text, running.url(0), 'PUT /v1/consumers/eve', { json: { spec: {} } })
   const link = await openLink('?gateway=edge-1')

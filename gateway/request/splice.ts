@@ -53,7 +53,9 @@ export class Splice {
       if (!to.write(bytes)) from.pause()
     })
     to.on('drain', () => from.resume())
-    from.on('end', () => to.end())
+    // A side may have ended while the other one was still being connected.
+    if (from.readableEnded) to.end()
+    else from.on('end', () => to.end())
     from.on('error', () => {})
     from.on('close', () => {
       if (!from.readableEnded) this.breakOff()

@@ -72,6 +72,15 @@ test('an upgrade is forwarded both ways, with the bytes that follow the heads', 
   expect(gateway.slots[SLOT.responseBytes]).toBe(9)
 })
 
+test('a client that closes its side before the 101 ends the tunnel too', async () => {
+  const gateway = await worker(api('a', '/', targets((await echoTarget()).url)))
+  const socket = await openRaw(gateway.port)
+  const response = readToEnd(socket)
+  socket.end(UPGRADE)
+  await until('the end', () => socket.closed)
+  expect(await response).toMatch(/^HTTP\/1.1 101 .*hello$/s)
+})
+
 test('many bytes pass both ways while one side reads slowly', async () => {
   const gateway = await worker(api('a', '/', targets((await echoTarget()).url)))
   const socket = await openTunnel(gateway)

@@ -35,10 +35,12 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-/** A gateway whose target responds with the field `x-a`, once the request is complete. */
+/** A gateway whose target responds with the field `x-a`, once the request is complete. `/large` gets 2 kB. */
 async function stage(http2: Http2Mode = 'on') {
   const target = await startTarget((request, response) => {
-    request.resume().on('end', () => response.end(`<${String(request.headers['x-a'])}>`))
+    const body =
+      request.url === '/large' ? Buffer.alloc(2_000) : `<${String(request.headers['x-a'])}>`
+    request.resume().on('end', () => response.end(body))
   })
   closing.push(() => target.close())
   const gateway = await startImpatientWorker(
@@ -130,15 +132,75 @@ test('a request with Content-Length 0 may end with an empty DATA frame', async (
   expect(await bodyOf(client, 1)).toBe('<b>')
 })
 
-test('a connection that is closed for abuse is counted by its cause', async () => {
+const ABUSES = [
+  'http2ResetFloods',
+  'http2PingFloods',
+  'http2SettingsFloods',
+  'http2EmptyFrameFloods',
+  'http2ContinuationFloods',
+  'http2TinyWindows',
+  'http2LargeHeads',
+  'http2Evictions',
+] as const
+const CANCEL = Buffer.of(0, 0, 0, 8)
+
+function countedAbuses(slots: Float64Array): Record<string, number | undefined> {
+  const counted = ABUSES.filter((name) => slots[SLOT[name]] !== 0)
+  return Object.fromEntries(counted.map((name) => [name, slots[SLOT[name]]]))
+}
+
+function flood(next: (stream: number) => readonly Buffer[]): Buffer {
+  return Buffer.concat(Array.from({ length: 20_000 }, (_, i) => next(2 * i + 1)).flat())
+}
+
+test.each<[(typeof ABUSES)[number], (stream: number) => readonly Buffer[]]>([
+  ['http2ResetFloods', (id) => [headers(id, GET), frame(FRAME.RST_STREAM, 0, id, CANCEL)]],
+  ['http2PingFloods', () => [frame(FRAME.PING, 0, 0, Buffer.alloc(8))]],
+  ['http2SettingsFloods', () => [frame(FRAME.SETTINGS, 0, 0)]],
+  [
+    'http2EmptyFrameFloods',
+    (id) => [id === 1 ? headers(1, POST, END_HEADERS) : frame(FRAME.DATA, 0, 1)],
+  ],
+  [
+    'http2ContinuationFloods',
+    (id) => [id === 1 ? headers(1, GET, END_STREAM) : frame(FRAME.CONTINUATION, 0, 1)],
+  ],
+])('a connection that is closed for abuse is counted as %s', async (name, next) => {
   const { gateway } = await stage()
   const client = await open(gateway.port)
-  const ping = frame(FRAME.PING, 0, 0, Buffer.alloc(8))
-  await client.send(Buffer.concat(Array.from({ length: 20_000 }, () => ping)))
-  await until('the end', () => client.isClosed)
-  expect([gateway.slots[SLOT.http2PingFloods], gateway.slots[SLOT.http2ResetFloods]]).toEqual([
-    1, 0,
-  ])
+  client.acknowledges = false
+  await client.send(flood(next))
+  await until('the end', () => client.goneAwayWith !== null || client.isClosed)
+  expect(countedAbuses(gateway.slots)).toEqual({ [name]: 1 })
+})
+
+test('a client that takes its responses byte by byte is counted', async () => {
+  const { gateway } = await stage()
+  const client = await open(gateway.port)
+  const streams = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
+  const large: Head = [METHOD, SCHEME, [':path', '/large'], HOST]
+  const noWindow = frame(FRAME.SETTINGS, 0, 0, Buffer.of(0, 4, 0, 0, 0, 0))
+  await client.send(Buffer.concat([noWindow, ...streams.map((id) => headers(id, large))]))
+  await until('the heads', () => client.ofType(FRAME.HEADERS).length === streams.length)
+  const oneByte = streams.map((id) => frame(FRAME.WINDOW_UPDATE, 0, id, Buffer.of(0, 0, 0, 1)))
+  // Updates that arrive together add up to one window. So each round waits for bytes.
+  const nextRound = () => void client.send(Buffer.concat(oneByte))
+  client.socket.on('data', nextRound)
+  nextRound()
+  await until('the end', () => client.goneAwayWith !== null || client.isClosed)
+  expect(countedAbuses(gateway.slots)).toEqual({ http2TinyWindows: 1 })
+})
+
+test('a head that expands too far is counted, and the connection goes on', async () => {
+  const { gateway } = await stage()
+  const client = await open(gateway.port)
+  // One table entry of 3,000 bytes, referenced 100 times with one byte each.
+  const entry = literals([['x-b', 'b'.repeat(3_000)]], true)
+  const block = Buffer.concat([literals(GET), entry, Buffer.alloc(100, 0x80 | 62)])
+  await client.send(frame(FRAME.HEADERS, WHOLE, 1, block))
+  await client.send(headers(3, [...GET, ['x-a', 'b']]))
+  expect(await bodyOf(client, 3)).toBe('<b>')
+  expect(countedAbuses(gateway.slots)).toEqual({ http2LargeHeads: 1 })
 })
 
 test.each([

@@ -1,4 +1,5 @@
 import type { Socket } from 'node:net'
+import { Duplex, Readable } from 'node:stream'
 import {
   CLIENT_DROPPED_BYTES_MAX,
   CLIENT_HALF_CLOSED_MS,
@@ -193,7 +194,11 @@ export class ClientConnection {
     this.#leave()
     this.#stopListening()
     socket.pause()
-    if (held !== null) socket.unshift(held)
+    if (held === null) return socket
+    // A socket takes no bytes back after its end.
+    if (socket.readableEnded)
+      return Duplex.from({ readable: Readable.from(held), writable: socket })
+    socket.unshift(held)
     return socket
   }
 

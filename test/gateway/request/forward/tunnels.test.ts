@@ -3,6 +3,7 @@
 import { createHash, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
+import { Networks } from '../../../../shared/addresses/networks.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { SLOT } from '../../../../gateway/observe/metrics/slots.ts'
 import { ROUTE_CHECK_MS } from '../../../../shared/limits/limits.ts'
@@ -79,6 +80,18 @@ test('a client that closes its side before the 101 ends the tunnel too', async (
   socket.end(UPGRADE)
   await until('the end', () => socket.closed)
   expect(await response).toMatch(/^HTTP\/1.1 101 .*hello$/s)
+})
+
+// Over TLS and after a PROXY header, a paused socket may still report its end.
+test('bytes that a client sent before its end and before the 101 reach the target', async () => {
+  const trusted = { networks: new Networks(['127.0.0.1']), field: 'x-forwarded-for' } as const
+  const definition = api('a', '/', targets((await echoTarget()).url))
+  const gateway = await startImpatientWorker({ trusted, proxyProtocol: 'require' }, definition)
+  closing.push(() => gateway.stop())
+  const socket = await openRaw(gateway.port)
+  socket.end(`PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n${UPGRADE}ping`)
+  expect(await readToEnd(socket)).toMatch(/helloping$/)
+  await until('the end', () => gateway.slots[SLOT.active] === 0)
 })
 
 test('many bytes pass both ways while one side reads slowly', async () => {

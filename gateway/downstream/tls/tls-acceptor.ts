@@ -96,6 +96,8 @@ export class TlsAcceptor {
       socket.destroy()
       return
     }
+    // After an error of TLS, Node leaves the socket open and keeps all further bytes in memory.
+    socket.on('error', () => socket.destroy())
     this.#counts.count('handshakes')
     if (socket.isSessionReused()) this.#counts.count('handshakesResumed')
     const { shown, serverName } = waiting

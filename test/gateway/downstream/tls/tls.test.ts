@@ -8,6 +8,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { connect as connectHttp2 } from 'node:http2'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { Duplex } from 'node:stream'
 import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import { promisify } from 'node:util'
 import { afterEach, beforeAll, expect, test } from 'vitest'
@@ -470,4 +471,22 @@ test('a client that offers HTTP/2 gets it, and its handshake tells it from other
   // A host that wants client certificates cannot be reached over another host's handshake.
   const other = await fetchHttp2(session, { ':path': '/', ':authority': 'asks.test' })
   expect(other.status).toBe(421)
+})
+
+test('a connection is closed after a record that cannot be decrypted', async () => {
+  const gateway = await worker(certificate('one', await authority.issue(['one.test'])))
+  const carrier = await openRaw(gateway.https)
+  // The TLS client only writes and reads through this stream. So it cannot close the connection itself.
+  const between = new Duplex({
+    read() {},
+    write: (bytes, _, done) => void carrier.write(bytes, done),
+  })
+  const pass = (bytes: Buffer) => between.push(bytes)
+  carrier.on('data', pass)
+  closing.push(async () => void carrier.destroy())
+  const socket = await secure(gateway.https, { socket: between, servername: 'one.test' })
+  expect(await ask(socket, 'one.test')).toMatch(/hello$/)
+  carrier.off('data', pass).resume()
+  carrier.write(Buffer.concat([Buffer.of(23, 3, 3, 0, 32), Buffer.alloc(32)]))
+  await until('the end', () => carrier.closed)
 })

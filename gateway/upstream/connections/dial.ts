@@ -51,12 +51,17 @@ export function dial(
     ...(session === null ? {} : { session }),
   }
   const { connect: connectTls } = process.getBuiltinModule('node:tls')
-  if (proxyHeader === null) return connectTls(options)
+  if (proxyHeader === null) return closedOnError(connectTls(options))
   const socket = connectTcp(common)
   socket.write(proxyHeader)
   const secured = connectTls({ ...options, socket })
   socket.on('error', (error) => secured.destroy(error))
-  return secured
+  return closedOnError(secured)
+}
+
+/** After an error of TLS, Node leaves the socket open and keeps all further bytes in memory. */
+function closedOnError(socket: Socket): Socket {
+  return socket.on('error', () => socket.destroy())
 }
 
 /** The event that reports an open connection: after the TLS handshake if the target uses TLS. */

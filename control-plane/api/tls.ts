@@ -44,6 +44,8 @@ export function createTlsServer(options: ServerOptions, tls: ApiTls): Server {
       choose(null, createSecureContext({ ...credentials.pair, ca }))
     },
   })
+  // Node leaves a socket open after an error of TLS, and no refusal could reach its client.
+  server.on('secureConnection', (socket: TLSSocket) => socket.on('error', () => socket.destroy()))
   const stop = (given ?? credentials).onRenewal(() => server.setSecureContext(context()))
   server.once('close', stop)
   return server

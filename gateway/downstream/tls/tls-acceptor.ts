@@ -96,7 +96,7 @@ export class TlsAcceptor {
       socket.destroy()
       return
     }
-    // After an error of TLS, Node leaves the socket open and keeps all further bytes in memory.
+    // Node leaves a socket open after an error of TLS.
     socket.on('error', () => socket.destroy())
     this.#counts.count('handshakes')
     if (socket.isSessionReused()) this.#counts.count('handshakesResumed')

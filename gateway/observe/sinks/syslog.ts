@@ -61,7 +61,11 @@ function deliver(socket: Socket, bytes: Buffer, signal: AbortSignal): Promise<vo
     }
     signal.addEventListener('abort', onAbort)
     let hasEnded = false
-    socket.once('error', reject)
+    socket.on('error', (error) => {
+      reject(error)
+      // Node leaves a socket open after an error of TLS.
+      socket.destroy()
+    })
     socket.once('end', () => (hasEnded = socket.writableFinished))
     socket.once('close', () => {
       signal.removeEventListener('abort', onAbort)

@@ -59,7 +59,7 @@ export function dial(
   return closedOnError(secured)
 }
 
-/** After an error of TLS, Node leaves the socket open and keeps all further bytes in memory. */
+/** Node leaves a socket open after an error of TLS. */
 function closedOnError(socket: Socket): Socket {
   return socket.on('error', () => socket.destroy())
 }

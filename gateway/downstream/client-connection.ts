@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { Duplex, Readable } from 'node:stream'
 import {
   CLIENT_DROPPED_BYTES_MAX,
   CLIENT_HALF_CLOSED_MS,
@@ -19,7 +18,7 @@ import { messageReply, refusedRequest, replyLines } from '../request/reply.ts'
 import type { ClientFacts } from './client-facts.ts'
 import type { ConnectionParts } from './connection-parts.ts'
 import type { DirectReads, ReadTaker, SocketInput } from './direct-reads.ts'
-import { LingeringClose } from './lingering-close.ts'
+import { LingeringClose, withLastBytes } from './lingering-close.ts'
 import { Http1Exchange } from './http1-exchange.ts'
 import { HostCache } from './host-cache.ts'
 import { prefaceIn } from './preface.ts'
@@ -196,8 +195,7 @@ export class ClientConnection {
     socket.pause()
     if (held === null) return socket
     // A socket takes no bytes back after its end.
-    if (socket.readableEnded)
-      return Duplex.from({ readable: Readable.from(held), writable: socket })
+    if (socket.readableEnded) return withLastBytes(socket, held)
     socket.unshift(held)
     return socket
   }

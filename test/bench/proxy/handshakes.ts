@@ -3,6 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createSecureContext, type ConnectionOptions } from 'node:tls'
+import { programOf } from '../../gateway/support/programs.ts'
 import { percentile, printFigure } from '../figures.ts'
 import type { BenchServer } from './bench-server.ts'
 import { startPeer, type Peer, type Site } from './peers.ts'
@@ -100,7 +101,10 @@ async function round(server: BenchServer, { groups, resumes }: Kind) {
 function rsaPair(): Pick<Site, 'certificate' | 'key'> {
   const args = ['req', '-x509', '-newkey', 'rsa:2048', '-nodes', '-keyout', '-', '-days', '1']
   args.push('-subj', '/CN=bench.test', '-addext', 'subjectAltName=DNS:bench.test')
-  const text = execFileSync('openssl', args, { encoding: 'utf8', stdio: 'pipe' })
+  const text = execFileSync(programOf('openssl') ?? 'openssl', args, {
+    encoding: 'utf8',
+    stdio: 'pipe',
+  })
   const at = text.indexOf('-----BEGIN CERTIFICATE-----')
   return { key: text.slice(0, at), certificate: text.slice(at) }
 }

@@ -23,7 +23,7 @@ async function openClient(url: string) {
     write: (bytes, _, done) => void carrier.write(bytes, done),
   })
   carrier.on('data', (bytes: Buffer) => between.push(bytes))
-  const secure = connectTls({ socket: between, rejectUnauthorized: false, allowHalfOpen: true })
+  const secure = connectTls({ socket: between, rejectUnauthorized: false })
   for (const stream of [carrier, between, secure]) stream.on('error', () => {})
   secure.write('GET /v1/authority HTTP/1.1\r\nHost: localhost\r\n\r\n')
   await once(secure, 'data')

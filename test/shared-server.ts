@@ -1,10 +1,11 @@
-import { spawn } from 'node:child_process'
+import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, beforeAll, type TestContext } from 'vitest'
+import { until } from './gateway/support/until.ts'
 
 /** Starts real servers. The folder stands beside the project, where there is one. */
 const START = join(import.meta.dirname, '../../shared/servers/start')
@@ -54,6 +55,7 @@ export function sharedServer(name: string, options: readonly string[] = []): Sha
       server.stdin.end()
       await ended
     }
+    if (name === 'postgres') await untilPostgresServes(String(info['port']))
   }
   const stop = async (): Promise<void> => {
     await end?.()
@@ -68,6 +70,13 @@ export function sharedServer(name: string, options: readonly string[] = []): Sha
     start,
     stop,
   }
+}
+
+/** PostgreSQL opens its port before it takes logins. */
+async function untilPostgresServes(port: string): Promise<void> {
+  const isReady = (): boolean =>
+    spawnSync('/usr/lib/postgresql/15/bin/pg_isready', ['-h', '127.0.0.1', '-p', port]).status === 0
+  await until('PostgreSQL', isReady, START_MS_MAX)
 }
 
 function isInstalled(name: string): boolean {

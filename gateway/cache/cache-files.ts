@@ -7,8 +7,10 @@ import { LAST_FILE, type CacheMemory, type FilePlace } from './cache-memory.ts'
 const FILES_MAX = 65_536
 /** In a full table, a new file takes the place of an old one after this many tries. */
 const PLACES_TRIED = 64
-/** Files that one look through the table can remove. */
-const REMOVED_AT_ONCE = 64
+/** The first look through the table finds so many old files. If that is too little, the second one sorts all. */
+const OLDEST_FOUND = 64
+/** Files that a worker unlinks at the same time. Thousands would fill the thread pool, which also resolves names. */
+const UNLINKS_MAX = 16
 /** A body without a known length gets its room in steps. */
 const ROOM_BYTES = 1_048_576
 /** So much may wait for the disk. */
@@ -46,6 +48,9 @@ export class CacheFiles {
   readonly #numbers: Int32Array
   readonly #states: Int32Array
   readonly #last: Int32Array
+  /** Numbers of dropped files that are still on the disk. */
+  readonly #dropped: number[] = []
+  #unlinks = 0
 
   constructor(
     { control }: Pick<CacheMemory, 'control'>,
@@ -119,8 +124,8 @@ export class CacheFiles {
     this.#numbers[at] = 0
     this.#bytes[at] = 0
     Atomics.store(this.#states, at, FREE)
-    // It may never have been written.
-    unlink(this.pathOf(number), () => {})
+    this.#dropped.push(number)
+    this.#unlinkNext()
   }
 
   /** Removes what a dead worker has begun. */
@@ -130,17 +135,31 @@ export class CacheFiles {
     }
   }
 
+  #unlinkNext(): void {
+    const number = this.#unlinks < UNLINKS_MAX ? this.#dropped.pop() : undefined
+    if (number === undefined) return
+    this.#unlinks += 1
+    // An error does not matter: the file may never have been written.
+    unlink(this.pathOf(number), () => {
+      this.#unlinks -= 1
+      this.#unlinkNext()
+    })
+  }
+
   /** Gives a file this much room. Others go for it, those first that were not used for the longest time. */
   #makeRoom(at: number, bytes: number): boolean {
-    for (;;) {
+    for (let wantsAll = false; ; wantsAll = true) {
       let sum = bytes
       const oldest: number[] = []
       for (let each = 0; each < FILES_MAX; each++) {
         const state = this.#states[each]
         if (each === at || state === FREE) continue
         sum += this.#bytes[each] ?? 0
-        if (state === STORED) this.#addByAge(oldest, each)
+        if (state !== STORED) continue
+        if (wantsAll) oldest.push(each)
+        else this.#addByAge(oldest, each)
       }
+      if (wantsAll) oldest.sort((a, b) => (this.#usedAtMs[a] ?? 0) - (this.#usedAtMs[b] ?? 0))
       for (const each of oldest) {
         if (sum <= this.#place.bytesMax) break
         sum -= this.#bytes[each] ?? 0
@@ -159,9 +178,9 @@ export class CacheFiles {
     const usedAtMs = this.#usedAtMs[added] ?? 0
     let at = oldest.length
     while (at > 0 && (this.#usedAtMs[oldest[at - 1] ?? 0] ?? 0) > usedAtMs) at--
-    if (at === REMOVED_AT_ONCE) return
+    if (at === OLDEST_FOUND) return
     oldest.splice(at, 0, added)
-    if (oldest.length > REMOVED_AT_ONCE) oldest.pop()
+    if (oldest.length > OLDEST_FOUND) oldest.pop()
   }
 }
 

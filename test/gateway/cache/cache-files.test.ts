@@ -122,3 +122,19 @@ test('a large file in place of thousands of small ones does not hold its worker 
   expect(writer).not.toBeNull()
   expect((user + system) / 1_000).toBeLessThan(500)
 })
+
+test('hundreds of files make room, the oldest first, and all of them leave the disk', async () => {
+  const { files } = bench()
+  const [one] = files
+  const numbers: number[] = []
+  for (let count = 0; count < 300; count++) {
+    const writer = one.create(MIB / 128)!
+    writer.write(Buffer.alloc(MIB / 128), () => {})
+    await new Promise((resolve) => writer.finish(resolve))
+    numbers.push(writer.number)
+  }
+  for (const number of numbers.toReversed()) one.use(number)
+  expect(await store(one, 'a', 2 * MIB)).not.toBeNull()
+  expect(numbers.filter((number) => one.use(number) !== null)).toEqual(numbers.slice(0, 128))
+  await until('129 files', async () => (await readdir(join(dataDir, 'cache'))).length === 129)
+})

@@ -8,6 +8,8 @@ const ROW_PX = 36
 const WHOLE_ROWS_MAX = 60
 /** Rows above and below the visible ones, for smooth scrolling. */
 const SPARE_ROWS = 12
+/** The same after a jump. Somebody drags the bar then, and the next frame needs other rows. Tab needs one. */
+const SPARE_ROWS_AFTER_JUMP = 1
 
 export type Column<T> = {
   readonly id: string
@@ -40,14 +42,18 @@ export function Table<T>(props: TableProps<T>) {
   const sorted = useMemo(() => sortRows(rows, columns, order), [rows, columns, order])
   const isWhole = sorted.length <= WHOLE_ROWS_MAX
   const box = useRef<HTMLElement>(null)
-  const [range, setRange] = useState({ top: 0, rows: 40 })
+  const [range, setRange] = useState({ top: 0, rows: 40, spare: SPARE_ROWS })
   useLayoutEffect(() => {
     const element = box.current
     if (element === null || isWhole) return undefined
     const measure = (): void => {
       const top = Math.floor(element.scrollTop / ROW_PX)
       const visible = Math.ceil(element.clientHeight / ROW_PX)
-      setRange((old) => (old.top === top && old.rows === visible ? old : { top, rows: visible }))
+      setRange((old) => {
+        if (old.top === top && old.rows === visible) return old
+        const isJump = Math.abs(top - old.top) > SPARE_ROWS
+        return { top, rows: visible, spare: isJump ? SPARE_ROWS_AFTER_JUMP : SPARE_ROWS }
+      })
     }
     measure()
     element.addEventListener('scroll', measure, { passive: true })
@@ -59,10 +65,10 @@ export function Table<T>(props: TableProps<T>) {
     }
   }, [isWhole])
   if (rows.length === 0) return <div class="empty">{empty}</div>
-  const first = isWhole ? 0 : Math.max(0, Math.min(range.top, sorted.length) - SPARE_ROWS)
+  const first = isWhole ? 0 : Math.max(0, Math.min(range.top, sorted.length) - range.spare)
   const last = isWhole
     ? sorted.length
-    : Math.min(sorted.length, range.top + range.rows + SPARE_ROWS)
+    : Math.min(sorted.length, range.top + range.rows + range.spare)
   return (
     <section
       class={isWhole ? 'table' : 'table table-long'}

@@ -1,6 +1,5 @@
 import { createContext, Script, type Context } from 'node:vm'
 import { memberOf } from '../../shared/openapi/json.ts'
-import { resetPatterns } from '../../shared/json-schema/pattern.ts'
 
 /** Calls the function that the context holds. */
 const CALL = new Script('work()')
@@ -18,7 +17,6 @@ export function withDeadline<T>(ms: number, work: () => T): { readonly result: T
     return { result: CALL.runInContext(context, { timeout: ms }) as T } // It returns what `work` returns.
   } catch (error) {
     if (!isTimeout(error)) throw error
-    resetPatterns()
     return null
   } finally {
     context['work'] = null

@@ -16,17 +16,6 @@ export type CompiledPattern =
   | { readonly ok: true; readonly pattern: Pattern }
   | { readonly ok: false; readonly reason: string }
 
-/** Counts up when matches may have been cut off. */
-let generation = 0
-
-/**
- * Makes all patterns compile again on next use. To be called when a match was cut off by force: the state that its
- * automaton keeps could be half written.
- */
-export function resetPatterns(): void {
-  generation += 1
-}
-
 /**
  * Compiles a regular expression in the syntax of JavaScript (JSON Schema, Core 6.4) for RE2. Some that RE2 does not know
  * become several simpler conditions: see `simplified`.
@@ -50,16 +39,19 @@ export function compilePattern(source: string): CompiledPattern {
   return { ok: true, pattern: { size, test } }
 }
 
+/** Compiles an expression again if its last match was cut off by force: the state of its automaton could be half written. */
 function renewing(first: Regex): (text: string) => boolean {
   let regex = first
-  let compiledIn = generation
+  let isMatching = false
   return (text) => {
-    if (compiledIn !== generation) {
+    if (isMatching) {
       const again = compileRegex(first.source)
       if (again.ok) regex = again.regex
-      compiledIn = generation
     }
-    return regex.test(text)
+    isMatching = true
+    const matches = regex.test(text)
+    isMatching = false
+    return matches
   }
 }
 

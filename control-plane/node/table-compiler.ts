@@ -1,4 +1,4 @@
-import type { Clock } from '../clock.ts'
+import { nextTurn, type Clock } from '../clock.ts'
 import { ROUTES_AT_ONCE } from '../state-machine/state.ts'
 import type { Applier } from './applier.ts'
 import { inSlices } from './slices.ts'
@@ -43,7 +43,9 @@ export class TableCompiler {
     this.#cancel?.()
     this.#cancel = null
     this.#isRunning = true
-    inSlices(this.#clock, this.#compile())
+    // The turn that has applied a large write is long enough.
+    nextTurn(this.#clock)
+      .then(() => inSlices(this.#clock, this.#compile()))
       .catch(this.#onError)
       .finally(() => {
         this.#isRunning = false

@@ -1,9 +1,11 @@
 import type { DefinitionChange } from '../../../shared/changes.ts'
-import type { StoredDefinition } from '../../../shared/definitions/stored.ts'
 import { holdsSecrets, redact } from '../../../shared/definitions/secrets/redact.ts'
 import type { WatchLine } from '../../../shared/protocols/watch-protocol.ts'
 import type { AppliedChange, StateReader } from '../../ports.ts'
 import { markFor, type WatchView } from './snapshot-text.ts'
+
+/** Few texts are encoded faster in one call. */
+const JOINED_PARTS_MAX = 1_024
 
 /** An applied revision, encoded once for all watchers. */
 export type EncodedChange = {
@@ -20,10 +22,16 @@ export function encodeChange(
   change: Pick<AppliedChange, 'revision' | 'hash' | 'changes'>,
 ): EncodedChange {
   const { revision, hash, changes } = change
-  const steps = changes.map(changeText).join(',')
-  const line = Buffer.from(
-    `{"type":"change","revision":${revision},"hash":"${hash}","changes":[${steps}]}\n`,
-  )
+  const parts = [`{"type":"change","revision":${revision},"hash":"${hash}","changes":[`]
+  for (const each of changes) {
+    const comma = parts.length === 1 ? '' : ','
+    // A definition goes out as the text that was hashed.
+    if (each.op === 'put')
+      parts.push(`${comma}{"op":"put","definition":`, each.definition.text, '}')
+    else parts.push(comma + JSON.stringify(each))
+  }
+  parts.push(']}\n')
+  const line = bytesOf(parts)
   const isSecret = changes.some((each) => each.op === 'put' && holdsSecrets(each.definition))
   return { revision, hash, line, holdsSecrets: isSecret }
 }
@@ -44,10 +52,12 @@ export function lineInView(
   return encodeLine({ ...change, changes })
 }
 
-/** The JSON of a change. Reuses the text that was hashed. */
-function changeText(change: DefinitionChange<StoredDefinition>): string {
-  if (change.op === 'delete') return JSON.stringify(change)
-  return `{"op":"put","definition":${change.definition.text}}`
+/** The parts in UTF-8. Joining them first would copy a change of many megabytes three times, in one turn. */
+function bytesOf(parts: readonly string[]): Buffer {
+  if (parts.length <= JOINED_PARTS_MAX) return Buffer.from(parts.join(''))
+  const bytes = Buffer.allocUnsafe(parts.reduce((sum, part) => sum + Buffer.byteLength(part), 0))
+  parts.reduce((at, part) => at + bytes.write(part, at), 0)
+  return bytes
 }
 
 /** A revision and the config hash after it. */

@@ -31,6 +31,8 @@ export type Contents = {
 
 /** Files written in parallel. Each one occupies one of the few threads that the log's syncs need too. */
 const CONCURRENCY = 2
+/** Changes that are sorted between two turns of the event loop. They take a few milliseconds. */
+export const CHANGES_A_TURN = 2_048
 /** Contains the revision that the files show. */
 const REVISION_FILE = 'REVISION'
 const TEMPORARY = /^\..*\.tmp$/
@@ -96,14 +98,16 @@ async function sharedFiles(
 }
 
 /** The file changes for changed definitions. Expects only the latest change of each. */
-export function changedFiles(
+export async function changedFiles(
   dir: string,
   changes: Iterable<DefinitionChange<StoredDefinition>>,
   shared: readonly Kind[],
-): FileChanges {
+): Promise<FileChanges> {
   const files: FileChanges = new Map()
   const bundles = new Map<string, Map<string, string | null>>()
+  let count = 0
   for (const change of changes) {
+    if (++count % CHANGES_A_TURN === 0) await otherWork()
     const definition = change.op === 'put' ? change.definition : null
     const { kind, name } = change.op === 'put' ? change.definition : change
     if (!shared.includes(kind)) {

@@ -16,6 +16,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import type { ControlPlane, SnapshotView, DiskRoom } from '../../ports.ts'
 import {
   changedFiles,
+  CHANGES_A_TURN,
   compareDirectory,
   contentsOf,
   writeFiles,
@@ -50,7 +51,7 @@ export class DefinitionFiles {
   /** The changes from `#shown` to `#wanted`: the latest per definition. */
   #pending = new Map<string, DefinitionChange<StoredDefinition>>()
   /** Changes that were not sorted yet. A large change has already blocked the event loop long enough. */
-  readonly #applied: (readonly DefinitionChange<StoredDefinition>[])[] = []
+  readonly #applied: DefinitionChange<StoredDefinition>[] = []
   #state: Followed['state'] | null = null
   /** Up to this number, the definitions of a kind get separate files. */
   readonly #ownFilesMax: number
@@ -92,7 +93,7 @@ export class DefinitionFiles {
     }
     this.#stops = [
       plane.onApplied(({ revision, changes }) => {
-        this.#applied.push(changes)
+        for (const change of changes) this.#applied.push(change)
         this.#advance(revision)
       }),
       plane.onReset(startOver),
@@ -122,12 +123,13 @@ export class DefinitionFiles {
     for (const { resolve } of this.#waiting.splice(0)) resolve()
   }
 
-  /** Keeps only the latest change of each definition. */
-  #sortApplied(): void {
-    for (const change of this.#applied.splice(0).flat()) {
+  /** Keeps only the latest change of each definition. Takes so many as fit into a turn, and returns whether some are left. */
+  #sortSome(): boolean {
+    for (const change of this.#applied.splice(0, CHANGES_A_TURN)) {
       const { kind, name } = change.op === 'put' ? change.definition : change
       this.#pending.set(definitionKey(kind, name), change)
     }
+    return this.#applied.length > 0
   }
 
   #advance(revision: number): void {
@@ -143,7 +145,7 @@ export class DefinitionFiles {
     // event loop.
     await setImmediate()
     while (this.#state !== null && (this.#mustCompare || this.#shown !== this.#wanted)) {
-      this.#sortApplied()
+      while (this.#sortSome()) await otherWork()
       try {
         assertRoom(this.#space)
         const syncedMs = await this.#writeOnce(this.#state)
@@ -184,7 +186,7 @@ export class DefinitionFiles {
             this.#assertTime()
             return otherWork()
           })
-        : changedFiles(this.#dir, pending.values(), contents.shared)
+        : await changedFiles(this.#dir, pending.values(), contents.shared)
       const restMsMax = DEFINITION_FILES_REST_MS_MAX / Math.max(1, changes.size)
       await writeFiles(this.#dir, changes, (tookMs) => {
         this.#assertTime()

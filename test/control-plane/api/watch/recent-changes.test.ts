@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
-import { encodeLine, RecentChanges } from '../../../../control-plane/api/watch/recent-changes.ts'
-import { readChange } from '../../../../shared/definitions/stored.ts'
+import {
+  encodeChange,
+  encodeLine,
+  RecentChanges,
+} from '../../../../control-plane/api/watch/recent-changes.ts'
+import { readChange, StoredDefinition, UnreadInput } from '../../../../shared/definitions/stored.ts'
 import { Random } from '../../../../shared/random.ts'
 import type { AppliedChange } from '../../../../control-plane/ports.ts'
 
@@ -59,4 +63,17 @@ test('a cached line has the format of the watch protocol', () => {
   recent.restart({ revision: 9, hash: changeAt(9).hash })
   expect(recent.since(5)).toBeNull()
   expect(recent.since(9)).toEqual([])
+})
+
+test.each([0, 3, 3_000])('so has a line of %i changes', (count) => {
+  const changes = Array.from({ length: count }, (_, at): AppliedChange['changes'][number] => {
+    const name = `n${at}`
+    if (at % 3 === 1) return { op: 'delete', kind: 'Api', name }
+    const input = new UnreadInput('Api', name, `{"kind":"Api","name":"${name}","spec":"größer"}`)
+    const definition = StoredDefinition.written(input, { revision: 5, createdRevision: 5 })
+    return { op: 'put', definition }
+  })
+  const { hash } = changeAt(5)
+  const wanted = encodeLine({ type: 'change', revision: 5, hash, changes: changes.map(readChange) })
+  expect(encodeChange({ revision: 5, hash, changes }).line.toString()).toBe(wanted.toString())
 })

@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { Duplex } from 'node:stream'
 import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_MAX } from '../../shared/limits/limits.ts'
 import { breakOff } from './break-off.ts'
 import type { Deadline, Deadlines } from '../process/deadlines.ts'
@@ -61,17 +60,4 @@ export class LingeringClose {
     if (this.#deadlines.now() > this.#endsAtMs) this.onDeadline()
     else if (this.#socket.writableLength === 0) this.#deadline.set(CLIENT_LINGER_MS)
   }
-}
-
-/** Returns a stream for a client that has closed its side. It reads `last`, then ends. It writes to the socket. */
-export function withLastBytes(socket: Socket, last: Buffer): Duplex {
-  const stream = new Duplex({
-    read() {},
-    write: (bytes: Buffer, _encoding, done) => void socket.write(bytes, done),
-    final: (done) => void socket.end(done),
-  })
-  stream.push(last)
-  stream.push(null)
-  socket.once('close', () => stream.destroy())
-  return stream.once('close', () => socket.destroy())
 }

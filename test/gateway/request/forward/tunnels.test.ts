@@ -94,6 +94,30 @@ test('bytes that a client sent before its end and before the 101 reach the targe
   await until('the end', () => gateway.slots[SLOT.active] === 0)
 })
 
+test('such a client sees a reset if its target breaks off', async () => {
+  const trusted = { networks: new Networks(['127.0.0.1']), field: 'x-forwarded-for' } as const
+  const upgraded: Socket[] = []
+  const target = await startRawTarget((socket) => {
+    socket.allowHalfOpen = true
+    if (upgraded.push(socket) > 1) return
+    socket.write('HTTP/1.1 101 x\r\nUpgrade: echo\r\nConnection: Upgrade\r\n\r\n')
+  })
+  closing.push(() => target.close())
+  const definition = api('a', '/', targets(target.url))
+  const gateway = await startImpatientWorker({ trusted, proxyProtocol: 'require' }, definition)
+  closing.push(() => gateway.stop())
+  const socket = await openRaw(gateway.port)
+  const errors: unknown[] = []
+  socket.on('error', (error) => errors.push(error))
+  socket.end(`PROXY TCP4 192.0.2.1 192.0.2.2 1 2\r\n${UPGRADE}ping`)
+  await readUntil(socket, (text) => text.endsWith('\r\n\r\n'))
+  await until('the bytes', () => upgraded.length === 2)
+  upgraded[0]?.resetAndDestroy()
+  socket.resume()
+  await until('the end', () => socket.closed)
+  expect(errors).toMatchObject([{ code: 'ECONNRESET' }])
+})
+
 test('many bytes pass both ways while one side reads slowly', async () => {
   const gateway = await worker(api('a', '/', targets((await echoTarget()).url)))
   const socket = await openTunnel(gateway)

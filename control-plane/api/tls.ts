@@ -1,3 +1,4 @@
+import { closedOnError } from '../../shared/net/closed-on-error.ts'
 import type { Peer } from './cluster/vouching.ts'
 import type { Server, ServerOptions } from 'node:http'
 import { createServer } from 'node:https'
@@ -44,8 +45,8 @@ export function createTlsServer(options: ServerOptions, tls: ApiTls): Server {
       choose(null, createSecureContext({ ...credentials.pair, ca }))
     },
   })
-  // Node leaves a socket open after an error of TLS, and no refusal could reach its client.
-  server.on('secureConnection', (socket: TLSSocket) => socket.on('error', () => socket.destroy()))
+  // No refusal could reach the client after an error of TLS.
+  server.on('secureConnection', closedOnError)
   const stop = (given ?? credentials).onRenewal(() => server.setSecureContext(context()))
   server.once('close', stop)
   return server

@@ -1,3 +1,4 @@
+import { closedOnError } from '../../../shared/net/closed-on-error.ts'
 import type { CounterSink } from '../../observe/metrics/counters.ts'
 import type { Socket } from 'node:net'
 import type { TLSSocket } from 'node:tls'
@@ -96,8 +97,7 @@ export class TlsAcceptor {
       socket.destroy()
       return
     }
-    // Node leaves a socket open after an error of TLS.
-    socket.on('error', () => socket.destroy())
+    closedOnError(socket)
     this.#counts.count('handshakes')
     if (socket.isSessionReused()) this.#counts.count('handshakesResumed')
     const { shown, serverName } = waiting

@@ -2,6 +2,7 @@ import { createSocket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { connect, type Socket } from 'node:net'
 import { connect as connectTls } from 'node:tls'
+import { closedOnError } from '../../../shared/net/closed-on-error.ts'
 import type { SyslogPlace } from '../../../shared/definitions/sinks/places.ts'
 import { SINK_RESPONSE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { tlsSourceOf } from './http-client.ts'
@@ -61,11 +62,7 @@ function deliver(socket: Socket, bytes: Buffer, signal: AbortSignal): Promise<vo
     }
     signal.addEventListener('abort', onAbort)
     let hasEnded = false
-    socket.on('error', (error) => {
-      reject(error)
-      // Node leaves a socket open after an error of TLS.
-      socket.destroy()
-    })
+    closedOnError(socket).once('error', reject)
     socket.once('end', () => (hasEnded = socket.writableFinished))
     socket.once('close', () => {
       signal.removeEventListener('abort', onAbort)

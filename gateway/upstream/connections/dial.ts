@@ -1,5 +1,6 @@
 import { connect as connectTcp, type OnReadOpts, type Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
+import { closedOnError } from '../../../shared/net/closed-on-error.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { CompiledTarget } from '../../../shared/routing/types.ts'
@@ -57,11 +58,6 @@ export function dial(
   const secured = connectTls({ ...options, socket })
   socket.on('error', (error) => secured.destroy(error))
   return closedOnError(secured)
-}
-
-/** Node leaves a socket open after an error of TLS. */
-function closedOnError(socket: Socket): Socket {
-  return socket.on('error', () => socket.destroy())
 }
 
 /** The event that reports an open connection: after the TLS handshake if the target uses TLS. */

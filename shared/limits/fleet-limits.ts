@@ -10,6 +10,8 @@ export const LINK_UPGRADE_MS_MAX = 5_000
 export const RECONNECTS_PER_SECOND_MAX = 2_500
 /** Bytes of shared counts that a node sends to its gateways in a second. Beyond this, it sends them less often. */
 export const COUNTS_BYTES_PER_SECOND_MAX = 64 * 1024 * 1024
+/** The same for the number of messages. Even the smallest one costs a write, and with TLS a record. */
+export const COUNTS_LINES_PER_SECOND_MAX = 6_000
 /** Longest time between two rounds of shared counts. */
 export const COUNTS_ROUND_MS_MAX = 5_000
 /** Counts of past rounds that a node keeps for gateways that poll. */

@@ -5,6 +5,7 @@ import { EndedSessions, endedSessionIn } from '../../../shared/callers/ended-ses
 import {
   COUNTS_BYTES_PER_SECOND_MAX,
   COUNTS_FORGOTTEN_MS,
+  COUNTS_LINES_PER_SECOND_MAX,
   COUNTS_MS,
   COUNTS_ROUND_MS_MAX,
   ENDED_SESSIONS_AGAIN_MS,
@@ -165,8 +166,12 @@ export class CountExchange {
       subscriber.closedNotices = subscriber.notices
       takeTurn(() => void subscriber.send(head, rest))
     }
-    // Many keys for many gateways make the next round longer, not the node busier.
-    const paidMs = (1_000 * rest.length * this.#subscribers.size) / COUNTS_BYTES_PER_SECOND_MAX
+    // Many keys or many gateways make the next round longer, not the node busier.
+    const secondsEach = Math.max(
+      rest.length / COUNTS_BYTES_PER_SECOND_MAX,
+      1 / COUNTS_LINES_PER_SECOND_MAX,
+    )
+    const paidMs = 1_000 * secondsEach * this.#subscribers.size
     this.#roundEndMs = nowMs + Math.min(COUNTS_ROUND_MS_MAX, paidMs)
   }
 

@@ -103,3 +103,22 @@ test('many keys for many gateways make a round longer, and no count is lost', as
     counted(1, 7),
   ])
 })
+
+test.each([
+  [500, 20],
+  [1_000, 10],
+  [5_000, 3],
+])('%i gateways with one key get %i sums in two seconds, and every count', async (size, sums) => {
+  const gateways = Array.from({ length: size }, subscribe)
+  const { lines = [] } = gateways.at(-1) ?? {}
+  for (const gateway of gateways) gateway.add([counted(1, 1)])
+  for (let tick = 1; tick < 20; tick++) {
+    await pass(COUNTS_MS)
+    gateways[0]?.add([counted(1, 1)])
+  }
+  await pass(COUNTS_MS)
+  expect(lines).toHaveLength(sums)
+  await pass(1_000)
+  const heard = lines.map(({ rest }) => JSON.parse(`{"body":${String(rest)}`).body.counts[0][6])
+  expect(heard.reduce((sum, count) => sum + count)).toBe(size + 19)
+})

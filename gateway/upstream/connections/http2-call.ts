@@ -232,7 +232,9 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     // A client that reads nothing must not count against the health of the target.
     const isEvicted =
       this.#phase === 'started' && cause === 'reset' && code === ERROR.ENHANCE_YOUR_CALM
-    this.onError(isEvicted ? EVICTED : failureOfClose(code, cause))
+    const violation = this.#session?.violation ?? null
+    if (violation !== null) this.#refuse(violation)
+    else this.onError(isEvicted ? EVICTED : failureOfClose(code, cause))
   }
 
   /** RFC 9110 10.1.1: a proxy may send `100 Continue` itself. */

@@ -42,6 +42,7 @@ export class TargetSession implements EngineEvents {
   /** A PING is in flight. */
   #isAsked = false
   #error: Error | null = null
+  #violation: string | null = null
 
   /** Throws like `dial`. */
   constructor(pool: SessionPool) {
@@ -87,6 +88,11 @@ export class TargetSession implements EngineEvents {
   /** Whether it has finished at least one call. */
   get isUsed(): boolean {
     return this.#isUsed
+  }
+
+  /** The rule of HTTP/2 that the target broke, if that ended the connection. */
+  get violation(): string | null {
+    return this.#violation
   }
 
   /** Opens the stream of a call and sends its head. Needs `hasRoom`. The call owns the stream from here on. */
@@ -159,7 +165,8 @@ export class TargetSession implements EngineEvents {
 
   onError(_code: number, reason: string): void {
     this.#link?.flush()
-    this.#destroy(`the target does not speak valid HTTP/2: ${reason}`)
+    this.#violation = `the target does not speak valid HTTP/2: ${reason}`
+    this.#destroy(this.#violation)
   }
 
   get #engine(): Http2Engine {

@@ -110,7 +110,11 @@ test.each([
 
 test('after a connection error the target gets GOAWAY, and the next call a new connection', async () => {
   const { gateway, sockets, goAways } = await stage(() => [data(0, 'a')])
-  expect((await fetch(gateway.url)).status).toBe(502)
+  const refused = await fetch(gateway.url)
+  expect([refused.status, await refused.text()]).toEqual([
+    502,
+    expect.stringContaining('UPSTREAM_BAD_RESPONSE'),
+  ])
   await until('GOAWAY', () => goAways.length > 0)
   expect(goAways).toEqual([ERROR.PROTOCOL_ERROR])
   expect((await fetch(gateway.url)).status).toBe(200)

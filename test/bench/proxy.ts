@@ -4,7 +4,10 @@
 // Requests per second show speed. Processor time per request, from /proc, shows cost independently of other processes.
 // After its turn at full load, each server gets half that rate, because latency is meaningful only without queues.
 // BENCH_ROUNDS, BENCH_ROUND_MS (whole seconds), BENCH_ONLY (prefixes of scenes) and BENCH_SERVERS (prefixes of servers,
-// ours is always included) make the run shorter. Separate prefixes with a |.
+// ours is always included) make the run shorter. Separate prefixes with a |. BENCH_BEFORE=DIR adds the
+// checkout in DIR as the server `before`.
+// With BENCH_TOGETHER=1, all servers have their load at the same time, and share the core. A change of the machine's
+// speed then meets all alike, so ratios of processor time vary by a few percent only. Rates and latencies say nothing.
 import { setTimeout as pause } from 'node:timers/promises'
 import { SETTLE_LOOK_MS } from '../../shared/limits/limits.ts'
 import { programOf } from '../gateway/support/programs.ts'
@@ -31,7 +34,7 @@ const WARM_UP_REQUESTS = 200_000
 const WARM_UP_SECONDS = 3
 const WARM_UPS_MAX = 4
 
-type How = { readonly rounds: number; readonly seconds: number }
+type How = { readonly rounds: number; readonly seconds: number; readonly isTogether: boolean }
 type Measured = Answered & { readonly cpuUs: number }
 type Turn = { readonly full: Measured; readonly half: Measured }
 type Running = { readonly peer: Peer; readonly server: BenchServer }
@@ -42,6 +45,7 @@ export async function run(): Promise<void> {
   const how = {
     rounds: Number(env['BENCH_ROUNDS'] ?? 3),
     seconds: Math.max(1, Math.round(Number(env['BENCH_ROUND_MS'] ?? 2_000) / 1_000)),
+    isTogether: env['BENCH_TOGETHER'] === '1',
   }
   const scenes = SCENES.filter(({ name }) => isWanted(name, env['BENCH_ONLY']))
   const [nginx, wrk] = [programOf('nginx'), programOf('wrk')]
@@ -117,7 +121,7 @@ async function measureAll(
 async function measure(
   running: readonly Running[],
   scene: Scene,
-  { target, rounds, seconds }: How & { readonly target: BenchServer },
+  { target, rounds, seconds, isTogether }: How & { readonly target: BenchServer },
 ): Promise<void> {
   const program = programOf(scene.protocol === 'h2' ? 'h2load' : 'wrk')
   if (program === null) {
@@ -126,11 +130,12 @@ async function measure(
   }
   const able = running.filter(({ peer }) => peer.speaksHttp2 || scene.protocol !== 'h2')
   const servers = able.map(({ server }) => server)
+  for (const server of servers) await warmUp(scene, server, program)
+  if (isTogether) return measureTogether(scene, servers, rounds, { program, seconds })
   // Measures the target without a proxy. This matters only for latency, with one request at a time.
   const isLatency = scene.connections === 1 && scene.protocol === 'http'
   if (isLatency) servers.push(target)
   const turns = servers.map((): Turn[] => [])
-  for (const server of servers) await warmUp(scene, server, program)
   for (let round = 0; round < rounds; round++) {
     for (const [at, server] of servers.entries()) {
       const full = await once(scene, server, { type: 'full' }, { program, seconds })
@@ -141,6 +146,32 @@ async function measure(
   }
   const direct = isLatency ? (turns.at(-1) ?? []) : null
   servers.forEach(({ name }, at) => print(scene, name, turns[at] ?? [], turns[0] ?? [], direct))
+}
+
+async function measureTogether(
+  scene: Scene,
+  servers: readonly BenchServer[],
+  rounds: number,
+  how: { readonly program: string; readonly seconds: number },
+): Promise<void> {
+  const costs: (readonly number[])[] = []
+  for (let round = 0; round < rounds; round++) {
+    const all = servers.map((server) => once(scene, server, { type: 'full' }, how))
+    costs.push((await Promise.all(all)).map(({ cpuUs }) => cpuUs))
+  }
+  for (const [at, { name }] of servers.entries()) {
+    const own = costs.map((round) => round[at] ?? Number.NaN)
+    const ratios = own.map((cpuUs, round) => cpuUs / (costs[round]?.[0] ?? Number.NaN))
+    printFigure({
+      bench: 'proxy',
+      figure: `${scene.name} connections, together`,
+      server: name,
+      cpuUs: percentile(own, 0.5),
+      oursByCpuRatio: percentile(ratios, 0.5),
+      least: Math.min(...ratios),
+      most: Math.max(...ratios),
+    })
+  }
 }
 
 /** V8 optimizes after a number of calls, not after a time. So even a scene with one connection first gets many. */

@@ -5,6 +5,8 @@ import { programOf } from '../../gateway/support/programs.ts'
 import { BenchServer, type Place } from './bench-server.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')
+/** Another checkout of this project, with its packages. */
+const BEFORE = process.env['BENCH_BEFORE']
 const TEMPORARY = ['client_body', 'proxy', 'fastcgi', 'uwsgi', 'scgi']
 const ROUTES_PER_API = 100
 const HUNDRED_BYTES = 'x'.repeat(100)
@@ -39,6 +41,7 @@ export type Peer = {
 export const PEERS: readonly Peer[] = [
   raftway('raftway', ['--metrics', 'off']),
   raftway('raftway, records and metrics', ['--access-log', 'access.log']),
+  ...(BEFORE === undefined ? [] : [raftway('before', ['--metrics', 'off'], BEFORE)]),
   nodeChild('node:http + undici', 'node-proxy-child.ts'),
   nodeChild('bare relay', 'bare-relay-child.ts'),
   nodeChild('httpxy', 'httpxy-child.ts'),
@@ -99,11 +102,11 @@ function prefixesOf({ routes }: Site): readonly string[] {
   return routes === 1 ? ['/'] : Array.from({ length: routes }, (_, at) => prefixOf(at))
 }
 
-function raftway(name: string, options: readonly string[]): Peer {
+function raftway(name: string, options: readonly string[], root = ROOT): Peer {
   const prepare = async (site: Site, { dir, port, tlsPort }: Place, node: string) => {
     await writeDefinitions(join(dir, 'definitions'), site)
     const flags = process.env['BENCH_NODE_ARGS']?.split(' ') ?? []
-    const command = [node, ...flags, join(ROOT, 'bin/raftway.js'), 'gateway', 'start']
+    const command = [node, ...flags, join(root, 'bin/raftway.js'), 'gateway', 'start']
     command.push('--workers', '1', '--log-level', 'error', '--data-dir', join(dir, 'data'))
     command.push('--definitions', join(dir, 'definitions'), '--status', '127.0.0.1:0')
     command.push('--http', `127.0.0.1:${port}`, '--https', `127.0.0.1:${tlsPort}`)

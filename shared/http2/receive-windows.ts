@@ -53,6 +53,7 @@ export class StreamWindow {
   readonly #connection: ConnectionWindow
   /** Bytes beyond the first size that are open or unread. */
   #grown = 0
+  #isFirst = true
   #readBytes = 0
   #periodBytes = 0
   #periodEndMs = -Infinity
@@ -77,14 +78,19 @@ export class StreamWindow {
    * `expected` bytes are still to come (Infinity if unknown).
    */
   refill(unread: number, expected: number): number {
+    // Before a client has our settings, it may send too little for a second update. So the first one counts for a whole window.
+    const pace = this.#isFirst ? this.#periodBytes / UPDATE_SHARE : this.#periodBytes
+    this.#isFirst = false
     this.#readBytes = 0
-    const earned = Math.min(GROWTH * this.#periodBytes, this.#connection.streamBytesMax)
+    const earned = Math.min(GROWTH * pace, this.#connection.streamBytesMax)
     // A stream gets at most half of what the others have left.
     const share = Math.floor((this.#grown + this.#connection.shared.growthLeft) / 2)
     const growth = Math.min(earned - HTTP2_STREAM_WINDOW_BYTES, share, expected + unread)
     const size = HTTP2_STREAM_WINDOW_BYTES + Math.max(0, growth)
     const missing = size - this.open - unread
-    const increment = missing < size * UPDATE_SHARE ? 0 : missing
+    // A small update that lets the end of the body pass saves a round trip.
+    const isLast = this.open < expected && expected <= this.open + missing
+    const increment = isLast || missing >= size * UPDATE_SHARE ? missing : 0
     this.open += increment
     this.#setGrown(Math.max(0, this.open + unread - HTTP2_STREAM_WINDOW_BYTES))
     return increment

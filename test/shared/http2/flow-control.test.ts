@@ -134,6 +134,19 @@ describe('receiving', () => {
     expect(sender.windowOf(1)).toBeLessThanOrEqual(HTTP2_STREAM_WINDOW_BYTES_MAX)
   })
 
+  test('what a client may send before it has our settings earns the largest window', () => {
+    const sender = new Sender().open(1, 'reads')
+    sender.flight(1, 65_535)
+    expect(sender.windowOf(1)).toBeGreaterThan(HTTP2_STREAM_WINDOW_BYTES_MAX - FIRST)
+  })
+
+  test('the end of a body gets its window as early as the largest window allows', () => {
+    const sender = new Sender().open(1, 'reads')
+    sender.peer.stream(1).expectLength(18 * MIB)
+    const sent = sender.flight(1) + sender.flight(1, 2 * MIB)
+    expect(sender.windowOf(1)).toBeGreaterThanOrEqual(18 * MIB - sent)
+  })
+
   test('a slow stream gets no large window, and neither does a short body', () => {
     const sender = new Sender().open(1, 'reads').open(3, 'reads')
     for (let i = 0; i < 300; i++, sender.peer.nowMs += 1_000) sender.flight(1, 1_000)

@@ -181,7 +181,7 @@ async function warmUp(scene: Scene, server: BenchServer, program: string): Promi
   let requests = 0
   for (let at = 0; at < WARM_UPS_MAX && requests < WARM_UP_REQUESTS; at++)
     requests += (await once(crowded, server, { type: 'full' }, how)).requests
-  await once(scene, server, { type: 'full' }, { program, seconds: 1 })
+  await once(scene, server, { type: 'full' }, how)
 }
 
 async function once(

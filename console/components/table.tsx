@@ -8,8 +8,11 @@ const ROW_PX = 36
 const WHOLE_ROWS_MAX = 60
 /** Rows above and below the visible ones, for smooth scrolling. */
 const SPARE_ROWS = 12
-/** The same after a jump. Somebody drags the bar then, and the next frame needs other rows. Tab needs one. */
-const SPARE_ROWS_AFTER_JUMP = 1
+/**
+ * The same after a jump. Somebody drags the bar then, and the next frame needs other rows. Shift+Tab needs two: the
+ * first lies under the header, so the browser does not scroll to it.
+ */
+const SPARE_ROWS_AFTER_JUMP = 2
 
 export type Column<T> = {
   readonly id: string

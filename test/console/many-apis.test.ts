@@ -75,6 +75,22 @@ describe.skipIf(!hasChromium)('5,000 Apis', () => {
     expect(errors).toEqual([])
   })
 
+  test('let Shift+Tab reach every row after a jump', async () => {
+    const page = await browser.open(`${api}/console/#/apis`)
+    await page.getByText('5,000 Apis').waitFor({ timeout: 30_000 })
+    const table = page.getByRole('region', { name: 'Apis' })
+    await table.evaluate((element) => (element.scrollTop = 36_000))
+    await table.getByRole('link', { name: 'api-1001' }).focus()
+    for (let row = 1_000; row > 975; row--) {
+      await page.keyboard.press('Shift+Tab')
+      const focused = await page.evaluate(async () => {
+        await new Promise(requestAnimationFrame)
+        return document.activeElement?.textContent
+      })
+      expect(focused).toBe(`api-${String(row).padStart(4, '0')}`)
+    }
+  })
+
   test('show a new one at once', async () => {
     const page = await browser.open(`${api}/console/#/apis?q=brand-new`)
     await page.getByText('0 of 5,000').waitFor({ timeout: 30_000 })

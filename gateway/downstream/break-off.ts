@@ -16,6 +16,13 @@ export function carriedBy(secure: ByteStream, socket: Socket): void {
 export function breakOff(stream: ByteStream): void {
   if (stream.destroyed) return
   const carrier = CARRIERS.get(stream) ?? stream
-  if (carrier instanceof Socket && !('encrypted' in carrier)) carrier.resetAndDestroy()
-  else stream.destroy(new Error('broken off'))
+  if (!(carrier instanceof Socket) || 'encrypted' in carrier)
+    stream.destroy(new Error('broken off'))
+  else if (isSendingEnd(stream)) stream.destroy()
+  else carrier.resetAndDestroy()
+}
+
+/** A reset fails during a shutdown, and Node then never closes the socket. The kernel has all data by then. */
+function isSendingEnd(stream: ByteStream): boolean {
+  return stream.writableEnded && !stream.writableFinished && stream.writableLength === 0
 }

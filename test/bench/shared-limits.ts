@@ -58,10 +58,9 @@ async function burst(
     spec: { routes: [{ path: '/' }], upstream, plugins: { 'rate-limit': { limits } } },
   })
   for (let at = 0; at < gateways; at++) {
-    const gateway = await fleet.gateway()
+    const node = at % fleet.nodes.length
+    const gateway = await fleet.gateway([], fleet.nodes.slice(node, node + 1))
     await gateway.ready()
-    // The next gateway watches another node.
-    fleet.nodes.push(...fleet.nodes.splice(0, 1))
   }
   await Promise.all(fleet.gateways.map(({ traffic }) => call(traffic)))
   await new Promise((resolve) => setTimeout(resolve, QUIET_MS))

@@ -41,10 +41,11 @@ test('the rest of each limit is shown by gateway, or for all together, whichever
     upstream: { targets: [{ url: await fleet.target('a') }] },
     plugins: { 'key-auth': {}, 'rate-limit': { limits: [shop] } },
   })
-  // Each gateway watches the first node in its list.
-  const gateways = [await fleet.gateway()]
-  fleet.nodes.push(...fleet.nodes.splice(0, 1))
-  gateways.push(await fleet.gateway())
+  // Each gateway knows one node. Two that met on the same node would be spread, and one would be away for a moment.
+  const gateways = [
+    await fleet.gateway([], fleet.nodes.slice(0, 1)),
+    await fleet.gateway([], fleet.nodes.slice(1, 2)),
+  ]
   await Promise.all(gateways.map((gateway) => gateway.ready()))
   await fleet.connected(2)
   for (const gateway of [gateways[0], gateways[0], gateways[0], gateways[1]]) {

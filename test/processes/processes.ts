@@ -176,12 +176,15 @@ export class Fleet {
     return node
   }
 
-  async gateway(options: readonly string[] = []): Promise<Process & { traffic: string }> {
+  async gateway(
+    options: readonly string[] = [],
+    nodes: readonly Process[] = this.nodes,
+  ): Promise<Process & { traffic: string }> {
     const http = await freePort()
     const status = await freePort()
     const name = `gw${this.gateways.length + 1}`
     const dataDir = join(this.dir, name)
-    const control = this.nodes.map((node) => node.url).join(',')
+    const control = nodes.map((node) => node.url).join(',')
     const args = [
       'gateway',
       'start',

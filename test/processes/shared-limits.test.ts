@@ -27,12 +27,8 @@ test('requests admitted by one gateway count for the others', async () => {
       plugins: { 'rate-limit': { limits, headers: 'x-ratelimit' } },
     },
   })
-  // Each gateway watches the first node in its list.
   const gateways: Awaited<ReturnType<Fleet['gateway']>>[] = []
-  for (const _ of fleet.nodes) {
-    gateways.push(await fleet.gateway())
-    fleet.nodes.push(...fleet.nodes.splice(0, 1))
-  }
+  for (const node of fleet.nodes) gateways.push(await fleet.gateway([], [node]))
   await Promise.all(gateways.map((gateway) => gateway.ready()))
   let asked = 0
   const ask = async (at: number): Promise<{ readonly status: number; readonly left: number }> => {

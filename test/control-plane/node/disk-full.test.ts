@@ -129,9 +129,12 @@ test('a node that waits for space can be stopped', async () => {
   const leader = await leaderOf(nodes)
   const [silent] = others(nodes, leader)
   if (silent === undefined) throw new Error('no node')
+  // An append that has begun still ends, so none may be under way when the disk fills up.
+  await leader.node.write(putApi('first'))
+  await silent.node.waitForRevision(1, 5_000)
   silent.space.become('none')
-  await leader.node.write(putApi('a'))
   const held = silent.store.log.lastIndex()
+  await leader.node.write(putApi('a'))
   await silent.node.stop(0)
   expect(silent.store.log.lastIndex()).toBe(held)
 })

@@ -44,7 +44,7 @@ export type TransportOptions = {
   readonly host: string
   /** 0 lets the system choose. */
   readonly port: number
-  /** The current identity of this node, read for every handshake. */
+  /** The current identity of this node, read for every handshake. No peer is accepted while its `api` is empty. */
   readonly self: () => PeerIdentity
   readonly handler: PeerHandler
   readonly logger: Logger
@@ -204,7 +204,8 @@ export class TcpTransport implements Transport {
   learn(address: NodeAddress): void {
     const { id, name, api, peer, release } = address
     const member = this.#members.get(id)
-    if (this.#end.signal.aborted || member === undefined || peer === '') return
+    // A node of an older version may connect while it starts, before it knows its addresses.
+    if (this.#end.signal.aborted || member === undefined || peer === '' || api === '') return
     if (isSameAddress(member, address)) this.#learned.delete(id)
     else this.#learned.set(id, { id, name, api, peer, ...(release && { release }) })
     this.#updateLink(id)
@@ -288,7 +289,8 @@ export class TcpTransport implements Transport {
   }
 
   #accept(link: Link): void {
-    if (this.#end.signal.aborted) {
+    // Peers keep the address from the handshake, and forward writes to it. They retry until it is complete.
+    if (this.#end.signal.aborted || this.#options.self().api === '') {
       link.stream.destroy()
       return
     }

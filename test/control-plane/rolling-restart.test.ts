@@ -1,11 +1,15 @@
-// Goal: after a rolling restart of the nodes, the gateways are connected to all nodes. Method: complete nodes in this
-// process, and the followers that gateways use.
+// Goal: after a rolling restart of the nodes, the gateways are connected to all nodes, and the members know each other's
+// addresses. Method: complete nodes in this process, and the followers that gateways use.
+import { execFileSync } from 'node:child_process'
+import { mkdir, open } from 'node:fs/promises'
+import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { ConfigFollower } from '../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../gateway/config/config-replica.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { until } from '../conformance/api-client.ts'
-import { found, putUpstream, ready, startAt, testDirectory } from './servers.ts'
+import { found, placeFor, putUpstream, ready, startAt, testDirectory } from './servers.ts'
+import { TestNodes } from './transport/nodes.ts'
 
 const GATEWAYS = 12
 
@@ -33,4 +37,24 @@ test('after a rolling restart the gateways spread over all nodes again', async (
   const { body } = await putUpstream(urls[0] ?? '', 'u', 1)
   await until(() => gateways.every(({ replica }) => replica.revision === body.revision))
   expect(atEach()).toEqual([4, 4, 4])
+})
+
+test('a node that is starting answers no peer before it knows the address of its API', async () => {
+  const peers = new TestNodes()
+  onTestFinished(() => peers.closeAll())
+  const { transport } = await peers.open(9, { clusterId: null })
+  const place = await placeFor(await testDirectory(), 'n1')
+  const hello = () =>
+    transport.call(`127.0.0.1:${place.peer}`, { type: 'hello', body: null }, 5_000)
+  // The node reads this file after it has opened its peer port, and before it opens its API. A pipe holds it there.
+  const file = join(place.dataDir, 'gateways.known')
+  await mkdir(place.dataDir)
+  execFileSync('mkfifo', [file])
+  const starting = startAt(place)
+  const pipe = await open(file, 'w')
+  const early = await hello().catch((error: unknown) => error)
+  await pipe.close()
+  const { apiUrl } = await starting
+  expect(early).toMatchObject({ code: 'PEER_UNREACHABLE' })
+  expect((await hello()).from.api).toBe(apiUrl)
 })

@@ -83,7 +83,7 @@ export class TestNodes {
     const { clusterId = 'one', links = TCP_LINKS, logger = SILENT, onEnrol, secret } = more
     const { protocols = PROTOCOLS, port = await freePort() } = more
     const handler = new Recorder()
-    let identity: PeerIdentity = { id, name: `n${id}`, api: '', peer: '', clusterId }
+    let identity: PeerIdentity = { id, name: `n${id}`, api: `http://n${id}`, peer: '', clusterId }
     const transport = await TcpTransport.listen({
       host: '127.0.0.1',
       port,

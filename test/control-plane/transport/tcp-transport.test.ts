@@ -26,7 +26,7 @@ function beat(from: TestNode, to: TestNode, commit: number): Message {
 }
 
 function at(node: TestNode, peer: string): NodeAddress {
-  return { id: node.id, name: node.address.name, api: '', peer }
+  return { id: node.id, name: node.address.name, api: node.address.api, peer }
 }
 
 /** Two members, connected in both directions. */
@@ -297,6 +297,12 @@ describe('a link', () => {
       a.transport.send(beat(a, last, 6))
       return last.handler.messages.length > 0
     })
+  })
+
+  test('ignores an announced address without an API, as older versions send it while they start', async () => {
+    const [a, b] = await pair()
+    a.transport.learn({ ...b.address, api: '' })
+    expect(a.transport.learned(2)).toBeNull()
   })
 
   test('of an unknown node that turns out to be a member keeps its announced address', async () => {

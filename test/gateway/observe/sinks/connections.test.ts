@@ -2,7 +2,9 @@
  * Goal: no Sink connects to a denied address, and each verifies its server. Method: a server that notes what it gets, and all
  * types.
  */
-import type { Socket } from 'node:net'
+import { once } from 'node:events'
+import { createServer, type AddressInfo, type Socket } from 'node:net'
+import { Duplex } from 'node:stream'
 import { TLSSocket } from 'node:tls'
 import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
@@ -10,6 +12,7 @@ import { TargetGuard } from '../../../../shared/net/target-guard.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority, type Pair } from '../../support/test-authority.ts'
+import { until } from '../../support/until.ts'
 import { manyRecords, openTestSink } from './support.ts'
 
 type Tls = { readonly ca: string } | undefined
@@ -137,3 +140,28 @@ test('postgres: a password in the environment of the gateway is sent to no serve
   expect(received).not.toContain('of-the-operator')
   expect(failure).toContain('name a Secret in `password`')
 }, 30_000)
+
+test('syslog: the connection is closed at once after an error of TLS', async () => {
+  const listener = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1')
+  onTestFinished(() => void listener.close())
+  await once(listener, 'listening')
+  const url = `tls://localhost:${(listener.address() as AddressInfo).port}`
+  const failure = failureOf({ syslog: { url, tls: { ca: authority.pem } } }, OPEN_GUARD)
+  const [carrier] = (await once(listener, 'connection')) as [Socket]
+  onTestFinished(() => void carrier.destroy())
+  const between = new Duplex({
+    read() {},
+    write: (chunk, _, done) => void carrier.write(chunk, done),
+  })
+  carrier.on('data', (chunk: Buffer) => between.push(chunk))
+  const secure = new TLSSocket(between, { isServer: true, cert: pair.certificate, key: pair.key })
+  for (const stream of [carrier, between, secure]) stream.on('error', () => {})
+  await once(secure, 'data')
+  carrier.write(Buffer.concat([Buffer.of(23, 3, 3, 0, 32), Buffer.alloc(32)]))
+  expect(await failure).toMatch(/bad record mac/)
+  // Only a write shows that a connection is closed.
+  await until('the end', () => {
+    carrier.write(' ')
+    return carrier.destroyed
+  })
+})

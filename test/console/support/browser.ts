@@ -106,6 +106,10 @@ export async function shoot(page: Page, name: string): Promise<void> {
 export async function expectFits(page: Page): Promise<void> {
   const before = page.viewportSize() ?? WIDE
   await page.setViewportSize(NARROW)
+  // Charts take their new width just before the next frame is painted.
+  await page.evaluate(
+    'new Promise((done) => requestAnimationFrame(() => requestAnimationFrame(done)))',
+  )
   const width = await page.evaluate<number>('document.documentElement.scrollWidth')
   await page.setViewportSize(before)
   expect(width).toBeLessThanOrEqual(NARROW.width)

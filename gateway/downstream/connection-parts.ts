@@ -10,8 +10,8 @@ export type KeepAlive = {
   isDraining: boolean
   /** How long an idle connection is kept. */
   ms: number
-  /** Header lines that tell the client this time. */
-  lines: string
+  /** Header lines that tell the client the time that applies before a drain. */
+  readonly lines: string
 }
 
 /** What the connections of one listener share. */

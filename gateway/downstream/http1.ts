@@ -112,8 +112,8 @@ export class Http1Listener {
    * connections whose client was not told stay open for `quietMs`: a request may already be on its way.
    */
   async drain({ quietMs, drainMs }: DrainTimes): Promise<void> {
+    // The header keeps its longer time. With `timeout=1`, undici reconnects at once, while the port is closing.
     this.#keepAlive.ms = Math.min(this.#keepAlive.ms, quietMs)
-    this.#keepAlive.lines = keepAliveLines(this.#keepAlive.ms)
     const timers = [
       setTimeout(() => this.#announceEnd(), quietMs / DRAIN_TELL_SHARE),
       // Processes requests that have already arrived in this turn.

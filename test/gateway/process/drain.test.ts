@@ -255,3 +255,17 @@ test('a new connection is served at first, whatever its protocol', async () => {
   expect(await other).toMatchObject({ status: 200, body: 'served', code: 0 })
   await stopped
 })
+
+test('a response announces no shorter keep-alive time, because undici would reconnect while the port closes', async () => {
+  const { gateway, replies } = await stage()
+  const socket = await openRaw(gateway.port)
+  socket.write(GET)
+  const answer = readUntil(socket, (text) => text.endsWith('served'))
+  await until('the request', () => replies.length === 1)
+  const stopped = gateway.stop({ quietMs: 20_000, drainMs: 60_000 })
+  replies[0]?.end('served')
+  const text = await answer
+  socket.destroy()
+  await stopped
+  expect(text).toContain('Keep-Alive: timeout=75\r\n')
+})

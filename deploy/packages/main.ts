@@ -7,7 +7,7 @@ import { makeDeb } from './deb.ts'
 import { makeImage } from './image.ts'
 import { MANIFEST, ROOT, writeProgram } from './program.ts'
 import { makeRpm } from './rpm.ts'
-import { PackageError, run } from './run.ts'
+import { PackageError, run, showStep } from './run.ts'
 
 /** Each makes one package of a tree that holds the program, and may change the tree. */
 const FORMATS: Readonly<Record<string, (build: Build, tree: string) => Promise<string>>> = {
@@ -49,9 +49,12 @@ async function main(): Promise<void> {
 
 /** Makes one package of a copy of the program. Returns its path. */
 async function make(format: string, build: Build): Promise<string> {
+  showStep(`Building the ${format}`)
   const tree = join(build.work, format)
   await run('cp', ['-a', join(build.work, 'program'), tree])
-  return (await FORMATS[format]?.(build, tree)) ?? ''
+  const file = (await FORMATS[format]?.(build, tree)) ?? ''
+  showStep(`Finished the ${format}`)
+  return file
 }
 
 function readArguments(): {

@@ -14,7 +14,7 @@ import {
 import { join } from 'node:path'
 import { ARCHITECTURES, type Architecture, type Build } from './architectures.ts'
 import { licencesOf } from './licences.ts'
-import { run } from './run.ts'
+import { run, showStep } from './run.ts'
 
 /** The checkout. */
 export const ROOT = join(import.meta.dirname, '../..')
@@ -45,8 +45,11 @@ export async function writeProgram(build: Build, tree: string): Promise<void> {
   const program = join(tree, PROGRAM_DIR)
   const docs = join(tree, DOC_DIR)
   await mkdir(program, { recursive: true })
+  showStep('Compiling the program')
   await unpack(await pack(['.'], build.work, ROOT), program)
+  showStep(`Installing its dependencies for ${build.architecture}`)
   await installModules(program, build.architecture)
+  showStep(`Adding Node ${MANIFEST.devDependencies.node} and the licenses`)
   const nodeLicence = await addNode(program, build)
   await mkdir(docs, { recursive: true })
   const kept = ['bin', 'dist', 'examples', 'node_modules', 'package.json']

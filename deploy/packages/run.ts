@@ -14,6 +14,11 @@ const SOURCES: Readonly<Record<string, string>> = {
   rpmbuild: 'rpm',
 }
 
+/** Announces a step on stderr, with the seconds since the start. Stdout lists only the packages. */
+export function showStep(text: string): void {
+  console.error(`[${process.uptime().toFixed(0).padStart(3)} s] ${text}`)
+}
+
 /** Runs a program to its end and returns its stdout. Its messages go to stderr. Throws PackageError. */
 export async function run(
   program: string,

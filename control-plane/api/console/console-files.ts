@@ -1,10 +1,8 @@
-import { readdir, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-
-/** The files of the console by name, such as `index.html`. */
-type ConsoleFiles = ReadonlySet<string>
+import { hasCode } from '../../../shared/process/files.ts'
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -21,6 +19,8 @@ const ENCODINGS = [
 
 /** The names of all other files contain a hash of their content. */
 const PAGE = 'index.html'
+/** The names that a build writes. None leads out of its folder. */
+const FILE_NAME = /^\w[\w.-]{0,200}$/
 const KEPT_FOR_EVER = 'public, max-age=31536000, immutable'
 
 /** Headers of the console's files, and what the page may do. */
@@ -37,17 +37,6 @@ export type ConsoleServer = (request: IncomingMessage, response: ServerResponse)
  * if the client prefers HTML. `dir` holds the build.
  */
 export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): ConsoleServer {
-  let files: Promise<ConsoleFiles> | null = null
-  const listed = async (): Promise<ConsoleFiles> => {
-    files ??= readdir(dir).then(
-      (names) => new Set(names),
-      () => new Set(),
-    )
-    const found = await files
-    // The build may come later, while the node runs.
-    if (!found.has(PAGE)) files = null
-    return found
-  }
   return (request, response) => {
     const path = (request.url ?? '').replace(/\?.*$/s, '')
     if (request.method !== 'GET' && request.method !== 'HEAD') return false
@@ -61,11 +50,9 @@ export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): Co
     }
     const name = /^\/console\/([^/]*)$/.exec(path)?.[1]
     if (name === undefined) return false
-    void listed()
-      .then((found) =>
-        sendFile({ request, response, dir }, found, name === '' ? PAGE : name, policy),
-      )
-      .catch(() => response.destroy())
+    void sendFile({ request, response, dir }, name === '' ? PAGE : name, policy).catch(() =>
+      sendText(response, 500, UNREADABLE),
+    )
     return true
   }
 }
@@ -86,41 +73,56 @@ type Exchange = {
   readonly dir: string
 }
 
+/** Reads from the disk each time, because a new build may replace the files while the node runs. */
 async function sendFile(
   { request, response, dir }: Exchange,
-  files: ConsoleFiles,
   name: string,
   policy: ConsolePolicy,
 ): Promise<void> {
-  const type = TYPES[extname(name)]
-  const isThere = files.has(name) && type !== undefined
   for (const [header, value] of Object.entries(protection(policy)))
     response.setHeader(header, value)
   response.setHeader('Vary', 'Accept-Encoding')
-  if (!isThere) {
-    sendMissing(response, name === PAGE)
+  const type = FILE_NAME.test(name) ? TYPES[extname(name)] : undefined
+  const accepted = (request.headers['accept-encoding'] ?? '').split(/[\s,;]+/)
+  const found = type === undefined ? null : await readEncoded(join(dir, name), accepted)
+  if (type === undefined || found === null) {
+    if (name === PAGE) sendText(response, 503, NOT_BUILT, 'html')
+    else sendText(response, 404, NOT_FOUND)
     return
   }
-  const accepted = (request.headers['accept-encoding'] ?? '').split(/[\s,;]+/)
-  const encoding = ENCODINGS.find(
-    (each) => accepted.includes(each.name) && files.has(name + each.extension),
-  )
-  const content = await readFile(join(dir, name + (encoding?.extension ?? '')))
   response.setHeader('Content-Type', type)
-  if (encoding !== undefined) response.setHeader('Content-Encoding', encoding.name)
+  if (found.encoding !== null) response.setHeader('Content-Encoding', found.encoding)
   response.setHeader('Cache-Control', name === PAGE ? 'no-cache' : KEPT_FOR_EVER)
-  response.setHeader('Content-Length', content.length)
-  response.end(request.method === 'HEAD' ? undefined : content)
+  response.setHeader('Content-Length', found.content.length)
+  response.end(request.method === 'HEAD' ? undefined : found.content)
 }
 
-function sendMissing(response: ServerResponse, isPage: boolean): void {
-  const text = isPage ? NOT_BUILT : 'There is no such file. The node may run another release now.\n'
-  response.statusCode = isPage ? 503 : 404
-  response.setHeader('Content-Type', `text/${isPage ? 'html' : 'plain'}; charset=utf-8`)
+/** Returns the file in the best accepted encoding, or null if it does not exist. */
+async function readEncoded(
+  path: string,
+  accepted: readonly string[],
+): Promise<{ readonly content: Buffer; readonly encoding: string | null } | null> {
+  const choices = ENCODINGS.filter(({ name }) => accepted.includes(name))
+  for (const { name, extension } of [...choices, { name: null, extension: '' }]) {
+    try {
+      return { content: await readFile(path + extension), encoding: name }
+    } catch (error) {
+      if (!hasCode(error, 'ENOENT')) throw error
+    }
+  }
+  return null
+}
+
+function sendText(response: ServerResponse, status: number, text: string, type = 'plain'): void {
+  response.statusCode = status
+  response.setHeader('Content-Type', `text/${type}; charset=utf-8`)
   response.setHeader('Cache-Control', 'no-store')
   response.setHeader('Content-Length', Buffer.byteLength(text))
   response.end(text)
 }
+
+const NOT_FOUND = 'There is no such file. The node may run another release now.\n'
+const UNREADABLE = "The node cannot read the console's files. Check their permissions.\n"
 
 const NOT_BUILT = `<!doctype html>
 <html lang="en">

@@ -1,0 +1,88 @@
+// Goal: `npm start` works as the first command in a fresh clone, and later does only the work that is needed.
+// Method: copy the checkout without its dependencies, and run npm there with the machine's own Node.
+import { appendFile, mkdtemp, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { delimiter, join } from 'node:path'
+import { request } from 'undici'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { Command, pasteWell, ROOT } from './command.ts'
+
+/** The environment of a shell, without what npm added for this test run. */
+const SHELL = {
+  ...Object.fromEntries(Object.entries(process.env).filter(([name]) => !name.startsWith('npm_'))),
+  PATH: (process.env['PATH'] ?? '')
+    .split(delimiter)
+    .filter((folder) => !folder.includes('node_modules'))
+    .join(delimiter),
+}
+
+let clone = ''
+let start: Command
+let consoleUrl = ''
+
+beforeAll(async () => {
+  clone = await mkdtemp(join(tmpdir(), 'raftway-clone-'))
+  const files = 'git ls-files -z -co --exclude-standard'
+  await pasteWell(`${files} | tar -c --null --ignore-failed-read -T - | tar -x -C ${clone}`, ROOT)
+  const options = ['--nodes', '1', '--gateways', '0', '--ports', 'auto']
+  start = new Command('npm', ['start', '--', ...options], clone, SHELL)
+  const [, url] = await start.says(/Raftway is running[^]*^n1 .* (http:\S+), peers/m, 600_000)
+  consoleUrl = `${url}/console/`
+}, 600_000)
+
+afterAll(async () => {
+  if (start.process.exitCode === null) start.signalGroup('SIGINT')
+  await start.ended
+  await rm(clone, { recursive: true, force: true })
+})
+
+/** Runs npm or npx to a successful end, and returns its messages. */
+async function type(program: string, ...args: readonly string[]): Promise<string> {
+  const command = new Command(program, args, clone, SHELL)
+  const { code } = await command.ended
+  expect(code, command.text).toBe(0)
+  return command.said
+}
+
+async function get(name: string): Promise<{ readonly status: number; readonly text: string }> {
+  const { statusCode, body } = await request(consoleUrl + name)
+  return { status: statusCode, text: await body.text() }
+}
+
+test('the first start installs the dependencies, shows its steps, and prints no warning', async () => {
+  expect(start.said).toMatch(/because they are missing[^]*\[1\/2\][^]*\[2\/2\]/)
+  expect(start.text).not.toMatch(/npm warn/i)
+  expect((await get('')).status).toBe(200)
+})
+
+test('later commands neither install nor build again', async () => {
+  const page = join(clone, 'dist/console/index.html')
+  const before = await stat(page)
+  expect(await type('npm', 'run', 'prestart')).toBe('')
+  expect(await type('npx', 'raftway', '--version')).toBe('')
+  expect((await stat(page)).mtimeMs).toBe(before.mtimeMs)
+})
+
+test('a changed console is rebuilt while the node keeps serving it', async () => {
+  const before = await get('')
+  await appendFile(join(clone, 'console/main.tsx'), "\ndocument.title = 'Changed'\n")
+  let isBuilt = false
+  const built = type('npm', 'run', 'prestart').finally(() => (isBuilt = true))
+  const statuses = new Set<number>()
+  while (!isBuilt) statuses.add((await get('')).status)
+  expect(await built).toContain('Building the web console')
+  expect([...statuses]).toEqual([200])
+  const scriptOf = (page: string): string => /src="\.\/([^"]+\.js)"/.exec(page)?.[1] ?? ''
+  expect((await get(scriptOf((await get('')).text))).text).toContain('Changed')
+  expect((await get(scriptOf(before.text))).status).toBe(404)
+})
+
+test('a dependency that differs from the lockfile is installed again', async () => {
+  const file = join(clone, 'node_modules/yaml/package.json')
+  const text = await readFile(file, 'utf8')
+  await writeFile(file, JSON.stringify({ ...JSON.parse(text), version: '0.0.1' }))
+  const said = await type('npm', 'run', 'pretest')
+  expect(said).toContain('because yaml is not at version')
+  expect(said).not.toMatch(/npm warn/i)
+  expect(await readFile(file, 'utf8')).toBe(text)
+}, 600_000)

@@ -79,13 +79,13 @@ const DOCUMENTS: Readonly<Record<string, () => Members>> = {
     document(properties(3, (at) => ({ example: members(20_000, `n${at}-`, () => 1) }))),
 }
 
-function schemas(): Readonly<Record<string, Members>> {
-  return {
-    'a schema with objects of which no two are alike': {
-      examples: many(7_000, (at) => ({ [`a${at}`]: { [`b${at}`]: 1 } })),
-    },
-    'a schema with many properties': { properties: members(9_900, 'p', () => ({ type: 'null' })) },
-  }
+const SCHEMAS: Readonly<Record<string, () => Members>> = {
+  'a schema with objects of which no two are alike': () => ({
+    examples: many(7_000, (at) => ({ [`a${at}`]: { [`b${at}`]: 1 } })),
+  }),
+  'a schema with many properties': () => ({
+    properties: members(9_900, 'p', () => ({ type: 'null' })),
+  }),
 }
 
 /** A part that makes a text new, because a node may know the last one. */
@@ -93,16 +93,16 @@ function mark(): string {
   return randomBytes(4).toString('hex')
 }
 
-/** Returns options of the plugin `validate` by the name of their kind. */
-export function slowValidation(): ReadonlyMap<string, ValidateOptions> {
-  const documents = Object.entries(DOCUMENTS).map(([name, make]) => {
-    const openapi = JSON.stringify({ 'x-mark': mark(), ...make() })
-    return [name, { openapi }] as const
-  })
-  const others = Object.entries(schemas()).map(([name, schema]) => {
-    return [name, { body: { title: mark(), ...schema } }] as const
-  })
-  return new Map<string, ValidateOptions>([...documents, ...others])
+/** The names that `slowValidation` accepts. */
+export const SLOW_KINDS = [...Object.keys(DOCUMENTS), ...Object.keys(SCHEMAS)]
+
+/** Returns options of the plugin `validate` with a new document or schema of this kind. */
+export function slowValidation(kind: string): ValidateOptions {
+  const [makeDocument, makeSchema] = [DOCUMENTS[kind], SCHEMAS[kind]]
+  if (makeDocument !== undefined)
+    return { openapi: JSON.stringify({ 'x-mark': mark(), ...makeDocument() }) }
+  if (makeSchema !== undefined) return { body: { title: mark(), ...makeSchema() } }
+  throw new Error(`there is no slow document "${kind}"`)
 }
 
 /** Returns an OpenAPI document whose aliases make it longer than a node takes. */

@@ -12,7 +12,7 @@ import { startServer, type Server } from '../../control-plane/main.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { largeUpstream, manyOperations } from '../bench/hostile/bodies.ts'
 import { longestTurnMs } from '../processor-time.ts'
-import { slowValidation, yamlWithAliases } from '../slow-documents.ts'
+import { SLOW_KINDS, slowValidation, yamlWithAliases } from '../slow-documents.ts'
 
 const HOLD_MS_MAX = 50
 const ANY_PORT = { host: '127.0.0.1', port: 0 }
@@ -63,6 +63,7 @@ async function holdOf(makeCall: () => Call): Promise<number> {
       await reply.body.dump()
       expect(statuses).toContain(reply.statusCode)
     })
+    if (hold < HOLD_MS_MAX) return hold
     holds.push(hold)
   }
   return Math.min(...holds)
@@ -72,9 +73,9 @@ function specWith(plugins: object, path = '/'): object {
   return { routes: [{ path, plugins }], upstream: UPSTREAM }
 }
 
-test.each([...slowValidation().keys()])('%s', async (name) => {
+test.each(SLOW_KINDS)('%s', async (name) => {
   const hold = await holdOf(() => {
-    const validate = slowValidation().get(name)
+    const validate = slowValidation(name)
     return {
       line: 'PUT /v1/apis/slow',
       json: { spec: specWith({ validate }) },
@@ -86,17 +87,16 @@ test.each([...slowValidation().keys()])('%s', async (name) => {
 
 /** An Api with the document that takes longest, and others beside it. */
 function slowApis(): readonly object[] {
-  const all = slowValidation()
   return ['allOf in allOf', 'wide anyOf', 'references to one schema'].map((kind, at) => ({
     kind: 'Api',
     name: `slow-${at}`,
-    spec: specWith({ validate: all.get(kind) }, `/slow/${at}`),
+    spec: specWith({ validate: slowValidation(kind) }, `/slow/${at}`),
   }))
 }
 
 /** Each route has a document of its own. */
 function manyDocuments(): object {
-  const openapi = slowValidation().get('large patterns')?.['openapi']
+  const openapi = slowValidation('large patterns').openapi
   const routes = Array.from({ length: 300 }, (_, at) => ({
     path: `/${at}`,
     plugins: { validate: { openapi: `${String(openapi)}${' '.repeat(at)}` } },
@@ -128,7 +128,7 @@ const CALLS: readonly (readonly [string, () => Call])[] = [
   [
     'a mock',
     () => {
-      const openapi = slowValidation().get('many operations')?.['openapi']
+      const openapi = slowValidation('many operations').openapi
       const json = { spec: specWith({ reply: { openapi } }) }
       return { line: 'PUT /v1/apis/mock', json, statuses: [200, 201] }
     },

@@ -6,7 +6,7 @@
 import { expect, test } from 'vitest'
 import type { PluginSet } from '../../plugins/schema.ts'
 import { longestTurnMs } from '../processor-time.ts'
-import { slowValidation } from '../slow-documents.ts'
+import { SLOW_KINDS, slowValidation } from '../slow-documents.ts'
 import { pluginBench } from './support.ts'
 
 const HOLD_MS_MAX = 50
@@ -22,18 +22,19 @@ async function holdOf(makePlugins: () => PluginSet): Promise<number> {
       const { status } = await bench.ask(`POST / HTTP/1.1\r\n${json}`, '{}')
       expect([200, 400, 404]).toContain(status)
     })
+    if (hold < HOLD_MS_MAX) return hold
     holds.push(hold)
   }
   return Math.min(...holds)
 }
 
-test.each([...slowValidation().keys()])('%s', async (name) => {
-  const hold = await holdOf(() => ({ validate: slowValidation().get(name) ?? {} }))
+test.each(SLOW_KINDS)('%s', async (name) => {
+  const hold = await holdOf(() => ({ validate: slowValidation(name) }))
   expect(hold).toBeLessThan(HOLD_MS_MAX)
 })
 
 test.each(['many operations', 'long paths and many servers'])('a mock with %s', async (name) => {
-  const hold = await holdOf(() => ({ reply: { openapi: slowValidation().get(name)?.openapi } }))
+  const hold = await holdOf(() => ({ reply: { openapi: slowValidation(name).openapi } }))
   expect(hold).toBeLessThan(HOLD_MS_MAX)
 })
 

@@ -1,5 +1,5 @@
 import { CALLS } from '../../control-plane/api/rights-table.ts'
-import { slowValidation, yamlWithAliases } from '../../slow-documents.ts'
+import { SLOW_KINDS, slowValidation, yamlWithAliases } from '../../slow-documents.ts'
 import {
   largeApis,
   largeConsumer,
@@ -70,8 +70,8 @@ function* slowDocuments(): Generator<HostileRequest> {
     routes: [{ path, plugins: { validate } }],
     upstream: 'all',
   })
-  for (const kind of slowValidation().keys()) {
-    const make = () => ({ spec: specWith(slowValidation().get(kind)) })
+  for (const kind of SLOW_KINDS) {
+    const make = () => ({ spec: specWith(slowValidation(kind)) })
     yield withJson('PUT /v1/apis/{name}', kind, make)
   }
   const yaml = () => ({ spec: specWith({ openapi: yamlWithAliases() }) })
@@ -82,7 +82,7 @@ function* slowDocuments(): Generator<HostileRequest> {
       op: 'put',
       kind: 'Api',
       name: `slow-${at}`,
-      spec: specWith(slowValidation().get(kind), `/slow/${at}`),
+      spec: specWith(slowValidation(kind), `/slow/${at}`),
     }))
     return { operations }
   })

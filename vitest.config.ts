@@ -1,102 +1,64 @@
-import { defineConfig } from 'vitest/config'
+import { availableParallelism } from 'node:os'
+import { join } from 'node:path'
+import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
+import { DurationReporter } from './test/duration-reporter.ts'
+import { filesByNeed, slowFiles, type SlowGroup } from './test/groups.ts'
 
-// Two cores: two files at a time, in groups one after another, so that what takes a core never meets what waits for a process
-// in time. Chaos has both cores to itself: its nodes are to suffer from what it does, not from other tests. So has the take-over of a
-// port, which loses what arrives between the last accept and the close: microseconds, unless somebody else has the core just then.
-/** Tests that start nodes, gateways or stores. `npm run check` leaves them out: it takes less than two minutes. */
-const SERVERS = [
-  'test/cli/{cache,client,commands,consumers,credentials,defaults,proxy,tokens,watch-errors}.test.ts',
-  'test/cli/import/**/*.test.ts',
-  'test/control-plane/*.test.ts',
-  'test/control-plane/{analytics,api,cluster,node,storage,tls,transport}/**/*.test.ts',
-  'test/gateway/**/*.test.ts',
-  'test/plugins/**/*.test.ts',
-  'test/shared/http2/fuzz/*.test.ts',
-  'test/simulation/*.test.ts',
-]
-const STORMS = 'test/simulation/storms*'
-const COMPOSE = 'test/deploy/compose.test.ts'
-/** Needs both cores to build packages, and `dist` for itself. */
-const PACKAGES = 'test/deploy/packages/packages.test.ts'
+// Worker threads and child processes inherit this cache. Without it, each strips the types of every file again.
+process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.vitest/compiled')
+
+const CORES = Math.min(availableParallelism(), 6)
+
+type Options = NonNullable<TestProjectInlineConfiguration['test']>
+
+function project(name: string, include: string[], options: Options = {}) {
+  const test: Options = {
+    name,
+    include,
+    setupFiles: 'test/seed.ts',
+    tags: [{ name: 'smoke', description: 'The part of a slow group that CI runs.' }],
+    // Node runs the sources itself, as in production. Vite's module runner takes twice the processor time.
+    experimental: { viteModuleRunner: false, nodeLoader: false },
+    // Most tests spend a part of their time waiting.
+    maxWorkers: 2 * CORES,
+    // These only end tests that hang. They must not expire on a busy machine.
+    testTimeout: 120_000,
+    hookTimeout: 120_000,
+    expect: { poll: { timeout: 60_000, interval: 10 } },
+    ...options,
+  }
+  return { test }
+}
+
+/** Slow groups run after the others, in the order of `turn`. */
+function slowProject(group: SlowGroup, turn: number, maxWorkers: number) {
+  return project(`slow:${group}`, slowFiles(group), {
+    maxWorkers,
+    sequence: { groupOrder: turn },
+    testTimeout: 300_000,
+    hookTimeout: 600_000,
+  })
+}
+
+const files = filesByNeed()
 
 export default defineConfig({
   test: {
+    globalSetup: 'test/conformance/openapi-setup.ts',
+    reporters: ['default', new DurationReporter()],
     projects: [
-      {
-        test: {
-          name: 'fast',
-          include: ['test/**/*.test.ts'],
-          exclude: ['test/processes/**', 'test/console/*.test.ts', COMPOSE, PACKAGES, ...SERVERS],
-          globalSetup: 'test/conformance/openapi-setup.ts',
-          setupFiles: 'test/seed.ts',
-          maxWorkers: 2,
-          testTimeout: 30_000,
-          hookTimeout: 30_000,
-          sequence: { groupOrder: 0 },
-        },
-      },
-      {
-        test: {
-          name: 'servers',
-          include: SERVERS,
-          exclude: [STORMS],
-          globalSetup: 'test/conformance/openapi-setup.ts',
-          setupFiles: 'test/seed.ts',
-          maxWorkers: 2,
-          testTimeout: 30_000,
-          hookTimeout: 30_000,
-          sequence: { groupOrder: 0 },
-        },
-      },
-      {
-        test: {
-          name: 'storms',
-          include: ['test/simulation/storms*.test.ts'],
-          maxWorkers: 2,
-          sequence: { groupOrder: 1 },
-        },
-      },
-      {
-        test: {
-          name: 'processes',
-          include: ['test/processes/*.test.ts', COMPOSE],
-          exclude: ['test/processes/take-over.test.ts'],
-          maxWorkers: 2,
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-          sequence: { groupOrder: 2 },
-        },
-      },
-      {
-        test: {
-          name: 'console',
-          include: ['test/console/*.test.ts'],
-          globalSetup: 'test/console/support/build.ts',
-          maxWorkers: 2,
-          testTimeout: 60_000,
-          hookTimeout: 60_000,
-          sequence: { groupOrder: 3 },
-        },
-      },
-      {
-        test: {
-          name: 'chaos',
-          include: ['test/processes/chaos/*.test.ts', 'test/processes/take-over.test.ts'],
-          fileParallelism: false,
-          testTimeout: 120_000,
-          hookTimeout: 120_000,
-          sequence: { groupOrder: 4 },
-        },
-      },
-      {
-        test: {
-          name: 'packages',
-          include: [PACKAGES],
-          testTimeout: 300_000,
-          hookTimeout: 600_000,
-          sequence: { groupOrder: 5 },
-        },
-      },
+      project('end-to-end', files['end-to-end']),
+      project('integration', files.integration),
+      // A new process for each file would take longer than most of these tests.
+      project('unit', files.unit, { isolate: false }),
+      slowProject('browser', 1, CORES),
+      slowProject('machines', 1, CORES),
+      slowProject('real', 1, CORES),
+      slowProject('simulation', 1, CORES),
+      // One file at a time: its nodes must suffer from the injected faults, not from other tests.
+      slowProject('chaos', 2, 1),
+      // One file at a time: they all write into dist/.
+      slowProject('packages', 3, 1),
     ],
   },
 })

@@ -242,7 +242,7 @@ describe.skipIf(!hasChromium)('the page of an Api', () => {
     }
     await put('ill', { routes: [{ path: '/ill/' }], upstream })
     const page = await open('apis/ill')
-    await page.getByText('A target gets no requests').waitFor({ timeout: 30_000 })
+    await page.getByText('A target gets no requests').waitFor()
     expect(await page.getByRole('alert').innerText()).toContain('http://127.0.0.1:1')
     await shoot(page, 'apis-ill')
   })

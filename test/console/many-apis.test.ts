@@ -42,7 +42,7 @@ describe.skipIf(!hasChromium)('5,000 Apis', () => {
   test('scroll without a stutter, and are found as fast as somebody types', async () => {
     const page = await browser.open(`${api}/console/#/apis`)
     const errors = errorsOf(page)
-    await page.getByText('5,000 Apis').waitFor({ timeout: 30_000 })
+    await page.getByText('5,000 Apis').waitFor()
     const session = await page.context().newCDPSession(page)
     await session.send('Performance.enable', { timeDomain: 'threadTicks' })
     const busyMs = async (): Promise<number> => {
@@ -77,7 +77,7 @@ describe.skipIf(!hasChromium)('5,000 Apis', () => {
 
   test('let Shift+Tab reach every row after a jump', async () => {
     const page = await browser.open(`${api}/console/#/apis`)
-    await page.getByText('5,000 Apis').waitFor({ timeout: 30_000 })
+    await page.getByText('5,000 Apis').waitFor()
     const table = page.getByRole('region', { name: 'Apis' })
     await table.evaluate((element) => (element.scrollTop = 36_000))
     await table.getByRole('link', { name: 'api-1001' }).focus()
@@ -93,7 +93,7 @@ describe.skipIf(!hasChromium)('5,000 Apis', () => {
 
   test('show a new one at once', async () => {
     const page = await browser.open(`${api}/console/#/apis?q=brand-new`)
-    await page.getByText('0 of 5,000').waitFor({ timeout: 30_000 })
+    await page.getByText('0 of 5,000').waitFor()
     const spec = { routes: [{ path: '/brand-new/' }], upstream: 'http://10.0.0.1:9000' }
     await call(`${api}/v1/apis/brand-new`, 'PUT', { spec })
     await page.getByRole('link', { name: 'brand-new' }).waitFor()

@@ -75,7 +75,7 @@ describe.skipIf(!hasChromium)('a cluster with a gateway', () => {
       return (seen.body['rows'] as Json[])[0]
     })
     // A slot of ten seconds is shown when it is over.
-    await page.getByText(/of \d+ requests? failed/).waitFor({ timeout: 20_000 })
+    await page.getByText(/of \d+ requests? failed/).waitFor()
     await page.getByRole('img', { name: /^Requests a second/ }).waitFor()
     await checkAndShoot(page, 'overview')
     expect(errors).toEqual([])

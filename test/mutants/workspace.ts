@@ -73,7 +73,7 @@ export class Workspace {
     const output = join(this.path, 'mutants-report.json')
     await rm(output, { force: true })
     const reporting = ['--reporter=json', `--outputFile=${output}`, '--bail=1', '--no-color']
-    const options = ['run', '--project', 'fast', '--project', 'servers', ...reporting, ...files]
+    const options = ['run', ...reporting, ...files]
     const vitest = join(this.path, 'node_modules', 'vitest', 'vitest.mjs')
     const end = await run(process.execPath, [vitest, ...options], { cwd: this.path, limitMs })
     if (end === null) return { type: 'broken', why: `no end within ${limitMs} ms` }

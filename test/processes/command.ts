@@ -48,8 +48,8 @@ export class Command {
     return `${this.out}\n${this.said}`
   }
 
-  /** Waits for text in the output. Fails with the whole output if the process ends first, or after a minute. */
-  async says(pattern: RegExp): Promise<RegExpExecArray> {
+  /** Waits for text in the output. Fails with the whole output if the process ends first, or after the timeout. */
+  async says(pattern: RegExp, timeoutMs?: number): Promise<RegExpExecArray> {
     let hasEnded = false
     const onEnd = (): void => {
       hasEnded = true
@@ -63,6 +63,7 @@ export class Command {
         return found
       },
       () => `${pattern} in:\n${this.text}`,
+      timeoutMs,
     )
   }
 }
@@ -84,12 +85,13 @@ export async function pasteWell(line: string, cwd: string): Promise<string> {
   return out
 }
 
-/** Polls until `check` returns something other than null and false. Fails after a minute. */
+/** Polls until `check` returns something other than null and false. Fails after the timeout. */
 export async function until<T>(
   check: () => T | null | false | Promise<T | null | false>,
   what: () => string,
+  timeoutMs = 60_000,
 ): Promise<T> {
-  const deadline = performance.now() + 60_000
+  const deadline = performance.now() + timeoutMs
   for (;;) {
     const found = await check()
     if (found !== null && found !== false) return found

@@ -3,7 +3,7 @@ import { PROFILES } from './profiles.ts'
 import { simulate } from './simulation.ts'
 
 test.each(PROFILES.map(({ name }, seed) => [name, seed] as const))(
-  'the same seed gives the same run, step by step: %s',
+  'a seed breaks no property, and gives the same run twice, step by step: %s',
   async (_, seed) => {
     const lines: string[][] = [[], []]
     const outcomes = []
@@ -12,6 +12,7 @@ test.each(PROFILES.map(({ name }, seed) => [name, seed] as const))(
       outcomes.push(await simulate(seed, { onLine, onOperation() {} }))
     }
     const [first, second] = outcomes
+    expect(first?.failure, `replay: npm run simulate -- ${seed}`).toBeNull()
     const differing = lines[0]?.findIndex((line, at) => line !== lines[1]?.[at])
     expect(differing === undefined || differing === -1 ? null : lines[0]?.[differing]).toBeNull()
     expect(second).toEqual(first)

@@ -1,5 +1,11 @@
-// Complete clusters under random faults, with half of the seeds. weather.ts causes the faults. oracle.ts and
-// simulation.ts check the properties.
+// Complete clusters under random faults. weather.ts causes the faults. oracle.ts and simulation.ts check the properties.
+// reproducible.test.ts runs the first seed of each profile, and storms-two.test.ts the second half of the seeds.
+import { describe } from 'vitest'
+import { PROFILES } from './profiles.ts'
 import { storms } from './storms.ts'
 
-storms(0)
+describe('a second seed for each profile', { tags: 'smoke' }, () => {
+  storms(PROFILES.length, 2 * PROFILES.length)
+})
+
+storms(2 * PROFILES.length, 115)

@@ -1,4 +1,4 @@
-// The other half of the seeds of storms-one.test.ts, so that both processor cores are used.
-import { SEEDS_PER_FILE, storms } from './storms.ts'
+// The second half of the seeds, in a file of its own so that two cores can share the work.
+import { storms } from './storms.ts'
 
-storms(SEEDS_PER_FILE)
+storms(115, 210)

@@ -1,17 +1,10 @@
 import { expect, test } from 'vitest'
 import { simulate } from './simulation.ts'
 
-/** The seeds of one file. Both files together have more than 200, at least twenty for each profile. */
-export const SEEDS_PER_FILE = 105
-
-/** One test for each seed. A failure prints how to reproduce it. */
-export function storms(first: number): void {
-  test.each(Array.from({ length: SEEDS_PER_FILE }, (_, at) => first + at))(
-    'seed %i',
-    { timeout: 60_000 },
-    async (seed) => {
-      const { failure, profile } = await simulate(seed)
-      expect(failure, `${profile}, replay: npm run simulate -- ${seed}`).toBeNull()
-    },
-  )
+/** Declares one test for each seed from `first` up to, but not including, `end`. A failure prints how to reproduce it. */
+export function storms(first: number, end: number): void {
+  test.each(Array.from({ length: end - first }, (_, at) => first + at))('seed %i', async (seed) => {
+    const { failure, profile } = await simulate(seed)
+    expect(failure, `${profile}, replay: npm run simulate -- ${seed}`).toBeNull()
+  })
 }

@@ -41,7 +41,7 @@ export function useBrowser(): {
     async open(url, options = {}) {
       if (browser === null) throw new Error(`${CHROMIUM} is not installed`)
       const context = await browser.newContext({ viewport: WIDE, ...options })
-      context.setDefaultTimeout(10_000)
+      context.setDefaultTimeout(60_000)
       const page = await context.newPage()
       await page.goto(url)
       return page

@@ -1,8 +1,8 @@
-/** Waits until a condition holds. Fails with its name after ten seconds. */
+/** Waits until a condition holds. Fails with its name after a minute. */
 export async function until<T>(
   what: string,
   look: () => T | null | undefined | false | Promise<T | null | undefined | false>,
-  timeoutMs = 10_000,
+  timeoutMs = 60_000,
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs
   for (;;) {

@@ -28,7 +28,7 @@ beforeAll(async () => {
   start = new Command('npm', ['start', '--', ...options], clone, SHELL)
   const [, url] = await start.says(/Raftway is running[^]*^n1 .* (http:\S+), peers/m, 600_000)
   consoleUrl = `${url}/console/`
-}, 600_000)
+})
 
 afterAll(async () => {
   if (start.process.exitCode === null) start.signalGroup('SIGINT')
@@ -85,4 +85,4 @@ test('a dependency that differs from the lockfile is installed again', async () 
   expect(said).toContain('because yaml is not at version')
   expect(said).not.toMatch(/npm warn/i)
   expect(await readFile(file, 'utf8')).toBe(text)
-}, 600_000)
+})

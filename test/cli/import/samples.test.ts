@@ -3,20 +3,19 @@
  * its users write it, with requests and what must happen to them. The test imports it by the command, serves the result with
  * stand-ins for the targets, and compares.
  *
- * Samples are in `samples/SOURCE/` and in `../shared/field/samples` beside the project. FIELD_SAMPLES names another folder.
+ * Samples are in `samples/SOURCE/`, and samples/README.md describes their format. FIELD_SAMPLES=DIR adds those of another folder.
  */
-import { existsSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import { SOURCES } from '../../../cli/import/sources.ts'
 import { runRequests } from './support/run-requests.ts'
 import { runSample } from './support/run-sample.ts'
 import { findSamples, type RequestFile } from './support/sample.ts'
 
 const ROOT = resolve(import.meta.dirname, '../../..')
-const FIELD = resolve(ROOT, process.env['FIELD_SAMPLES'] ?? '../shared/field/samples')
+const FIELD = process.env['FIELD_SAMPLES']
+const FOLDERS = ['test/cli/import/samples', ...(FIELD === undefined ? [] : [FIELD])]
 
 let folder: string
 
@@ -26,13 +25,13 @@ beforeEach(async () => {
 
 afterEach(() => rm(folder, { recursive: true, force: true }))
 
-describe.each([join(import.meta.dirname, 'samples'), FIELD])('samples in %s', (path) => {
-  test.runIf(existsSync(path))('the folder is there', () => {
-    expect(findSamples(path)).not.toEqual([])
+describe.each(FOLDERS)('samples in %s', (path) => {
+  const samples = findSamples(resolve(ROOT, path))
+  test('the folder contains samples', () => {
+    expect(samples).not.toEqual([])
   })
-  for (const sample of findSamples(path)) {
-    const { source, name } = sample
-    test.runIf(Object.hasOwn(SOURCES, source))(`${source}/${name}`, async () => {
+  for (const sample of samples) {
+    test(`${sample.source}/${sample.name}`, async () => {
       expect(await runSample(sample, folder)).toBe('')
     })
   }

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { defineConfig, type TestProjectInlineConfiguration } from 'vitest/config'
 import { DurationReporter } from './test/duration-reporter.ts'
 import { filesByNeed, slowFiles, type SlowGroup } from './test/groups.ts'
+import { SkipReporter } from './test/skips/reporter.ts'
 
 // Worker threads and child processes inherit this cache. Without it, each strips the types of every file again.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.vitest/compiled')
@@ -45,7 +46,7 @@ const files = filesByNeed()
 export default defineConfig({
   test: {
     globalSetup: 'test/conformance/openapi-setup.ts',
-    reporters: ['default', new DurationReporter()],
+    reporters: ['default', new DurationReporter(), new SkipReporter()],
     projects: [
       project('end-to-end', files['end-to-end']),
       project('integration', files.integration),

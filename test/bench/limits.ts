@@ -11,7 +11,8 @@ import { Counters } from '../../gateway/callers/limits/counters.ts'
 import { KeyHash } from '../../gateway/callers/limits/key-hash.ts'
 import type { StoreDecision } from '../../gateway/callers/limits/limit-store.ts'
 import type { Rule } from '../../gateway/callers/limits/rules.ts'
-import { limitsOf, REDIS, RedisServer } from '../gateway/support/redis-server.ts'
+import { limitsOf, RedisServer } from '../gateway/support/redis-server.ts'
+import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'
 
 const THREADS = 2
@@ -52,7 +53,7 @@ async function heldLimits(): Promise<void> {
 
 /** Decisions in a local Redis, one at a time and 64 at a time, with the processor time of each in this process. */
 async function stored(): Promise<void> {
-  if (REDIS === null) {
+  if (programOf('redis-server') === null) {
     console.error('redis-server is not installed')
     return
   }

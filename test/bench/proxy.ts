@@ -10,8 +10,8 @@
 // speed then meets all alike, so ratios of processor time vary by a few percent only. Rates and latencies say nothing.
 import { setTimeout as pause } from 'node:timers/promises'
 import { SETTLE_LOOK_MS } from '../../shared/limits/limits.ts'
-import { programOf } from '../gateway/support/programs.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
+import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'
 import type { BenchServer } from './proxy/bench-server.ts'
 import { BURST_SCENE, measureBurst } from './proxy/burst.ts'

@@ -7,7 +7,8 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readArgon2Hash } from '../../shared/callers/argon2-hash.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import { readSealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { programOf } from '../gateway/support/programs.ts'
+import { pathOf } from '../programs.ts'
+import { needs } from '../skips/needs.ts'
 import { LoneNode } from './lone-node.ts'
 import type { Around, Ran } from './terminal.ts'
 
@@ -15,7 +16,6 @@ const read = readSealKeys(randomBytes(32).toString('base64'))
 const sealKeys = read.ok ? read.keys : []
 
 /** Runs a program on a terminal. */
-const SCRIPT = programOf('script')
 
 let node: LoneNode
 
@@ -61,24 +61,21 @@ describe('password', () => {
     expect(await has('alice', 'correct horse')).toBe(true)
   })
 
-  test.skipIf(SCRIPT === null)(
-    'is not echoed on a terminal, however fast it is typed',
-    async () => {
-      const line = `"${process.execPath}" cli/main.ts password set alice --control ${node.url}`
-      const child = spawn(SCRIPT ?? '', ['-qec', line, '/dev/null'])
-      let shown = ''
-      let asked = 0
-      child.stdout.on('data', (piece: Buffer) => {
-        shown += piece.toString()
-        for (const now = shown.split(': ').length - 1; asked < Math.min(now, 2); asked++) {
-          child.stdin.write('correct horse\r')
-        }
-      })
-      const [exit] = await once(child, 'close')
-      expect([exit, shown]).toEqual([0, 'Password: \r\nAgain: \r\npassword of alice set\r\n'])
-      expect(await has('alice', 'correct horse')).toBe(true)
-    },
-  )
+  test('is not echoed on a terminal, however fast it is typed', needs('script'), async () => {
+    const line = `"${process.execPath}" cli/main.ts password set alice --control ${node.url}`
+    const child = spawn(pathOf('script'), ['-qec', line, '/dev/null'])
+    let shown = ''
+    let asked = 0
+    child.stdout.on('data', (piece: Buffer) => {
+      shown += piece.toString()
+      for (const now = shown.split(': ').length - 1; asked < Math.min(now, 2); asked++) {
+        child.stdin.write('correct horse\r')
+      }
+    })
+    const [exit] = await once(child, 'close')
+    expect([exit, shown]).toEqual([0, 'Password: \r\nAgain: \r\npassword of alice set\r\n'])
+    expect(await has('alice', 'correct horse')).toBe(true)
+  })
 
   test('can be the only line of standard input', async () => {
     const line = 'password set alice --username Alice'

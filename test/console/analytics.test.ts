@@ -4,14 +4,8 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { encodeRecords } from '../../shared/records/codec.ts'
 import { Fleet } from '../processes/processes.ts'
 import { accessRecord } from '../shared/records/access-record.ts'
-import {
-  errorsOf,
-  expectAccessible,
-  expectFits,
-  hasChromium,
-  shoot,
-  useBrowser,
-} from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
 let fleet: Fleet
@@ -47,7 +41,7 @@ afterAll(async () => {
   await fleet.close()
 })
 
-describe.skipIf(!hasChromium)('Analytics', () => {
+describe('Analytics', needs('chromium'), () => {
   test('leads from all requests to the one that failed, and the link holds the view', async () => {
     const page = await browser.open(`${node}/console/#/analytics`)
     const errors = errorsOf(page)

@@ -3,14 +3,8 @@ import type { Page } from 'playwright-core'
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
-import {
-  errorsOf,
-  expectAccessible,
-  expectFits,
-  hasChromium,
-  shoot,
-  useBrowser,
-} from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
 let fleet: Fleet
@@ -46,7 +40,7 @@ async function specOf(name: string): Promise<unknown> {
   return (await call(`${api}/v1/apis/${name}`)).body['spec']
 }
 
-describe.skipIf(!hasChromium)('a newcomer', () => {
+describe('a newcomer', needs('chromium'), () => {
   test('adds an Api, calls it with the line that the page shows, and protects it', async () => {
     const page = await open('apis')
     const errors = errorsOf(page)
@@ -78,7 +72,7 @@ describe.skipIf(!hasChromium)('a newcomer', () => {
   })
 })
 
-describe.skipIf(!hasChromium)('the editor', () => {
+describe('the editor', needs('chromium'), () => {
   /** With fields that the form does not show at first. No two Apis may have the same route. */
   const specFor = (name: string) => ({
     hosts: [`${name}.example.com`],
@@ -222,7 +216,7 @@ describe.skipIf(!hasChromium)('the editor', () => {
   })
 })
 
-describe.skipIf(!hasChromium)('a definition that is missing', () => {
+describe('a definition that is missing', needs('chromium'), () => {
   test.each(['apis', 'consumers', 'definitions/upstreams'])(
     'is said to be missing in %s, and has no buttons',
     async (path) => {
@@ -234,7 +228,7 @@ describe.skipIf(!hasChromium)('a definition that is missing', () => {
   )
 })
 
-describe.skipIf(!hasChromium)('the page of an Api', () => {
+describe('the page of an Api', needs('chromium'), () => {
   test('warns of a target that fails its health check', async () => {
     const upstream = {
       targets: [{ url: 'http://127.0.0.1:1' }],
@@ -248,7 +242,7 @@ describe.skipIf(!hasChromium)('the page of an Api', () => {
   })
 })
 
-describe.skipIf(!hasChromium)('a request', () => {
+describe('a request', needs('chromium'), () => {
   test('is explained as a person would: what matches, what applies, where it goes, who lost', async () => {
     const upstream = { targets: [{ url: target }] }
     const plugins = { 'key-auth': {} }

@@ -2,14 +2,8 @@
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
-import {
-  errorsOf,
-  expectAccessible,
-  expectFits,
-  hasChromium,
-  shoot,
-  useBrowser,
-} from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
 let fleet: Fleet
@@ -36,7 +30,7 @@ afterAll(async () => {
   await fleet.close()
 })
 
-describe.skipIf(!hasChromium)('Consumers', () => {
+describe('Consumers', needs('chromium'), () => {
   test('a new one has a key at once, which works until it is revoked', async () => {
     const page = await browser.open(`${node}/console/#/consumers`)
     const errors = errorsOf(page)

@@ -2,14 +2,9 @@
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { Fleet } from '../processes/processes.ts'
+import { needs } from '../skips/needs.ts'
 import { startProxy } from './support/proxy.ts'
-import {
-  errorsOf,
-  expectAccessible,
-  expectFits,
-  hasChromium,
-  useBrowser,
-} from './support/browser.ts'
+import { errorsOf, expectAccessible, expectFits, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
 let fleet: Fleet
@@ -60,7 +55,7 @@ describe('a node', () => {
   })
 })
 
-describe.skipIf(!hasChromium)('the frame', () => {
+describe('the frame', needs('chromium'), () => {
   test('shows every page of the menu, by keyboard alone', async () => {
     const page = await browser.open(`${url}/console/`)
     const errors = errorsOf(page)

@@ -2,7 +2,8 @@
 // time that the page needs.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
-import { errorsOf, expectAccessible, hasChromium, shoot, useBrowser } from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { errorsOf, expectAccessible, shoot, useBrowser } from './support/browser.ts'
 
 const COUNT = 5_000
 const BATCH = 1_000
@@ -38,7 +39,7 @@ afterAll(async () => {
   await fleet.close()
 })
 
-describe.skipIf(!hasChromium)('5,000 Apis', () => {
+describe('5,000 Apis', needs('chromium'), () => {
   test('scroll without a stutter, and are found as fast as somebody types', async () => {
     const page = await browser.open(`${api}/console/#/apis`)
     const errors = errorsOf(page)

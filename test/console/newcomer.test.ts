@@ -8,7 +8,8 @@ import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { Command, LAUNCHER, ROOT } from '../processes/command.ts'
-import { errorsOf, hasChromium, shoot, useBrowser } from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { errorsOf, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
 let folder = ''
@@ -38,8 +39,9 @@ afterAll(async () => {
   await rm(folder, { recursive: true, force: true })
 })
 
-test.skipIf(!hasChromium)(
+test(
   'a newcomer adds an Api, protects it, makes a key, sees the calls, finds an error, and goes back',
+  needs('chromium'),
   async () => {
     const page = await browser.open(/http:\S+\/console\//.exec(dev.out)?.[0] ?? '')
     const errors = errorsOf(page)

@@ -3,14 +3,8 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Page } from 'playwright-core'
 import { call, Fleet, until, type Json } from '../processes/processes.ts'
-import {
-  errorsOf,
-  expectAccessible,
-  expectFits,
-  hasChromium,
-  shoot,
-  useBrowser,
-} from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 
 const browser = useBrowser()
 let fleet: Fleet
@@ -38,7 +32,7 @@ async function write(message: string, ...operations: readonly Json[]): Promise<v
   expect(written).toMatchObject({ status: 200 })
 }
 
-describe.skipIf(!hasChromium)('a cluster with a gateway', () => {
+describe('a cluster with a gateway', needs('chromium'), () => {
   beforeAll(async () => {
     fleet = await Fleet.open()
     await fleet.form(3, ['--analytics', 'on'])

@@ -10,12 +10,13 @@ import {
   type OpenIdProvider,
 } from '../gateway/support/openid-provider.ts'
 import { call, Fleet, until } from '../processes/processes.ts'
-import { expectAccessible, expectFits, hasChromium, shoot, useBrowser } from './support/browser.ts'
+import { needs } from '../skips/needs.ts'
+import { expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
 import { startProxy } from './support/proxy.ts'
 
 const browser = useBrowser()
 
-describe.skipIf(!hasChromium)('with tokens', () => {
+describe('with tokens', needs('chromium'), () => {
   let fleet: Fleet
   let url = ''
   let admin = ''
@@ -107,7 +108,7 @@ describe.skipIf(!hasChromium)('with tokens', () => {
   })
 })
 
-describe.skipIf(!hasChromium)('three nodes', () => {
+describe('three nodes', needs('chromium'), () => {
   let fleet: Fleet
 
   beforeAll(async () => {

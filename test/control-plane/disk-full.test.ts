@@ -5,35 +5,17 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { call, TestWatch, until } from '../conformance/api-client.ts'
+import { needs } from '../skips/needs.ts'
 import { configOf, found, putUpstream, ready, startAt, testDirectory } from './servers.ts'
 
 const MIB = 2 ** 20
 const RESERVE = { diskReserveBytes: 8 * MIB }
 
-function mount(path: string, size: string): boolean {
-  try {
-    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', path], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
-
-const mayMount = await (async () => {
-  if (process.platform !== 'linux' || process.getuid?.() !== 0) return false
-  const path = join('/tmp', `raftway-mount-${process.pid}`)
-  await mkdir(path, { recursive: true })
-  const isMounted = mount(path, '1m')
-  if (isMounted) execFileSync('umount', [path])
-  await rm(path, { recursive: true })
-  return isMounted
-})()
-
 /** A directory on its own disk, removed after the test. */
 async function smallDisk(dir: string, name: string): Promise<string> {
   const path = join(dir, name)
   await mkdir(path, { recursive: true })
-  expect(mount(path, '48m')).toBe(true)
+  execFileSync('mount', ['-t', 'tmpfs', '-o', 'size=48m', 'tmpfs', path])
   onTestFinished(() => {
     // Unmounts lazily, because the node may still close its files.
     execFileSync('umount', ['-l', path])
@@ -57,8 +39,9 @@ async function fill(dir: string): Promise<void> {
   }
 }
 
-test.runIf(mayMount)(
+test(
   'a node with a full disk refuses writes, serves reads, and accepts writes again once there is room',
+  needs('root'),
   async () => {
     const dir = await testDirectory()
     const disk = await smallDisk(dir, 'n1')
@@ -91,8 +74,9 @@ test.runIf(mayMount)(
   },
 )
 
-test.runIf(mayMount)(
+test(
   'a full leader transfers leadership, and a full follower falls behind until it has room',
+  needs('root'),
   async () => {
     const dir = await testDirectory()
     for (const name of ['n1', 'n2', 'n3']) await smallDisk(dir, name)
@@ -124,7 +108,7 @@ test.runIf(mayMount)(
   },
 )
 
-test.runIf(mayMount)('a node starts on a disk that other programs filled', async () => {
+test('a node starts on a disk that other programs filled', needs('root'), async () => {
   const dir = await testDirectory()
   const disk = await smallDisk(dir, 'n1')
   const { servers, places } = await found(dir, 1, RESERVE)

@@ -9,6 +9,8 @@ import { parse } from 'yaml'
 import { ENVIRONMENT } from '../../deploy/packages/image.ts'
 import { Boxes } from '../processes/boxes.ts'
 import { ROOT, until, type Command } from '../processes/command.ts'
+import { pathOf } from '../programs.ts'
+import { needs } from '../skips/needs.ts'
 
 const FILE = join(ROOT, 'deploy/compose.yaml')
 
@@ -30,20 +32,13 @@ const ours = Object.entries(compose.services).filter(([, { image }]) =>
   image.startsWith('raftway:'),
 )
 
-function hasCompose(): boolean {
-  try {
-    execFileSync('docker-compose', ['version'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
-
-test.skipIf(!hasCompose())('docker-compose accepts the file (needs docker-compose)', () => {
-  expect(execFileSync('docker-compose', ['-f', FILE, 'config', '--quiet']).toString()).toBe('')
+test('docker-compose accepts the file', needs('docker-compose'), () => {
+  expect(execFileSync(pathOf('docker-compose'), ['-f', FILE, 'config', '--quiet']).toString()).toBe(
+    '',
+  )
 })
 
-describe.skipIf(!Boxes.arePossible())('the services (needs root, iproute2 and util-linux)', () => {
+describe('the services', needs('root', 'ip'), () => {
   let boxes: Boxes
   const running = new Map<string, Command>()
 

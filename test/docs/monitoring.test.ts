@@ -8,11 +8,11 @@ import { beforeAll, describe, expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { dashboards } from '../../docs/generator/dashboards/dashboards.ts'
 import { metricFamilies } from '../../docs/generator/metrics.ts'
+import { needs } from '../skips/needs.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
 const RULES = join(ROOT, 'deploy/prometheus/rules.yml')
 const PAGE = readFileSync(join(ROOT, 'docs/operate/monitoring.md'), 'utf8')
-const HAS_PROMTOOL = spawnSync('promtool', ['--version']).status === 0
 
 /** Labels that Prometheus adds, or that belong to histograms. */
 const ALWAYS = ['job', 'instance', 'le']
@@ -145,7 +145,7 @@ test('the page explains every metric of nodes and gateways, and no other', async
   expect(new Set(explained)).toEqual(new Set(exported))
 })
 
-describe.skipIf(!HAS_PROMTOOL)('promtool', () => {
+describe('promtool', needs('promtool'), () => {
   const run = (...args: readonly string[]): string => {
     const { status, stdout, stderr } = spawnSync('promtool', args, { encoding: 'utf8' })
     return status === 0 ? '' : `${stdout}${stderr}`

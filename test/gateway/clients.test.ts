@@ -1,6 +1,6 @@
 // Goal: real clients and servers work through a gateway. Method: curl, undici, ws and nginx as clients, nginx as a
 // target, and a worker with real sockets. If a program is missing, its tests are skipped by name.
-import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process'
+import { execFile, spawn, type ChildProcess } from 'node:child_process'
 import { createHash, randomBytes } from 'node:crypto'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -14,6 +14,8 @@ import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { WebSocket, WebSocketServer } from 'ws'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { freePort } from '../free-port.ts'
+import { pathOf } from '../programs.ts'
+import { needs } from '../skips/needs.ts'
 import { api, targets } from './support/definitions.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from './support/one-worker.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
@@ -21,20 +23,6 @@ import { TestAuthority } from './support/test-authority.ts'
 import { until } from './support/until.ts'
 
 const run = promisify(execFile)
-
-function has(program: string, ...args: readonly string[]): boolean {
-  try {
-    execFileSync(program, args, { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
-
-const hasCurl = has('curl', '--version')
-const hasCurlHttp2 =
-  hasCurl && execFileSync('curl', ['--version'], { encoding: 'utf8' }).includes('HTTP2')
-const hasNginx = has('nginx', '-v')
 
 let target: TestTarget
 let worker: OneWorker
@@ -83,7 +71,7 @@ async function temporaryDirectory(): Promise<string> {
   return dir
 }
 
-test.runIf(hasCurl)('curl: requests of all kinds, on one connection and on several', async () => {
+test('curl: requests of all kinds, on one connection and on several', needs('curl'), async () => {
   const { url } = worker
   expect(JSON.parse(await curl(`${url}/a?x=1`))).toMatchObject({ method: 'GET', url: '/a?x=1' })
   expect(await curl('-I', `${url}/a`)).toMatch(/^HTTP\/1\.1 200 OK\r\n/)
@@ -93,7 +81,7 @@ test.runIf(hasCurl)('curl: requests of all kinds, on one connection and on sever
   expect(twice.split('\n').filter((line) => /^\d$/.test(line))).toEqual(['1', '0'])
 })
 
-test.runIf(hasCurl)('curl: a body of a known length, a chunked one, and a form', async () => {
+test('curl: a body of a known length, a chunked one, and a form', needs('curl'), async () => {
   const { url } = worker
   const dir = await temporaryDirectory()
   const bytes = randomBytes(300_000)
@@ -108,7 +96,7 @@ test.runIf(hasCurl)('curl: a body of a known length, a chunked one, and a form',
   expect(JSON.parse(form).headers['content-type']).toMatch(/^multipart\/form-data; boundary=/)
 })
 
-test.runIf(hasCurlHttp2)('curl: HTTP/2 by prior knowledge, with a body and without', async () => {
+test('curl: HTTP/2 by prior knowledge, with a body and without', needs('curl-http2'), async () => {
   const { url } = worker
   const http2 = ['--http2-prior-knowledge', '-w', '%{http_version}']
   const posted = await curl(...http2, '-d', 'x'.repeat(100_000), `${url}/a`)
@@ -117,7 +105,7 @@ test.runIf(hasCurlHttp2)('curl: HTTP/2 by prior knowledge, with a body and witho
   expect(await curl(...http2, '-I', `${url}/a`)).toMatch(/^HTTP\/2 200 \r\n/)
 })
 
-test.runIf(hasCurlHttp2)('curl: HTTP/2 as the handshake of TLS has it', async () => {
+test('curl: HTTP/2 as the handshake of TLS has it', needs('curl-http2'), async () => {
   const authority = await TestAuthority.make('servers')
   const dir = await temporaryDirectory()
   await writeFile(join(dir, 'ca.pem'), authority.pem)
@@ -135,7 +123,7 @@ test.runIf(hasCurlHttp2)('curl: HTTP/2 as the handshake of TLS has it', async ()
   expect(await curl(...args, ...version, '--http1.1', `https://${at}/a`)).toBe('1.1')
 })
 
-test.runIf(hasCurl)('curl: a change to WebSocket, and what comes behind it', async () => {
+test('curl: a change to WebSocket, and what comes behind it', needs('curl'), async () => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 })
   await once(server, 'listening')
   onTestFinished(() => server.close())
@@ -219,7 +207,7 @@ async function nginx(server: string, port: number): Promise<void> {
       ${server}
     }`
   await writeFile(join(dir, 'nginx.conf'), config)
-  const child: ChildProcess = spawn('nginx', ['-p', dir, '-c', join(dir, 'nginx.conf')], {
+  const child: ChildProcess = spawn(pathOf('nginx'), ['-p', dir, '-c', join(dir, 'nginx.conf')], {
     stdio: 'ignore',
   })
   onTestFinished(async () => {
@@ -235,8 +223,9 @@ async function nginx(server: string, port: number): Promise<void> {
   )
 }
 
-test.runIf(hasNginx)(
+test(
   'nginx as a client: kept connections, bodies streamed and buffered',
+  needs('nginx'),
   async () => {
     const port = await freePort()
     const authority = new URL(worker.url).host
@@ -264,7 +253,7 @@ test.runIf(hasNginx)(
   },
 )
 
-test.runIf(hasNginx)('nginx as a target: files, ranges, not modified, and its errors', async () => {
+test('nginx as a target: files, ranges, not modified, and its errors', needs('nginx'), async () => {
   const port = await freePort()
   const dir = await temporaryDirectory()
   const bytes = randomBytes(600_000)

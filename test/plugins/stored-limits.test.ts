@@ -7,15 +7,16 @@ import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { PluginSet } from '../../plugins/schema.ts'
 import { SLOT } from '../../gateway/observe/metrics/slots.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
-import { limitsOf, longWindowMs, REDIS, RedisServer } from '../gateway/support/redis-server.ts'
+import { limitsOf, longWindowMs, RedisServer } from '../gateway/support/redis-server.ts'
 import { until } from '../gateway/support/until.ts'
+import { needs } from '../skips/needs.ts'
 import { benchOf, consumer, withKey, type PluginBench } from './support.ts'
 
 const WINDOW_MS = longWindowMs()
 
 type Limits = NonNullable<NonNullable<PluginSet['rate-limit']>['limits']>
 
-describe.skipIf(REDIS === null)('limits that a Redis counts', () => {
+describe('limits that a Redis counts', needs('redis-server'), () => {
   let server: RedisServer
   const closing: (() => void)[] = []
 

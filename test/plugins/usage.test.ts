@@ -6,8 +6,9 @@
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { PluginSet } from '../../plugins/schema.ts'
-import { limitsOf, REDIS, RedisServer } from '../gateway/support/redis-server.ts'
+import { limitsOf, RedisServer } from '../gateway/support/redis-server.ts'
 import { until } from '../gateway/support/until.ts'
+import { needs } from '../skips/needs.ts'
 import { benchOf, consumer, plan, T0, withKey, type PluginBench } from './support.ts'
 
 const MINUTE = { name: 'minute', limit: 10, windowMs: 60_000 }
@@ -111,7 +112,7 @@ test('refused clients are refused here too, and anonymous clients have limits as
   expect(await told(open)).toMatchObject({ consumer: null, limits: [{ left: 9 }] })
 })
 
-test.skipIf(REDIS === null)('limits that a Redis counts, while it responds', async () => {
+test('limits that a Redis counts, while it responds', needs('redis-server'), async () => {
   const redis = await RedisServer.open()
   const { limits: limitStore } = await limitsOf(redis.settings)
   const shared = { scope: 'cluster', windowMs: 86_400_000, algorithm: 'fixed-window' } as const

@@ -108,17 +108,6 @@ export class Boxes {
     this.#bridge = bridge
   }
 
-  /** Whether this machine can create boxes: needs root, iproute2 and util-linux. */
-  static arePossible(): boolean {
-    try {
-      execFileSync('ip', ['-V'], { stdio: 'ignore' })
-      execFileSync('unshare', ['--net', '--mount', '--pid', '--fork', 'true'], { stdio: 'ignore' })
-      return true
-    } catch {
-      return false
-    }
-  }
-
   /** Creates boxes with these names. The first has address 10.0.0.1, the second 10.0.0.2, and so on. */
   static async open(names: readonly string[]): Promise<Boxes> {
     const dir = await mkdtemp(join(tmpdir(), 'raftway-boxes-'))

@@ -1,26 +1,13 @@
 // Goal: the command runs on the pinned Node whatever the machine has, and ends with its launcher. Method: start it with
-// the oldest Node on the PATH. If every Node is new enough, the tests are skipped by name.
-import { execFileSync } from 'node:child_process'
-import { existsSync } from 'node:fs'
+// a Node that is too old for the project.
 import { chmod, mkdtemp, readdir, readFile, rm, stat } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { delimiter, join } from 'node:path'
+import { join } from 'node:path'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { freePort } from '../free-port.ts'
+import { pathOf, programOf } from '../programs.ts'
+import { needs } from '../skips/needs.ts'
 import { Command, isGone, LAUNCHER, pasteWell, ROOT, until } from './command.ts'
-
-const folders = (process.env['PATH'] ?? '').split(delimiter)
-const oldNode = folders.map((folder) => join(folder, 'node')).find(isTooOld)
-
-function isTooOld(file: string): boolean {
-  if (!existsSync(file)) return false
-  const [major = 0, minor = 0] = execFileSync(file, ['-p', 'process.versions.node'], {
-    encoding: 'utf8',
-  })
-    .split('.')
-    .map(Number)
-  return major < 24 || (major === 24 && minor < 12)
-}
 
 let folder = ''
 
@@ -40,9 +27,9 @@ async function serverStart(): Promise<readonly string[]> {
   return ['server', 'start', '--name', 'n1', '--api', api, '--peer', peer, '--data-dir', folder]
 }
 
-describe.skipIf(oldNode === undefined)('started by a Node that is too old', () => {
+describe('started by a Node that is too old', needs('old-node'), () => {
   const launch = (...args: readonly string[]): Command =>
-    new Command(oldNode ?? '', [LAUNCHER, ...args], folder)
+    new Command(pathOf('old-node'), [LAUNCHER, ...args], folder)
 
   test('the command runs on the pinned Node, and returns its exit code', async () => {
     const version = launch('version', '-o', 'json', '--control', 'http://127.0.0.1:1')
@@ -78,34 +65,34 @@ describe.skipIf(oldNode === undefined)('started by a Node that is too old', () =
 
 // Node runs cached code without checking the program again. Write access to the cache would let another user run code
 // as this one.
-describe.each([process.execPath, ...(oldNode === undefined ? [] : [oldNode])])(
-  'the compile cache, started by %s',
-  (node) => {
-    const kept = async (): Promise<readonly string[]> => {
-      const { NODE_COMPILE_CACHE: _given, ...env } = process.env
-      const args = [LAUNCHER, '--version']
-      const command = new Command(node, args, folder, { ...env, TMPDIR: folder })
-      expect((await command.ended).code).toBe(0)
-      return readdir(folder)
-    }
+describe.each([
+  ['the pinned Node', process.execPath, needs()],
+  ['an old Node', programOf('old-node') ?? '', needs('old-node')],
+])('the compile cache, started by %s', (_name, node, options) => {
+  const kept = async (): Promise<readonly string[]> => {
+    const { NODE_COMPILE_CACHE: _given, ...env } = process.env
+    const args = [LAUNCHER, '--version']
+    const command = new Command(node, args, folder, { ...env, TMPDIR: folder })
+    expect((await command.ended).code).toBe(0)
+    return readdir(folder)
+  }
 
-    test('is in a directory where no other user can write', async () => {
-      const [cache = ''] = await kept()
-      expect((await stat(join(folder, cache))).mode & 0o777).toBe(0o700)
-      const files = await readdir(join(folder, cache), { recursive: true })
-      expect(files.length).toBeGreaterThan(10)
-    })
+  test('is in a directory where no other user can write', options, async () => {
+    const [cache = ''] = await kept()
+    expect((await stat(join(folder, cache))).mode & 0o777).toBe(0o700)
+    const files = await readdir(join(folder, cache), { recursive: true })
+    expect(files.length).toBeGreaterThan(10)
+  })
 
-    test('is not read from a directory that was open to others', async () => {
-      const [name = ''] = await kept()
-      const cache = join(folder, name)
-      for (const entry of await readdir(cache)) await rm(join(cache, entry), { recursive: true })
-      await chmod(cache, 0o777)
-      await kept()
-      expect(await readdir(cache)).toEqual([])
-    })
-  },
-)
+  test('is not read from a directory that was open to others', options, async () => {
+    const [name = ''] = await kept()
+    const cache = join(folder, name)
+    for (const entry of await readdir(cache)) await rm(join(cache, entry), { recursive: true })
+    await chmod(cache, 0o777)
+    await kept()
+    expect(await readdir(cache)).toEqual([])
+  })
+})
 
 describe('under npx', () => {
   test('the command is found in the checkout', async () => {

@@ -1,14 +1,14 @@
-// Another HTTP cache on the first core, started by the tools that lie beside the repository.
+// Another HTTP cache on the first core, started by test/servers.
 import { spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, readdirSync, readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { printFigure } from '../figures.ts'
 import { cpuUsOf } from '../gateway/observed.ts'
 
-const START = join(import.meta.dirname, '../../../../shared/servers/start')
-/** The exit code of `start` for a server that this machine cannot have. */
+const START = join(import.meta.dirname, '../../servers/main.ts')
+/** The exit code for a server that cannot be installed on this machine. */
 const UNAVAILABLE = 3
 
 /** A running cache with the processor time of all its processes. */
@@ -26,8 +26,7 @@ export class RivalCache {
 
   /** Null: it is not on this machine, which is printed. */
   static async start(name: string, target: string): Promise<RivalCache | null> {
-    if (!existsSync(START)) return missing(name, START)
-    const args = ['-c', '0', START, name, '--with-stdin', '--target', target]
+    const args = ['-c', '0', process.execPath, START, name, '--with-stdin', '--target', target]
     const child = spawn('taskset', args, { stdio: ['pipe', 'pipe', 'inherit'] })
     const ended = once(child, 'exit').then(([code]) => code as number)
     const [first] = await Promise.race([

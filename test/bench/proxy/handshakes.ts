@@ -3,7 +3,7 @@
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createSecureContext, type ConnectionOptions } from 'node:tls'
-import { programOf } from '../../gateway/support/programs.ts'
+import { programOf } from '../../programs.ts'
 import { percentile, printFigure } from '../figures.ts'
 import type { BenchServer } from './bench-server.ts'
 import { startPeer, type Peer, type Site } from './peers.ts'

@@ -1,7 +1,7 @@
 // The servers of the proxy bench. Each is one process on the first core, in front of the same nginx on the second.
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { programOf } from '../../gateway/support/programs.ts'
+import { programOf } from '../../programs.ts'
 import { BenchServer, type Place } from './bench-server.ts'
 
 const ROOT = join(import.meta.dirname, '../../..')

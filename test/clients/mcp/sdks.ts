@@ -4,7 +4,8 @@ import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, type TestContext } from 'vitest'
 import { startNewMcpServer, startOldMcpServer } from '../../gateway/support/real-mcp.ts'
-import { programOf } from '../programs.ts'
+import { programOf } from '../../programs.ts'
+import { skipWithout } from '../../skips/needs.ts'
 import { typescriptClient } from './typescript-client.ts'
 
 export const SDKS = ['TypeScript', 'Python', 'Go'] as const
@@ -51,8 +52,8 @@ export function realSdks(): {
   const run = (sdk: Sdk, words: readonly string[], context: TestContext): Program => {
     const program =
       sdk === 'Go'
-        ? startProgram(programOf('mcp-go', context), words)
-        : startProgram(programOf('python', context), [
+        ? startProgram(programOf('mcp-go') ?? skipWithout('mcp-go', context), words)
+        : startProgram(programOf('python-sdks') ?? skipWithout('python-sdks', context), [
             join(import.meta.dirname, 'peer.py'),
             ...words,
           ])

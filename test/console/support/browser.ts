@@ -1,14 +1,9 @@
 // A real browser for tests of the console: Debian's Chromium, driven by playwright-core.
-import { existsSync } from 'node:fs'
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { chromium, type Browser, type BrowserContextOptions, type Page } from 'playwright-core'
 import { afterAll, beforeAll, expect } from 'vitest'
-
-const CHROMIUM = '/usr/bin/chromium'
-
-/** False where Chromium is not installed. Use `test.skipIf(!hasChromium)`, so that the report names the test. */
-export const hasChromium = existsSync(CHROMIUM)
+import { programOf } from '../../programs.ts'
 
 /** Nothing but the test may use the network. */
 const FLAGS = [
@@ -32,14 +27,15 @@ export function useBrowser(): {
 } {
   let browser: Browser | null = null
   beforeAll(async () => {
-    if (hasChromium) browser = await chromium.launch({ executablePath: CHROMIUM, args: FLAGS })
+    const executablePath = programOf('chromium')
+    if (executablePath !== null) browser = await chromium.launch({ executablePath, args: FLAGS })
   })
   afterAll(async () => {
     await browser?.close()
   })
   return {
     async open(url, options = {}) {
-      if (browser === null) throw new Error(`${CHROMIUM} is not installed`)
+      if (browser === null) throw new Error("Chromium is not installed: declare needs('chromium')")
       const context = await browser.newContext({ viewport: WIDE, ...options })
       context.setDefaultTimeout(60_000)
       const page = await context.newPage()

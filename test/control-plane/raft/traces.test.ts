@@ -1,15 +1,14 @@
 // The acceptance test of the Raft core: it must reproduce etcd's own transcripts line by line. The folder contains
-// `interaction/` (scripted clusters), `confchange/` and `quorum/` (tables). It is not part of the project.
-// RAFT_TRACES_DIR names another folder. RAFT_TRACES_STRICT=0 excludes log lines from the comparison.
+// `interaction/` (scripted clusters), `confchange/` and `quorum/` (tables). CONTRIBUTING.md says where to get it.
+// RAFT_TRACES_STRICT=0 excludes log lines from the comparison.
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
-import { basename, dirname, join, resolve } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import { needs, RAFT_TRACES_DIR } from '../../skips/needs.ts'
 import { TraceCluster } from './trace-cluster.ts'
 import { parseTrace, type TraceCase } from './trace-file.ts'
 import { ConfChangeTable, runQuorum } from './trace-tables.ts'
 
-const TRACES_DIR =
-  process.env['RAFT_TRACES_DIR'] ?? resolve(import.meta.dirname, '../../../../shared/raft-traces')
 const IS_STRICT = process.env['RAFT_TRACES_STRICT'] !== '0'
 
 type Runner = (trace: TraceCase) => string
@@ -41,16 +40,16 @@ function comparable(output: string): string {
   return kept.length === 0 ? 'ok' : kept.join('\n')
 }
 
-const files = traceFiles(TRACES_DIR)
+const files = traceFiles(RAFT_TRACES_DIR)
 
 describe('etcd transcripts', () => {
-  // Without the folder nothing is compared. This test name shows that in the report.
-  test.skipIf(files.length === 0)('the folder of transcripts is present', () => {
+  // Without the folder there are no tests below, so this one is reported as skipped in their place.
+  test('the folder of transcripts is present', needs('raft-traces'), () => {
     expect(files.length).toBeGreaterThan(0)
   })
   for (const file of files) {
     test(`reproduces ${file}`, () => {
-      const path = join(TRACES_DIR, file)
+      const path = join(RAFT_TRACES_DIR, file)
       const cases = parseTrace(readFileSync(path, 'utf8'))
       const run = runnerOf(path, cases)
       for (const trace of cases) {

@@ -14,6 +14,7 @@ import {
 } from '../../../control-plane/storage/log/segment-files.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { SILENT } from '../../../shared/logger.ts'
+import { needs } from '../../skips/needs.ts'
 import {
   Applying,
   bootstrapped,
@@ -129,19 +130,16 @@ test('entries and hard state are one write to the log, and nothing else is writt
   expect(noted).toEqual(['log write', 'log write'])
 })
 
-test.runIf(process.platform === 'linux')(
-  'a write to the log resolves only after it is durable',
-  async () => {
-    const path = await temporaryDirectory()
-    const files = new SegmentDirectory(path)
-    const open = [await files.make(1, 4_096), await files.open(1)]
-    onTestFinished(async () => {
-      for (const file of open) await file.close()
-    })
-    const flags = await flagsOfFilesIn(path)
-    expect(flags.map((each) => each & constants.O_DSYNC)).toEqual(open.map(() => constants.O_DSYNC))
-  },
-)
+test('a write to the log resolves only after it is durable', needs('linux'), async () => {
+  const path = await temporaryDirectory()
+  const files = new SegmentDirectory(path)
+  const open = [await files.make(1, 4_096), await files.open(1)]
+  onTestFinished(async () => {
+    for (const file of open) await file.close()
+  })
+  const flags = await flagsOfFilesIn(path)
+  expect(flags.map((each) => each & constants.O_DSYNC)).toEqual(open.map(() => constants.O_DSYNC))
+})
 
 test('after a crash, the remaining data is synced before it is used: the database first, then the log', async () => {
   const dir = await temporaryDirectory()

@@ -1,15 +1,15 @@
 // Goal: the API over TLS behaves like other https servers, and a client with a bad certificate gets the reason.
-import { execFile, spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { copyFile, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { connect } from 'node:tls'
 import { promisify } from 'node:util'
 import { afterEach, describe, expect, test } from 'vitest'
+import { needs } from '../../skips/needs.ts'
 import { anAuthority, aPair } from './certificates.ts'
 import { call, SecureNodes, until, type SecureServer } from './secure-nodes.ts'
 
 const run = promisify(execFile)
-const hasCurl = spawnSync('curl', ['--version']).status === 0
 const nodes = new SecureNodes()
 afterEach(() => nodes.closeAll())
 
@@ -39,7 +39,7 @@ function shown(url: string, servername?: string): Promise<string> {
 }
 
 describe('with a certificate of the cluster authority', () => {
-  test.skipIf(!hasCurl)('curl accepts it with --cacert, and not without', async () => {
+  test('curl accepts it with --cacert, and not without', needs('curl'), async () => {
     const node = await ready(await nodes.start('n1'))
     const url = `${node.server.apiUrl}/v1/cluster`
     const { stdout } = await run('curl', ['-sS', '--cacert', authorityFile(node), url])

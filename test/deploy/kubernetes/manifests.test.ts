@@ -3,24 +3,22 @@
 import { execFileSync, spawnSync } from 'node:child_process'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
 import { GROUPS, loadCommands } from '../../../cli/parse/command-tree.ts'
 import { parseArguments } from '../../../cli/parse/parser.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
+import { pathOf } from '../../programs.ts'
+import { needs } from '../../skips/needs.ts'
 import { argumentsOf, FILES, FOLDER, resourcesOf } from './manifests.ts'
-
-const has = (command: string): boolean => spawnSync(command, ['--help']).status === 0
-const hasHelm = has('helm')
-const hasSchemas = has('kubernetes-validate')
 
 const VERSIONS = ['1.33', '1.35', '1.37']
 
-test.skipIf(!hasSchemas).each(VERSIONS)('Kubernetes %s knows every field', (version) => {
+test.each(VERSIONS)('Kubernetes %s knows every field', needs('kubernetes-validate'), (version) => {
   const files = FILES.map((file) => join(FOLDER, file))
   const { status, stdout, stderr } = spawnSync(
-    'kubernetes-validate',
+    pathOf('kubernetes-validate'),
     ['--strict', '-k', version, ...files],
     { encoding: 'utf8' },
   )
@@ -67,11 +65,13 @@ test('pods get more time to stop than their gateway takes', () => {
   expect(1_000 * (pod?.terminationGracePeriodSeconds ?? 0)).toBeGreaterThan(ownMs)
 })
 
-test.skipIf(!hasHelm)(
+test(
   'the plain YAML is what the chart gives (deploy/kubernetes/render.sh)',
+  needs('helm'),
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'raftway-chart-'))
-    execFileSync(join(FOLDER, 'render.sh'), [folder])
+    const PATH = `${dirname(pathOf('helm'))}:${process.env['PATH']}`
+    execFileSync(join(FOLDER, 'render.sh'), [folder], { env: { ...process.env, PATH } })
     for (const file of ['raftway.yaml', 'gateway-daemonset.yaml'])
       expect(await readFile(join(folder, file), 'utf8')).toBe(
         await readFile(join(FOLDER, file), 'utf8'),
@@ -80,7 +80,7 @@ test.skipIf(!hasHelm)(
   },
 )
 
-test.skipIf(!hasHelm)('the chart has no faults, with every value changed', () => {
+test('the chart has no faults, with every value changed', needs('helm'), () => {
   const values = [
     'nodes.replicas=5,nodes.storageClass=fast,nodes.options={--analytics=on}',
     'gateways.service=LoadBalancer,gateways.options={--workers=2}',
@@ -88,8 +88,10 @@ test.skipIf(!hasHelm)('the chart has no faults, with every value changed', () =>
   ]
   const settings = values.flatMap((value) => ['--set', value])
   const chart = join(FOLDER, 'chart')
-  execFileSync('helm', ['lint', '--strict', chart, ...settings])
-  const yaml = execFileSync('helm', ['template', 'edge', chart, ...settings], { encoding: 'utf8' })
+  execFileSync(pathOf('helm'), ['lint', '--strict', chart, ...settings])
+  const yaml = execFileSync(pathOf('helm'), ['template', 'edge', chart, ...settings], {
+    encoding: 'utf8',
+  })
   expect(yaml).toContain('--expect=5')
   expect(yaml).toContain('https://edge-4.edge-nodes.default.svc:7400')
   expect(yaml.match(/^kind: ServiceMonitor$/gm)).toHaveLength(2)

@@ -1,22 +1,22 @@
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { mkdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { Command, until } from '../../processes/command.ts'
 
 const NAMESPACES = ['mount', 'pid', 'net', 'uts', 'ipc', 'cgroup'] as const
-const NEEDED = ['mmdebstrap', 'dpkg-deb', 'rpmbuild', 'unshare', 'nsenter', 'ip']
+/** What a test must declare with `needs` to run machines. */
+export const MACHINE_NEEDS = [
+  'root',
+  'mmdebstrap',
+  'dpkg-deb',
+  'rpmbuild',
+  'unshare',
+  'nsenter',
+  'ip',
+]
 /** What a Debian server has that is not in the smallest one. */
 const PROGRAMS = ['systemd-sysv', 'curl', 'openssl', 'libatomic1']
-
-export function hasProgram(name: string): boolean {
-  return (process.env['PATH'] ?? '').split(':').some((folder) => existsSync(join(folder, name)))
-}
-
-/** Whether machines can run here. They need root, and programs that `.ci/run` installs. */
-export function machinesArePossible(): boolean {
-  return process.getuid?.() === 0 && NEEDED.every(hasProgram)
-}
 
 /** Installs a fresh Debian into a tar file, from the sources of this machine. Takes most of a minute. */
 export async function installDebian(file: string): Promise<void> {

@@ -10,14 +10,15 @@ import { join } from 'node:path'
 import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import { blocksOf, shown } from '../../pages.ts'
 import { pasteWell, ROOT } from '../../processes/command.ts'
-import { hasProgram, installDebian, Machine, machinesArePossible, unpackDisk } from './machine.ts'
+import { has, needs } from '../../skips/needs.ts'
+import { installDebian, Machine, MACHINE_NEEDS, unpackDisk } from './machine.ts'
 
 const UNITS = ['raftway-server.service', 'raftway-gateway.service']
-const FORMATS = hasProgram('buildah') ? 'deb rpm image' : 'deb rpm'
+const FORMATS = has('buildah') ? 'deb rpm image' : 'deb rpm'
 const IS_LONG = process.env['TEST_LONG'] === '1'
 const WITH_TOKEN = 'export RAFTWAY_TOKEN_FILE=/var/lib/raftway/admin.token;'
 
-describe.skipIf(!machinesArePossible())('packages (needs root, mmdebstrap and rpm)', () => {
+describe('packages', needs(...MACHINE_NEEDS), () => {
   let folder = ''
   let disk = process.env['TEST_DISK'] ?? ''
   const packages = process.env['TEST_PACKAGES'] ?? join(ROOT, 'dist/packages')
@@ -191,8 +192,9 @@ describe.skipIf(!machinesArePossible())('packages (needs root, mmdebstrap and rp
     for (const name of ['Node ', 'zod ', '@platformatic/kafka ']) expect(licences).toContain(name)
   })
 
-  test.skipIf(!hasProgram('buildah'))(
-    'the image runs a node without root and without a shell, on a read-only disk (needs buildah)',
+  test(
+    'the image runs a node without root and without a shell, on a read-only disk',
+    needs('buildah'),
     () => {
       const archive = packageFile('*.oci.tar')
       expect(statSync(archive).size).toBeLessThan(200e6)

@@ -1,10 +1,11 @@
 // Goal: an HTTP/2 client gets the same from a gateway as from the target itself, and nothing ambiguous passes. Method:
 // node:http2 and curl as clients, with prior knowledge on the plain port, and real HTTP/1.1 targets.
-import { execFile, spawnSync } from 'node:child_process'
+import { execFile } from 'node:child_process'
 import { constants, type ClientHttp2Session } from 'node:http2'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { promisify } from 'node:util'
 import { afterEach, expect, test } from 'vitest'
+import { needs } from '../../skips/needs.ts'
 import { api, targets } from '../support/definitions.ts'
 import { responseOf, connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
 import { startImpatientWorker, startOneWorker, type OneWorker } from '../support/one-worker.ts'
@@ -43,18 +44,13 @@ function echo(request: IncomingMessage, response: ServerResponse): void {
   request.on('end', () => response.end())
 }
 
-const CURL_SPEAKS_HTTP2 = spawnSync('curl', ['--version']).stdout?.includes('HTTP2') ?? false
-
-test.skipIf(!CURL_SPEAKS_HTTP2)(
-  'curl with --http2-prior-knowledge gets its response (needs curl with HTTP/2)',
-  async () => {
-    const { gateway } = await stage(echo)
-    const shown = ['-w', ' %{http_version} %{http_code}']
-    const args = ['--http2-prior-knowledge', '-sS', '-d', 'hello', ...shown, gateway.url]
-    const { stdout } = await promisify(execFile)('curl', args)
-    expect(stdout).toBe('hello 2 200')
-  },
-)
+test('curl with --http2-prior-knowledge gets its response', needs('curl-http2'), async () => {
+  const { gateway } = await stage(echo)
+  const shown = ['-w', ' %{http_version} %{http_code}']
+  const args = ['--http2-prior-knowledge', '-sS', '-d', 'hello', ...shown, gateway.url]
+  const { stdout } = await promisify(execFile)('curl', args)
+  expect(stdout).toBe('hello 2 200')
+})
 
 test('a request reaches the target with HTTP/1.1 fields, and the complete response returns', async () => {
   const { session, target } = await stage((_request, response) => {

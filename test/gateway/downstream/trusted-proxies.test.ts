@@ -1,12 +1,12 @@
 // Goal: only a trusted proxy can name a client's address. Method: a whole worker with real sockets. The target returns
 // what it received, and the access record shows what the gateway saw.
-import { execFileSync } from 'node:child_process'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { ClientField } from '../../../gateway/downstream/forwarded.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
 import type { ProxyProtocol } from '../../../gateway/downstream/trusted-proxies.ts'
 import { writeProxyHeader } from '../../../gateway/downstream/proxy-protocol/write-proxy-header.ts'
 import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { needs } from '../../skips/needs.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../support/raw-client.ts'
@@ -174,7 +174,7 @@ describe('PROXY headers', () => {
     expect(await closed).toBe('')
   })
 
-  test.skipIf(!hasCurl())('curl speaks it', async () => {
+  test('curl speaks it', needs('curl'), async () => {
     const worker = await start({ trusted: ['127.0.0.1'], proxyProtocol: 'require' })
     const { execFile } = await import('node:child_process')
     const seen = await new Promise<string>((resolve, reject) => {
@@ -202,15 +202,6 @@ test('a keep-alive connection works after its header', async () => {
   }
   socket.destroy()
 })
-
-function hasCurl(): boolean {
-  try {
-    execFileSync('curl', ['--version'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
 
 describe('what a target is told', () => {
   const FORGED = [

@@ -4,9 +4,10 @@
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { afterEach, describe, expect, test } from 'vitest'
+import { pathOf } from '../../programs.ts'
+import { needs } from '../../skips/needs.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
-import { programOf } from '../support/programs.ts'
 import { openRaw, readToEnd } from '../support/raw-client.ts'
 import { CORPUS } from './corpus.ts'
 import { startHaproxy, startNginx, type Front } from './fronts.ts'
@@ -101,16 +102,11 @@ describe.each([
   ['nginx', startNginx],
   ['haproxy', startHaproxy],
 ] as const)('behind a gateway, %s', (name, start) => {
-  const program = programOf(name)
-  test.skipIf(program === null)(
-    'is not smuggled to',
-    async () => {
-      const { port, seen } = await startCanary()
-      const front: Front = await start(program ?? '', port)
-      closing.push(() => front.close())
-      const gateway = await gatewayTo(front.url)
-      expect(await attack(gateway, seen)).toEqual([])
-    },
-    120_000,
-  )
+  test('is not smuggled to', { ...needs(name), timeout: 120_000 }, async () => {
+    const { port, seen } = await startCanary()
+    const front: Front = await start(pathOf(name), port)
+    closing.push(() => front.close())
+    const gateway = await gatewayTo(front.url)
+    expect(await attack(gateway, seen)).toEqual([])
+  })
 })

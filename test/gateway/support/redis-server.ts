@@ -9,13 +9,7 @@ import { RedisLink } from '../../../gateway/callers/redis/redis-link.ts'
 import type { RedisSettings } from '../../../gateway/callers/redis/redis-settings.ts'
 import { Random } from '../../../shared/random.ts'
 import { freePort } from '../../free-port.ts'
-import { programOf } from './programs.ts'
-
-/**
- * RAFTWAY_TEST_REDIS may name another server, such as valkey-server. Null if there is none and Debian's package is not
- * installed. Then the tests that need it are skipped by name.
- */
-export const REDIS = process.env['RAFTWAY_TEST_REDIS'] ?? programOf('redis-server')
+import { pathOf } from '../../programs.ts'
 
 /** A redis-server for tests, without persistence. */
 export class RedisServer {
@@ -59,7 +53,7 @@ export class RedisServer {
   /** Starts the server, or restarts it on the same port. */
   async start(): Promise<void> {
     const args = ['--port', `${this.port}`, '--bind', '127.0.0.1', '--save', '', ...this.#args]
-    const child = spawn(REDIS ?? '', args, { cwd: this.#directory })
+    const child = spawn(pathOf('redis-server'), args, { cwd: this.#directory })
     this.#child = child
     let output = ''
     const { promise, resolve, reject } = Promise.withResolvers<void>()

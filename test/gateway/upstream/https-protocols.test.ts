@@ -7,17 +7,17 @@ import { join } from 'node:path'
 import type { TLSSocket } from 'node:tls'
 import { afterEach, beforeAll, expect, test } from 'vitest'
 import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
+import { pathOf } from '../../programs.ts'
+import { needs } from '../../skips/needs.ts'
 import { startSecureNginx } from '../smuggling/fronts.ts'
 import { api } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
-import { programOf } from '../support/programs.ts'
 import { startSecureTarget, type SecureTarget } from '../support/secure-target.ts'
 import { startTarget } from '../support/target.ts'
 import { TestAuthority, type Pair } from '../support/test-authority.ts'
 import { until } from '../support/until.ts'
 
 const NAME = 'pets.internal'
-const NGINX = programOf('nginx')
 const closing: (() => void | Promise<void>)[] = []
 let authority: TestAuthority
 let pair: Pair
@@ -162,17 +162,21 @@ test.each(['auto', 'http2'] as const)(
   },
 )
 
-test.skipIf(NGINX === null).each([
+test.each([
   ['auto', true, 'HTTP/2.0'],
   ['auto', false, 'HTTP/1.1'],
   ['http2', true, 'HTTP/2.0'],
-] as const)('nginx as a target: %s, with HTTP/2: %s', async (protocol, hasHttp2, spoken) => {
-  const nginx = await startSecureNginx(NGINX ?? '', pair, { hasHttp2 })
-  closing.push(() => nginx.close())
-  const gateway = await gatewayTo(nginx.url, protocol)
-  for (let i = 0; i < 3; i++) expect(await ask(gateway)).toBe(`200 ${spoken} ${NAME}`)
-  const large = await fetch(`${gateway.url}/large`)
-  expect((await large.arrayBuffer()).byteLength).toBe(1_000_000)
-  const posted = await ask(gateway, { method: 'POST', body: 'x'.repeat(100_000) })
-  expect(posted).toBe(`200 ${spoken} ${NAME}`)
-})
+] as const)(
+  'nginx as a target: %s, with HTTP/2: %s',
+  needs('nginx'),
+  async (protocol, hasHttp2, spoken) => {
+    const nginx = await startSecureNginx(pathOf('nginx'), pair, { hasHttp2 })
+    closing.push(() => nginx.close())
+    const gateway = await gatewayTo(nginx.url, protocol)
+    for (let i = 0; i < 3; i++) expect(await ask(gateway)).toBe(`200 ${spoken} ${NAME}`)
+    const large = await fetch(`${gateway.url}/large`)
+    expect((await large.arrayBuffer()).byteLength).toBe(1_000_000)
+    const posted = await ask(gateway, { method: 'POST', body: 'x'.repeat(100_000) })
+    expect(posted).toBe(`200 ${spoken} ${NAME}`)
+  },
+)

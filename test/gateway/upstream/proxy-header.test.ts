@@ -10,16 +10,16 @@ import {
   type UpstreamSpec,
 } from '../../../shared/definitions/upstreams/upstream.ts'
 import { readProxyHeader } from '../../../gateway/downstream/proxy-protocol/read-proxy-header.ts'
+import { pathOf } from '../../programs.ts'
+import { needs } from '../../skips/needs.ts'
 import { startSecureNginx } from '../smuggling/fronts.ts'
 import { api } from '../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../support/one-worker.ts'
-import { programOf } from '../support/programs.ts'
 import { sendRaw } from '../support/raw-client.ts'
 import { startRawTarget } from '../support/target.ts'
 import { TestAuthority } from '../support/test-authority.ts'
 import { until } from '../support/until.ts'
 
-const NGINX = programOf('nginx')
 const OK = 'HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'
 
 const closing: (() => Promise<void>)[] = []
@@ -100,12 +100,13 @@ test('checks say that the connection is the gateway’s own', async () => {
   expect(first?.toString()).toMatch(/^PROXY UNKNOWN\r\nGET \/healthz HTTP\/1\.1\r\n/)
 })
 
-test.skipIf(NGINX === null).each(['v1', 'v2'] as const)(
+test.each(['v1', 'v2'] as const)(
   'nginx behind TLS takes %s before the handshake',
+  needs('nginx'),
   async (proxyProtocol) => {
     const authority = await TestAuthority.make('targets')
     const pair = await authority.issue(['pets.internal'])
-    const nginx = await startSecureNginx(NGINX ?? '', pair, { needsProxyHeader: true })
+    const nginx = await startSecureNginx(pathOf('nginx'), pair, { needsProxyHeader: true })
     closing.push(() => nginx.close())
     const tls = { ca: authority.pem, serverName: 'pets.internal' }
     const health = { active: { intervalMs: 100, unhealthyAfter: 1 }, panicPercent: 0 }

@@ -6,7 +6,8 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import type { PluginSet } from '../../../plugins/schema.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { api } from '../../gateway/support/definitions.ts'
-import { limitsOf, longWindowMs, REDIS, RedisServer } from '../../gateway/support/redis-server.ts'
+import { limitsOf, longWindowMs, RedisServer } from '../../gateway/support/redis-server.ts'
+import { needs } from '../../skips/needs.ts'
 import { consumer, plan, withKey } from '../support.ts'
 import { ALL_CALLS, modelBench, STREAMS, WHOLE, type Ask, type ModelBench } from './bench.ts'
 import { failWith, respondWell, thinksOn } from './stand-in.ts'
@@ -141,8 +142,9 @@ test('the tokens of a Plan count behind an internal Api, and stop no other reque
   expect(all).toEqual([200, 200, 429, 200])
 })
 
-test.skipIf(REDIS === null)(
+test(
   'gateways count tokens together in a Redis, beyond the limit too',
+  needs('redis-server'),
   async () => {
     const server = await RedisServer.open()
     const { limits: limitStore } = await limitsOf(server.settings)

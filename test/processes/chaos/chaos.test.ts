@@ -10,17 +10,16 @@ import { mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeAll, expect, test } from 'vitest'
-import { faketimeLibrary } from './fake-clock.ts'
+import { needs } from '../../skips/needs.ts'
 import { CLOCK_NEMESES, diskNemeses, LONG_NEMESES, NEMESES, type Nemesis } from './nemeses.ts'
 import { runChaos, type ChaosOptions, type ChaosReport } from './run.ts'
-import { maySmallDisks, SmallDisk } from './small-disk.ts'
+import { SmallDisk } from './small-disk.ts'
 
 const TIMEOUT_MS = 180_000
 const SEED = Number(process.env['RAFTWAY_CHAOS_SEED'] ?? randomInt(2 ** 31))
 const HISTORIES = process.env['RAFTWAY_CHAOS_HISTORY']
 /** Requires enough activity for a meaningful result. */
 const FINE = { problems: [], acknowledged: expect.toSatisfy((count: number) => count > 50) }
-const canMount = await maySmallDisks()
 
 beforeAll(() => {
   if (HISTORIES !== undefined) mkdirSync(HISTORIES, { recursive: true })
@@ -80,25 +79,21 @@ test(
   },
 )
 
-test.skipIf(faketimeLibrary() === null)(
-  'wall clocks may jump by hours (needs libfaketime)',
-  { timeout: TIMEOUT_MS },
+test(
+  'wall clocks may jump by hours',
+  { ...needs('libfaketime'), timeout: TIMEOUT_MS },
   async () => {
     const nemeses = { ...CLOCK_NEMESES, 'kill-leader': NEMESES['kill-leader'] }
     expect(await endure('clocks', 3, 12, nemeses)).toMatchObject(FINE)
   },
 )
 
-test.skipIf(!canMount)(
-  'a disk may be full for a while (needs root)',
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const disk = await SmallDisk.mount(join(tmpdir(), `raftway-small-${process.pid}`), 48)
-    disks.push(disk)
-    const report = await endure('full-disk', 3, 8, diskNemeses(disk, 'n1'), {
-      dataDirs: { n1: disk.path },
-      args: ['--disk-reserve', '8MiB'],
-    })
-    expect(report).toMatchObject(FINE)
-  },
-)
+test('a disk may be full for a while', { ...needs('root'), timeout: TIMEOUT_MS }, async () => {
+  const disk = await SmallDisk.mount(join(tmpdir(), `raftway-small-${process.pid}`), 48)
+  disks.push(disk)
+  const report = await endure('full-disk', 3, 8, diskNemeses(disk, 'n1'), {
+    dataDirs: { n1: disk.path },
+    args: ['--disk-reserve', '8MiB'],
+  })
+  expect(report).toMatchObject(FINE)
+})

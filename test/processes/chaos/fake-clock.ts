@@ -1,17 +1,4 @@
-import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
-import { arch } from 'node:process'
-
-const TRIPLETS: Readonly<Record<string, string>> = {
-  x64: 'x86_64-linux-gnu',
-  arm64: 'aarch64-linux-gnu',
-}
-
-/** Path of Debian's libfaketime, or null if it is not installed. */
-export function faketimeLibrary(): string | null {
-  const path = `/usr/lib/${TRIPLETS[arch] ?? arch}/faketime/libfaketime.so.1`
-  return existsSync(path) ? path : null
-}
 
 /** The wall clock of one process, controlled by a file. The monotonic clock stays real, because it never jumps. */
 export class FakeClock {

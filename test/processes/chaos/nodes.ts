@@ -2,9 +2,10 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { freePort } from '../../free-port.ts'
+import { programOf } from '../../programs.ts'
 import { Process, until, type Json } from '../processes.ts'
 import { nameOfForwarder, nameOfPeer } from './dialler.ts'
-import { FakeClock, faketimeLibrary } from './fake-clock.ts'
+import { FakeClock } from './fake-clock.ts'
 import { Network } from './network.ts'
 
 /** One node behind relays. */
@@ -173,7 +174,7 @@ export class Nodes {
       }),
     )
     const join_ = places.map(({ frontPeer }) => `127.0.0.1:${frontPeer}`).join(',')
-    const library = faketimeLibrary()
+    const library = programOf('libfaketime')
     for (const { name, api, peer, frontApi, frontPeer } of places) {
       const dataDir = options.dataDirs[name] ?? join(this.dir, name)
       await mkdir(dataDir, { recursive: true })

@@ -7,10 +7,10 @@ import { isDeepStrictEqual } from 'node:util'
 import { Random } from '../../../shared/random.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { HistoryRecorder } from '../../checkers/history.ts'
+import { programOf } from '../../programs.ts'
 import { call, definitionFiles, until } from '../processes.ts'
 import { Clients } from './clients.ts'
 import { CLOCK_NEMESES, LONG_NEMESES, NEMESES, type Field, type Nemesis } from './nemeses.ts'
-import { faketimeLibrary } from './fake-clock.ts'
 import { Nodes } from './nodes.ts'
 import { problemsOf } from './verdict.ts'
 import { readLog, Watchers } from './watchers.ts'
@@ -55,7 +55,11 @@ const RECOVERY_MS_MAX = 60_000
 
 /** Returns every nemesis that this machine can run. */
 export function availableNemeses(): Readonly<Record<string, Nemesis>> {
-  return { ...NEMESES, ...LONG_NEMESES, ...(faketimeLibrary() === null ? {} : CLOCK_NEMESES) }
+  return {
+    ...NEMESES,
+    ...LONG_NEMESES,
+    ...(programOf('libfaketime') === null ? {} : CLOCK_NEMESES),
+  }
 }
 
 /**

@@ -6,19 +6,6 @@ import { promisify } from 'node:util'
 const run = promisify(execFile)
 const BALLAST = 'ballast'
 
-/** Whether this process may mount file systems. */
-export async function maySmallDisks(): Promise<boolean> {
-  const probe = `/tmp/raftway-mount-probe-${process.pid}`
-  try {
-    const disk = await SmallDisk.mount(probe, 1)
-    await disk.unmount()
-    return true
-  } catch {
-    await rm(probe, { recursive: true, force: true })
-    return false
-  }
-}
-
 /** A small disk in memory that a test can fill and empty while it is in use. */
 export class SmallDisk {
   readonly path: string

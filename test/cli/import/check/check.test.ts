@@ -8,11 +8,11 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startNginx } from '../../../gateway/smuggling/fronts.ts'
-import { programOf } from '../../../gateway/support/programs.ts'
 import { deadUrl, startTarget, type TestTarget } from '../../../gateway/support/target.ts'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
 import { raftway, type Ran } from '../../terminal.ts'
 
-const NGINX = programOf('nginx')
 const closing: (() => Promise<void>)[] = []
 
 let folder: string
@@ -60,8 +60,8 @@ async function checked(old: string, ...more: readonly string[]): Promise<Ran> {
   return raftway(['import', 'openapi', path, '--check', old, ...more])
 }
 
-test.runIf(NGINX !== null)('nginx that does the same: no difference', async () => {
-  const nginx = await startNginx(NGINX ?? '', Number(new URL(target.url).port), '')
+test('nginx that does the same: no difference', needs('nginx'), async () => {
+  const nginx = await startNginx(pathOf('nginx'), Number(new URL(target.url).port), '')
   closing.push(() => nginx.close())
   const { exit, out, said } = await checked(nginx.url)
   expect(said).toContain('not compared: farm /sell: takes no GET, HEAD or OPTIONS\n')

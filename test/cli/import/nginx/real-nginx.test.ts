@@ -1,6 +1,5 @@
 // Goal: an imported configuration sends requests where nginx sends them. Where a part is lost, it still refuses what nginx refuses.
 // Method: random servers, and the same requests to a real nginx and to a gateway with what was imported.
-import { spawnSync } from 'node:child_process'
 import * as fc from 'fast-check'
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { checkImported } from '../../../../cli/commands/import.ts'
@@ -9,11 +8,12 @@ import { sendRaw } from '../../../gateway/support/raw-client.ts'
 import { startOneWorker } from '../../../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../../../gateway/support/target.ts'
 import { startNginxWith } from '../../../gateway/smuggling/fronts.ts'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
 
 // More of them: NGINX_SERVERS=300 NGINX_SEED=12 vitest run test/cli/import/nginx/real-nginx.test.ts
 const SERVERS = Number(process.env['NGINX_SERVERS'] ?? 30)
 const SEED = Number(process.env['NGINX_SEED'] ?? 7)
-const hasNginx = spawnSync('nginx', ['-v']).status === 0
 
 let target: TestTarget
 
@@ -202,7 +202,7 @@ async function compare(
   })
   const gateway = await startOneWorker(...checkImported(output.definitions))
   onTestFinished(() => gateway.stop())
-  const nginx = await startNginxWith('nginx', (port) => config(`127.0.0.1:${port}`))
+  const nginx = await startNginxWith(pathOf('nginx'), (port) => config(`127.0.0.1:${port}`))
   onTestFinished(() => nginx.close())
   const differences: string[] = []
   for (const [at, text] of servers.entries()) {
@@ -224,21 +224,18 @@ async function compare(
   return { lost, differences }
 }
 
-test.runIf(hasNginx)(
-  'requests go where nginx sends them',
-  async () => {
-    // Raftway refuses what some targets would read as a protected path.
-    const comparison = await compare(
-      serverWith(check),
-      (there, here) => !here.isOdd && described(there) !== described(here),
-    )
-    expect(comparison).toEqual({ lost: [], differences: [] })
-  },
-  120_000,
-)
+test('requests go where nginx sends them', { ...needs('nginx'), timeout: 120_000 }, async () => {
+  // Raftway refuses what some targets would read as a protected path.
+  const comparison = await compare(
+    serverWith(check),
+    (there, here) => !here.isOdd && described(there) !== described(here),
+  )
+  expect(comparison).toEqual({ lost: [], differences: [] })
+})
 
-test.runIf(hasNginx)(
+test(
   'where a check is lost, no target gets a request that nginx refuses',
+  { ...needs('nginx'), timeout: 120_000 },
   async () => {
     const { lost, differences } = await compare(
       serverWith(fc.oneof(check, lostCheck)),
@@ -247,5 +244,4 @@ test.runIf(hasNginx)(
     expect(differences).toEqual([])
     expect(lost).not.toEqual([])
   },
-  120_000,
 )

@@ -9,10 +9,9 @@ import type { WatchLine } from '../../../../shared/protocols/watch-protocol.ts'
 import { checkWatch, type WatchEvent } from '../../../checkers/watch-history.ts'
 import { apiSpec, call, TestWatch, until, type Line } from '../../../conformance/api-client.ts'
 import { startNginx } from '../../../gateway/smuggling/fronts.ts'
-import { programOf } from '../../../gateway/support/programs.ts'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
 import { startCluster, type Running } from '../start.ts'
-
-const NGINX = programOf('nginx')
 
 let running: Running
 const watches: TestWatch[] = []
@@ -430,11 +429,12 @@ test('a short election is not reported in watches', async () => {
   expect(watch.lines.filter((line) => 'stale' in line)).toEqual([])
 })
 
-test.skipIf(NGINX === null)(
+test(
   'nginx with default settings forwards each line of a watch at once',
+  needs('nginx'),
   async () => {
     running = await startCluster(1, { access: { ...OPEN_ACCESS, hosts: ['canary'] } })
-    const front = await startNginx(NGINX ?? '', Number(new URL(running.url(0)).port), '')
+    const front = await startNginx(pathOf('nginx'), Number(new URL(running.url(0)).port), '')
     onTestFinished(() => front.close())
     const watch = await TestWatch.open(front.url)
     watches.push(watch)

@@ -14,7 +14,8 @@ import type { PlanSpec } from '../../../../shared/definitions/consumers/plan.ts'
 import { entitledOf } from '../../../../shared/callers/entitlements.ts'
 import { HeldLimits } from '../../../../shared/callers/held-limits.ts'
 import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '../../../plugins/support.ts'
-import { limitsOf, REDIS, RedisServer } from '../../support/redis-server.ts'
+import { needs } from '../../../skips/needs.ts'
+import { limitsOf, RedisServer } from '../../support/redis-server.ts'
 
 const HOUR = { limit: 100, windowMs: 3_600_000 }
 
@@ -100,7 +101,7 @@ test('limits per worker are read from each worker', async () => {
   expect(readings?.map(({ left }) => left)).toEqual([100, 93, 100])
 })
 
-test.skipIf(REDIS === null)('what a Redis counts is read there, while it responds', async () => {
+test('what a Redis counts is read there, while it responds', needs('redis-server'), async () => {
   const redis = await RedisServer.open()
   const { limits: limitStore } = await limitsOf(redis.settings)
   const all = { ...HOUR, name: 'all', algorithm: 'fixed-window', scope: 'cluster' } as const

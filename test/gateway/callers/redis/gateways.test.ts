@@ -10,8 +10,9 @@ import { afterEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import { readGatewayOptions, type GatewayOptions } from '../../../../gateway/process/options.ts'
 import { SILENT, type Logger } from '../../../../shared/logger.ts'
+import { needs } from '../../../skips/needs.ts'
 import { api, targets } from '../../support/definitions.ts'
-import { longWindowMs, REDIS, RedisServer } from '../../support/redis-server.ts'
+import { longWindowMs, RedisServer } from '../../support/redis-server.ts'
 import { startTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
 
@@ -42,8 +43,9 @@ async function statusOf(url: string): Promise<number> {
   return statusCode
 }
 
-test.skipIf(REDIS === null)(
+test(
   'gateways without any control plane share a limit; one line says that they cannot, one that they can again',
+  needs('redis-server'),
   async () => {
     const redis = await RedisServer.open()
     closing.push(() => redis.close())

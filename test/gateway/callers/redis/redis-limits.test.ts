@@ -11,13 +11,8 @@ import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import type { StoreDecision, StoreCharge } from '../../../../gateway/callers/limits/limit-store.ts'
 import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
 import { freePort } from '../../../free-port.ts'
-import {
-  limitsOf,
-  longWindowMs,
-  REDIS,
-  RedisServer,
-  type TestLimits,
-} from '../../support/redis-server.ts'
+import { needs } from '../../../skips/needs.ts'
+import { limitsOf, longWindowMs, RedisServer, type TestLimits } from '../../support/redis-server.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
 import { until } from '../../support/until.ts'
 
@@ -58,7 +53,7 @@ async function admitted(
   return all.filter((decision) => decision?.refusing === -1).length
 }
 
-describe.skipIf(REDIS === null)('limits in Redis', () => {
+describe('limits in Redis', needs('redis-server'), () => {
   let server: RedisServer
 
   beforeEach(async () => {

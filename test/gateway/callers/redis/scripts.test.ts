@@ -13,7 +13,8 @@ import {
   waitMs,
   type Rule,
 } from '../../../../gateway/callers/limits/rules.ts'
-import { limitsOf, REDIS, RedisServer, type TestLimits } from '../../support/redis-server.ts'
+import { needs } from '../../../skips/needs.ts'
+import { limitsOf, RedisServer, type TestLimits } from '../../support/redis-server.ts'
 
 const T0 = 1_790_000_000_000
 /** The counters that a request may use. */
@@ -81,7 +82,7 @@ function awayFromEnds(nowMs: number, all: readonly Rule[]): number {
   return isNear ? awayFromEnds(nowMs + 2_000, all) : nowMs
 }
 
-describe.skipIf(REDIS === null)('a decision in Redis', () => {
+describe('a decision in Redis', needs('redis-server'), () => {
   let server: RedisServer
   let redis: TestLimits
   let nowMs = T0

@@ -1,14 +1,13 @@
-// Goal: the gateway passes h2spec, the conformance suite of HTTP/2 and HPACK. Method: h2spec against a worker with a
-// real target. Install it with `go install github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible`.
+// Goal: the gateway passes h2spec, the conformance suite of HTTP/2 and HPACK. Method: h2spec against a worker with a real target.
 import { execFile } from 'node:child_process'
 import { expect, onTestFinished, test } from 'vitest'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
-import { goProgramOf } from '../../support/programs.ts'
 import { startTarget } from '../../support/target.ts'
 import { TestAuthority } from '../../support/test-authority.ts'
 
-const H2SPEC = goProgramOf('h2spec')
 const CASES = 146
 
 async function stage(): Promise<OneWorker> {
@@ -31,7 +30,9 @@ async function stage(): Promise<OneWorker> {
 /** Returns the number of cases, and the names of those that failed. The report is for the message of a failure. */
 async function h2spec(...args: string[]) {
   const report = await new Promise<string>((resolve) => {
-    execFile(H2SPEC!, ['--strict', '--timeout', '20', ...args], (_error, stdout) => resolve(stdout))
+    execFile(pathOf('h2spec'), ['--strict', '--timeout', '20', ...args], (_error, stdout) =>
+      resolve(stdout),
+    )
   })
   const [, failures = ''] = report.split('Failures:')
   return {
@@ -41,9 +42,9 @@ async function h2spec(...args: string[]) {
   }
 }
 
-test.skipIf(H2SPEC === null)(
-  'over TLS, every case of h2spec passes (needs h2spec)',
-  { timeout: 120_000 },
+test(
+  'over TLS, every case of h2spec passes',
+  { ...needs('h2spec'), timeout: 120_000 },
   async () => {
     const { httpsPort } = await stage()
     const { report, ...result } = await h2spec('--tls', '--insecure', '--port', String(httpsPort))
@@ -52,9 +53,9 @@ test.skipIf(H2SPEC === null)(
 )
 
 // Case 3.5/2 sends an invalid preface. The port also speaks HTTP/1.1, so it responds with 400.
-test.skipIf(H2SPEC === null)(
-  'without TLS, every case of h2spec passes but 3.5/2 (needs h2spec)',
-  { timeout: 120_000 },
+test(
+  'without TLS, every case of h2spec passes but 3.5/2',
+  { ...needs('h2spec'), timeout: 120_000 },
   async () => {
     const { port } = await stage()
     const { report, cases, failed } = await h2spec('--port', String(port))

@@ -1,6 +1,6 @@
 // Goal: connections of Streams reach the right target, complete, and independent of each other. Method: a worker's
 // Streams in this thread, with real sockets, real TLS, and nginx and haproxy as targets.
-import { execFile, execFileSync, spawn } from 'node:child_process'
+import { execFile, spawn } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -12,6 +12,8 @@ import { readProxyHeader } from '../../../../gateway/downstream/proxy-protocol/r
 import type { ErrorCode } from '../../../../shared/errors.ts'
 import { aPair, anAuthority } from '../../../control-plane/tls/certificates.ts'
 import { freePort } from '../../../free-port.ts'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
 import { startStreams, startTcp, stream, type OneStreams } from '../../support/one-streams.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { until } from '../../support/until.ts'
@@ -264,7 +266,7 @@ describe('names of TLS clients', () => {
     expect(await talkTls(port, 'a.example', a.ca)).toBe('a.example:hello')
   })
 
-  test('curl sees no difference', { skip: !has('curl') }, async () => {
+  test('curl sees no difference', needs('curl'), async () => {
     const streams = await start()
     const directory = await mkdtemp(join(tmpdir(), 'raftway-streams-'))
     stops.push(() => rm(directory, { recursive: true }))
@@ -340,7 +342,7 @@ describe('PROXY headers', () => {
 
   test.each(['v1', 'v2'] as const)(
     'of %s are understood by nginx',
-    { skip: !has('nginx') },
+    needs('nginx'),
     async (proxyProtocol) => {
       const [port, target] = [await freePort(), await freePort()]
       const directory = await mkdtemp(join(tmpdir(), 'raftway-nginx-'))
@@ -354,7 +356,7 @@ describe('PROXY headers', () => {
            server { listen 127.0.0.1:${target} proxy_protocol;
              return 200 "$proxy_protocol_addr $request_uri"; } }`,
       )
-      begin('nginx', ['-p', directory, '-c', join(directory, 'nginx.conf')])
+      begin(pathOf('nginx'), ['-p', directory, '-c', join(directory, 'nginx.conf')])
       await listens(target)
       const streams = await start({ trusted: ['127.0.0.1'] })
       const more = { acceptProxyProtocol: true, proxyProtocol }
@@ -365,7 +367,7 @@ describe('PROXY headers', () => {
     },
   )
 
-  test('go from haproxy through a Stream to haproxy', { skip: !has('haproxy') }, async () => {
+  test('go from haproxy through a Stream to haproxy', needs('haproxy'), async () => {
     const [entry, port, target] = [await freePort(), await freePort(), await freePort()]
     const directory = await mkdtemp(join(tmpdir(), 'raftway-haproxy-'))
     stops.push(() => rm(directory, { recursive: true }))
@@ -387,7 +389,7 @@ frontend target
   http-request return status 200 content-type text/plain lf-string "%[src] %[dst_port]"
 `,
     )
-    begin('haproxy', ['-f', join(directory, 'haproxy.cfg'), '-db', '-q'])
+    begin(pathOf('haproxy'), ['-f', join(directory, 'haproxy.cfg'), '-db', '-q'])
     await listens(entry)
     const streams = await start({ trusted: ['127.0.0.1'] })
     const more = { acceptProxyProtocol: true, proxyProtocol: 'v1' } as const
@@ -523,15 +525,6 @@ describe('a port that cannot be had', () => {
     await isClosed(port)
   })
 })
-
-function has(program: string): boolean {
-  try {
-    execFileSync(program, [program === 'curl' ? '--version' : '-v'], { stdio: 'ignore' })
-    return true
-  } catch {
-    return false
-  }
-}
 
 function run(program: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {

@@ -23,16 +23,16 @@ import type { CertificateSpec } from '../../../../shared/definitions/certificate
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { readSealKeys, sealSecret } from '../../../../shared/definitions/secrets/seal.ts'
 import { TICKET_KEY_MS } from '../../../../shared/limits/limits.ts'
+import { pathOf } from '../../../programs.ts'
+import { needs } from '../../../skips/needs.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { fetchHttp2 } from '../../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
-import { programOf } from '../../support/programs.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { TestAuthority, type Pair } from '../../support/test-authority.ts'
 import { until } from '../../support/until.ts'
 
-const OPENSSL = programOf('openssl')
 const closing: (() => Promise<void>)[] = []
 let authority: TestAuthority
 let clients: TestAuthority
@@ -290,13 +290,14 @@ test('an OCSP response is stapled for clients that request it', async () => {
   expect(stapled).toEqual(response)
 })
 
-test.skipIf(OPENSSL === null)(
+test(
   'openssl takes what is stapled for what its own authority says',
+  needs('openssl'),
   async () => {
     const dir = await mkdtemp(join(tmpdir(), 'raftway-ocsp-'))
     closing.push(() => rm(dir, { recursive: true, force: true }))
     const openssl = (...args: readonly string[]): Promise<{ readonly stdout: string }> => {
-      const running = promisify(execFile)(OPENSSL ?? '', args, { cwd: dir })
+      const running = promisify(execFile)(pathOf('openssl'), args, { cwd: dir })
       running.child.stdin?.end()
       return running
     }

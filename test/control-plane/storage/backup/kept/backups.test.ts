@@ -1,56 +1,16 @@
 // Goal: nodes make backups by themselves, which restore, and never lose a good one. Method: complete nodes with short
-// intervals, a real folder, and a real S3 server.
+// intervals, and a real folder.
 import { copyFile, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import type { Server } from '../../../../../control-plane/main.ts'
 import { call, until } from '../../../../conformance/api-client.ts'
 import { raftway } from '../../../../cli/terminal.ts'
-import { sharedServer } from '../../../../shared-server.ts'
-import {
-  configOf,
-  found,
-  placeFor,
-  putUpstream,
-  ready,
-  startAt,
-  testDirectory,
-} from '../../../servers.ts'
-
-const S3 = sharedServer('s3')
-const OFTEN = { backupEveryMs: 1_000, backupKeep: 3 }
+import { found, putUpstream, ready, startAt, testDirectory } from '../../../servers.ts'
+import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
 afterEach(() => vi.unstubAllEnvs())
-
-async function backupOf(server: Server, name: string) {
-  const { body } = await call(server.apiUrl, 'GET /v1/cluster')
-  return body.members.find((member: { name: string }) => member.name === name)?.backup
-}
-
-/** Waits for a backup that contains this revision. */
-async function untilSaved(server: Server, name: string, revision: number): Promise<string> {
-  await until(async () => (await backupOf(server, name))?.last?.revision >= revision, 20_000)
-  return (await backupOf(server, name)).last.name
-}
-
-async function definitionsOf(server: Server) {
-  const { revision: _revision, ...definitions } = await configOf(server.apiUrl)
-  return definitions
-}
-
-/** Restores a backup into a new node, and returns the node's definitions. */
-async function restored(dir: string, file: string) {
-  const place = await placeFor(dir, 'restored')
-  const args = ['--data-dir', place.dataDir, '--name', place.name]
-  const { exit, said } = await raftway(['snapshot', 'restore', file, ...args])
-  expect(said).toContain('revoke again')
-  expect(exit).toBe(0)
-  const server = await startAt(place)
-  await ready(server)
-  return definitionsOf(server)
-}
 
 test('each node keeps its newest backups in a folder, touches no other file, and one restores', async () => {
   const dir = await testDirectory()
@@ -145,32 +105,3 @@ test('a node stops in time, although the server of its backups accepts calls and
   await connected.promise
   await expect(servers[0]?.stop()).resolves.toBeUndefined()
 })
-
-test('in S3, only the leader keeps backups, the next leader goes on, and one restores from there', async (context) => {
-  const s3 = S3.of(context)
-  vi.stubEnv('AWS_ENDPOINT_URL', s3['url'])
-  vi.stubEnv('AWS_REGION', s3['region'])
-  vi.stubEnv('AWS_ACCESS_KEY_ID', s3['accessKeyId'])
-  vi.stubEnv('AWS_SECRET_ACCESS_KEY', s3['secretAccessKey'])
-  const dir = await testDirectory()
-  const to = `s3://${s3['bucket']}/fleet/one`
-  const options = { backupTo: `${to}?path-style=true`, ...OFTEN }
-  const { servers } = await found(dir, 3, options)
-  const leaderOf = async (server: Server): Promise<string> =>
-    (await call(server.apiUrl, 'GET /v1/cluster')).body.leader
-  const [first] = servers
-  if (!first) throw new Error('no node')
-  const { body } = await putUpstream(first.apiUrl, 'kept', 1)
-  const leader = await leaderOf(first)
-  const saved = await untilSaved(first, leader, body.revision)
-  expect(await restored(dir, `${to}/${saved}?path-style=true`)).toEqual(await definitionsOf(first))
-  const rest = servers.filter(({ name }) => name !== leader)
-  await servers.find(({ name }) => name === leader)?.stop()
-  const [second] = rest
-  if (!second) throw new Error('no node')
-  const { body: later } = await putUpstream(second.apiUrl, 'later', 1)
-  const next = await leaderOf(second)
-  await untilSaved(second, next, later.revision)
-  const others = rest.filter(({ name }) => name !== next)
-  for (const { name } of others) expect(await backupOf(second, name)).toBe(null)
-}, 60_000)

@@ -2,7 +2,7 @@
 import { Client } from 'pg'
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import type { PostgresPlace } from '../../../../shared/definitions/sinks/places.ts'
-import { sharedServer } from '../../../shared-server.ts'
+import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
 const server = sharedServer('postgres')

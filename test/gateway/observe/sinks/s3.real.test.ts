@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { afterAll, expect, test } from 'vitest'
-import { sharedServer } from '../../../shared-server.ts'
+import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, openTestSink } from './support.ts'
 
 const directory = await mkdtemp(join(tmpdir(), 'raftway-s3-'))

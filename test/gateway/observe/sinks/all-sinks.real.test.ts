@@ -14,7 +14,8 @@ import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { sharedServer, type SharedServer } from '../../../shared-server.ts'
+import { QUICK_JAVA } from '../../../install/recipe.ts'
+import { sharedServer, type SharedServer } from '../../../servers/shared-server.ts'
 import { TestControlPlane } from '../../support/control-plane.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
@@ -82,7 +83,7 @@ const PLACES: Readonly<Record<string, Place>> = {
     async paths({ jars, url = '' }) {
       const consumer = 'org.apache.kafka.tools.consumer.ConsoleConsumer'
       const args = ['--bootstrap-server', url, '--topic', 'access', '--from-beginning']
-      const all = ['-cp', `${jars}/*`, consumer, ...args, '--timeout-ms', '5000']
+      const all = [...QUICK_JAVA, '-cp', `${jars}/*`, consumer, ...args, '--timeout-ms', '5000']
       return pathsIn((await run('java', all)).stdout)
     },
   },

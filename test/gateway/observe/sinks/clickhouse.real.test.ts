@@ -1,7 +1,7 @@
 // Goal: ClickHouse has each record once. Method: its real engine, asked over HTTP.
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import type { ClickhousePlace } from '../../../../shared/definitions/sinks/places.ts'
-import { sharedServer } from '../../../shared-server.ts'
+import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type TestSender } from './support.ts'
 
 const server = sharedServer('clickhouse-engine')

@@ -3,7 +3,8 @@ import { execFile } from 'node:child_process'
 import { promisify } from 'node:util'
 import { expect, test, type TestContext } from 'vitest'
 import type { KafkaPlace } from '../../../../shared/definitions/sinks/places.ts'
-import { sharedServer } from '../../../shared-server.ts'
+import { QUICK_JAVA } from '../../../install/recipe.ts'
+import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, openTestSink, type LineRecord, type TestSender } from './support.ts'
 
 const server = sharedServer('kafka')
@@ -18,7 +19,14 @@ async function tool(
   ...args: readonly string[]
 ): Promise<string> {
   const { jars, url = '' } = server.of(context)
-  const all = ['-cp', `${jars}/*`, `org.apache.kafka.tools.${name}`, '--bootstrap-server', url]
+  const all = [
+    ...QUICK_JAVA,
+    '-cp',
+    `${jars}/*`,
+    `org.apache.kafka.tools.${name}`,
+    '--bootstrap-server',
+    url,
+  ]
   return (await run('java', [...all, ...args])).stdout
 }
 
@@ -27,7 +35,7 @@ async function sendWithJava(context: TestContext, topic: string, key: string): P
   const { jars, url = '' } = server.of(context)
   const producer = 'org.apache.kafka.tools.ConsoleProducer'
   const args = ['--bootstrap-server', url, '--topic', topic, '--reader-property', 'parse.key=true']
-  const sent = run('java', ['-cp', `${jars}/*`, producer, ...args])
+  const sent = run('java', [...QUICK_JAVA, '-cp', `${jars}/*`, producer, ...args])
   sent.child.stdin?.end(`${key}\t{"path":"/java"}\n`)
   await sent
 }

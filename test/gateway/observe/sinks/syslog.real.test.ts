@@ -1,7 +1,7 @@
 // Goal: a syslog server gets each record whole, over TCP and UDP. Method: a real rsyslog.
 import { readFile } from 'node:fs/promises'
 import { expect, test, type TestContext } from 'vitest'
-import { sharedServer } from '../../../shared-server.ts'
+import { sharedServer } from '../../../servers/shared-server.ts'
 import { until } from '../../support/until.ts'
 import { batchOf, openTestSink, type LineRecord } from './support.ts'
 

@@ -6,7 +6,8 @@ import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { afterAll, beforeEach, describe, expect, test } from 'vitest'
-import { programOf } from '../../clients/programs.ts'
+import { programOf } from '../../programs.ts'
+import { skipWithout } from '../../skips/needs.ts'
 import { modelBench, type ModelBench } from './bench.ts'
 import {
   answerTo,
@@ -31,7 +32,7 @@ function startPython(program: string) {
 let python: ReturnType<typeof startPython> | undefined
 
 beforeEach((context) => {
-  python ??= startPython(programOf('python', context))
+  python ??= startPython(programOf('python-sdks') ?? skipWithout('python-sdks', context))
 })
 
 afterAll(() => void python?.child.kill())

@@ -1,0 +1,38 @@
+import { expect } from 'vitest'
+import type { Server } from '../../../../../control-plane/main.ts'
+import { call, until } from '../../../../conformance/api-client.ts'
+import { raftway } from '../../../../cli/terminal.ts'
+import { configOf, placeFor, ready, startAt } from '../../../servers.ts'
+
+/** Options for a backup every second. */
+export const OFTEN = { backupEveryMs: 1_000, backupKeep: 3 }
+
+/** Returns the backup status of the member `name`, as `server` reports it. */
+export async function backupOf(server: Server, name: string) {
+  const { body } = await call(server.apiUrl, 'GET /v1/cluster')
+  return body.members.find((member: { name: string }) => member.name === name)?.backup
+}
+
+/** Waits for a backup that contains this revision. */
+export async function untilSaved(server: Server, name: string, revision: number): Promise<string> {
+  await until(async () => (await backupOf(server, name))?.last?.revision >= revision, 20_000)
+  return (await backupOf(server, name)).last.name
+}
+
+/** Returns the config of a node, without its revision. */
+export async function definitionsOf(server: Server) {
+  const { revision: _revision, ...definitions } = await configOf(server.apiUrl)
+  return definitions
+}
+
+/** Restores a backup into a new node, and returns the node's definitions. */
+export async function restored(dir: string, file: string) {
+  const place = await placeFor(dir, 'restored')
+  const args = ['--data-dir', place.dataDir, '--name', place.name]
+  const { exit, said } = await raftway(['snapshot', 'restore', file, ...args])
+  expect(said).toContain('revoke again')
+  expect(exit).toBe(0)
+  const server = await startAt(place)
+  await ready(server)
+  return definitionsOf(server)
+}

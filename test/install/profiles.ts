@@ -1,0 +1,31 @@
+// What `npm run test:install` installs.
+import { SERVERS } from '../servers/list.ts'
+import { PACKAGES } from './debian.ts'
+import type { Recipe } from './recipe.ts'
+import { TOOLS } from './tools.ts'
+
+const CI = [
+  // From Debian.
+  ['buildah', 'chromium', 'curl', 'git', 'haproxy', 'ip', 'libfaketime', 'mmdebstrap', 'mount'],
+  ['nginx', 'nsenter', 'openssl', 'pkill', 'promtool', 'rpmbuild', 'script', 'unshare', 'wrk'],
+  // Tools.
+  ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
+  ['old-node', 'python-sdks', 'redis-server'],
+  // Servers.
+  ['clickhouse-engine', 'kafka', 'opensearch', 'postgres', 's3', 'syslog'],
+].flat()
+
+/** Profile → what it installs. A name that only `full` has needs an entry in test/skips/allowed.ts. */
+export const PROFILES: Readonly<Record<string, readonly string[]>> = {
+  ci: CI,
+  full: [...CI, 'grpc-interop', 'llama', 'otel-collector'],
+}
+
+/** Returns the recipe of a server, a tool, a program of a tool, or a program from Debian. Null if the name is unknown. */
+export function recipeOf(name: string): Recipe | null {
+  return (
+    SERVERS.find((server) => server.name === name) ??
+    TOOLS.find((tool) => tool.name === name || Object.hasOwn(tool.programs, name)) ??
+    (Object.hasOwn(PACKAGES, name) ? { name, version: 'system', system: [name] } : null)
+  )
+}

@@ -1,0 +1,69 @@
+// Outside programs that tests run, other than the servers of test/servers and the packages of debian.ts.
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { conda, goInstall, pip, type Recipe } from './recipe.ts'
+
+const CLIENTS = join(import.meta.dirname, '../clients')
+
+type Tool = Recipe & {
+  /** The name by which tests look up a program → its path in the recipe's folder. */
+  readonly programs: Readonly<Record<string, string>>
+}
+
+/** Every tool, at its pinned version. */
+export const TOOLS: readonly Tool[] = [
+  fromConda('actionlint', '1.7.12'),
+  fromConda('docker-compose', '5.5.1'),
+  fromConda('redis-server', '8.8.0'),
+  fromConda('helm', '4.2.0', 'kubernetes-helm'),
+  { ...fromConda('old-node', '20.20.2', 'nodejs'), programs: { 'old-node': 'env/bin/node' } },
+  {
+    name: 'kubernetes-validate',
+    version: '1.37.0',
+    steps: [pip('kubernetes-validate==1.37.0')],
+    programs: { 'kubernetes-validate': 'env/bin/kubernetes-validate' },
+  },
+  {
+    name: 'python-sdks',
+    version: '1',
+    steps: [pip(...(clientFile('requirements.txt').match(/^\S+==\S+$/gm) ?? []))],
+    programs: { 'python-sdks': 'env/bin/python' },
+  },
+  {
+    name: 'mcp-go',
+    version: '1',
+    steps: [
+      {
+        using: 'go',
+        // The sources are part of the script, so that editing them causes a new build.
+        script: [...['go.mod', 'go.sum', 'main.go'].map(copyOfGoFile), 'go build .'].join('\n'),
+      },
+    ],
+    programs: { 'mcp-go': 'mcp-go' },
+  },
+  {
+    name: 'h2spec',
+    version: '2.2.1',
+    steps: [goInstall('github.com/summerwind/h2spec/cmd/h2spec@v2.2.1+incompatible')],
+    programs: { h2spec: 'h2spec' },
+  },
+  {
+    name: 'grpc-interop',
+    version: '1.64.0',
+    steps: [goInstall('google.golang.org/grpc/interop/{client,server}@v1.64.0')],
+    programs: { 'grpc-interop-client': 'client', 'grpc-interop-server': 'server' },
+  },
+]
+
+function fromConda(name: string, version: string, condaName = name): Tool {
+  const steps = [conda(`${condaName}=${version}`)]
+  return { name, version, steps, programs: { [name]: `env/bin/${name}` } }
+}
+
+function clientFile(path: string): string {
+  return readFileSync(join(CLIENTS, path), 'utf8')
+}
+
+function copyOfGoFile(name: string): string {
+  return `cat > ${name} <<'END_OF_FILE'\n${clientFile(`mcp/go/${name}`)}END_OF_FILE`
+}

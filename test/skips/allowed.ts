@@ -1,0 +1,30 @@
+// The skips that CI and the full run tolerate. Any other skip fails the run.
+import { isRoot } from '../install/debian.ts'
+import { obstacleOf } from '../install/installer.ts'
+import { recipeOf } from '../install/profiles.ts'
+
+/** The values of TEST_SKIPS. */
+export type Policy = 'ci' | 'full'
+
+/** Missing need → why every policy tolerates that. */
+const ALWAYS: Readonly<Record<string, string>> = {
+  'raft-traces': 'third-party data that is kept outside the repository',
+  ...(isRoot() ? {} : { root: 'the tests do not run as root' }),
+}
+
+/** Missing need → why CI does not install it. */
+const IN_CI: Readonly<Record<string, string>> = {
+  'grpc-interop-client': 'takes too long to compile',
+  'grpc-interop-server': 'takes too long to compile',
+  llama: 'downloads a language model',
+  'otel-collector': 'takes too long to compile',
+}
+
+/** Returns why a policy allows skipping the tests that need `name`, or null if it does not. */
+export function excuseFor(name: string, policy: Policy): string | null {
+  const always = ALWAYS[name]
+  if (always !== undefined) return always
+  if (policy === 'ci') return IN_CI[name] ?? null
+  const recipe = recipeOf(name)
+  return recipe === null ? null : obstacleOf(recipe)
+}

@@ -55,6 +55,8 @@ function needOf(file: string): Need {
     for (const [, from = ''] of text.matchAll(/^import (?!type )[^']*('[^']+')/gm)) {
       imports.push(from)
       const target = normalize(join(dirname(path), from.slice(1, -1)))
+      // Declaring a need starts nothing, although that helper can probe the machine.
+      if (target === 'test/skips/needs.ts') continue
       if (from.startsWith("'.") && /^test\/.*\.ts$/.test(target)) files.add(target)
     }
   }

@@ -19,7 +19,7 @@ async function run(policy: string, tests: string, ...args: readonly string[]) {
   await writeFile(
     join(root, 'vitest.config.mjs'),
     `import { SkipReporter } from ${from('reporter.ts')}
-    export default { cacheDir: 'cache', test: { reporters: [new SkipReporter()] } }`,
+    export default { cacheDir: 'cache', test: { tags: [{ name: 'smoke' }], reporters: [new SkipReporter()] } }`,
   )
   await writeFile(
     join(root, 'a.test.ts'),
@@ -106,6 +106,14 @@ test('tests that a name filter leaves out are not skips', async () => {
   expect(await run('ci', `test('other', () => {})`, '-t', 'passes')).toMatchObject({
     exit: 0,
     lines: [],
+  })
+})
+
+test('tests that a tag filter leaves out are not skips, but a selected test that lacks something is', async () => {
+  const tests = `test('selected', { ...needs('absent'), tags: 'smoke' }, () => {})`
+  expect(await run('ci', tests, '--tagsFilter=smoke')).toMatchObject({
+    exit: 1,
+    lines: [expect.stringMatching(/^Skipped: absent .*NOT ALLOWED/), '  a.test.ts > selected'],
   })
 })
 

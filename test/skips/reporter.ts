@@ -19,7 +19,8 @@ export class SkipReporter implements Reporter {
   onTestRunEnd(modules: readonly TestModule[], _errors: unknown, end: string): void {
     if (this.#vitest === null || end === 'interrupted') return
     const { config, logger } = this.#vitest
-    const groups = groupsOf(modules, config.testNamePattern)
+    const isFiltered = config.testNamePattern !== undefined || (config.tagsFilter ?? []).length > 0
+    const groups = groupsOf(modules, { isFiltered })
     let forbidden = 0
     for (const [reason, { missing, tests }] of groups) {
       const excuse = this.#policy === null ? null : excuseOf(missing, this.#policy)
@@ -44,8 +45,12 @@ function policyOf(value = ''): Policy | null {
   throw new Error(`TEST_SKIPS must be ci or full, not ${value}`)
 }
 
-/** Groups skipped tests by reason. Omits those that `-t` filtered out, and those whose `beforeAll` failed. */
-function groupsOf(modules: readonly TestModule[], filter?: RegExp): ReadonlyMap<string, Group> {
+/** Groups skipped tests by reason. Omits those whose `beforeAll` failed. A test that a filter of names or tags left out
+ * looks like one that was skipped without a reason, so a filtered run omits both. */
+function groupsOf(
+  modules: readonly TestModule[],
+  { isFiltered }: { readonly isFiltered: boolean },
+): ReadonlyMap<string, Group> {
   const groups = new Map<string, Group>()
   for (const module of modules.toSorted((a, b) => a.moduleId.localeCompare(b.moduleId))) {
     for (const test of module.children.allTests('skipped')) {
@@ -53,7 +58,7 @@ function groupsOf(modules: readonly TestModule[], filter?: RegExp): ReadonlyMap<
       const note = result.state === 'skipped' ? result.note : undefined
       const { missing = [] } = test.meta()
       const stated = missing.length > 0 ? missing.map(reasonOf).join('; ') : note
-      if (stated === undefined && (filter !== undefined || hasFailed(test.parent))) continue
+      if (stated === undefined && (isFiltered || hasFailed(test.parent))) continue
       const reason = stated ?? 'no reason given: declare it with needs() of test/skips/needs.ts'
       const group = groups.get(reason) ?? { missing, tests: [] }
       group.tests.push(test)

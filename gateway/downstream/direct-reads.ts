@@ -20,7 +20,7 @@ let onReadKeys: OnReadKeys | null = null
 
 /**
  * Makes an accepted connection, plain or TLS, read into one shared buffer. Otherwise each read gets its own memory,
- * which costs an eighth of a small request (test/bench/README.md, proxy). Node offers `onread` only for outgoing
+ * which costs an eighth of a small request (test/bench/proxy.ts). Node offers `onread` only for outgoing
  * connections. So this class sets what that option sets.
  */
 export class DirectReads {

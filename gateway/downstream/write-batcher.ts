@@ -23,7 +23,7 @@ let atOnceLeft = 0
 /**
  * Batches the output of one socket into few writes. Heads and small pieces are collected as text, one character per
  * byte. `flush` sends them at the end of the turn, together with the output of other sockets. Switching to the kernel
- * for each message would cost a quarter more (test/bench/README.md, proxy). `bytes` are copied or written before a call
+ * for each message would cost a quarter more (test/bench/proxy.ts). `bytes` are copied or written before a call
  * returns.
  */
 export class WriteBatcher {

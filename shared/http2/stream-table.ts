@@ -4,7 +4,7 @@ import type { Http2Stream } from './stream.ts'
  * The open streams of a connection, in the order of their ids.
  *
  * Not a `Map`: V8 rebuilds one all the time as entries come and go, and the old tables keep finished requests alive
- * until a full collection (test/bench/README.md, HTTP/2).
+ * until a full collection (test/bench/proxy.ts, HTTP/2).
  */
 export class StreamTable {
   readonly #streams: Http2Stream[] = []

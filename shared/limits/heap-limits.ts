@@ -23,6 +23,6 @@ export const NODE_YOUNG_BYTES = 16 * MIB
 export const NODE_YOUNG_LOOK_MS = 1_000
 /**
  * Memory for the young objects of a worker, in MiB. V8 grows to it only under load. With a quarter of it, hundreds of
- * requests in flight outlive two collections, and a request over HTTP/2 costs a sixth more (test/bench/README.md).
+ * requests in flight outlive two collections, and a request over HTTP/2 costs a sixth more (test/bench/proxy.ts).
  */
 export const WORKER_YOUNG_MIB_MAX = 24

@@ -29,7 +29,7 @@ const encoder = new TextEncoder()
 
 /**
  * Buffer for record lines. Writes bytes directly, not strings. A string per line would be joined from forty parts and
- * live until the batch is full, which costs garbage collection (test/bench/README.md, observe).
+ * live until the batch is full, which costs garbage collection (test/bench/observe.ts).
  */
 export class RecordLines {
   #bytes = new Uint8Array(0)

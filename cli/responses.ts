@@ -213,16 +213,13 @@ export const explainResponse = z.looseObject({
       targetQuery: z.string().optional(),
       targetMethod: z.string().optional(),
       response: z.object({ plugin: z.string(), status: z.int().optional() }).optional(),
-      // Nodes of the first release do not send it.
-      settings: z
-        .array(
-          z.looseObject({
-            name: z.string(),
-            from: z.array(z.string()),
-            off: z.boolean().optional(),
-          }),
-        )
-        .optional(),
+      settings: z.array(
+        z.looseObject({
+          name: z.string(),
+          from: z.array(z.string()),
+          off: z.boolean().optional(),
+        }),
+      ),
       mcp: z
         .looseObject({
           method: z.string(),

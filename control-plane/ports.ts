@@ -124,7 +124,7 @@ export type GatewayStatus = {
   readonly name: string
   /** Name of the node that it watches. */
   readonly node: string
-  /** Name of its token; null if it needed none. Omitted by older versions. */
+  /** Name of its token; null if it needed none. Omitted until its node has sent its status. */
   readonly token?: string | null
   readonly connected: boolean
   /** Why it no longer serves requests: it reported its stop, or an operator removed it. Omitted while it may serve. */
@@ -154,7 +154,7 @@ export type GatewayChannel = {
   onCounts(listener: (counts: readonly Counted[]) => void): () => void
   /** Sends the status of this node's gateways to the other nodes. The data never goes into the log. */
   publish(gateways: readonly GatewayStatus[]): void
-  /** Sends changes of that list to the other nodes. Older nodes ignore them. */
+  /** Sends changes of that list to the other nodes. */
   publishNews(news: GatewayNews): void
   /** Called with the changes that another node published. */
   onNews(listener: (node: string, news: GatewayNews) => void): () => void

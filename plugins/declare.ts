@@ -21,8 +21,6 @@ export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
   /** Example options for the reference page. A test parses them. */
   readonly example: z.input<Options>
   readonly options: Options
-  /** Returns the feature level that these options need, if they are newer than the plugin. */
-  readonly needs?: (options: z.output<Options>) => Feature | undefined
   /**
    * The codes of `shared/errors.ts` that the plugin refuses requests with, in alphabetical order. A test compares them
    * with the code.

@@ -213,19 +213,13 @@ export const ERROR_CODES = {
     status: 409,
     blame: 'client',
     retry: 'never',
-    title: 'A member or gateway runs an older version',
+    title: 'A member runs an older version',
   },
   VERSION_TOO_OLD: {
     status: 500,
     blame: 'raftway',
     retry: 'never',
     title: 'This version is too old',
-  },
-  DATA_TOO_OLD: {
-    status: 500,
-    blame: 'client',
-    retry: 'never',
-    title: 'The data is from before the first release',
   },
   CERTIFICATE_MISSING: {
     status: 500,

@@ -9,10 +9,8 @@ import { VERSION } from './version.ts'
  * released level never changes.
  */
 export const FEATURES = {
-  /** Everything before the first release. */
+  /** Everything in 0.1.0. */
   base: 1,
-  /** Fields that say who may be trusted, and fields that say what gateways accept from targets. */
-  trust: 7,
 } as const
 
 export type Feature = keyof typeof FEATURES
@@ -36,10 +34,10 @@ export const OWN_RELEASE: Release = {
   featureLevel: Math.max(...Object.values(FEATURES)),
 }
 
-/** The level of a node that announces no release. */
+/** The level that every release supports. */
 export const LEAST_LEVEL = FEATURES.base
 
-/** The highest feature level that a node supports. */
+/** The highest feature level that a node is known to support. */
 export function levelOf({ release }: { readonly release?: Release | undefined }): number {
   return release?.featureLevel ?? LEAST_LEVEL
 }

@@ -198,7 +198,7 @@ type Shown = Hidden & {
     | (ShownRoute & {
         readonly upstream: string
         readonly targetPath: string
-        readonly settings?: readonly ShownSetting[] | undefined
+        readonly settings: readonly ShownSetting[]
         readonly targetQuery?: string | undefined
         readonly targetMethod?: string | undefined
         readonly response?:
@@ -238,7 +238,7 @@ function decision(explanation: Shown, colours: Colours): readonly string[] {
       `${green('→')} ${printable(`Api/${matched.api} route ${matched.route}: ${routeText(matched)}`)}`,
       printable(`  ${destination(matched)}`),
     )
-    lines.push(...(matched.settings ?? []).map((each) => printable(`  ${settingText(each)}`)))
+    lines.push(...matched.settings.map((each) => printable(`  ${settingText(each)}`)))
     const { mcp, stricter } = matched
     if (mcp !== undefined) lines.push(printable(`  ${mcpText(mcp)}`))
     if (stricter !== undefined) {

@@ -152,7 +152,7 @@ async function authorityOf(client: ControlClient): Promise<string> {
 }
 
 const authorityResponse = z.looseObject({ fingerprint: z.string() })
-/** Errors of nodes without TLS, and of nodes too old to know the call. */
+/** Errors of nodes that have no cluster authority. */
 const NO_AUTHORITY: ReadonlySet<string> = new Set(['CERTIFICATE_MISSING', 'UNKNOWN_CALL'])
 
 async function create(client: ControlClient, name: string, spec: TokenSpec): Promise<void> {
@@ -239,7 +239,7 @@ const REVOKE = defineCommand({
     const { name, reason } = args
     const isDry = args['dry-run'] === true
     const spec = { token: name, ...(reason === undefined ? {} : { reason }) }
-    const { answer, gateways, unknown } = await withClient(args, terminal, async (client) => {
+    const { answer, gateways } = await withClient(args, terminal, async (client) => {
       const token = name === BOOTSTRAP_NAME ? null : await find(client, name)
       // A caller who needs no token can always create another one.
       if (args.token !== undefined || args['token-file'] !== undefined)
@@ -247,14 +247,13 @@ const REVOKE = defineCommand({
       // Asked first, because these gateways disconnect a moment later.
       const { items } = await client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)
       const gateways = gatewaysWith(items, name, token)
-      const unknown = tokenSpecOf(token)?.role === 'gateway' ? withoutToken(items) : []
       const path = definitionPath('Revocation', name)
       const query = isDry ? { dryRun: true } : {}
       const answer = await client.call(
         { method: 'PUT', path, query, body: { spec } },
         definitionResponse,
       )
-      return { answer, gateways, unknown }
+      return { answer, gateways }
     })
     if (args.output === 'json') {
       printJson(terminal, { ...answer, gateways })
@@ -265,12 +264,6 @@ const REVOKE = defineCommand({
       terminal.out(`${isDry ? 'would cut off' : 'cut off'}: ${gateways.join(', ')}\n`)
       terminal.say(
         'they serve on with the config that they have; to let one in again, start it with another token',
-      )
-    }
-    if (unknown.length > 0) {
-      terminal.say(
-        `nobody has written down with which token ${unknown.join(', ')} came, as before an upgrade. If it was this one, revoke ` +
-          `the gateway itself: apply a Revocation with "gateway: ${unknown[0]}" and --access`,
       )
     }
     return EXIT.ok
@@ -310,12 +303,6 @@ function gatewaysWith(
   const enrolled = spec?.role === 'gateway' ? (spec.enrolled ?? []).map((each) => each.name) : []
   const absent = enrolled.filter((gateway) => (now.get(gateway) ?? name) === name)
   return [...new Set([...known, ...absent])].sort()
-}
-
-/** Returns connected gateways whose token no node knows. */
-function withoutToken(items: Gateways): readonly string[] {
-  const found = items.filter(({ connected, token }) => connected && (token ?? null) === null)
-  return found.map(({ name }) => name).sort()
 }
 
 async function find(client: ControlClient, name: string): Promise<DefinitionResponse> {

@@ -22,8 +22,8 @@ export const limitResponse = z.looseObject({
   bucket: z.string().optional(),
   only: z.array(ruleResponse).optional(),
   from: sourceResponse.transform(sourceText),
-  /** Null: the counter depends on the request. Undefined: no gateway was asked. */
-  usage: z.array(usageResponse).nullish(),
+  /** Null: the counter depends on the request. */
+  usage: z.array(usageResponse).nullable(),
 })
 
 /** A gateway that did not report its counts. */
@@ -61,8 +61,7 @@ type Line = { readonly key?: string | undefined; readonly cells: readonly (strin
 /** Gateways that have counted nothing for a limit share one line. */
 function linesOf({ by, limit, usage }: Limit): readonly Line[] {
   if (usage === null && limit !== undefined) return [{ cells: ['', `by ${byText(by)}`, '', ''] }]
-  if (usage === undefined || usage === null || usage.length === 0)
-    return [{ cells: ['', '', '', ''] }]
+  if (usage === null || usage.length === 0) return [{ cells: ['', '', '', ''] }]
   const lines: Line[] = []
   for (const [key, items] of Map.groupBy(usage, (item) => item.key)) {
     const idle = items.filter(({ used }) => used === 0)

@@ -16,7 +16,7 @@ export function AnalyticsPage({ query }: PageProps) {
   const view = viewOf(query)
   const path = `v1/analytics?${callQuery(view)}&every=${view.everySeconds}`
   const { data, error } = useApi<Analytics>(path, { everyMs: REFRESH_MS })
-  const isOff = error?.code === 'ANALYTICS_OFF' || error?.status === 404
+  const isOff = error?.code === 'ANALYTICS_OFF'
   return (
     <>
       <h1 tabIndex={-1}>Analytics</h1>

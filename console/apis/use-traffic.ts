@@ -33,7 +33,6 @@ export function useTraffic(field: string, filter?: string): TrafficByName {
     () => new Map(data?.rows.map((row) => [String(row[field]), row] as const)),
     [data, field],
   )
-  // Releases without analytics do not know the call.
-  const isOff = error?.code === 'ANALYTICS_OFF' || error?.status === 404
+  const isOff = error?.code === 'ANALYTICS_OFF'
   return { byName, rows: data?.rows ?? null, isOff }
 }

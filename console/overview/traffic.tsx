@@ -29,7 +29,7 @@ export function Traffic() {
   const path = `v1/analytics?from=-${RANGE_SECONDS}s&every=${SLOT_SECONDS}`
   const { data, error } = useApi<Analytics>(path, { everyMs: REFRESH_MS })
   const slots = useMemo(() => (data === null ? null : slotsOf(data)), [data])
-  if (error?.code === 'ANALYTICS_OFF' || error?.status === 404) {
+  if (error?.code === 'ANALYTICS_OFF') {
     return (
       <Notice type="info">
         The nodes keep no traffic figures. Start them with <code>--analytics on</code>, and

@@ -14,7 +14,7 @@ const callerSchema = z.strictObject({
   name: z.string().min(1).max(HOST_CHARS_MAX),
   role: z.enum(ROLES),
   kinds: z.array(z.string().max(NAME_CHARS_MAX)).max(64).nullable(),
-  /** See `TokenHolder`. Older nodes that do not know this field refuse the call. */
+  /** See `TokenHolder`. */
   scope: tokenScopeSchema.optional(),
   /** Client address. */
   address: z.string().max(HOST_CHARS_MAX),

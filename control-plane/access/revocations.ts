@@ -32,8 +32,8 @@ export class RevocationList {
   readonly #listeners = new Set<() => void>()
   readonly #stops: (() => void)[]
   /**
-   * Reasons by subject: `certificate/SERIAL`, `certificate/FINGERPRINT`, `node/NAME`, `gateway/NAME`, `token/NAME`, and
-   * `came/NAME` for gateways that enrolled with a revoked token. Null when the cache is stale.
+   * Reasons by subject: `certificate/SERIAL`, `certificate/FINGERPRINT`, `node/NAME`, `gateway/NAME` and `token/NAME`.
+   * Null when the cache is stale.
    */
   #reasons: ReadonlyMap<string, string> | null = null
 
@@ -78,10 +78,8 @@ export class RevocationList {
   }
 
   /** Why the token that enrolled the holder ends this certificate. Null if it does not. */
-  #endOfToken({ role, name, nodeId, token }: CertificateIdentity): string | null {
-    // Older versions put no token into certificates. They recorded the gateway's name in the Token instead.
-    if (token === null)
-      return role === 'gateway' ? (this.#read().get(`came/${name}`) ?? null) : null
+  #endOfToken({ name, nodeId, token }: CertificateIdentity): string | null {
+    if (token === null) return null
     const reason = this.#read().get(`token/${token.name}`) ?? this.#changeOf(token, name)
     if (reason === null || nodeId === null) return reason
     // Members do not depend on their token: `raftway cluster remove` removes them.
@@ -103,12 +101,6 @@ export class RevocationList {
     for (const hear of this.#listeners) hear()
   }
 
-  #subjectsOfToken(token: string): string[] {
-    const current = this.#source.state.get('Token', token)
-    const enrolled = current?.kind === 'Token' ? (current.spec.enrolled ?? []) : []
-    return [`token/${token}`, ...enrolled.map(({ name }) => `came/${name}`)]
-  }
-
   #read(): ReadonlyMap<string, string> {
     this.#reasons ??= new Map(
       [...this.#source.state.view('Revocation')].flatMap((definition) => {
@@ -117,7 +109,7 @@ export class RevocationList {
         const reason = spec.reason ?? `by Revocation ${name}`
         if (spec.token === undefined) return subjectsOf(spec).map((each) => [each, reason] as const)
         const ended = `its token ${spec.token} was revoked: ${reason}`
-        return this.#subjectsOfToken(spec.token).map((each) => [each, ended] as const)
+        return [[`token/${spec.token}`, ended] as const]
       }),
     )
     return this.#reasons

@@ -4,7 +4,7 @@ import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { describeError } from '../../shared/errors.ts'
 import { syncDirectory } from '../../shared/process/files.ts'
 import type { StoreOptions, StoreReport } from './protocol.ts'
-import { RECORD_COLUMNS_SQL, renewColumns, withAllColumns } from './record-table.ts'
+import { RECORD_COLUMNS_SQL } from './record-table.ts'
 import { rollUp, ROLLUP_TABLES } from './rollup.ts'
 
 const HOUR_MS = 3_600_000
@@ -115,13 +115,11 @@ export class Archive {
     for (const table of ['batches', 'absent'])
       await this.#connection.run(`CREATE TABLE IF NOT EXISTS ${table} (id VARCHAR, "time" BIGINT)`)
     await this.#connection.run(
-      'CREATE TABLE IF NOT EXISTS files (id INTEGER, from_ms BIGINT, to_ms BIGINT, records INTEGER, bytes BIGINT)',
+      'CREATE TABLE IF NOT EXISTS files (id INTEGER, from_ms BIGINT, to_ms BIGINT, records INTEGER, bytes BIGINT, has_models BOOLEAN)',
     )
-    await this.#connection.run('ALTER TABLE files ADD COLUMN IF NOT EXISTS has_models BOOLEAN')
     await this.#connection.run(
       `CREATE TABLE IF NOT EXISTS doubtful (${RECORD_COLUMNS_SQL}, batch VARCHAR)`,
     )
-    for (const table of ['live', 'doubtful']) await renewColumns(this.#connection, table)
     await this.#connection.run(
       'CREATE TABLE IF NOT EXISTS doubts (id VARCHAR, gateway VARCHAR, nodes VARCHAR)',
     )
@@ -254,7 +252,7 @@ export class Archive {
   /** From the end of the transaction on, the records of a file count. */
   async #count(file: number): Promise<void> {
     const path = this.#path(nameOf(file))
-    const source = withAllColumns(`read_parquet(${quoted(path)})`)
+    const source = `read_parquet(${quoted(path)})`
     const [[hasModels, ...found] = []] = await this.#rows(
       `SELECT count(model) > 0, min("time"), max("time"), count(*) FROM ${source}`,
     )

@@ -3,7 +3,7 @@ import type { DuckDBConnection } from '@duckdb/node-api'
 import { PARQUET_SQL, quoted } from './archive.ts'
 import { conditionOf, type SqlValues } from './conditions.ts'
 import type { ExportQuery } from './traffic-query.ts'
-import { STORED_FIELDS, withAllColumns } from './record-table.ts'
+import { STORED_FIELDS } from './record-table.ts'
 import { filesOf, recordsSql } from './sources.ts'
 
 const FORMATS: Readonly<Record<ExportQuery['format'], string>> = {
@@ -37,9 +37,7 @@ export async function exportRecords(
   const files = await filesOf(connection, query)
   const sources = ['recent', ...files.map((file) => recordsSql(dir, [file]))]
   const own = sources.map((source) => `SELECT ${fields} FROM ${source} WHERE ${time} AND ${rest}`)
-  const others = parts.map(
-    (part) => `SELECT ${fields} FROM ${withAllColumns(`read_parquet(${quoted(part)})`)}`,
-  )
+  const others = parts.map((part) => `SELECT ${fields} FROM read_parquet(${quoted(part)})`)
   const shown = STORED_FIELDS.map((field) =>
     field === 'time' ? `${TIMES[format]} AS "time"` : `"${field}"`,
   )

@@ -4,7 +4,6 @@ import {
   DuckDBDataChunk,
   INTEGER,
   VARCHAR,
-  type DuckDBConnection,
   type DuckDBType,
   type DuckDBValue,
 } from '@duckdb/node-api'
@@ -48,34 +47,6 @@ const COLUMNS: readonly (readonly [name: StoredField | 'bucket', type: DuckDBTyp
 export const RECORD_COLUMNS_SQL = COLUMNS.map(
   ([name, type]) => `"${name}" ${type.toString()}`,
 ).join(', ')
-
-/**
- * Gives a table of an earlier release the columns of this one. Values of columns that are new are null. Call it in a
- * transaction.
- */
-export async function renewColumns(connection: DuckDBConnection, table: string): Promise<void> {
-  const found = await connection.runAndReadAll(
-    `SELECT column_name FROM duckdb_columns() WHERE table_name = '${table}' ORDER BY column_index`,
-  )
-  const given = found.getRows().map(([name]) => name)
-  const names: readonly string[] = COLUMNS.map(([name]) => name)
-  if (names.every((name, at) => given[at] === name)) return
-  const others = given.includes('batch') ? ['batch'] : []
-  const kept = [...names, ...others].filter((name) => given.includes(name))
-  const list = kept.map((name) => `"${name}"`).join(', ')
-  const batch = others.length === 0 ? '' : ', batch VARCHAR'
-  await connection.run(`CREATE TABLE renewed (${RECORD_COLUMNS_SQL}${batch})`)
-  await connection.run(`INSERT INTO renewed (${list}) SELECT ${list} FROM ${table}`)
-  await connection.run(`DROP TABLE ${table}`)
-  await connection.run(`ALTER TABLE renewed RENAME TO ${table}`)
-}
-
-/** Gives records of an earlier release the columns of this one, as SQL. Values of columns that are new are null. */
-export function withAllColumns(source: string): string {
-  return `(SELECT * FROM ${source} UNION ALL BY NAME SELECT ${NO_RECORD_SQL} WHERE false)`
-}
-
-const NO_RECORD_SQL = COLUMNS.map(([name, type]) => `NULL::${type.toString()} AS "${name}"`).join()
 
 /** Fields of stored records, in the order in which they are shown. */
 export const STORED_FIELDS: readonly StoredField[] = COLUMNS.flatMap(([name]) =>

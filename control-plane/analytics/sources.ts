@@ -1,7 +1,6 @@
 import { join } from 'node:path'
 import type { DuckDBConnection } from '@duckdb/node-api'
 import { nameOf, quoted } from './archive.ts'
-import { withAllColumns } from './record-table.ts'
 import type { Selection } from './traffic-query.ts'
 
 /** A file of records that no longer change, with the times of its first and last record. */
@@ -32,6 +31,5 @@ export async function filesOf(
 /** The records of closed files, as SQL. There must be at least one file. */
 export function recordsSql(dir: string, files: readonly ClosedFile[]): string {
   const paths = files.map(({ id }) => quoted(join(dir, nameOf(id))))
-  // Without the option, a column that the first file lacks would be missing.
-  return withAllColumns(`read_parquet([${paths.join(', ')}], union_by_name = true)`)
+  return `read_parquet([${paths.join(', ')}])`
 }

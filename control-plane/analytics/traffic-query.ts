@@ -122,7 +122,7 @@ export type PartialRow = {
   readonly responseBytes: number
   /** Requests by bucket of their durations. See `readHistogram`. */
   readonly histogram: string
-  /** Omitted: there were no calls to models, or the node is older. */
+  /** Omitted: there were no calls to models. */
   readonly models?: ModelTotals
 }
 

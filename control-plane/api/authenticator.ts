@@ -305,7 +305,7 @@ export class Authenticator {
     if (session === null)
       throw new RaftwayError('UNAUTHENTICATED', 'The session has ended. Sign in again.')
     const { name, role } = session
-    // Older nodes know no other way for somebody who is no node.
+    // A session has the same rights as a token with its role.
     const caller = {
       via: 'token',
       name: `openid/${name}`,

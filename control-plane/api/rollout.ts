@@ -156,10 +156,7 @@ export class RolloutBoard {
   }
 }
 
-/**
- * Whether a disconnected gateway may still serve requests. Older gateways do not report that they stop, so their
- * silence says nothing.
- */
+/** Whether a disconnected gateway may still serve requests. */
 function mayServe({ gone, report }: GatewayStatus): boolean {
   return gone === undefined && report?.status === 'serving'
 }

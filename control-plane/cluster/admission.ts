@@ -15,7 +15,7 @@ import { countUse } from './token-uses.ts'
 export type Newcomer = {
   readonly id: number
   readonly name: string
-  /** The sender of the request: the node itself, or a member of an older version that forwards it. */
+  /** The node, as its connection identifies it. */
   readonly from: PeerIdentity
   readonly token: ShownToken | undefined
   /** The node was a member before, lost its data, and wants its place back. */
@@ -67,7 +67,7 @@ export class Admission {
     const auth = this.#auth()
     // Members may differ temporarily, for example while --auth is rolled out. That includes a member that is replaced
     // meanwhile.
-    const mayDiffer = from.id !== id || (isReturning && from.proved !== undefined)
+    const mayDiffer = isReturning && from.proved !== undefined
     if (!mayDiffer && !hasSameAuth(from.auth, auth)) {
       const lacksToken = auth === 'on' && from.proved === undefined && token === undefined
       const detail = `${name} runs with --auth ${from.auth}, and this cluster with --auth ${auth}: start ${name} with --auth ${auth}`
@@ -79,10 +79,7 @@ export class Admission {
     this.#assertSealKey(newcomer)
     if (from.proved !== undefined) return undefined
     if (auth === 'off') return secret() ?? undefined
-    if (token === undefined) {
-      const hint = from.auth === undefined ? ` ${OLDER}` : ''
-      throw new RaftwayError('JOIN_REFUSED', `${name} ${NO_TOKEN}${hint}`)
-    }
+    if (token === undefined) throw new RaftwayError('JOIN_REFUSED', `${name} ${NO_TOKEN}`)
     const clusterId = plane.identity?.clusterId ?? ''
     return this.#byToken(name, token, { clusterId, nodeId: id })
   }
@@ -137,7 +134,6 @@ export class Admission {
 
 const HOW = 'make one with "raftway token create --role node --ttl 1h"'
 const NO_TOKEN = `shows no join token, and callers of this cluster need tokens: ${HOW}, and start the node with --join-token`
-const OLDER = '(older versions know join tokens over TLS only: upgrade every node first)'
 
 function refused(name: string, why: string): RaftwayError {
   return new RaftwayError('JOIN_REFUSED', `the join token of ${name} is refused: ${why}; ${HOW}`)

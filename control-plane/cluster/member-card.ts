@@ -10,7 +10,7 @@ const CARD = 'member.json'
 const cardSchema = identitySchema.extend({
   name: z.string(),
   members: z.array(nodeAddressSchema).max(64),
-  /** The secret that identifies this node to other members. Absent with TLS, and in files of older versions. */
+  /** The secret that identifies this node to other members. Absent with TLS. */
   secret: z.string().min(1).optional(),
 })
 

@@ -17,7 +17,7 @@ export type SurveyResponse = {
   readonly asked: string
   /** The cluster that the node belongs to, or null. */
   readonly clusterId: string | null
-  /** Undefined for older versions. */
+  /** Undefined for a node without an API. */
   readonly auth: Auth | undefined
   /** What a node without a cluster reports about itself. */
   readonly fresh: FreshNode | null

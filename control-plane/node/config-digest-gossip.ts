@@ -21,9 +21,9 @@ const digestNoteSchema = z.object({
   revision: z.int().min(0),
   hash: z.string(),
   room: z.enum(['plenty', 'low', 'none']),
-  /** Omitted by older versions. */
+  /** Omitted by a node without an API. */
   auth: z.enum(['on', 'off']).optional(),
-  /** Omitted by older versions, and by members that make no backups by themselves. */
+  /** Omitted by members that make no backups by themselves. */
   backup: backupReportSchema.optional(),
 })
 

@@ -41,11 +41,6 @@ export class FeatureGate {
     return levels.length === 0 ? LEAST_LEVEL : Math.min(...levels)
   }
 
-  /** Whether every member supports this level. */
-  admits(level: number): boolean {
-    return level <= this.level
-  }
-
   /** Throws FEATURE_UNAVAILABLE if a member does not support the command. `extra.behind` lists those members. */
   assertAdmitted(command: Command): void {
     const needed = this.#levelOf(command)

@@ -136,7 +136,7 @@ export class GatewayExchange {
     return [...answers.values()].flatMap((body) => gatewayReadingsSchema.safeParse(body).data ?? [])
   }
 
-  /** Calls all reachable nodes and returns their responses by name. Nodes of older releases may refuse the call. */
+  /** Calls all reachable nodes and returns their responses by name. Omits those whose call fails. */
   async #askOthers(note: PeerNote, timeoutMs: number): Promise<ReadonlyMap<string, unknown>> {
     const { transport, isHeard } = this.#options
     const answers = new Map<string, unknown>()

@@ -36,7 +36,7 @@ export class Proposals {
   readonly #isClosed: () => boolean
   readonly #assertWritable: () => void
   readonly #wake: () => void
-  readonly #gate: () => Pick<FeatureGate, 'admits' | 'assertAdmitted' | 'taken'>
+  readonly #gate: () => Pick<FeatureGate, 'assertAdmitted' | 'taken'>
   readonly #confirm: (revision: number) => Promise<void>
   readonly #whileBusy: <T>(work: () => Promise<T>) => Promise<T>
   #planner: WritePlanner
@@ -67,7 +67,7 @@ export class Proposals {
     readonly isClosed: () => boolean
     readonly assertWritable: () => void
     readonly wake: () => void
-    readonly gate: () => Pick<FeatureGate, 'admits' | 'assertAdmitted' | 'taken'>
+    readonly gate: () => Pick<FeatureGate, 'assertAdmitted' | 'taken'>
     readonly confirm: (revision: number) => Promise<void>
     readonly whileBusy: <T>(work: () => Promise<T>) => Promise<T>
   }) {

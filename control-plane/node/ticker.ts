@@ -74,7 +74,7 @@ export class Ticker {
     }
   }
 
-  /** Tells the members that this node may pause. Older versions ignore the note. */
+  /** Tells the members that this node may pause. */
   announce(): void {
     const { raw, clock, transport, self, applier, heartbeatMs } = this.#options
     this.#announceMs = clock.monotonic() + heartbeatMs

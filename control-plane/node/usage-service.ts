@@ -1,5 +1,4 @@
 import { RaftwayError } from '../../shared/errors.ts'
-import { FEATURES } from '../../shared/features.ts'
 import {
   USAGE_COUNTS_GATHERED_MAX,
   USAGE_COUNTS_MAX,
@@ -11,7 +10,7 @@ import type { Clock } from '../clock.ts'
 import type {
   Command,
   ConsumerUsage,
-  UnusedCount,
+  CountName,
   UsageAdjustment,
   UsageCommand,
   UsagePort,
@@ -28,7 +27,7 @@ import type { FeatureGate } from './feature-gate.ts'
 type Batch = {
   readonly reports: UsageReport[]
   readonly adjustments: UsageAdjustment[]
-  readonly unused: UnusedCount[]
+  readonly unused: CountName[]
   counts: number
   readonly applied: PromiseWithResolvers<void>
 }
@@ -38,7 +37,7 @@ type UsageServiceOptions = {
   readonly raw: Pick<RawNode, 'propose' | 'role'>
   readonly makeId: () => string
   readonly applier: Pick<Applier, 'state'>
-  readonly gate: () => Pick<FeatureGate, 'admits' | 'assertAdmitted' | 'taken'>
+  readonly gate: () => Pick<FeatureGate, 'assertAdmitted' | 'taken'>
   readonly wake: () => void
 }
 
@@ -74,19 +73,18 @@ export class UsageService implements UsagePort {
 
   /** Drops usage counts that nobody needs any more, if this node leads. Each call checks the next group of holders. */
   dropUnused(): void {
-    const { raw, gate } = this.#options
-    if (raw.role !== 'leader' || !gate().admits(FEATURES.trust)) return
+    if (this.#options.raw.role !== 'leader') return
     const found = this.#findUnused()
     if (found.length === 0) return
     // If the proposal fails, a later check finds the same counts.
     this.#take(found.length, ({ unused }) => unused.push(...found)).catch(() => {})
   }
 
-  #findUnused(): readonly UnusedCount[] {
+  #findUnused(): readonly CountName[] {
     const { applier, clock } = this.#options
     const { state } = applier
     const unused = new UnusedCounts(state, clock.now())
-    const found: UnusedCount[] = []
+    const found: CountName[] = []
     this.#unchecked ??= state.usage.holders()
     for (let at = 0; at < USAGE_HOLDERS_CHECKED_MAX && found.length < USAGE_COUNTS_MAX; at++) {
       const next = this.#unchecked.next()
@@ -164,8 +162,7 @@ export class UsageService implements UsagePort {
       atMs: clock.now(),
       reports,
       adjustments,
-      // Members without this feature level would drop different counts than the others.
-      ...(gate().admits(FEATURES.trust) ? { unused, level: FEATURES.trust } : {}),
+      unused,
     }
     try {
       gate().assertAdmitted(command)

@@ -44,13 +44,13 @@ export type WriteCommand = {
   /** The leader's clock when it accepted the write, in milliseconds since 1970. */
   readonly atMs: number
   readonly author: string
-  /** Omitted by older versions. */
+  /** Omitted if the write has no caller, such as one that a node makes itself. */
   readonly origin?: Origin
   readonly message: string | null
   readonly operations: readonly LoggedOperation[]
   /** The expected config revision, or null. */
   readonly ifConfigRevision: number | null
-  /** The feature level that a member needs to apply the command (`shared/features.ts`). Omitted by older versions. */
+  /** The feature level that a member needs to apply the command (`shared/features.ts`). Set when it is encoded. */
   readonly level?: number
 }
 

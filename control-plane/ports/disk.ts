@@ -5,7 +5,7 @@ import type { ClusterAccess, WriteResult } from './commands.ts'
 import type { FleetMemory } from './fleet.ts'
 import type { NodeAddress } from './members.ts'
 import type { HistoryRecord } from './state.ts'
-import type { ConsumerUsage, KeptCount, UsageRecord, UsageSource } from './usage.ts'
+import type { KeptCount, UsageRecord, UsageSource } from './usage.ts'
 
 /** Disk space: `plenty` allows everything, `low` no new writes, `none` no writes at all. */
 export type Room = 'plenty' | 'low' | 'none'
@@ -91,7 +91,6 @@ export type RestoredState = {
   /** May be used by one state only, because that state modifies them. Absent: none. */
   readonly consumers?: RestoredConsumers | undefined
   /** Absent: no usage. */
-  readonly usage?: readonly ConsumerUsage[] | undefined
   readonly usageCounts?: readonly KeptCount[] | undefined
   readonly usageSources?: readonly UsageSource[] | undefined
 }

@@ -19,7 +19,7 @@ export type NodeAddress = {
   readonly api: string
   /** `127.0.0.1:7401` */
   readonly peer: string
-  /** The version that it runs. A node that does not announce one has the lowest feature level. */
+  /** The version that it runs. While that is unknown, the node counts as having the lowest feature level. */
   readonly release?: Release | undefined
 }
 

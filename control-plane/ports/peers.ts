@@ -30,8 +30,9 @@ export type PeerHandler = {
 /** Whether a node's API requires tokens: `--auth`. */
 export type Auth = 'on' | 'off'
 
-/** Options that must be the same on all nodes of a cluster. Older versions do not report them. */
+/** Options that must be the same on all nodes of a cluster. */
 export type CommonOptions = {
+  /** Omitted by a node without an API. */
   readonly auth?: Auth | undefined
   /** Ids of the keys in `--seal-key`. The first one encrypts. Only nodes without a cluster report them. */
   readonly sealKeyIds?: readonly string[] | undefined

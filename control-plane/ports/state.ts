@@ -13,7 +13,7 @@ export type HistoryRecord<D = Definition> = {
   readonly revision: number
   readonly atMs: number
   readonly author: string
-  /** Absent in revisions of older versions. */
+  /** Absent if the write had no caller. */
   readonly origin?: Origin
   readonly message: string | null
   readonly changes: readonly HistoryChange<D>[]

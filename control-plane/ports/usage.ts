@@ -11,18 +11,12 @@ export type QuotaUsage = {
   /** Negative if more was credited than used. */
   readonly used: number
   readonly previous: { readonly startMs: number; readonly used: number } | null
-  /** End of the period, in milliseconds since 1970. Absent if it was counted while a member lacked FEATURES.trust. */
-  readonly endMs?: number
+  /** End of the period, in milliseconds since 1970. */
+  readonly endMs: number
 }
 
 /** The name of a count and its holder: a Consumer, or the count itself if several Consumers share it. */
 export type CountName = { readonly holder: string; readonly quota: string }
-
-/** A count that nobody can use any more. */
-export type UnusedCount = CountName & {
-  /** End of the count's period according to its quota, if the count does not contain it. */
-  readonly endMs?: number
-}
 
 /** One count as stored on disk. */
 export type KeptCount = CountName & { readonly usage: QuotaUsage }
@@ -58,16 +52,11 @@ export type UsageCommand = {
   readonly reports: readonly UsageReport[]
   readonly adjustments: readonly UsageAdjustment[]
   /** Counts that nobody can use any more, according to the leader. Each is dropped if its period is over at `atMs`. */
-  readonly unused?: readonly UnusedCount[] | undefined
-  /** The feature level that a node needs; absent: `consumers`. */
-  readonly level?: number | undefined
+  readonly unused?: readonly CountName[] | undefined
 }
 
 /** The data that a usage command leaves for the disk. */
 export type UsageRecord =
-  /** All counts of a holder together, for members without FEATURES.trust. */
-  | { readonly type: 'usage'; readonly usage: ConsumerUsage }
-  | { readonly type: 'usage-forgotten'; readonly consumer: string }
   | { readonly type: 'usage-count'; readonly count: KeptCount }
   | { readonly type: 'usage-count-forgotten'; readonly count: CountName }
   | { readonly type: 'usage-source'; readonly source: UsageSource }

@@ -42,7 +42,7 @@ export function encodeCommand(command: Command): Uint8Array {
 
 /**
  * Like `encodeCommand`, but yields after each operation. A write also contains the length of each operation, so that a
- * node can apply it without parsing the definitions. Older versions read the same text as plain JSON.
+ * node can apply it without parsing the definitions.
  */
 export function* encodeInSteps(command: Command): Generator<undefined, Uint8Array> {
   if (command.type !== 'write')
@@ -116,8 +116,8 @@ function laterOf(command: unknown): string | null {
   if (command === null || typeof command !== 'object' || !('type' in command)) return null
   const { type } = command
   if (typeof type === 'string' && !TYPES.includes(type)) return `type ${type}`
-  if (!isCommand(command) || (command.type !== 'write' && command.type !== 'usage')) return null
-  for (const operation of command.type === 'write' ? command.operations : []) {
+  if (!isCommand(command) || command.type !== 'write') return null
+  for (const operation of command.operations) {
     const { kind } = operation.op === 'put' ? operation.definition : operation
     if (!Object.hasOwn(KINDS, kind)) return `kind ${kind as string}`
   }
@@ -139,14 +139,13 @@ function* parse(json: Uint8Array): Generator<undefined, unknown> {
 
 /**
  * Parses a write without its definitions. User text cannot imitate the fixed parts, because quotes inside strings are
- * escaped. Writes of older versions contain no lengths and are parsed completely.
+ * escaped.
  */
 function* parseWrite(text: string): Generator<undefined, unknown> {
   const headEnd = text.indexOf(OPERATIONS)
   const { lengths, ...about } = JSON.parse(`${text.slice(0, headEnd)}}`) as {
-    readonly lengths?: readonly number[]
+    readonly lengths: readonly number[]
   }
-  if (lengths === undefined) return JSON.parse(text)
   let at = headEnd + OPERATIONS.length
   const operations: unknown[] = []
   for (const length of lengths) {

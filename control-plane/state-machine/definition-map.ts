@@ -40,11 +40,6 @@ export class DefinitionMap {
     return this.#consumers
   }
 
-  /** Whether a Consumer with this name exists. Does not read it. */
-  hasConsumer(name: string): boolean {
-    return this.#consumers.definitions.idOf(name) !== 0
-  }
-
   /** Name of the Consumer with this credential digest (see `credentialsOf`), or null. */
   ownerOf(digest: string): string | null {
     return this.#consumers.ownerOf(digest)

@@ -12,11 +12,9 @@ export function levelOfCommand(command: Command): number {
       return command.level ?? runToEnd(levelInSteps(command.operations))
     case 'member':
     case 'access':
-      return FEATURES.base
     case 'fleet':
-      return FEATURES.trust
     case 'usage':
-      return command.level ?? FEATURES.base
+      return FEATURES.base
     default:
       return unreachable(command)
   }

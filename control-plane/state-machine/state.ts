@@ -3,7 +3,7 @@ import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
 import { readChange, type StoredDefinition } from '../../shared/definitions/stored.ts'
-import { FEATURES, LEAST_LEVEL } from '../../shared/features.ts'
+import { LEAST_LEVEL } from '../../shared/features.ts'
 import { adoptInSteps, EMPTY_TABLE, type RoutingTable } from '../../shared/routing/table.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type {
@@ -308,18 +308,7 @@ export class ReplicatedState {
 
   /** Counts the usage that gateways report. */
   applyUsage(command: UsageCommand): UsageApplied {
-    return this.usage.apply(command, {
-      isKnown: (name) => this.#definitions.hasConsumer(name),
-      keepsCounts: this.#keepsCounts,
-    })
-  }
-
-  /**
-   * Whether counts are kept until their period is over, even after their Consumer is deleted. Must be the same on every
-   * member.
-   */
-  get #keepsCounts(): boolean {
-    return this.#featureLevel >= FEATURES.trust
+    return this.usage.apply(command)
   }
 
   /** Records that history up to and including `upTo` was deleted. Never decreases, and never exceeds `revision`. */
@@ -365,13 +354,10 @@ export class ReplicatedState {
     const history: HistoryRecord<StoredDefinition> = { revision, atMs, ...who, message, changes }
     const written: AppliedRecord = { type: 'revision', history, hash: this.#hash }
     const remembered = this.#idempotency.remember({ key, fingerprint, result }, index)
-    const forgotten = changes.flatMap(({ kind, name, after }) =>
-      kind === 'Consumer' && after === null && !this.#keepsCounts ? this.usage.forget(name) : [],
-    )
     return {
       result,
       change: { revision, hash: this.#hash, changes: steps, atMs },
-      records: [written, ...remembered, ...forgotten],
+      records: [written, ...remembered],
     }
   }
 }

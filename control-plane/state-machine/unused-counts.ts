@@ -3,8 +3,7 @@ import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
 import { QUOTA_PERIOD_MS_MAX } from '../../shared/limits/limits.ts'
 import { certificateName, readCounted } from '../../shared/callers/quota-count.ts'
-import { periodEnd } from '../../shared/callers/quota-period.ts'
-import type { ConsumerUsage, QuotaUsage, UnusedCount } from '../ports.ts'
+import type { ConsumerUsage, CountName, QuotaUsage } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
 
 /**
@@ -23,7 +22,7 @@ export class UnusedCounts {
     this.#nowMs = nowMs
   }
 
-  of({ consumer: holder, quotas }: ConsumerUsage): readonly UnusedCount[] {
+  of({ consumer: holder, quotas }: ConsumerUsage): readonly CountName[] {
     const due = Object.entries(quotas).filter(([, usage]) => this.#isDue(usage))
     // Most counts are in the middle of their period, so the Consumer need not be read.
     if (due.length === 0) return []
@@ -36,18 +35,15 @@ export class UnusedCounts {
         group === null
           ? spec !== null && (key === null || credentials.has(key)) && this.#isThere(quota, spec)
           : !this.#hasRested(usage)
-      if (isUsed) return []
-      const endMs = usage.endMs === undefined ? this.#endOf(usage, this.#named(quota, spec)) : null
-      if (endMs === null) return [{ holder, quota }]
-      return endMs <= this.#nowMs ? [{ holder, quota, endMs }] : []
+      return isUsed ? [] : [{ holder, quota }]
     })
   }
 
-  #isDue({ endMs = Infinity }: QuotaUsage): boolean {
+  #isDue({ endMs }: QuotaUsage): boolean {
     return endMs <= this.#nowMs || endMs > this.#nowMs + QUOTA_PERIOD_MS_MAX
   }
 
-  #hasRested({ startMs, endMs = Infinity }: QuotaUsage): boolean {
+  #hasRested({ startMs, endMs }: QuotaUsage): boolean {
     return endMs + (endMs - startMs) <= this.#nowMs
   }
 
@@ -57,17 +53,10 @@ export class UnusedCounts {
     return this.#named(counted, spec).some(({ by }) => (by === 'key') === (key !== null))
   }
 
-  /** End of the period for a count of an older version; null if its quota is gone or never ends. */
-  #endOf({ startMs }: QuotaUsage, quotas: readonly QuotaSpec[]): number | null {
-    if (quotas.length === 0) return null
-    const endMs = Math.max(...quotas.map((quota) => periodEnd(quota, startMs)))
-    return endMs === Infinity ? null : endMs
-  }
-
   /** All quotas that a count may belong to. */
-  #named(counted: string, spec: ConsumerSpec | null): readonly QuotaSpec[] {
+  #named(counted: string, spec: ConsumerSpec): readonly QuotaSpec[] {
     const [name, api] = readCounted(counted).quota.split('@')
-    const own = api === undefined ? (spec?.quotas ?? []) : []
+    const own = api === undefined ? (spec.quotas ?? []) : []
     return [...own, ...this.#given(api ?? '')].filter((each) => each.name === name)
   }
 

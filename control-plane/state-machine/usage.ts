@@ -3,8 +3,8 @@ import { holderOf } from '../../shared/callers/quota-count.ts'
 import type { UsageCount, UsageTotal } from '../../shared/protocols/usage-protocol.ts'
 import type {
   ConsumerUsage,
+  CountName,
   KeptCount,
-  UnusedCount,
   QuotaUsage,
   UsageAdjustment,
   UsageCommand,
@@ -21,36 +21,22 @@ export type UsageApplied = {
   readonly records: readonly UsageRecord[]
 }
 
-/** Rules for counts that depend on the surrounding state. */
-type UsageRules = {
-  readonly isKnown: (consumer: string) => boolean
-  /**
-   * Whether counts are kept until their period is over, even after their Consumer is deleted, with one record per count
-   * on disk. False while a member may lack FEATURES.trust.
-   */
-  readonly keepsCounts: boolean
-}
-
-/** The usage of Consumers, individual and shared. Depends only on the commands, so it is the same on every node. */
+/**
+ * The usage of Consumers, individual and shared. Depends only on the commands, so it is the same on every node. A count
+ * is kept until its period is over, even after its Consumer is deleted.
+ */
 export class Usage {
   /** A shared count is its own holder, so it stays when one of its Consumers is deleted. */
   readonly #byHolder = new Map<string, Record<string, QuotaUsage>>()
-  /** Holders whose counts share one record on disk. */
-  readonly #together = new Set<string>()
   /** The source with the oldest report comes first. */
   readonly #sources = new Map<string, UsageSource>()
   /** Time of the latest report. */
   #lastMs = 0
 
   constructor(stored: {
-    readonly usage?: readonly ConsumerUsage[] | undefined
     readonly usageCounts?: readonly KeptCount[] | undefined
     readonly usageSources?: readonly UsageSource[] | undefined
   }) {
-    for (const { consumer, quotas } of stored.usage ?? []) {
-      this.#byHolder.set(consumer, { ...quotas })
-      this.#together.add(consumer)
-    }
     for (const { holder, quota, usage } of stored.usageCounts ?? []) this.#set(holder, quota, usage)
     const sources = stored.usageSources?.toSorted((a, b) => a.atMs - b.atMs) ?? []
     for (const source of sources) this.#sources.set(source.source, source)
@@ -79,7 +65,7 @@ export class Usage {
   }
 
   /** Counts all new reports in order, and drops unused counts. */
-  apply(command: UsageCommand, { isKnown, keepsCounts }: UsageRules): UsageApplied {
+  apply(command: UsageCommand): UsageApplied {
     const changed = new ChangedCounts()
     const grown: UsageStep[] = []
     const records: UsageRecord[] = []
@@ -87,11 +73,9 @@ export class Usage {
       if ((this.#sources.get(source)?.sequence ?? 0) >= sequence) continue
       records.push(this.#remember(source, sequence, command.atMs))
       for (const count of counts) {
-        const holder = holderOf(count.consumer, count.quota)
         if (count.used === 0) continue
-        if (!keepsCounts && holder === count.consumer && !isKnown(holder)) continue
-        const step = this.#count(count, { atMs: command.atMs, hasEnd: keepsCounts })
-        changed.add(holder, count.quota)
+        const step = this.#count(count, command.atMs)
+        changed.add(holderOf(count.consumer, count.quota), count.quota)
         if (step !== null) grown.push(step)
       }
     }
@@ -102,56 +86,35 @@ export class Usage {
     for (const name of command.unused ?? []) {
       if (this.#release(name, command.atMs)) changed.add(name.holder, name.quota)
     }
-    for (const [holder, quotas] of changed.byHolder) {
-      if (keepsCounts) records.push(...this.#recordsOf(holder, quotas))
-      else records.push(...this.#recordTogether(holder))
-    }
+    for (const [holder, quotas] of changed.byHolder)
+      records.push(...this.#recordsOf(holder, quotas))
     records.push(...this.#forgetSources())
     const named = [...command.reports.flatMap(({ counts }) => counts), ...command.adjustments]
     return { totals: this.totalsOf(named), grown, records }
   }
 
-  /** Deletes the usage of a deleted Consumer. */
-  forget(consumer: string): readonly UsageRecord[] {
-    return this.#byHolder.delete(consumer) ? [{ type: 'usage-forgotten', consumer }] : []
-  }
-
-  *#recordTogether(holder: string): Generator<UsageRecord> {
-    const usage = this.of(holder)
-    if (usage === null) return
-    this.#together.add(holder)
-    yield { type: 'usage', usage }
-  }
-
-  /** One record per changed count. If the counts shared one record until now, a record for each of them. */
+  /** One record per changed count. */
   *#recordsOf(holder: string, changed: ReadonlySet<string>): Generator<UsageRecord> {
-    const wereTogether = this.#together.delete(holder)
-    if (wereTogether) yield { type: 'usage-forgotten', consumer: holder }
     let isLess = false
-    for (const quota of wereTogether ? this.#namesOf(holder) : changed) {
+    for (const quota of changed) {
       const usage = this.#usageOf(holder, quota)
       isLess ||= usage === undefined
       yield usage === undefined
         ? { type: 'usage-count-forgotten', count: { holder, quota } }
         : { type: 'usage-count', count: { holder, quota, usage } }
     }
-    if ((isLess || wereTogether) && this.#namesOf(holder).length === 0)
+    if (isLess && Object.keys(this.#byHolder.get(holder) ?? {}).length === 0)
       this.#byHolder.delete(holder)
   }
 
-  #namesOf(holder: string): readonly string[] {
-    return Object.keys(this.#byHolder.get(holder) ?? {})
-  }
-
   /**
-   * Drops a count whose period is over. Returns whether anything changed. A count without an end gets one first: the
-   * end of the longest possible period. Its quota may never end, or an older version counted it, and its key may be
-   * created again.
+   * Drops a count whose period is over. Returns whether anything changed. An endless count is not dropped at once,
+   * because its key may be created again. It expires after the longest possible period.
    */
-  #release({ holder, quota, endMs: toldMs = Infinity }: UnusedCount, atMs: number): boolean {
+  #release({ holder, quota }: CountName, atMs: number): boolean {
     const usage = this.#usageOf(holder, quota)
     if (usage === undefined) return false
-    const { endMs = toldMs } = usage
+    const { endMs } = usage
     const latestMs = atMs + QUOTA_PERIOD_MS_MAX
     if (endMs > latestMs) {
       this.#set(holder, quota, { ...usage, endMs: latestMs })
@@ -174,10 +137,7 @@ export class Usage {
   }
 
   /** Returns null if the count belongs to an earlier period. */
-  #count(
-    count: UsageCount,
-    { atMs, hasEnd }: { readonly atMs: number; readonly hasEnd: boolean },
-  ): UsageStep | null {
+  #count(count: UsageCount, atMs: number): UsageStep | null {
     const { consumer, quota, used } = count
     const current = this.#usageOf(consumer, quota)
     const previous = current?.previous ?? null
@@ -196,7 +156,7 @@ export class Usage {
       startMs,
       used: isSame ? current.used + used : used,
       previous: isSame ? current.previous : before,
-      ...(hasEnd ? { endMs: startMs + count.periodMs } : {}),
+      endMs: startMs + count.periodMs,
     }
     this.#set(consumer, quota, next)
     return { consumer, quota, startMs: next.startMs, used: next.used, before: next.used - used }

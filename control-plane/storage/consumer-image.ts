@@ -13,7 +13,7 @@ import type { ReplicatedState } from '../state-machine/state.ts'
 //   file:   piece, piece …
 //   piece:  bytes: 4 | crc32 of the rest: 4 | head as JSON, then segments of `text-store.ts`, then nothing: the end
 
-const FORMAT = 2
+const FORMAT = 1
 const PIECE_HEAD_BYTES = 8
 /** Far above the size of a segment with the largest definition. */
 const PIECE_BYTES_MAX = 64 * 1024 * 1024

@@ -122,7 +122,7 @@ export class NodeStore {
   /**
    * Opens a store. Takes ownership of the disk: closes it together with the store, and if opening fails. Rejects with
    * STORAGE_CORRUPT and the position of the damage: damaged data is never skipped silently. Rejects with
-   * VERSION_TOO_OLD or DATA_TOO_OLD, without any change, if this version cannot read the data.
+   * VERSION_TOO_OLD, without any change, if this version cannot read the data.
    */
   static async open(disk: Disk, options: StoreOptions): Promise<NodeStore> {
     const { logger, clock, retention, files, space, image = null } = options

@@ -5,7 +5,6 @@ import type {
   AppliedBatch,
   AppliedRecord,
   ClusterAccess,
-  ConsumerUsage,
   CountName,
   FleetMemory,
   HistoryRecord,
@@ -52,14 +51,9 @@ export type AppliedMark = {
 const ACCESS_SUFFIX = systemSuffix('access')
 const FLEET_SUFFIX = systemSuffix('fleet')
 const REMOVED_SUFFIX = systemSuffix('removed-members')
-// None of these is a prefix of another one.
-const USAGE = 'usage/'
+// Neither is a prefix of the other.
 const USAGE_COUNT = 'usage-count/'
 const USAGE_SOURCE = 'usage-source/'
-
-function usageSuffix(consumer: string): Buffer {
-  return systemSuffix(`${USAGE}${consumer}`)
-}
 
 /** Unique: the name of a Consumer contains no NUL, and a shared count has the same holder and quota. */
 function usageCountSuffix({ holder, quota }: CountName): Buffer {
@@ -150,10 +144,6 @@ export function recordWrites(
           ? forgetFleet(generation)
           : putState(generation, FLEET_SUFFIX, record.memory),
       ]
-    case 'usage':
-      return [putState(generation, usageSuffix(record.usage.consumer), record.usage)]
-    case 'usage-forgotten':
-      return [deleteState(generation, usageSuffix(record.consumer))]
     case 'usage-count':
       return [putState(generation, usageCountSuffix(record.count), record.count)]
     case 'usage-count-forgotten':
@@ -242,15 +232,13 @@ export async function loadState(
 async function loadUsage(
   disk: Disk,
   generation: number,
-): Promise<Pick<RestoredState, 'usage' | 'usageCounts' | 'usageSources'>> {
-  const usage: ConsumerUsage[] = []
+): Promise<Pick<RestoredState, 'usageCounts' | 'usageSources'>> {
   const usageCounts: KeptCount[] = []
   const usageSources: UsageSource[] = []
   for await (const page of recordPages(disk, sectionRange(generation, SECTION.system))) {
     for (const { suffix, payload } of page) {
       const name = suffix.toString('utf8', 1)
       // Their checksums prove that this program wrote them.
-      if (name.startsWith(USAGE)) usage.push(JSON.parse(payload.toString()) as ConsumerUsage)
       if (name.startsWith(USAGE_COUNT)) {
         usageCounts.push(JSON.parse(payload.toString()) as KeptCount)
       }
@@ -259,7 +247,7 @@ async function loadUsage(
       }
     }
   }
-  return { usage, usageCounts, usageSources }
+  return { usageCounts, usageSources }
 }
 
 /** An internal record by its key; null if there is none. */

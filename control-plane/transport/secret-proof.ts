@@ -1,8 +1,7 @@
 import { createHmac, randomBytes, timingSafeEqual } from 'node:crypto'
 import { RaftwayError } from '../../shared/errors.ts'
-import { FEATURES, levelOf } from '../../shared/features.ts'
 import { encodeFrame, FRAME_HEAD_BYTES, type Frame } from '../../shared/protocols/framing.ts'
-import type { NodeAddress, NodeId, PeerIdentity } from '../ports.ts'
+import type { NodeId, PeerIdentity } from '../ports.ts'
 import { malformed } from './bytes.ts'
 import { FRAME, type Challenge, type Purpose } from './wire.ts'
 
@@ -139,19 +138,14 @@ export class FrameSeals {
 export class LinkGuard {
   readonly #secret: ClusterSecret | null
   readonly #self: () => PeerIdentity
-  readonly #members: () => ReadonlyMap<NodeId, NodeAddress>
 
-  /**
-   * `secret` null: peers have certificates, or no proof is required. `members`: the other members according to the log.
-   */
+  /** `secret` null: peers have certificates, or no proof is required. */
   constructor(options: {
     readonly secret: ClusterSecret | null
     readonly self: () => PeerIdentity
-    readonly members: () => ReadonlyMap<NodeId, NodeAddress>
   }) {
     this.#secret = options.secret
     this.#self = options.self
-    this.#members = options.members
   }
 
   /** Null if this node knows no secret. */
@@ -166,23 +160,13 @@ export class LinkGuard {
     const self = this.#self()
     // A node without a cluster may ask a member to admit it.
     if (self.clusterId !== null && other.clusterId === null && purpose === 'calls') return null
-    if (this.#isUpgrading() && this.#members().has(other.id)) return null
     return new RaftwayError('PEER_REFUSED', missingProof(self, other))
-  }
-
-  /** While one member runs a version without proofs, any member may lack one, so that an upgrade can be rolled back. */
-  #isUpgrading(): boolean {
-    return [...this.#members().values()].some((member) => levelOf(member) < FEATURES.trust)
   }
 }
 
 function missingProof(self: PeerIdentity, { name, auth, clusterId }: PeerIdentity): string {
-  if (self.clusterId !== null) {
-    return (
-      `${name} has not shown that it belongs to the cluster of ${self.name}: a new node joins with --join-token, ` +
-      'and once all members are upgraded none can go back to an older version alone'
-    )
-  }
+  if (self.clusterId !== null)
+    return `${name} has not shown that it belongs to the cluster of ${self.name}: a new node joins with --join-token`
   if (clusterId !== null) {
     return (
       `the cluster of ${name} was not founded with the founding token of ${self.name}: to join it, make a token there with ` +

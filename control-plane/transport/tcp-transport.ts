@@ -115,7 +115,6 @@ export class TcpTransport implements Transport {
     this.#guard = new LinkGuard({
       secret: options.secret ?? null,
       self: options.self,
-      members: () => this.#members,
     })
     this.#random = options.random ?? new Random(randomInt(2 ** 32))
     this.#listener = listener
@@ -204,8 +203,7 @@ export class TcpTransport implements Transport {
   learn(address: NodeAddress): void {
     const { id, name, api, peer, release } = address
     const member = this.#members.get(id)
-    // A node of an older version may connect while it starts, before it knows its addresses.
-    if (this.#end.signal.aborted || member === undefined || peer === '' || api === '') return
+    if (this.#end.signal.aborted || member === undefined || peer === '') return
     if (isSameAddress(member, address)) this.#learned.delete(id)
     else this.#learned.set(id, { id, name, api, peer, ...(release && { release }) })
     this.#updateLink(id)

@@ -59,12 +59,9 @@ export const CURES: Readonly<Record<ErrorCode, string>> = {
   FRAME_CORRUPT:
     'Nothing to do once: the link is opened anew. If it repeats, look at what stands between the nodes.',
   WATCHER_TOO_SLOW: 'Connect again with `from`; read faster.',
-  FEATURE_UNAVAILABLE:
-    'Upgrade the members in `behind`, then write again. A gateway that gets this serves on with the config that it has: upgrade it.',
+  FEATURE_UNAVAILABLE: 'Upgrade the members in `behind`, then write again.',
   VERSION_TOO_OLD:
     'A newer version wrote what this node cannot read. Nothing is lost: start the newer version on the same data.',
-  DATA_TOO_OLD:
-    'Nothing was changed. Start the version that wrote it, and save the definitions: `raftway export --all > config.yaml`. Start this version with an empty data directory, and run `raftway apply -f config.yaml`. Secrets are not part of an export: set them again.',
   CERTIFICATE_MISSING:
     '`detail` says what it lacks: start it with `--join-token`, a founding token for nodes that found a cluster together, a token of role node for one that joins.',
   STORAGE_CORRUPT:

@@ -4,7 +4,7 @@ import { QUARANTINE_REASON_CHARS_MAX } from '../../shared/limits/limits.ts'
 
 /**
  * Returns why this version cannot use a definition, or null. Loads the schemas and zod. So it is only imported for
- * texts from a node of another version or from an older file.
+ * texts from a node or a file of another version.
  */
 export function checkText(text: string): string | null {
   try {

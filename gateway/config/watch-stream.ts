@@ -1,7 +1,6 @@
 import type { Agent, ClientRequest, IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
-import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
 import { describeError } from '../../shared/errors.ts'
 import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
 import {
@@ -14,7 +13,6 @@ import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
 import { LINK_PROTOCOL } from '../../shared/protocols/link-protocol.ts'
 import {
   FLEET_SIZE_HEADER,
-  KNOWN_KINDS_HEADER,
   WATCH_FORMAT_HEADER,
   watchFormatIssue,
 } from '../../shared/protocols/watch-format.ts'
@@ -118,7 +116,7 @@ export class WatchStream {
     this.#request = controlRequest({
       ...this.#target,
       method: 'GET',
-      headers: { Accept: 'application/x-ndjson', [KNOWN_KINDS_HEADER]: KIND_NAMES.join(), ...more },
+      headers: { Accept: 'application/x-ndjson', ...more },
       silenceMs: WATCH_SILENCE_MS_MAX,
     })
     return this.#request.end()

@@ -85,7 +85,6 @@ export const declaration = declarePlugin({
     'TOO_MANY_ATTEMPTS',
   ],
   options: authenticationSchema,
-  needs: ({ agreeOn }) => (agreeOn === undefined ? undefined : 'trust'),
 })
 
 export type AuthenticationOptions = z.infer<typeof authenticationSchema>

@@ -12,7 +12,6 @@ const bufferSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'buffer',
-  since: 'trust',
   summary:
     'Gathers the body of a request first, so that the target gets Content-Length. Some targets read no body without it.',
   example: { bytesMax: 1_048_576 },

@@ -52,7 +52,6 @@ const cacheSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'cache',
-  since: 'trust',
   summary: 'Stores responses and answers from them, as their headers allow (RFC 9111).',
   example: { defaultSeconds: 60, staleIfErrorSeconds: 600 },
   errors,

@@ -32,7 +32,6 @@ const compressSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'compress',
-  since: 'trust',
   summary: 'Compresses responses with zstd, brotli or gzip, as each client accepts it.',
   example: { types: ['text/*', 'application/json'], bytesMin: 1_000 },
   codes: ['UPSTREAM_BAD_RESPONSE'],

@@ -34,7 +34,6 @@ const deprecationSchema = z
 
 export const declaration = declarePlugin({
   name: 'deprecation',
-  since: 'trust',
   summary: 'Tells clients that an Api or a route is deprecated, and when it ends.',
   example: {
     since: '2026-07-01T00:00:00Z',

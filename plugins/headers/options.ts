@@ -51,7 +51,6 @@ const headersSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'headers',
-  since: 'trust',
   summary: 'Sets, adds and removes headers of requests and responses.',
   example: {
     request: {

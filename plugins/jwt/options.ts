@@ -11,7 +11,6 @@ import {
 import {
   audiencesSchema,
   claimUse,
-  needsOfScopes,
   issuersSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
@@ -155,11 +154,6 @@ export const declaration = declarePlugin({
     'TOKEN_MISSING',
   ],
   options: jwtSchema,
-  needs: (options) =>
-    options.expiresWithinSeconds !== undefined ||
-    options.keys.some((key) => (key.audiences ?? key.claims ?? key.consumer) !== undefined)
-      ? 'trust'
-      : needsOfScopes(options),
 })
 
 export type JwtOptions = z.infer<typeof jwtSchema>

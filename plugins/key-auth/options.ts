@@ -70,8 +70,6 @@ export const declaration = declarePlugin({
     'IDENTITY_UNAVAILABLE',
   ],
   options: keyAuthSchema,
-  needs: ({ header, adopt }) =>
-    Array.isArray(header) || adopt !== undefined ? 'trust' : undefined,
 })
 
 export type KeyAuthOptions = z.infer<typeof keyAuthSchema>

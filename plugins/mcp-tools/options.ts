@@ -49,7 +49,6 @@ const mcpToolsSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'mcp-tools',
-  since: 'trust',
   summary:
     'Says who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream.',
   example: {

@@ -124,7 +124,6 @@ const modelSchema = z
 
 export const declaration = declarePlugin({
   name: 'model',
-  since: 'trust',
   summary:
     'Serves model APIs in the formats of OpenAI and Anthropic: counts tokens, adds the provider’s key, and fails over.',
   example: {

@@ -25,7 +25,6 @@ const oauthResourceSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'oauth-resource',
-  since: 'trust',
   summary:
     'Tells clients without a token where to log in (RFC 9728), as MCP clients need it. `jwt` or `oauth2-introspection` checks the tokens. ' +
     'The Api needs a route for /.well-known/oauth-protected-resource.',

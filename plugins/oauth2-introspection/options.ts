@@ -3,7 +3,6 @@ import { CLIENT_ID_CHARS_MAX } from '../../shared/limits/limits.ts'
 import {
   audiencesSchema,
   claimUse,
-  needsOfScopes,
   issuersSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
@@ -70,7 +69,6 @@ export const declaration = declarePlugin({
     'TOKEN_MISSING',
   ],
   options: oauth2IntrospectionSchema,
-  needs: needsOfScopes,
 })
 
 export type Oauth2IntrospectionOptions = z.infer<typeof oauth2IntrospectionSchema>

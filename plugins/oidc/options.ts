@@ -9,7 +9,6 @@ import {
 } from '../../shared/limits/limits.ts'
 import {
   claimUse,
-  needsOfScopes,
   remoteTimeoutSchema,
   remoteUrlSchema,
   secretNameSchema,
@@ -95,7 +94,6 @@ export const declaration = declarePlugin({
     'SCOPE_INSUFFICIENT',
   ],
   options: oidcSchema,
-  needs: needsOfScopes,
 })
 
 export type OidcOptions = z.infer<typeof oidcSchema>

@@ -18,10 +18,7 @@ export type Session = {
   readonly refreshToken: string | null
 }
 
-/**
- * Identifies a session from login to end, even after refreshes. `context` is that of its cookies. Uses only fields that
- * sessions have had since the first release.
- */
+/** Identifies a session from login to end, even after refreshes. `context` is that of its cookies. */
 export function sessionKey(
   { claims, endsAtMs }: Session,
   context: string,

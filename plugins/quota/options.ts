@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { namesModelFields } from '../../shared/callers/model-counts.ts'
 import { quotasSchema } from '../../shared/definitions/consumers/quota.ts'
 import { QUOTA_COST_MAX } from '../../shared/limits/limits.ts'
 import { declarePlugin } from '../declare.ts'
@@ -41,7 +40,6 @@ export const declaration = declarePlugin({
   example: { quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }] },
   codes: ['OVER_QUOTA'],
   options: quotaOptionsSchema,
-  needs: ({ quotas }) => (namesModelFields(quotas) ? 'trust' : undefined),
 })
 
 export type QuotaOptions = z.infer<typeof quotaOptionsSchema>

@@ -1,5 +1,4 @@
 import { z } from 'zod'
-import { namesModelFields } from '../../shared/callers/model-counts.ts'
 import { rateLimitsSchema } from '../../shared/definitions/consumers/rate-limit.ts'
 import { declarePlugin } from '../declare.ts'
 
@@ -27,7 +26,6 @@ export const declaration = declarePlugin({
   example: { limits: [{ name: 'per-minute', limit: 600, windowMs: 60_000 }] },
   codes: ['OVER_RATE_LIMIT'],
   options: rateLimitPluginSchema,
-  needs: ({ limits }) => (namesModelFields(limits) ? 'trust' : undefined),
 })
 
 export type RateLimitOptions = z.infer<typeof rateLimitPluginSchema>

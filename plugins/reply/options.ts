@@ -88,7 +88,6 @@ const replySchema = z
 
 export const declaration = declarePlugin({
   name: 'reply',
-  since: 'trust',
   summary:
     'Responds in place of the target, after all checks: with a fixed response, a redirect or a mock.',
   example: {

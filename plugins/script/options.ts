@@ -22,7 +22,6 @@ const scriptSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'script',
-  since: 'trust',
   summary: 'Runs JavaScript of yours on requests and responses.',
   example: {
     source: [

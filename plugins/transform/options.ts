@@ -38,7 +38,6 @@ const transformSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'transform',
-  since: 'trust',
   summary: 'Writes bodies anew by a template: from JSON, XML or forms to any of them.',
   example: {
     response: {

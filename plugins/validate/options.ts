@@ -35,7 +35,6 @@ const validateSchema = z
 
 export const declaration = declarePlugin({
   name: 'validate',
-  since: 'trust',
   summary: 'Refuses requests that are not as an OpenAPI document or a JSON Schema describes them.',
   example: {
     body: {

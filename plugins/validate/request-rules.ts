@@ -136,7 +136,7 @@ function checkOfHeaders(schema: SchemaNode): ParameterCheck {
 
 function* rulesOfText(text: string): Generator<undefined, FindRules> {
   const read = yield* readOpenApi(text)
-  // Nodes have checked it. An older one may have let more pass.
+  // Nodes have checked it, but a node of another version may accept more.
   if (!read.ok) return () => read.issues[0] ?? { path: '', message: 'cannot be checked' }
   const { openApi } = read
   const rules = new RulesOfDocument(openApi)

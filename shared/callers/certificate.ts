@@ -25,7 +25,7 @@ export type CertificateIdentity = {
   readonly nodeId: number | null
   /** Null in a node's first certificate, which is made before the cluster exists. */
   readonly clusterId: string | null
-  /** Null if a node issued the certificate for itself, or an older version issued it. */
+  /** Null if a node issued the certificate for itself. */
   readonly token: TokenMark | null
   /** Hexadecimal, lower case. */
   readonly serial: string

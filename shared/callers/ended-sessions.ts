@@ -11,7 +11,7 @@ export type EndedSession = {
 
 /**
  * Encodes an ended session as the count of a shared limit that admits nothing. Real limits never look so, because a
- * limit of 0 has nothing to count. This way nodes of earlier releases pass it on too.
+ * limit of 0 has nothing to count. This way it needs no protocol of its own.
  */
 function countedOf({ a, b, untilMs }: EndedSession, nowMs: number): Counted {
   const leftMs = Math.max(1, Math.min(LIMIT_WINDOW_MS_MAX, Math.ceil(untilMs - nowMs)))

@@ -13,11 +13,6 @@ export function isForModels(spec: Counting): boolean {
   return countsTokens(spec) || spec.models !== undefined || [spec.by].flat().includes('model')
 }
 
-/** Whether one of these limits or quotas has a field that the first release lacked. */
-export function namesModelFields(specs: readonly Counting[] = []): boolean {
-  return specs.some((spec) => spec.count !== undefined || isForModels(spec))
-}
-
 /** Whether a limit or quota for models applies to a call. `call` is null on routes without the plugin `model`. */
 export function isForCall(
   { models }: Counted,

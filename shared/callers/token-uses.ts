@@ -27,9 +27,7 @@ export function tokenResponse(spec: TokenSpec, use: TokenUse): TokenResponse {
     ({ name, key }) => name === use.name && (isGateway || key === use.key),
   )
   if (isKnown) return 'known'
-  // Earlier versions listed a gateway once for each of its keys.
-  const used = isGateway ? new Set(enrolled.map(({ name }) => name)).size : enrolled.length
-  return used < usesMax ? 'free' : 'used-up'
+  return enrolled.length < usesMax ? 'free' : 'used-up'
 }
 
 /** Whether the `names` of a token allow this name. */
@@ -38,11 +36,10 @@ export function isNamed({ names }: TokenSpec, name: string): boolean {
 }
 
 /** How many nodes or gateways a token admits. Null for any number. */
-function usesMaxOf({ role, names, maxUses, enrolled }: TokenSpec): number | null {
+function usesMaxOf({ role, names, maxUses }: TokenSpec): number | null {
   if (maxUses !== undefined) return maxUses
   if (role === 'node') return 1
-  // This version writes the list into every gateway Token. A Token without it is older, and admits any number.
-  return names === undefined && enrolled !== undefined ? 1 : null
+  return role === 'gateway' && names === undefined ? 1 : null
 }
 
 /** Describes in words whom a token admits: `gw1`, `edge-*`, `the next gateway that comes`. */

@@ -56,7 +56,6 @@ export const KINDS = {
     summary: 'A named group of targets that Apis send requests to.',
   },
   Defaults: {
-    since: 'trust',
     plural: 'defaults',
     summary: 'Plugins and errors that every Api has unless it says otherwise.',
     onlyName: 'default',
@@ -97,7 +96,6 @@ export const KINDS = {
     summary: 'Who is told what happens: refused callers, targets and nodes that go down, changes.',
   },
   Sink: {
-    since: 'trust',
     plural: 'sinks',
     summary: 'Where gateways send a record of each request: a database, a log system, a bucket.',
   },
@@ -113,7 +111,6 @@ export const KINDS = {
     isAccess: true,
   },
   Purge: {
-    since: 'trust',
     plural: 'purges',
     summary: 'What gateways have to drop from their HTTP caches; written by `raftway cache purge`.',
     writtenBy: 'POST /v1/cache/purge',

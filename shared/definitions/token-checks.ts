@@ -149,8 +149,3 @@ const placesSchema = z.strictObject(tokenPlaces)
 
 export type ClaimUseOptions = z.infer<typeof claimUseSchema>
 export type TokenPlaceOptions = z.infer<typeof placesSchema>
-
-/** `scopes.default` is newer than the plugins that have it. */
-export function needsOfScopes({ scopes }: Pick<ClaimUseOptions, 'scopes'>): 'trust' | undefined {
-  return (scopes?.default ?? scopes?.others) === undefined ? undefined : 'trust'
-}

@@ -1,8 +1,8 @@
 // A link is a gateway's watch that carries lines in both directions. No schemas here, so that gateways can load this
 // file.
 //
-// The gateway asks for it with `Upgrade` on `GET /v1/watch` (RFC 9110 7.8). An older node or a proxy ignores that and
-// sends a plain watch. The gateway then posts its reports, as it also does with those that are too long for a line.
+// The gateway asks for it with `Upgrade` on `GET /v1/watch` (RFC 9110 7.8). A proxy may drop that header, and the node
+// then sends a plain watch. The gateway posts its reports, as it also does with those that are too long for a line.
 import type { CountsResponse } from './count-protocol.ts'
 import type { Counted } from './count-sum.ts'
 import type { UsageReport } from './usage-protocol.ts'

@@ -22,7 +22,7 @@ export type CounterName = {
   readonly key: readonly string[]
 }
 
-/** A watch line that asks the gateway for counter readings. Older gateways ignore it. */
+/** A watch line that asks the gateway for counter readings. */
 export type ReadingRequest = {
   readonly type: 'read-counters'
   /** The response repeats this id. */

@@ -11,9 +11,6 @@ export const GATEWAY_ROOM_HEADER = 'raftway-gateway-room'
 /** Response header of a gateway's watch and of its reports: the number of connected gateways in the cluster. */
 export const FLEET_SIZE_HEADER = 'raftway-fleet-size'
 
-/** Request header of a gateway's watch: the kinds of definitions that it knows, separated by commas. */
-export const KNOWN_KINDS_HEADER = 'raftway-known-kinds'
-
 /** The format that this program writes and reads. An incompatible one gets the next number. */
 export const WATCH_FORMAT = 1
 

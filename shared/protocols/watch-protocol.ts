@@ -48,10 +48,10 @@ export const gatewayReportSchema = z.strictObject({
   workers: z.int().min(0).max(1024).optional(),
   routes: z.int().min(0).optional(),
   source: z.enum(['control-plane', 'last-good-file', 'definitions']).optional(),
-  /** `serving`, or `stopped` in a gateway's last report. Older gateways omit it. */
+  /** `serving`, or `stopped` in a gateway's last report. */
   status: z.string().max(256).optional(),
   labels: z.record(z.string().max(64), z.string().max(64)).optional(),
-  /** Host and port for requests. `0.0.0.0` or `[::]`: any address of the machine. Older nodes refuse the field. */
+  /** Host and port for requests. `0.0.0.0` or `[::]`: any address of the machine. */
   http: z.string().max(300).optional(),
   /** Targets that get no requests because they failed. `upstream`: `Upstream/pets`, or `Api/petstore` for its own. */
   failing: z

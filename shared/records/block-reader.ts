@@ -125,7 +125,7 @@ function textReader(absent: string | null): FieldReader['read'] {
   }
 }
 
-/** For fields that an older gateway does not send. */
+/** Fills the column of a field that the block does not contain. */
 function fill(name: string, column: Column, rows: number): void {
   const kind = KINDS.get(name)
   const value = kind?.endsWith('?') === true ? null : kind === 'text' ? '' : 0

@@ -9,8 +9,8 @@ import { RECORD_FIELDS, type FieldKind, type RecordField } from './access-record
 //   └──────┴───────┴──────────────────────┴──────────────────────────────┘
 //                  ╰── bytes ────────────────────────────────────────────╯
 //
-// A block names its fields. So a node can read the blocks of older and newer gateways: it skips the fields that it does
-// not know. A text that repeats is stored once a block.
+// A block names its fields. So a node can read the blocks of newer gateways: it skips the fields that it does not
+// know. A text that repeats is stored once a block.
 
 export const BLOCK_HEAD_BYTES = 8
 

@@ -6,7 +6,7 @@
 //   BENCH_SCHEMES=https       default http,https
 //   BENCH_SECONDS=600         length of the scene `changes`; default 30
 //   BENCH_ROUTES=1000         Apis with one route each; default 10000
-//   BENCH_LINK=off            gateways post their reports, as older ones and those behind a proxy do
+//   BENCH_LINK=off            gateways post their reports, as those behind a proxy do
 //   BENCH_BEFORE=DIR          also runs the nodes of the checkout in DIR
 //
 // Without links, 5,000 gateways need up to 20,000 open files: `ulimit -n`.

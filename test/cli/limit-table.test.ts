@@ -39,13 +39,10 @@ test('unknown counts are omitted, with the reason', () => {
       { usage: null, by: ['ip', { header: 'x-tenant' }] },
       { usage: null, limit: undefined, unlimited: true },
       { usage: [] },
-      // The response of an older node.
-      {},
     ),
   ).toEqual([
     'minute 60 1m by ip, header x-tenant plan gold',
     'minute unlimited 1m plan gold',
-    'minute 60 1m plan gold',
     'minute 60 1m plan gold',
   ])
   const limits = [limitResponse.parse({ ...MINUTE, usage: [] })]

@@ -143,17 +143,6 @@ test('labels and hosts of a token are validated before it is created', async () 
   }
 })
 
-test('a revocation warns about gateways whose token is unknown because they joined before an upgrade', async () => {
-  await made('--name former')
-  const watch = await TestWatch.open(node.url, '?gateway=gw-old')
-  const { out, said } = await node.run('token revoke former')
-  expect(out).toBe('token former revoked\n')
-  expect(said).toContain('with which token gw-old came')
-  expect(said).toContain('gateway: gw-old')
-  watch.close()
-  expect((await node.run('token revoke bootstrap --dry-run')).said).not.toContain('gw-old')
-})
-
 test('the last admin token cannot be revoked', async () => {
   const { out } = await node.run('token create --role admin --name only')
   const env = { RAFTWAY_TOKEN: out.trim() }

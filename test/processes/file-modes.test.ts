@@ -51,7 +51,7 @@ async function file(name: string, text: string): Promise<string> {
 beforeAll(async () => {
   fleet = await Fleet.open()
   const dataDir = join(fleet.dir, 'n1')
-  // As left by an earlier version.
+  // A directory that was created with wider permissions.
   await mkdir(join(dataDir, 'definitions/api'), { recursive: true })
   await writeFile(join(dataDir, 'definitions/api/old.json'), '{}')
   for (const dir of ['', 'definitions', 'definitions/api']) await chmod(join(dataDir, dir), 0o755)

@@ -11,7 +11,6 @@ import { Authenticator, OPEN_ACCESS } from '../../control-plane/api/authenticato
 import { problemOf } from '../../control-plane/api/problem.ts'
 import { readPoint, watchStart } from '../../control-plane/api/definitions/reads.ts'
 import { manyWritten } from '../../control-plane/api/definitions/transactions.ts'
-import { countReport } from '../../control-plane/api/gateways/usage.ts'
 import { WatchHub } from '../../control-plane/api/watch/watch-hub.ts'
 import type { WatcherNeeds, WatchSink } from '../../control-plane/api/watch/watcher.ts'
 import { nextTurn } from '../../control-plane/clock.ts'
@@ -113,7 +112,6 @@ export class NodeApi {
     this.hub.assertRoom()
     this.hub.open(sink, start, {
       view: 'sealed',
-      ignoresDefaults: false,
       of: needs,
       largeForm: 'plain',
     })
@@ -179,7 +177,10 @@ export class NodeApi {
       isForwarded: FORWARDED_HEADER in headers,
       caller,
       isRepeatable: false,
-      local: () => countReport(this.#plane, JSON.parse(body.toString())),
+      local: async () => {
+        const counted = await this.#plane.usage.count(JSON.parse(body.toString()))
+        return { status: 200, revision: this.#plane.state.revision, body: counted }
+      },
     })
   }
 

@@ -89,7 +89,7 @@ const SWIFT: Pace = { workMs: 0, turnMsMax: 0.05 }
 /** Busy machines: messages of the old and the new leader arrive in one turn of the event loop. */
 const BUSY: Pace = { workMs: 0, turnMsMax: 4 }
 
-/** A version with the lowest feature level. */
+/** The release that machines run until they are upgraded. */
 const OLD_RELEASE: Release = { version: '0.0.1', featureLevel: LEAST_LEVEL }
 
 const BASE: Profile = {

@@ -19,14 +19,12 @@ import { onlyText, ruleResponse, sourceResponse, sourceText } from '../../consum
 import { renderTable } from '../../render/table.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
-import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { entitledOf, type Source } from '../../../shared/callers/entitlements.ts'
 
 /** Quotas and limits of a Consumer, and their usage. */
 const usageResponse = z.looseObject({
-  /** Older nodes omit it. */
-  limits: z.array(limitResponse).optional(),
-  silent: z.array(silentResponse).optional(),
+  limits: z.array(limitResponse),
+  silent: z.array(silentResponse),
   quotas: z.array(
     z.looseObject({
       name: z.string(),
@@ -72,7 +70,7 @@ export const USAGE_COMMANDS = [
       })
       const enabled = found.enabled ?? true
       const expiresAt = found.expiresAt ?? null
-      const { limits = entitled.limits, silent = [], quotas } = used
+      const { limits, silent, quotas } = used
       if (args.output === 'json') {
         const told = { ...entitled, limits, silent, quotas }
         printJson(terminal, { consumer: args.consumer, enabled, expiresAt, ...told })
@@ -81,7 +79,6 @@ export const USAGE_COMMANDS = [
         terminal.out(`${args.consumer}${state}, expires ${expiresAt ?? 'never'}\n`)
         terminal.out(plansText(entitled))
         terminal.out(`\n${limitTable(limits)}${silenceText(limits, silent)}`)
-        if (used.limits === undefined) terminal.out(OLDER_NODE)
         terminal.out(accessText(entitled))
         terminal.out(`\n${quotasText(quotas)}`)
       }
@@ -89,8 +86,6 @@ export const USAGE_COMMANDS = [
     },
   }),
 ]
-
-const OLDER_NODE = 'what is left of limits this node does not tell: it runs an older release\n'
 
 function quotasText(quotas: Used['quotas']): string {
   if (quotas.length === 0) return 'no quota of its own or of a plan; routes may have some\n'
@@ -173,14 +168,13 @@ export type Told = {
     readonly isMissing: boolean
   }[]
   readonly roles: readonly Sourced<{ readonly role: string }>[]
-  readonly limits: readonly Sourced<RateLimitSpec>[]
   /** Null: every Api is allowed. */
   readonly access: readonly Sourced<AccessRule>[] | null
 }
 
 /** Merges entitlements as gateways do, and names their sources. */
 export function tellEntitled(spec: ConsumerSpec, known: ReadonlyMap<string, PlanSpec>): Told {
-  const { plans, roles, limits, access } = entitledOf(spec, known)
+  const { plans, roles, access } = entitledOf(spec, known)
   return {
     plans: plans.map(({ name, plan }) => ({
       name,
@@ -188,7 +182,6 @@ export function tellEntitled(spec: ConsumerSpec, known: ReadonlyMap<string, Plan
       isMissing: plan === null,
     })),
     roles: roles.map(({ role, from }) => ({ role, from: textOf(from) })),
-    limits: limits.map(({ limit, from }) => ({ ...limit, from: textOf(from) })),
     access: access?.map(({ rule, from }) => ({ ...rule, from: textOf(from) })) ?? null,
   }
 }

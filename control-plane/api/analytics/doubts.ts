@@ -68,7 +68,7 @@ export class Doubts {
       const call = { method: 'POST', target, caller, timeoutMs: CLAIM_MS_MAX } as const
       return claimSchema.parse(await nodes.json(node, call)).has
     } catch (error) {
-      return isRaftwayError(error, 'ANALYTICS_OFF', 'UNKNOWN_CALL') ? false : null
+      return isRaftwayError(error, 'ANALYTICS_OFF') ? false : null
     }
   }
 

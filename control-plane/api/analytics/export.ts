@@ -113,7 +113,7 @@ async function fetchParts(
       parts.push(path)
     } catch (error) {
       await rm(path, { force: true })
-      if (isRaftwayError(error, 'ANALYTICS_OFF', 'UNKNOWN_CALL')) return
+      if (isRaftwayError(error, 'ANALYTICS_OFF')) return
       api.logger.info(
         { node: node.name, reason: describeError(error) },
         'a node is missing in an export',

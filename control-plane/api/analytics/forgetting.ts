@@ -1,4 +1,4 @@
-import { describeError, isRaftwayError } from '../../../shared/errors.ts'
+import { describeError } from '../../../shared/errors.ts'
 import { KeptList } from '../../../shared/process/kept-list.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { localCaller } from '../../access/caller.ts'
@@ -80,7 +80,6 @@ export class Forgetting {
         await nodes.json(node, { method: 'DELETE', target, caller, timeoutMs: NODE_MS_MAX })
         return []
       } catch (error) {
-        if (isRaftwayError(error, 'UNKNOWN_CALL')) return []
         const fields = { node: node.name, reason: describeError(error) }
         logger.info(fields, 'a node deletes records of a consumer later')
         return [pending]

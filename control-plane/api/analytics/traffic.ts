@@ -81,8 +81,7 @@ export class Traffic {
       try {
         return (await nodes.json(node, call)) as T // The same code has written it.
       } catch (error) {
-        // An older node does not know the call, and keeps no records either.
-        if (isRaftwayError(error, 'ANALYTICS_OFF', 'UNKNOWN_CALL')) return null
+        if (isRaftwayError(error, 'ANALYTICS_OFF')) return null
         this.#logger.info(
           { node: node.name, reason: describeError(error) },
           'a node is missing in a query',

@@ -54,9 +54,8 @@ export async function enrolBearer(
     local: () => enrolHere(plane, caller, gateway),
   })
   await plane.waitForRevision(revision, bounds.catchUpMs)
-  // This node knows now which gateway was first. An older leader does not know this call, and does not bind tokens to
-  // names.
-  if (status < 300 || status === 403 || status === 404) return
+  // This node knows now which gateway was first.
+  if (status < 300 || status === 403) return
   const detail = `The leader could not record the first use of a token by ${gateway}: it answered ${status}.`
   throw new RaftwayError('NO_LEADER', detail)
 }

@@ -10,7 +10,7 @@ const UNCHANGED_MS = 1_000
 
 /** The gateways that a node tells the others about, and where it puts what they tell. */
 export type GossipSource = {
-  readonly plane: Pick<ControlPlane, 'gateways' | 'self' | 'status'>
+  readonly plane: Pick<ControlPlane, 'gateways'>
   /** Number of gateways of this node. */
   size(): number
   list(): readonly GatewayStatus[]
@@ -21,22 +21,14 @@ export type GossipSource = {
   onNews(node: string, news: GatewayNews): boolean
 }
 
-/** What this node knows of the notes of another. */
-type Peer = {
-  /** The number of its last news. */
-  readonly sequence: number
-  /** Whether its last note was news. A node that knows news sends some before each list. */
-  wasNews: boolean
-}
-
 /**
  * Tells other nodes about the gateways of this one. It sends what has changed at once, and the whole list rarely: every
- * few seconds, and when a node has missed news. Older nodes know only lists, so they get one for each change.
+ * few seconds, and when a node has missed news.
  */
 export class GatewayGossip {
   readonly #source: GossipSource
-  /** The nodes that read news. */
-  readonly #peers = new Map<string, Peer>()
+  /** The sequence number of each node's last news. */
+  readonly #heard = new Map<string, number>()
   readonly #changed = new Set<string>()
   readonly #progressed = new Map<string, Progress>()
   readonly #stops: (() => void)[]
@@ -53,7 +45,7 @@ export class GatewayGossip {
     const timer = setInterval(() => this.#progressed.size > 0 && this.#sendSoon(), UNCHANGED_MS)
     this.#stops = [
       () => clearInterval(timer),
-      gateways.onGateways((node, list) => this.#onList(node, list)),
+      gateways.onGateways((node, list) => source.onList(node, list)),
       gateways.onNews((node, news) => this.#onNews(node, news)),
     ]
   }
@@ -87,17 +79,9 @@ export class GatewayGossip {
     if (this.#timer !== null) clearTimeout(this.#timer)
   }
 
-  #onList(node: string, list: readonly GatewayStatus[]): void {
-    const peer = this.#peers.get(node)
-    // The node may have returned to an older release.
-    if (peer?.wasNews === true) peer.wasNews = false
-    else this.#peers.delete(node)
-    this.#source.onList(node, list)
-  }
-
   #onNews(node: string, news: GatewayNews): void {
-    const isNext = this.#peers.get(node)?.sequence === news.sequence - 1
-    this.#peers.set(node, { sequence: news.sequence, wasNews: true })
+    const isNext = this.#heard.get(node) === news.sequence - 1
+    this.#heard.set(node, news.sequence)
     const isUnderstood = this.#source.onNews(node, news)
     this.#wantsLists ||= !isNext || !isUnderstood
     this.#isListDue ||= news.wantsLists
@@ -121,16 +105,10 @@ export class GatewayGossip {
   }
 
   #send(): void {
-    if (!this.#isListDue && !this.#hasOlderNodes()) return this.#sendNews()
+    if (!this.#isListDue) return this.#sendNews()
     const leftMs = this.#leftMs(this.#listAtMs, LIST_MS_EACH)
     if (leftMs === 0) this.sendList()
     else this.#sendIn(leftMs)
-  }
-
-  #hasOlderNodes(): boolean {
-    const { plane } = this.#source
-    const isOlder = (name: string): boolean => name !== plane.self.name && !this.#peers.has(name)
-    return plane.status().members.some(({ name, healthy }) => healthy && isOlder(name))
   }
 
   #sendNews(): void {

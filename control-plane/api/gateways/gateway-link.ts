@@ -10,7 +10,6 @@ import {
   gatewayReportSchema,
   type GatewayReport,
 } from '../../../shared/protocols/watch-protocol.ts'
-import type { Caller } from '../../access/caller.ts'
 import type { ApiContext } from '../context.ts'
 import { logFailure, problemOf } from '../problem.ts'
 import type { ResponseContent } from '../response.ts'
@@ -30,7 +29,6 @@ const QUEUED_BYTES_MAX = 256 * 1024
 /** An admitted gateway, and its watch on an upgraded connection. */
 export type LinkedGateway = {
   readonly name: string
-  readonly caller: Caller
   readonly socket: Socket
   readonly watcher: Pick<Watcher, 'end' | 'mark'>
 }
@@ -122,7 +120,7 @@ export class GatewayLink {
 
   #call(link: unknown, body: unknown): Outcome | Promise<Outcome> {
     const { gateways, balance, usage } = this.#api
-    const { name, caller, socket } = this.#gateway
+    const { name, socket } = this.#gateway
     if (link === 'report') {
       this.#report = reachable(parseReport(gatewayReportSchema, body), socket.remoteAddress)
       gateways.report(name, this.#report)
@@ -131,7 +129,7 @@ export class GatewayLink {
     if (link !== 'usage') throw new RaftwayError('UNKNOWN_CALL', 'A link has no such call.')
     if (this.#calls > LINK_CALLS_MAX)
       throw new RaftwayError('OVERLOADED', `${LINK_CALLS_MAX} calls wait already (LINK_CALLS_MAX).`)
-    return usage.count({ gateway: name, caller, report: parseReport(usageReportSchema, body) })
+    return usage.count(parseReport(usageReportSchema, body))
   }
 
   async #respond(id: number, call: () => Outcome | Promise<Outcome>): Promise<void> {

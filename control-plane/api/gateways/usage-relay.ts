@@ -11,10 +11,10 @@ import {
   type UsageReport,
   type UsageResponse,
 } from '../../../shared/protocols/usage-protocol.ts'
-import { localCaller, type Caller } from '../../access/caller.ts'
+import { localCaller } from '../../access/caller.ts'
 import type { Clock } from '../../clock.ts'
 import type { ControlPlane } from '../../ports.ts'
-import type { Forwarder, LeaderCall } from '../cluster/forward.ts'
+import type { Forwarder } from '../cluster/forward.ts'
 import type { ResponseContent } from '../response.ts'
 
 /** The call with which a node passes the reports of many gateways to the leader. */
@@ -29,14 +29,10 @@ export const usageBatchSchema = z.strictObject({
 const PAUSE_MS_EACH = 10
 const PAUSE_MS_MAX = 50
 
-/** A valid report of an admitted gateway. */
-export type GatewayUsage = {
-  readonly gateway: string
-  readonly caller: Caller
+type Waiting = {
   readonly report: UsageReport
+  readonly response: PromiseWithResolvers<ResponseContent>
 }
-
-type Waiting = GatewayUsage & { readonly response: PromiseWithResolvers<ResponseContent> }
 
 /** Reports that wait for the next batch, oldest first. `endPause` is null if they need not wait. */
 type Queue = {
@@ -71,8 +67,7 @@ export class UsageRelay {
   }
 
   /** Resolves with the leader's response. Rejects with OVERLOADED, and like `Forwarder.carryOut`. */
-  count(usage: GatewayUsage): Promise<ResponseContent> {
-    const { gateway, caller, report } = usage
+  count(report: UsageReport): Promise<ResponseContent> {
     if (this.#waitingCounts + sizeOf(report) > USAGE_COUNTS_WAITING_MAX) {
       const detail = 'Too many usage reports wait for the leader (USAGE_COUNTS_WAITING_MAX).'
       return Promise.reject(new RaftwayError('OVERLOADED', detail))
@@ -80,7 +75,7 @@ export class UsageRelay {
     this.#waitingCounts += sizeOf(report)
     const queue = report.counts.some(({ used }) => used > 0) ? this.#using : this.#asking
     const response = Promise.withResolvers<ResponseContent>()
-    queue.waiting.push({ gateway, caller, report, response })
+    queue.waiting.push({ report, response })
     if (queue.endPause === null) this.#next(queue)
     return response.promise
   }
@@ -106,15 +101,11 @@ export class UsageRelay {
   async #pass(batch: readonly Waiting[]): Promise<void> {
     const reports = batch.map(({ report }) => report)
     try {
-      const { plane } = this.#options
-      const call = { target: USAGE_BATCH_PATH, caller: localCaller(''), body: { reports } }
-      const answer = await this.#onLeader(call, () => countBatch(plane, reports))
+      const answer = await this.#countOnLeader(reports)
       const responses = answer.status === 200 ? responsesOf(answer) : []
       for (const [at, each] of batch.entries()) {
         const body = responses[at]
-        if (body !== undefined) each.response.resolve({ ...answer, body })
-        // An older leader does not know the call.
-        else each.response.resolve(answer.status === 404 ? this.#passAlone(each) : answer)
+        each.response.resolve(body === undefined ? answer : { ...answer, body })
       }
     } catch (error) {
       for (const { response } of batch) response.reject(error)
@@ -122,28 +113,18 @@ export class UsageRelay {
     for (const report of reports) this.#waitingCounts -= sizeOf(report)
   }
 
-  #passAlone({ gateway, caller, report }: GatewayUsage): Promise<ResponseContent> {
-    const { plane } = this.#options
-    const call = { target: `/v1/gateways/${gateway}/usage`, caller, body: report }
-    return this.#onLeader(call, async () => {
-      const body = await plane.usage.count(report)
-      return { status: 200, revision: plane.state.revision, body }
-    })
-  }
-
-  #onLeader(
-    call: Pick<LeaderCall, 'target' | 'caller'> & { readonly body: object },
-    local: LeaderCall['local'],
-  ): Promise<ResponseContent> {
-    return this.#options.forwarder.carryOut({
-      ...call,
+  #countOnLeader(reports: readonly UsageReport[]): Promise<ResponseContent> {
+    const { forwarder, plane } = this.#options
+    return forwarder.carryOut({
+      target: USAGE_BATCH_PATH,
+      caller: localCaller(''),
       method: 'POST',
       headers: { 'content-type': 'application/json' },
-      body: Buffer.from(JSON.stringify(call.body)),
+      body: Buffer.from(JSON.stringify({ reports })),
       isForwarded: false,
       // Repeatable calls share a connection with writes, which must not wait for usage. Gateways repeat by themselves.
       isRepeatable: false,
-      local,
+      local: () => countBatch(plane, reports),
     })
   }
 }

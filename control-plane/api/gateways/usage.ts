@@ -7,13 +7,12 @@ import { LIMIT_MAX } from '../../../shared/limits/limits.ts'
 import { holderOf, readCounted, sharedName } from '../../../shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
 import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
-import type { ControlPlane, QuotaUsage } from '../../ports.ts'
-import { sendResponse, type ResponseContent } from '../response.ts'
+import type { QuotaUsage } from '../../ports.ts'
+import { sendResponse } from '../response.ts'
 import { limitUsage } from './limit-usage.ts'
 import { pathName, type Call, type FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Envelope } from '../definitions/envelope.ts'
-import { isForwarded } from '../cluster/forward.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
 import { parseReport, readReport, reporting } from './gateway-report.ts'
 import { countBatch, USAGE_BATCH_PATH, usageBatchSchema } from './usage-relay.ts'
@@ -48,14 +47,8 @@ async function takeUsage(
   request: ApiRequest,
   response: ApiResponse,
 ): Promise<void> {
-  // Older nodes forward each report by itself.
-  if (isForwarded(request)) {
-    sendResponse(response, await runOnLeader(api, request, (body) => countReport(api.plane, body)))
-    return
-  }
-  const { gateway, report } = await readReport(api, request, usageReportSchema)
-  const { caller } = api.authenticator.admitted(request)
-  sendResponse(response, await api.usage.count({ gateway, caller, report }))
+  const { report } = await readReport(api, request, usageReportSchema)
+  sendResponse(response, await api.usage.count(report))
 }
 
 async function takeBatch(
@@ -67,15 +60,6 @@ async function takeBatch(
   const count = (body: unknown) =>
     countBatch(api.plane, parseReport(usageBatchSchema, body).reports)
   sendResponse(response, await runOnLeader(api, request, count))
-}
-
-/** Counts the report of a gateway, on the leader. Throws INVALID_REQUEST and the errors of `UsagePort.count`. */
-export async function countReport(
-  plane: Pick<ControlPlane, 'state' | 'usage'>,
-  body: unknown,
-): Promise<ResponseContent> {
-  const counted = await plane.usage.count(parseReport(usageReportSchema, body))
-  return { status: 200, revision: plane.state.revision, body: counted }
 }
 
 async function showUsage(api: ApiContext, request: Request, response: Response): Promise<void> {

@@ -6,11 +6,7 @@ import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Need } from '../../access/rights.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
-import {
-  FLEET_SIZE_HEADER,
-  KNOWN_KINDS_HEADER,
-  WATCH_FORMAT,
-} from '../../../shared/protocols/watch-format.ts'
+import { FLEET_SIZE_HEADER, WATCH_FORMAT } from '../../../shared/protocols/watch-format.ts'
 import type { Call, FastEntry, RequestLine } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../gateways/exchange.ts'
@@ -19,7 +15,7 @@ import { checkGatewayName } from '../gateways/gateway-report.ts'
 import { parametersOf, Query } from '../bodies/query.ts'
 import { seesHashes } from '../definitions/shown.ts'
 import type { PieceForm, WatchView } from './snapshot-text.ts'
-import { TOO_OLD_FOR_DEFAULTS, type WatchSink, type WatchStart } from './watcher.ts'
+import { type WatchSink, type WatchStart } from './watcher.ts'
 import { catchUpForGateway, watchStart } from '../definitions/reads.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */
@@ -36,7 +32,6 @@ type WantedWatch = {
   readonly gateway: string | undefined
   readonly labels: Readonly<Record<string, string>>
   readonly start: WatchStart
-  readonly ignoresDefaults: boolean
 }
 
 /** Whether a request is the watch of a gateway that offers a link. Every other upgrade is ignored. */
@@ -61,8 +56,7 @@ export function linkCall(socket: Socket, first: Buffer): FastEntry {
       const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
       socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
       const watcher = open(api, request, socket, { ...wanted, largeForm: 'packed' })
-      const { caller } = api.authenticator.admitted(request)
-      new GatewayLink(api, { name: wanted.gateway ?? '', caller, socket, watcher }).listen(first)
+      new GatewayLink(api, { name: wanted.gateway ?? '', socket, watcher }).listen(first)
     },
   }
 }
@@ -110,12 +104,8 @@ async function wantedBy(api: ApiContext, request: ApiRequest): Promise<WantedWat
   if (gateway !== undefined) checkGatewayName(query, 'gateway', gateway)
   const labels = query.below('label.')
   query.finish()
-  const known = String(request.headers[KNOWN_KINDS_HEADER] ?? '').split(',')
-  const ignoresDefaults = gateway !== undefined && !known.includes('Defaults')
   if (gateway !== undefined) await catchUpForGateway(api)
-  if (ignoresDefaults && api.plane.state.get('Defaults', 'default') !== undefined)
-    throw new RaftwayError('FEATURE_UNAVAILABLE', TOO_OLD_FOR_DEFAULTS)
-  return { gateway, labels, ignoresDefaults, start: await watchStart(api, from) }
+  return { gateway, labels, start: await watchStart(api, from) }
 }
 
 function assertRoom(api: ApiContext): void {
@@ -143,7 +133,7 @@ function open(
   sink: WatchSink,
   wanted: WantedWatch & { readonly largeForm: PieceForm },
 ) {
-  const { gateway, labels, start, ignoresDefaults, largeForm } = wanted
+  const { gateway, labels, start, largeForm } = wanted
   if (gateway !== undefined) {
     const { caller, enrolledWith } = api.authenticator.admitted(request)
     const token = caller.via === 'token' ? caller.name : (enrolledWith?.name ?? null)
@@ -152,7 +142,6 @@ function open(
   const watcher = api.hub.open(sink, start, {
     view: viewOf(api, request, gateway),
     of: gateway === undefined ? 'each change' : 'config',
-    ignoresDefaults,
     largeForm,
   })
   const forget = api.authenticator.watchOver(request, (code, reason) => watcher.end(code, reason))

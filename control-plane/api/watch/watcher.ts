@@ -12,10 +12,6 @@ const LINGER_MS = 1_000
 /** From this number of definitions on, encoding a snapshot takes some milliseconds. */
 const LARGE_SNAPSHOT_COUNT = 1_000
 
-/** Why a gateway of an older version may not watch. */
-export const TOO_OLD_FOR_DEFAULTS =
-  'the config has Defaults, which this gateway does not know: it would serve Apis without their protection. Upgrade it'
-
 /** The output of a watch: a response whose headers were sent. `close` always follows `error`. */
 export type WatchSink = {
   /** Bytes that are buffered and not sent yet. */
@@ -62,8 +58,6 @@ export type WatcherNeeds = {
   readonly view: WatchView
   /** `config`: the watcher needs only the resulting config. It gets a snapshot if that is smaller than the changes. */
   readonly of: 'each change' | 'config'
-  /** Whether the watcher ignores Defaults, because its version does not know them. It would serve Apis unprotected. */
-  readonly ignoresDefaults: boolean
   /** How a large snapshot is written. */
   readonly largeForm: PieceForm
 }
@@ -112,7 +106,7 @@ export class Watcher {
 
   /** Sends a change to a live watcher. Disconnects it if too much data is pending. */
   deliver(change: EncodedChange): void {
-    if (change.revision <= this.#at || this.#endIfTooOld()) return
+    if (change.revision <= this.#at) return
     this.#at = change.revision
     this.mark(this.#source.lineOf(change, this.#needs.view))
   }
@@ -145,17 +139,9 @@ export class Watcher {
     )
   }
 
-  /** Ends the watch of a gateway that must not have the current config. It serves on with the one that it has. */
-  #endIfTooOld(): boolean {
-    const { state } = this.#source
-    if (!this.#needs.ignoresDefaults || state.get('Defaults', 'default') === undefined) return false
-    this.end('FEATURE_UNAVAILABLE', TOO_OLD_FOR_DEFAULTS)
-    return true
-  }
-
   async #catchUp(): Promise<void> {
     const { recent } = this.#source
-    while (!this.#isOver && !this.#endIfTooOld()) {
+    while (!this.#isOver) {
       if (this.#mustReset) {
         await this.#startOver(this.#source.state.revision)
         continue

@@ -220,16 +220,14 @@ export class MemberService {
   }
 
   /**
-   * Checks that a node asks for itself, or that a member forwards its request. Removed members may not rejoin with
-   * their old data. Throws PEER_REFUSED or MEMBER_REMOVED.
+   * Checks that a node asks for itself. Removed members may not rejoin with their old data. Throws
+   * PEER_REFUSED or MEMBER_REMOVED.
    */
   #assertMayAsk(from: PeerIdentity, { id, name }: NodeAddress): void {
-    const state = this.#options.state()
-    const isItself = from.id === id && from.name === name
-    if (!isItself && !state.members.has(from.id)) {
+    if (from.id !== id || from.name !== name) {
       throw new RaftwayError('PEER_REFUSED', `${from.name} cannot request the admission of ${name}`)
     }
-    if (state.membershipOf(id) !== 'removed') return
+    if (this.#options.state().membershipOf(id) !== 'removed') return
     const detail = `${name} was removed from this cluster: to take part again, start it with an empty data directory`
     throw new RaftwayError('MEMBER_REMOVED', detail)
   }

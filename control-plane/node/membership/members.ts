@@ -1,5 +1,4 @@
 import type { RaftwayError } from '../../../shared/errors.ts'
-import { FEATURES } from '../../../shared/features.ts'
 import { MEMBER_CALL_MS_MAX } from '../../../shared/limits/limits.ts'
 import type { Auth, FleetCommand, FleetMemory, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
@@ -134,7 +133,6 @@ export class Members {
     // Only after applying an entry of its own term does a leader know all earlier ones (Raft thesis 6.4).
     if (raw.role !== 'leader' || applier.term !== raw.term) return false
     const command: FleetCommand = { type: 'fleet', memory }
-    if (!this.gate.admits(FEATURES.trust)) return false
     if (raw.propose([encodeCommand(command)]) !== 'ok') return false
     this.gate.taken(command)
     wake()

@@ -5,11 +5,8 @@ import { getMeta, putMeta } from '../meta.ts'
 
 const WRITTEN_BY = 'written-by'
 
-/**
- * The format of all keys and values, since the first release. A format that older versions would misread gets the next
- * number. Lower numbers are from before the first release and are not supported.
- */
-const STORE_FORMAT = 4
+/** The format of all keys and values. A format that this release would misread gets the next number. */
+const STORE_FORMAT = 1
 
 type Writer = { readonly version: string; readonly format: number }
 
@@ -18,24 +15,14 @@ export async function writerOf(disk: Disk): Promise<Writer | null> {
   return (await getMeta(disk, WRITTEN_BY)) as Writer | null // The checksum proves that this program wrote it.
 }
 
-/**
- * Throws VERSION_TOO_OLD if a later version wrote the store, and DATA_TOO_OLD if its format is from before the first
- * release. Call it before anything else is read.
- */
+/** Throws VERSION_TOO_OLD if the store has the format of a later version. Call it before anything else is read. */
 export async function assertReadable(disk: Disk, release: Release): Promise<void> {
   const writer = await writerOf(disk)
   if (writer === null || writer.format === STORE_FORMAT) return
   const detail =
     `${disk.path} was written by raftway ${writer.version} in format ${writer.format}, this is raftway ` +
-    `${release.version}, which reads format ${STORE_FORMAT}: `
-  if (writer.format > STORE_FORMAT) {
-    const cure = 'start the newer one, it continues from this data'
-    throw new RaftwayError('VERSION_TOO_OLD', detail + cure)
-  }
-  const cure =
-    'start the older one on it, run `raftway export --all > config.yaml`, stop it, start this one with an empty ' +
-    '--data-dir, and run `raftway apply -f config.yaml`'
-  throw new RaftwayError('DATA_TOO_OLD', detail + cure)
+    `${release.version}, which reads format ${STORE_FORMAT}: start the newer one, it continues from this data`
+  throw new RaftwayError('VERSION_TOO_OLD', detail)
 }
 
 /** Throws VERSION_TOO_OLD if a state uses features that this program does not support. */

@@ -19,16 +19,12 @@ const LAST_REPORT_MS_MAX = 1_000
 type ReportFailure = {
   readonly reason: string
   readonly isSilence: boolean
-  /** The node found the report invalid. */
-  readonly isRefused?: boolean
 }
 
-/** The watched node. `isOlder`: it refused fields that it does not know. */
 type WatchedNode = {
   readonly origin: string
   readonly agent: Agent
   readonly link: NodeLink | null
-  isOlder: boolean
   /** The last report, if the node has confirmed it on the link. */
   confirmed: GatewayReport | null
 }
@@ -88,7 +84,6 @@ export class Reporter {
             origin,
             agent: this.#access.agent(origin, { keepAlive: true, maxSockets: 1 }),
             link,
-            isOlder: false,
             confirmed: null,
           }
     this.#isUnderWay = false
@@ -134,7 +129,7 @@ export class Reporter {
       return
     }
     this.#isDue = false
-    const report = node.isOlder ? forOlderNodes(this.#latest) : this.#latest
+    const report = this.#latest
     if (isSameButProgress(node.confirmed, report)) {
       const { revision, hash, routes } = report
       const isSent = node.link?.notify({ link: 'applied', body: { revision, hash, routes } })
@@ -147,10 +142,6 @@ export class Reporter {
       if (hasResponded || this.#node !== node) return
       hasResponded = true
       this.#isUnderWay = false
-      if (failure?.isRefused === true && !node.isOlder) {
-        node.isOlder = true
-        return this.#send()
-      }
       if (failure !== null) this.#onFailure(failure)
       // After a failure, the timer sends the next report.
       else if (this.#isDue) return this.#send()
@@ -200,19 +191,13 @@ export class Reporter {
   }
 }
 
-/** Leaves out fields that nodes of the first release refuse. */
-function forOlderNodes(report: GatewayReport): GatewayReport {
-  const { http: _, failing: __, ...known } = report
-  return known
-}
-
 function failureOf(error: unknown): ReportFailure {
   return { reason: describeError(error), isSilence: isRaftwayError(error, 'TIMEOUT') }
 }
 
 function failureOfResponse(status: number, text: string): ReportFailure | null {
   if (status < 300) return null
-  return { reason: refusalText(status, text), isSilence: false, isRefused: status === 400 }
+  return { reason: refusalText(status, text), isSilence: false }
 }
 
 function readResponse(response: IncomingMessage, done: Done): void {

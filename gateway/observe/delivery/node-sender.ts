@@ -178,7 +178,7 @@ function isTaken({ status }: NodeResponse): boolean {
   return status >= 200 && status < 300
 }
 
-/** An older node answers 404. */
+/** Whether the node keeps no records. */
 function isOff({ status }: NodeResponse): boolean {
-  return status === 404 || status === 501
+  return status === 501
 }

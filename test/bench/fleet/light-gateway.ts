@@ -5,7 +5,6 @@ import type { Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import { nodeOrder } from '../../../gateway/config/nodes/node-order.ts'
 import { reconnectMs } from '../../../gateway/config/nodes/reconnect.ts'
-import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
 import { WATCH_CONNECT_MS_MAX, WATCH_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
 import { dial, Poster, streamReader, type Address } from './wire.ts'
@@ -27,7 +26,7 @@ type Call = (typeof CALLS)[number]
 export type Surroundings = {
   readonly ports: readonly number[]
   readonly routes: number
-  /** False: they behave like older gateways, or like those behind a proxy. */
+  /** False: they behave like gateways behind a proxy. */
   readonly offersLink: boolean
   /** False: they do not report changes. This shows what delivering alone costs. */
   reportsChanges: boolean
@@ -91,8 +90,7 @@ export class LightGateway {
     const from = this.revision === null ? '' : `&from=${this.revision}`
     const offer = this.#all.offersLink ? `Connection: Upgrade\r\nUpgrade: ${LINK_PROTOCOL}\r\n` : ''
     socket.write(
-      `GET /v1/watch?gateway=${this.name}${from} HTTP/1.1\r\nHost: 127.0.0.1\r\n` +
-        `Raftway-Known-Kinds: ${KIND_NAMES.join()}\r\n${offer}\r\n`,
+      `GET /v1/watch?gateway=${this.name}${from} HTTP/1.1\r\nHost: 127.0.0.1\r\n${offer}\r\n`,
     )
   }
 

@@ -1,7 +1,6 @@
 import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { DuckDBInstance } from '@duckdb/node-api'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { RecordStore } from '../../../control-plane/analytics/record-store.ts'
 import { parseFilter } from '../../../control-plane/api/analytics/selection.ts'
@@ -472,23 +471,6 @@ async function listed(): Promise<readonly unknown[]> {
   return found.map(({ path }) => path)
 }
 
-test('the records of an earlier release, which had fewer fields, stay', async () => {
-  await add([{ path: '/before' }])
-  await store.close()
-  const instance = await DuckDBInstance.create(join(dir, 'live.duckdb'))
-  const connection = await instance.connect()
-  for (const table of ['live', 'doubtful'])
-    await connection.run(`ALTER TABLE ${table} DROP COLUMN operation`)
-  connection.closeSync()
-  instance.closeSync()
-  store = await RecordStore.open(storeOptions(dir))
-  await add([{ path: '/after', operation: 'tools/call search' }])
-  expect(await totals({ by: ['path', 'operation'] })).toMatchObject([
-    { path: '/after', operation: 'tools/call search' },
-    { path: '/before', operation: null },
-  ])
-})
-
 test('tokens, cost and the time to the first token are summed up from open and closed records', async () => {
   const call = { model: 'small', team: 'search', inputTokens: 30, outputTokens: 12, cost: 0.1 }
   await add([{ ...call, firstTokenMs: 200 }, { ...call, team: 'shop' }, {}])
@@ -507,20 +489,4 @@ test('tokens, cost and the time to the first token are summed up from open and c
   expect(await totals({ everyMs: 60_000 })).toMatchObject([{ requests: 6, cost: 0.4 }])
   expect(await totals({ by: ['api'] })).toMatchObject([{ inputTokens: 120 }, { api: 'other' }])
   expect(await count('firstTokenMs:>=500')).toBe(1)
-})
-
-test('a closed file of an earlier release, which had fewer fields, can be read', async () => {
-  await add([{ path: '/before' }])
-  await store.maintain(Date.now() + HOUR)
-  await store.close()
-  const file = join(dir, 'records-1.parquet')
-  const instance = await DuckDBInstance.create(join(dir, 'live.duckdb'))
-  const connection = await instance.connect()
-  await connection.run(`CREATE TEMP TABLE old AS SELECT * EXCLUDE (model, cost) FROM '${file}'`)
-  await connection.run(`COPY old TO '${file}'; ALTER TABLE files DROP COLUMN has_models`)
-  connection.closeSync()
-  instance.closeSync()
-  store = await RecordStore.open(storeOptions(dir))
-  expect(await totals({ by: ['model'] })).toMatchObject([{ model: null, requests: 1 }])
-  expect(await listed()).toEqual(['/before'])
 })

@@ -1,7 +1,5 @@
 // Goal: a gateway can only use a name that its token allows, in every call with a gateway name.
 import { randomUUID } from 'node:crypto'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { TokenSpec } from '../../../shared/definitions/consumers/access.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
@@ -62,27 +60,7 @@ describe.each(GATEWAY_CALLS)('%s', (line) => {
     }
     expect(await enrolledWith(token)).toEqual([])
   })
-
-  test('a token of an earlier version is valid for any gateway name', async () => {
-    const made = makeToken(`old-${randomUUID()}`, { role: 'gateway' })
-    addAsBefore(made.name, made.spec)
-    for (const name of ['gw1', 'gw2']) expect(await outcome(made.text, line, name)).toBe('let in')
-  })
 })
-
-/** Appends a Token to the log as earlier versions wrote it. */
-function addAsBefore(name: string, spec: TokenSpec): void {
-  running.cluster.append({
-    type: 'write',
-    key: randomUUID(),
-    fingerprint: '',
-    atMs: 0,
-    author: 'test',
-    message: null,
-    operations: [{ op: 'put', definition: { kind: 'Token', name, spec }, ifRevision: null }],
-    ifConfigRevision: null,
-  })
-}
 
 test('two gateways that use one new token at the same time get one name', async () => {
   const text = await addToken(running.url(0), 'raced', { role: 'gateway' })
@@ -107,24 +85,6 @@ test('without a leader a new gateway waits, and a known gateway is accepted', as
   running.cluster.lead(leader)
   expect(reply.body.code).toBe('NO_LEADER')
   expect(await outcome(fresh, 'GET /v1/watch?gateway={name}', 'gw2')).toBe('let in')
-})
-
-test('while an earlier version leads, a new gateway is accepted without binding its token', async () => {
-  const text = await addToken(running.url(0), 'in-an-upgrade', { role: 'gateway' })
-  // The response of such a leader to an unknown call.
-  const earlier = createServer((_, response) => {
-    response.writeHead(404, { 'raftway-revision': 0, 'content-length': 2 }).end('{}')
-  })
-  await new Promise<void>((resolve) => earlier.listen(0, '127.0.0.1', resolve))
-  const { self } = running.node(0)
-  const { api } = self
-  self.api = `http://127.0.0.1:${(earlier.address() as AddressInfo).port}`
-  const line = 'POST /v1/gateways/{name}/report'
-  const outcomes = [await outcome(text, line, 'gw1', 1), await outcome(text, line, 'gw2', 1)]
-  self.api = api
-  earlier.close()
-  expect(outcomes).toEqual(['let in', 'let in'])
-  expect(await enrolledWith('in-an-upgrade')).toEqual([])
 })
 
 test('an open watch ends once its token is bound to other names', async () => {

@@ -12,7 +12,7 @@ test.each([
   },
   { what: 'the new key first, on one of them', a: ['k1', 'k2'], b: ['k2', 'k1'], difference: null },
   { what: 'the old key dropped, on one of them', a: ['k2', 'k1'], b: ['k2'], difference: null },
-  { what: 'a node that does not say: an older version', a: undefined, b: ['k1'], difference: null },
+  { what: 'a member, which reports no keys', a: undefined, b: ['k1'], difference: null },
   {
     what: 'different keys',
     a: ['k1'],

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { FeatureGate } from '../../../control-plane/node/feature-gate.ts'
 import type { NodeAddress } from '../../../control-plane/ports.ts'
 import { levelOfCommand } from '../../../control-plane/state-machine/feature-level.ts'
-import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { FEATURES } from '../../../shared/features.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
 
@@ -23,7 +22,6 @@ function gate(levels: readonly (number | null)[], used = 1): FeatureGate {
 test('a feature is enabled once every member supports it', () => {
   expect(gate([3, 4, 3]).level).toBe(3)
   expect(() => gate([3, 4, 3]).assertAdmitted(write([]))).not.toThrow()
-  expect([gate([3, 4]).admits(3), gate([3, 4]).admits(4)]).toEqual([true, false])
 })
 
 test('members without support are named with their version', () => {
@@ -57,39 +55,7 @@ test('a node with a lower feature level than the log cannot join', () => {
   )
 })
 
-test('an Api needs the feature levels of its plugins and error pages, at any place', () => {
-  const plain = api('a')
-  if (plain.kind !== 'Api') throw new Error('no Api')
-  const levelWith = (spec: Partial<ApiSpec>): number =>
-    levelOfCommand(write([put({ ...plain, spec: { ...plain.spec, ...spec } })]))
-  expect(levelWith({})).toBe(FEATURES.base)
-  expect(levelWith({ plugins: {} })).toBe(FEATURES.base)
-  expect(levelWith({ plugins: { 'key-auth': {} } })).toBe(FEATURES.base)
-  expect(levelWith({ routes: [{ path: '/' }, { path: '/a', plugins: { cors: false } }] })).toBe(
-    FEATURES.base,
-  )
-  expect(levelWith({ errors: {} })).toBe(FEATURES.base)
-  const authentication = { require: 'all', agreeOn: 'email' } as const
-  expect(levelWith({ plugins: { authentication: { require: 'all' } } })).toBe(FEATURES.base)
-  expect(levelWith({ routes: [{ path: '/', plugins: { authentication } }] })).toBe(FEATURES.trust)
-})
-
-test('a Webhook needs the feature level of its events', () => {
-  const levelWith = (events: readonly string[]): number =>
-    levelOfCommand(write([put({ kind: 'Webhook', name: 'w', spec: { events } } as never)]))
-  expect(levelWith(['quota'])).toBe(FEATURES.base)
-  expect(levelWith(['quota', 'counters-full'])).toBe(FEATURES.trust)
-})
-
-test('a Token needs the feature level of its scope and gateways', () => {
-  const levelWith = (spec: object): number =>
-    levelOfCommand(write([put({ kind: 'Token', name: 't', spec } as never)]))
-  expect(levelWith({ role: 'editor', kinds: ['Api'] })).toBe(FEATURES.base)
-  expect(levelWith({ role: 'editor', scope: { labels: { team: 'a' } } })).toBe(FEATURES.trust)
-  expect(levelWith({ role: 'gateway', names: ['gw1'] })).toBe(FEATURES.trust)
-})
-
-test('a command needs the highest feature level of its parts', () => {
+test('every command of this release needs only the first feature level', () => {
   const secret = { kind: 'Secret', name: 's', spec: {} } as never
   expect(levelOfCommand(write([put(upstream('u')), put(api('a', 'u'))]))).toBe(FEATURES.base)
   expect(levelOfCommand(write([put(upstream('u')), put(secret)]))).toBe(FEATURES.base)

@@ -4,7 +4,6 @@ import type { WriteRequest } from '../../../control-plane/ports.ts'
 import { decodeCommand } from '../../../control-plane/state-machine/command.ts'
 import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { OWN_RELEASE } from '../../../shared/features.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { putApi } from './cluster.ts'
 
@@ -22,11 +21,8 @@ function setUp(): {
   readonly apply: () => void
   /** The reason why this node cannot accept writes; null if it can. */
   readonly leadership: { refusal: RaftwayError | null }
-  /** The feature level that every member supports. */
-  readonly members: { level: number }
 } {
   const leadership: { refusal: RaftwayError | null } = { refusal: null }
-  const members = { level: OWN_RELEASE.featureLevel }
   const state = new ReplicatedState()
   const asked: Asked[] = []
   const payloads: Uint8Array[] = []
@@ -43,7 +39,6 @@ function setUp(): {
     wake: () => {},
     whileBusy: (work) => work(),
     gate: () => ({
-      admits: (level) => level <= members.level,
       assertAdmitted: () => {},
       taken: () => {},
     }),
@@ -62,7 +57,7 @@ function setUp(): {
       }
     }
   }
-  return { proposals, state, asked, apply, leadership, members }
+  return { proposals, state, asked, apply, leadership }
 }
 
 function guarded(name: string, ifRevision: number): WriteRequest {

@@ -72,17 +72,12 @@ function heapBytes(): number {
   return getHeapStatistics().used_heap_size
 }
 
-test('earlier versions can read a command as JSON', () => {
+test('a command is valid JSON after its first byte', () => {
   const unknown = structuredClone(api('odd'))
   for (const command of [write([]), COMMAND, write([put(unknown, 4), del('Api', 'old')])]) {
     const text = Buffer.from(encodeCommand(command)).toString('utf8', 1)
     expect(JSON.parse(text)).toMatchObject(command)
   }
-})
-
-test('a command of an earlier version can be read', () => {
-  const data = Buffer.from(`\u0001${JSON.stringify(COMMAND)}`)
-  expect(decodeCommand(data)).toEqual(COMMAND)
 })
 
 test('the fingerprint of a request depends on the JSON of its operations', () => {
@@ -133,7 +128,7 @@ test('a key named __proto__ survives encoding', () => {
 
 test.each([
   ['no bytes', new Uint8Array(0), /no bytes/],
-  ['an earlier format than the first', Uint8Array.of(0, 0x7b, 0x7d), /is none/],
+  ['format 0', Uint8Array.of(0, 0x7b, 0x7d), /is none/],
   ['broken JSON', encodeCommand(COMMAND).slice(0, -1), /cannot be read/],
   ['broken UTF-8', Uint8Array.of(1, 0x22, 0xff, 0x22), /cannot be read/],
   ['no object', Uint8Array.of(1, 0x31), /is none/],

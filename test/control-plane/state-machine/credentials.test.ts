@@ -158,14 +158,13 @@ test('a replaced config, a rollback and an edit follow the same rule', () => {
     request({ type: 'replace', definitions: [keyed('a', '1'), keyed('b', '1')] }),
   )
   expect(replaced.issues[0]?.path).toBe('definitions.1.spec.credentials.keys.0.hash')
-  // A config of an earlier version without this check.
-  const older = [keyed('a', '2'), keyed('b', '2')].map((each) => ({
+  const duplicates = [keyed('a', '2'), keyed('b', '2')].map((each) => ({
     ...each,
     revision: 1,
     createdRevision: 1,
   }))
   const back = request({ type: 'rollback', revision: 1, access: true })
-  expect(refused(back, older).code).toBe('INVALID_DEFINITION')
+  expect(refused(back, duplicates).code).toBe('INVALID_DEFINITION')
   const change = () => keyed('b', '1')
   const edit = { type: 'edit', kind: 'Consumer', name: 'b', asked: {}, change } as const
   expect(refused(request(edit)).issues[0]?.path).toBe('operations.0.spec.credentials.keys.0.hash')
@@ -213,7 +212,7 @@ test('a restored state knows the owner of each credential', () => {
   }
 })
 
-test('duplicate credentials in the log of an earlier version are applied', () => {
+test('a committed write is applied even if it has duplicate credentials', () => {
   state.apply(write([put(keyed('a', '1')), put(keyed('b', '1'))]), 1)
   state.apply(write([{ op: 'delete', kind: 'Consumer', name: 'a', ifRevision: null }]), 2)
   const [credential] = credentialsOf(keyed('x', '1'))

@@ -2,7 +2,6 @@ import { expect, test } from 'vitest'
 import { IdempotencyWindow } from '../../../control-plane/state-machine/idempotency.ts'
 import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import type { WriteCommand } from '../../../control-plane/ports.ts'
-import { FEATURES } from '../../../shared/features.ts'
 import { matchRoute } from '../../../shared/routing/table.ts'
 import { api, del, put, restoredOf, upstream, write } from './samples.ts'
 
@@ -262,15 +261,9 @@ test('usage survives the deletion of its Consumer, and counts for a new one with
   const count = { consumer: 'ada', quota: 'calls', used: 3, startMs: 1_000, periodMs: 500 }
   const report = { source: 'gateway-1', sequence: 1, counts: [count] }
   const usage = { type: 'usage', id: 'x', atMs: 1_200, reports: [report], adjustments: [] } as const
-  const usedWith = (featureLevel: number): number | undefined => {
-    const state = stateWith(write([put(ada)]))
-    state.useFeatures(featureLevel)
-    state.applyUsage(usage)
-    state.apply(write([{ op: 'delete', kind: 'Consumer', name: 'ada', ifRevision: null }]), 2)
-    state.apply(write([put(ada)]), 3)
-    return state.usage.of('ada')?.quotas['calls']?.used
-  }
-  expect(usedWith(FEATURES.trust)).toBe(3)
-  // Older members drop the usage, so all members must.
-  expect(usedWith(FEATURES.trust - 1)).toBeUndefined()
+  const state = stateWith(write([put(ada)]))
+  state.applyUsage(usage)
+  state.apply(write([{ op: 'delete', kind: 'Consumer', name: 'ada', ifRevision: null }]), 2)
+  state.apply(write([put(ada)]), 3)
+  expect(state.usage.of('ada')?.quotas['calls']?.used).toBe(3)
 })

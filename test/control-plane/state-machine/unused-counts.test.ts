@@ -69,10 +69,3 @@ test('endless counts are reported once no caller can use them', () => {
   const name = 'calls:org=acme'
   expect(unusedAt(2 * END_MS, [name], { usage: endless, holder: name })).toEqual([])
 })
-
-test('counts of an earlier version have no end, so the period of their quota decides', () => {
-  const { endMs: _, ...usage } = HOURLY
-  const gone = ['calls/revoked', 'renamed']
-  expect(unusedAt(END_MS - 1, ['own', ...gone], { usage })).toEqual(['renamed'])
-  expect(unusedAt(END_MS, ['own', ...gone], { usage })).toEqual(gone)
-})

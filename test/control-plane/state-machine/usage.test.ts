@@ -1,7 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import type {
-  ConsumerUsage,
   CountName,
   KeptCount,
   UsageCommand,
@@ -11,10 +10,6 @@ import type {
 import { Usage } from '../../../control-plane/state-machine/usage.ts'
 import { QUOTA_PERIOD_MS_MAX, USAGE_SOURCES_MAX } from '../../../shared/limits/limits.ts'
 import type { UsageCount, UsageReport } from '../../../shared/protocols/usage-protocol.ts'
-
-const KNOWN = { isKnown: (): boolean => true, keepsCounts: true }
-/** As long as one member has an earlier version. */
-const FORMER = { ...KNOWN, keepsCounts: false }
 
 function count(used: number, more: Partial<UsageCount> = {}): UsageCount {
   return { consumer: 'ada', quota: 'calls', used, startMs: 1_000, periodMs: 500, ...more }
@@ -34,30 +29,27 @@ function usedOf(usage: Usage): number | undefined {
 
 test('counts of one period add up, whichever gateway reports them', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), KNOWN)
-  const { totals, grown } = usage.apply(
-    command({ ...report(1, count(4)), source: 'gateway-2' }),
-    KNOWN,
-  )
+  usage.apply(command(report(1, count(3))))
+  const { totals, grown } = usage.apply(command({ ...report(1, count(4)), source: 'gateway-2' }))
   expect(totals).toEqual([{ consumer: 'ada', quota: 'calls', startMs: 1_000, used: 7 }])
   expect(grown).toEqual([{ consumer: 'ada', quota: 'calls', startMs: 1_000, used: 7, before: 3 }])
 })
 
 test('a repeated or outdated report is not counted again', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), KNOWN)
-  const again = usage.apply(command(report(1, count(3))), KNOWN)
+  usage.apply(command(report(1, count(3))))
+  const again = usage.apply(command(report(1, count(3))))
   expect(again.records).toEqual([])
   expect(again.totals).toEqual([{ consumer: 'ada', quota: 'calls', startMs: 1_000, used: 3 }])
-  usage.apply(command(report(2, count(1))), KNOWN)
-  usage.apply(command(report(1, count(3))), KNOWN)
+  usage.apply(command(report(2, count(1))))
+  usage.apply(command(report(1, count(3))))
   expect(usedOf(usage)).toBe(4)
 })
 
 test('a new calendar period starts at 0, and keeps the total of the previous one', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), KNOWN)
-  usage.apply(command(report(2, count(2, { startMs: 2_000 }))), KNOWN)
+  usage.apply(command(report(1, count(3))))
+  usage.apply(command(report(2, count(2, { startMs: 2_000 }))))
   expect(usage.of('ada')?.quotas['calls']).toEqual({
     startMs: 2_000,
     endMs: 2_500,
@@ -68,9 +60,9 @@ test('a new calendar period starts at 0, and keeps the total of the previous one
 
 test('a late report counts for the period of its use', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), KNOWN)
-  usage.apply(command(report(2, count(2, { startMs: 2_000 }))), KNOWN)
-  const late = usage.apply(command({ ...report(1, count(5)), source: 'gateway-2' }), KNOWN)
+  usage.apply(command(report(1, count(3))))
+  usage.apply(command(report(2, count(2, { startMs: 2_000 }))))
+  const late = usage.apply(command({ ...report(1, count(5)), source: 'gateway-2' }))
   expect(late.grown).toEqual([])
   expect(usage.of('ada')?.quotas['calls']).toEqual({
     startMs: 2_000,
@@ -82,9 +74,9 @@ test('a late report counts for the period of its use', () => {
 
 test('a daily quota that gets a longer period counts from then on', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), KNOWN)
+  usage.apply(command(report(1, count(3))))
   const longer = { startMs: 0, periodMs: 10_000 }
-  usage.apply(command(report(2, count(2, longer)), report(3, count(1, longer))), KNOWN)
+  usage.apply(command(report(2, count(2, longer)), report(3, count(1, longer))))
   expect(usage.of('ada')?.quotas['calls']).toMatchObject({ startMs: 0, used: 3 })
 })
 
@@ -92,7 +84,7 @@ test('a period without a calendar starts with the first use after the previous o
   const usage = new Usage({})
   const rolling = { startMs: null, periodMs: 500 }
   const at = (atMs: number, sequence: number): void => {
-    usage.apply({ ...command(report(sequence, count(1, rolling))), atMs }, KNOWN)
+    usage.apply({ ...command(report(sequence, count(1, rolling))), atMs })
   }
   at(10_000, 1)
   at(10_499, 2)
@@ -101,29 +93,17 @@ test('a period without a calendar starts with the first use after the previous o
   expect(usage.of('ada')?.quotas['calls']).toMatchObject({ startMs: 10_500, used: 1 })
 })
 
-test('while a member has an earlier version, deleting a Consumer deletes its usage', () => {
-  const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), { ...FORMER, isKnown: () => false })
-  expect(usage.of('ada')).toBeNull()
-  usage.apply(command(report(2, count(3))), FORMER)
-  expect(usage.forget('ada')).toEqual([{ type: 'usage-forgotten', consumer: 'ada' }])
-  expect(usage.forget('ada')).toEqual([])
-  expect(usage.of('ada')).toBeNull()
-})
-
-test('a shared count stays when one of its Consumers is deleted', () => {
+test('Consumers that share a count add up, and each of them can adjust it', () => {
   const quota = 'calls:org=acme/eu'
   const usage = new Usage({})
   const shared = (consumer: string): UsageCount => count(3, { consumer, quota })
-  usage.apply(command(report(1, shared('ada'))), KNOWN)
-  const { grown, totals } = usage.apply(command(report(2, shared('bob'))), KNOWN)
+  usage.apply(command(report(1, shared('ada'))))
+  const { grown, totals } = usage.apply(command(report(2, shared('bob'))))
   expect(totals).toEqual([{ consumer: 'bob', quota, startMs: 1_000, used: 6 }])
   expect(grown).toMatchObject([{ consumer: 'bob', quota, used: 6, before: 3 }])
-  expect(usage.forget('bob')).toEqual([])
-  // Usage of a deleted Consumer may still arrive.
-  usage.apply(command(report(3, shared('bob'))), { ...FORMER, isKnown: (name) => name !== 'bob' })
+  usage.apply(command(report(3, shared('bob'))))
   const adjustments = [{ consumer: 'ada', quota, amount: 2 }]
-  const { records } = usage.apply({ ...command(), adjustments }, KNOWN)
+  const { records } = usage.apply({ ...command(), adjustments })
   const kept = records.flatMap((record) => (record.type === 'usage-count' ? [record.count] : []))
   expect(new Usage({ usageCounts: kept }).totalsOf([{ consumer: 'ada', quota }])).toMatchObject([
     { consumer: 'ada', used: 7 },
@@ -132,16 +112,16 @@ test('a shared count stays when one of its Consumers is deleted', () => {
 
 test('the name of a key may look like a shared count', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3, { quota: 'calls/a:org=acme' }))), KNOWN)
+  usage.apply(command(report(1, count(3, { quota: 'calls/a:org=acme' }))))
   expect(usage.of('ada')?.quotas).toHaveProperty(['calls/a:org=acme'])
 })
 
 test('a quota can be reset, and topped up below the used amount', () => {
   const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), KNOWN)
+  usage.apply(command(report(1, count(3))))
   const adjust = (amount: number | null): void => {
     const adjustments = [{ consumer: 'ada', quota: 'calls', amount }]
-    usage.apply({ ...command(), adjustments }, KNOWN)
+    usage.apply({ ...command(), adjustments })
   }
   adjust(10)
   expect(usedOf(usage)).toBe(-7)
@@ -152,7 +132,7 @@ test('a quota can be reset, and topped up below the used amount', () => {
 test('a quota without usage cannot be adjusted', () => {
   const usage = new Usage({})
   const adjustments = [{ consumer: 'ada', quota: 'calls', amount: 5 }]
-  expect(usage.apply({ ...command(), adjustments }, KNOWN)).toEqual({
+  expect(usage.apply({ ...command(), adjustments })).toEqual({
     totals: [],
     grown: [],
     records: [],
@@ -163,8 +143,8 @@ test('a report is counted once, whatever the clocks of the leaders show', () => 
   const usage = new Usage({})
   const year = 365 * 24 * 3_600_000
   for (const atMs of [1_200, 1_200 + year, 0]) {
-    usage.apply({ ...command(report(1, count(3))), atMs }, KNOWN)
-    usage.apply({ ...command({ ...report(1), source: `at ${atMs}` }), atMs }, KNOWN)
+    usage.apply({ ...command(report(1, count(3))), atMs })
+    usage.apply({ ...command({ ...report(1), source: `at ${atMs}` }), atMs })
   }
   expect(usedOf(usage)).toBe(3)
 })
@@ -175,7 +155,7 @@ test('the number of remembered sources is bounded, and the longest silent one is
   const kept = new Map<string, UsageSource>()
   const forgotten: string[] = []
   const apply = (next: UsageCommand): void => {
-    for (const record of usage.apply(next, KNOWN).records) {
+    for (const record of usage.apply(next).records) {
       if (record.type === 'usage-source') kept.set(record.source.source, record.source)
       if (record.type !== 'usage-source-forgotten') continue
       kept.delete(record.source)
@@ -194,16 +174,11 @@ test('the number of remembered sources is bounded, and the longest silent one is
 
 /** The content of a disk after these records, as the next start reads it. */
 class Kept {
-  readonly #whole = new Map<string, ConsumerUsage>()
   readonly #counts = new Map<string, KeptCount>()
   readonly #sources = new Map<string, UsageSource>()
 
   write(records: readonly UsageRecord[]): void {
     for (const record of records) {
-      if (record.type === 'usage') {
-        this.#whole.set(record.usage.consumer, structuredClone(record.usage))
-      }
-      if (record.type === 'usage-forgotten') this.#whole.delete(record.consumer)
       if (record.type === 'usage-count') this.#counts.set(keyOf(record.count), record.count)
       if (record.type === 'usage-count-forgotten') this.#counts.delete(keyOf(record.count))
       if (record.type === 'usage-source') this.#sources.set(record.source.source, record.source)
@@ -212,7 +187,6 @@ class Kept {
 
   restore(): Usage {
     return new Usage({
-      usage: [...this.#whole.values()],
       usageCounts: [...this.#counts.values()],
       usageSources: [...this.#sources.values()],
     })
@@ -231,20 +205,19 @@ test('reports of several sources in any order, with repeats, give the same total
     repeats: fc.integer({ min: 1, max: 3 }),
     restarts: fc.boolean(),
   })
-  const former = fc.integer({ min: 0, max: 30 })
   fc.assert(
-    fc.property(fc.array(step, { maxLength: 30 }), former, (steps, upgradeAt) => {
+    fc.property(fc.array(step, { maxLength: 30 }), (steps) => {
       let usage = new Usage({})
       const sequences = new Map<string, number>()
       const kept = new Kept()
       const expected = new Map<string, number>()
-      for (const [at, { source, quota, used, repeats, restarts }] of steps.entries()) {
+      for (const { source, quota, used, repeats, restarts } of steps) {
         const sequence = (sequences.get(source) ?? 0) + 1
         sequences.set(source, sequence)
         if (used > 0) expected.set(quota, (expected.get(quota) ?? 0) + used)
         const counted = command({ source, sequence, counts: [count(used, { quota })] })
         for (let time = 0; time < repeats; time++) {
-          kept.write(usage.apply(counted, at < upgradeAt ? FORMER : KNOWN).records)
+          kept.write(usage.apply(counted).records)
         }
         if (restarts) usage = kept.restore()
       }
@@ -257,39 +230,21 @@ test('reports of several sources in any order, with repeats, give the same total
 test('a report writes only the counts that it changed', () => {
   const usage = new Usage({})
   const keys = Array.from({ length: 2_000 }, (_, at) => count(1, { quota: `calls/key-${at}` }))
-  usage.apply(command(report(1, ...keys)), KNOWN)
-  const { records } = usage.apply(command(report(2, count(1, { quota: 'calls/key-7' }))), KNOWN)
+  usage.apply(command(report(1, ...keys)))
+  const { records } = usage.apply(command(report(2, count(1, { quota: 'calls/key-7' }))))
   expect(records).toMatchObject([
     { type: 'usage-source' },
     { type: 'usage-count', count: { holder: 'ada', quota: 'calls/key-7', usage: { used: 2 } } },
   ])
 })
 
-test('counts that an earlier version stored together are split when one changes', () => {
-  const kept = new Kept()
-  const former = [count(3), count(4, { quota: 'calls/main' })]
-  kept.write(new Usage({}).apply(command(report(1, ...former)), FORMER).records)
-  const { records } = kept.restore().apply(command(report(2, count(1))), KNOWN)
-  expect(records.map(({ type }) => type)).toEqual([
-    'usage-source',
-    'usage-forgotten',
-    'usage-count',
-    'usage-count',
-  ])
-  kept.write(records)
-  expect(kept.restore().of('ada')?.quotas).toMatchObject({
-    calls: { used: 4 },
-    'calls/main': { used: 4 },
-  })
-})
-
 test('an unused count is dropped when its period is over, not before', () => {
   const usage = new Usage({})
   const kept = new Kept()
-  kept.write(usage.apply(command(report(1, count(3), count(1, { quota: 'other' }))), KNOWN).records)
+  kept.write(usage.apply(command(report(1, count(3), count(1, { quota: 'other' })))).records)
   const drop = (atMs: number): string[] => {
     const unused = [{ holder: 'ada', quota: 'calls' }]
-    const { records } = usage.apply({ ...command(), atMs, unused }, KNOWN)
+    const { records } = usage.apply({ ...command(), atMs, unused })
     kept.write(records)
     return records.map(({ type }) => type)
   }
@@ -299,25 +254,15 @@ test('an unused count is dropped when its period is over, not before', () => {
   expect(Object.keys(kept.restore().of('ada')?.quotas ?? {})).toEqual(['other'])
 })
 
-test('a count of an earlier version is dropped when the period of its quota is over', () => {
-  const usage = new Usage({})
-  usage.apply(command(report(1, count(3))), FORMER)
-  const unused = [{ holder: 'ada', quota: 'calls', endMs: 1_500 }]
-  usage.apply({ ...command(), atMs: 1_499, unused }, KNOWN)
-  expect(usedOf(usage)).toBe(3)
-  usage.apply({ ...command(), atMs: 1_500, unused }, KNOWN)
-  expect(usage.of('ada')).toBeNull()
-})
-
 test('an endless count is dropped after a year without use', () => {
   const usage = new Usage({})
   const endless = { startMs: 0, periodMs: Number.MAX_SAFE_INTEGER }
   const drop = (atMs: number): void => {
-    usage.apply({ ...command(), atMs, unused: [{ holder: 'ada', quota: 'calls' }] }, KNOWN)
+    usage.apply({ ...command(), atMs, unused: [{ holder: 'ada', quota: 'calls' }] })
   }
-  usage.apply(command(report(1, count(3, endless))), KNOWN)
+  usage.apply(command(report(1, count(3, endless))))
   drop(1_000)
-  usage.apply(command(report(2, count(3, endless))), KNOWN)
+  usage.apply(command(report(2, count(3, endless))))
   drop(1_000 + QUOTA_PERIOD_MS_MAX)
   expect(usedOf(usage)).toBe(6)
   drop(1_000 + 2 * QUOTA_PERIOD_MS_MAX)

@@ -4,7 +4,6 @@ import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import type { PeerIdentity } from '../../../control-plane/ports.ts'
 import { encodeHello, encodeJson, FRAME } from '../../../control-plane/transport/wire.ts'
-import { OWN_RELEASE } from '../../../shared/features.ts'
 import { encodeFrame, FrameDecoder, type Frame } from '../../../shared/protocols/framing.ts'
 import { FRAME_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import { TestNodes, until, type TestNode } from './nodes.ts'
@@ -51,18 +50,6 @@ test('where every caller is an admin, no secret is needed', async () => {
   const other = await nodes.open(2)
   expect((await ask(other, open)).from.proved).toBeUndefined()
   await ask(open, other)
-})
-
-test('a member of a version without proofs is trusted until the log contains its upgrade', async () => {
-  const upgraded = await nodes.open(1, knowing('s'))
-  const older = await nodes.open(2)
-  const { clusterId: _same, ...address } = older.address
-  const release = { version: '0.0.9', featureLevel: 6 }
-  upgraded.transport.setPeers([{ ...address, release }])
-  await ask(older, upgraded)
-  await ask(upgraded, older)
-  upgraded.transport.setPeers([{ ...address, release: OWN_RELEASE }])
-  await expect(ask(older, upgraded)).rejects.toMatchObject(REFUSED)
 })
 
 test('a node that became a member on an open connection proves that on a new one', async () => {

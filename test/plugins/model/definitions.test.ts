@@ -4,10 +4,8 @@ import { secretRuleIssues } from '../../../control-plane/state-machine/secret-ru
 import { declaration } from '../../../plugins/model/options.ts'
 import type { PluginSet } from '../../../plugins/schema.ts'
 import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
-import { levelOfDefinition } from '../../../shared/definitions/definition-level.ts'
 import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { withRevision } from '../../../shared/definitions/parse.ts'
-import { FEATURES } from '../../../shared/features.ts'
 import { compileTable } from '../../../shared/routing/table.ts'
 import { runToEnd } from '../../../shared/steps.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
@@ -79,19 +77,4 @@ test.each([
   }
   expect(pathsFor('api.openai.com')).toEqual([])
   expect(pathsFor('api.anthropic.com')).toEqual([path])
-})
-
-test.each<DefinitionInput>([
-  api('a', '/', OPENAI, { plugins: { model: {} } }),
-  api('a', '/', OPENAI, { plugins: { 'rate-limit': { limits: LIMITS } } }),
-  api('a', '/', OPENAI, { plugins: { quota: { quotas: QUOTAS } } }),
-  { kind: 'Plan', name: 'a', spec: { limits: LIMITS } },
-  { kind: 'Consumer', name: 'a', spec: { quotas: QUOTAS } },
-  {
-    kind: 'Consumer',
-    name: 'a',
-    spec: { limits: [{ name: 'a', limit: 1, windowMs: 1, by: 'model' }] },
-  },
-])('a member of the first release would not understand it: %#', (definition) => {
-  expect(levelOfDefinition(definition)).toBe(FEATURES.trust)
 })

@@ -20,21 +20,14 @@ describe('a token admits', () => {
     ['and that one again, with another key', gateway({ enrolled: gw1 }), 'gw1', 'known'],
     ['and no other', gateway({ enrolled: gw1 }), 'gw2', 'used-up'],
     ['as many gateways as it says', gateway({ enrolled: gw1, maxUses: 2 }), 'gw2', 'free'],
-    [
-      'each gateway once, whatever earlier versions wrote down',
-      gateway({ enrolled: [...gw1, { name: 'gw1', key: K2 }], maxUses: 2 }),
-      'gw2',
-      'free',
-    ],
     ['any gateway whose name it has', gateway({ names: ['gw1', 'edge-*'] }), 'edge-7', 'known'],
     ['none whose name it lacks', gateway({ names: ['edge-*'] }), 'ledge-7', 'other-name'],
     ['no name that is shorter than its pattern', gateway({ names: ['a*a'] }), 'a', 'other-name'],
-    ['any gateway, if it is of an earlier version', { role: 'gateway', hash: HASH }, 'x', 'known'],
     ['one node', node(), 'n4', 'free'],
     ['no node with another key', node({ enrolled: [{ name: 'n4', key: K1 }] }), 'n4', 'used-up'],
     ['one node of its names', node({ names: ['n*'], enrolled: gw1 }), 'n4', 'used-up'],
   ] as const)('%s', (_, spec, name, answer) => {
-    expect(tokenResponse(spec as TokenSpec, { name, key: K2 })).toBe(answer)
+    expect(tokenResponse(spec, { name, key: K2 })).toBe(answer)
   })
 })
 
@@ -45,7 +38,6 @@ test('a token describes whom it admits', () => {
     'gw1, the next 2 gateways that come',
   )
   expect(namesOfToken(gateway({ names: ['gw1', 'edge-*'] }))).toBe('gw1, edge-*')
-  expect(namesOfToken({ role: 'gateway', hash: HASH })).toBe('any gateway')
 })
 
 describe('the list of enrolled gateways', () => {
@@ -59,10 +51,5 @@ describe('the list of enrolled gateways', () => {
   test('is dropped when the secret changes', () => {
     const other = { role: 'gateway', hash: 'cd'.repeat(32) } as const
     expect(withUses(other, gateway({ enrolled: gw1 })).enrolled).toEqual([])
-  })
-
-  test('does not exist for an old Token, which stays unchanged', () => {
-    const old: TokenSpec = { role: 'gateway', hash: HASH }
-    expect(withUses({ ...old, description: 'x' }, old).enrolled).toBeUndefined()
   })
 })

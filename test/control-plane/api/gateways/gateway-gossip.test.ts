@@ -92,15 +92,3 @@ test('a restarted node gets the list with the first news', async () => {
   await settle()
   expect(reportsOf(far)).toEqual(reportsOf(near))
 })
-
-test('a node that sends lists without news is older, and gets a list for each change', async () => {
-  far.close()
-  const { gateways } = cluster.node(1)
-  for (let i = 0; i < 2; i++) gateways.publish([])
-  await settle()
-  const revisions: unknown[] = []
-  gateways.onGateways((_, list) => revisions.push([list.length, list[0]?.report?.revision]))
-  near.report('gw-0', reportOf(2))
-  await settle()
-  expect(revisions).toEqual([[NAMES.length, 2]])
-})

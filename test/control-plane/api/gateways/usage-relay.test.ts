@@ -1,10 +1,6 @@
 // Goal: a follower passes many usage reports to the leader in few calls. Method: real APIs of nodes without consensus.
 // The relay of the follower runs on a manual clock.
-import { once } from 'node:events'
-import { createServer } from 'node:http'
-import type { AddressInfo } from 'node:net'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { localCaller } from '../../../../control-plane/access/caller.ts'
+import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Forwarder } from '../../../../control-plane/api/cluster/forward.ts'
 import { LeaderClient } from '../../../../control-plane/api/cluster/leader-client.ts'
 import { UsageRelay } from '../../../../control-plane/api/gateways/usage-relay.ts'
@@ -43,7 +39,7 @@ afterEach(() => running.close())
 function count(at: number, consumer: string, used: number) {
   const counts = [{ consumer, quota: 'calls', used, startMs: 0, periodMs: 2 ** 50 }]
   const report = { source: `process-${at}`, sequence: 1, counts }
-  return relay.count({ gateway: `gw-${at}`, caller: localCaller(''), report })
+  return relay.count(report)
 }
 
 test('a thousand requests for totals take two calls, and each gets its own totals', async () => {
@@ -70,19 +66,6 @@ test('reports with use reach the log at a bounded rate, and requests for totals 
   clock.pass(200)
   await Promise.all(reports)
   expect(usedOfAnn()).toBe(1 + 3 * tenth)
-})
-
-test('a leader that does not know batches gets each report under the name of its gateway', async () => {
-  const paths: string[] = []
-  const older = createServer(({ url = '' }, response) => {
-    paths.push(url)
-    response.writeHead(url.startsWith('/v1/gateways/') ? 200 : 404).end('{"totals":[]}')
-  }).listen(0, '127.0.0.1')
-  await once(older, 'listening')
-  onTestFinished(() => older.close().closeAllConnections())
-  running.node(0).self.api = `http://127.0.0.1:${(older.address() as AddressInfo).port}`
-  expect(await count(7, 'ann', 1)).toMatchObject({ status: 200 })
-  expect(paths).toEqual(['/v1/usage-reports', '/v1/gateways/gw-7/usage'])
 })
 
 test('reports that wait are refused when the node stops', async () => {

@@ -443,24 +443,3 @@ test(
     expect((await watch.nextOf('change', 2_000)).revision).toBe(revision)
   },
 )
-
-test('a gateway that does not know Defaults gets no config with them, and others do', async () => {
-  running = await startCluster(1)
-  await put('before')
-  const old = await open('?gateway=old')
-  await old.nextOf('snapshot-end')
-  const headers = { 'raftway-known-kinds': 'Api,Defaults' }
-  const current = await TestWatch.open(running.url(0), '?gateway=new', headers)
-  watches.push(current)
-  await current.nextOf('snapshot-end')
-  const defaults = { op: 'put', kind: 'Defaults', name: 'default', spec: {} }
-  const api = { op: 'put', kind: 'Api', name: 'relies-on-it', spec: apiSpec('relies-on-it') }
-  const json = { operations: [defaults, api] }
-  expect((await call(running.url(0), 'POST /v1/transactions', { json })).status).toBe(200)
-  const closed = await old.nextOf('closed')
-  expect(closed).toMatchObject({ code: 'FEATURE_UNAVAILABLE' })
-  expect(JSON.stringify(old.lines)).not.toContain('relies-on-it')
-  const again = await call(running.url(0), 'GET /v1/watch?gateway=old')
-  expect(again.body.detail).toContain('Upgrade it')
-  expect(JSON.stringify(await current.nextOf('change'))).toContain('relies-on-it')
-})

@@ -24,36 +24,30 @@ test('a store names the version that wrote it last', async () => {
   const store = await bootstrapped(dir)
   await store.close()
   const disk = await LevelDisk.open(join(dir, 'db'))
-  expect(await writerOf(disk)).toEqual({ version: VERSION, format: 4 })
+  expect(await writerOf(disk)).toEqual({ version: VERSION, format: 1 })
   await disk.close()
 })
 
-test.each([
-  ['99.0.0', 5, 'VERSION_TOO_OLD', /start the newer one, it continues from this data/],
-  ['0.0.9', 3, 'DATA_TOO_OLD', /raftway export --all .*empty --data-dir.*raftway apply -f/],
-] as const)(
-  'a store of raftway %s, in format %i, is refused before any change',
-  async (version, format, code, cure) => {
-    const dir = await temporaryDirectory()
-    const path = join(dir, 'db')
-    await mkdir(path)
-    const other = await LevelDisk.open(path)
-    // A generation that this version would mistake for the remains of a crash, and delete.
-    const staged = {
-      type: 'put',
-      key: Buffer.from('s\0\0\0\x09a'),
-      value: Buffer.from('x'),
-    } as const
-    const writer = putMeta('written-by', { version, format })
-    await other.write({ sync: true, batch: () => [writer, staged] })
-    const before = await contents(other)
-    await other.close()
+test('a store in the format of a later version is refused before any change', async () => {
+  const dir = await temporaryDirectory()
+  const path = join(dir, 'db')
+  await mkdir(path)
+  const other = await LevelDisk.open(path)
+  // A generation that this version would mistake for the remains of a crash, and delete.
+  const staged = {
+    type: 'put',
+    key: Buffer.from('s\0\0\0\x09a'),
+    value: Buffer.from('x'),
+  } as const
+  const writer = putMeta('written-by', { version: '99.0.0', format: 2 })
+  await other.write({ sync: true, batch: () => [writer, staged] })
+  const before = await contents(other)
+  await other.close()
 
-    const refused = await openStoreIn(dir, SILENT).catch((error: unknown) => error)
-    expect(refused).toMatchObject({ code, message: expect.stringMatching(cure) })
-    expect(String(refused)).toContain(`written by raftway ${version} in format ${format}`)
-    const after = await LevelDisk.open(path)
-    expect(await contents(after)).toEqual(before)
-    await after.close()
-  },
-)
+  const refused = await openStoreIn(dir, SILENT).catch((error: unknown) => error)
+  expect(refused).toMatchObject({ code: 'VERSION_TOO_OLD' })
+  expect(String(refused)).toMatch(/written by raftway 99\.0\.0 in format 2.*start the newer one/)
+  const after = await LevelDisk.open(path)
+  expect(await contents(after)).toEqual(before)
+  await after.close()
+})

@@ -101,7 +101,7 @@ test('a node that keeps analytics gets every request once, also the last ones be
 })
 
 test('nodes without analytics get nothing, until one keeps them', async () => {
-  const node = await startNode(404)
+  const node = await startNode(501)
   const gateway = await start(node)
   await ask(gateway, 'unseen')
   expect(await statusOf(gateway)).toEqual([])
@@ -112,7 +112,7 @@ test('nodes without analytics get nothing, until one keeps them', async () => {
   const seen = await ask(gateway, 'seen')
   await until('all records', () => pathsAt(node).length >= seen.length)
   expect(pathsAt(node)).toEqual(seen.toSorted())
-  node.recordsStatus = 404
+  node.recordsStatus = 501
   await ask(gateway, 'late')
   await until('the gateway notices', async () => (await statusOf(gateway)).length === 0)
   await until(

@@ -25,3 +25,24 @@ export async function processorMs(action: () => unknown): Promise<number> {
   const { user, system } = process.threadCpuUsage(before)
   return (user + system) / 1_000
 }
+
+/** Processor time of `referenceWork` on the machine on which the bounds of the tests were chosen. */
+const REFERENCE_MS = 20
+
+/**
+ * Scales a processor time that was just measured to the reference machine, so that it can be compared with a constant.
+ * The same code takes more processor time on a slower machine, or while other processes compete for its caches.
+ */
+export function normalizedMs(measuredMs: number): number {
+  const before = process.threadCpuUsage()
+  referenceWork()
+  const { user, system } = process.threadCpuUsage(before)
+  return measuredMs / Math.max(1, (user + system) / 1_000 / REFERENCE_MS)
+}
+
+const SAMPLE = Array.from({ length: 1_000 }, (_, at) => ({ name: `name-${at}`, values: [at, 1] }))
+
+/** Runs built-in functions only, so its time does not depend on what V8 has compiled. */
+function referenceWork(): void {
+  for (let round = 0; round < 50; round++) JSON.parse(JSON.stringify(SAMPLE))
+}

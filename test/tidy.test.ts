@@ -319,6 +319,15 @@ test('no unfinished code, no disabled types or rules, and no machine paths', () 
   expect(broken).toEqual([])
 })
 
+test('no test sets an upper bound on elapsed time, which a busy machine would exceed', () => {
+  const bound = /expect\(.*\b(performance|Date)\.now\(\) - .*\)\.toBeLessThan/
+  const broken = listed
+    .split('\n')
+    .filter((path) => path.startsWith('test/'))
+    .filter((path) => bound.test(readFileSync(join(ROOT, path), 'utf8')))
+  expect(broken).toEqual([])
+})
+
 const GATEWAY = {
   from: ['gateway/process/worker.ts', 'gateway/process/supervisor.ts'],
   filesMin: 100,

@@ -140,14 +140,14 @@ describe('several nodes', () => {
     expect(tried.url).toBe(alive.url)
   })
 
-  test('if no node is reachable, the client fails at once', async () => {
-    const { client: tried } = client(await deadUrl(), await deadUrl())
-    const started = performance.now()
+  test('if no node is reachable, the client fails without a second round', async () => {
+    const broken = await serve((_, response) => response.destroy())
+    const { client: tried } = client(await deadUrl(), broken.url)
     await expect(tried.call(READ, anyResponse)).rejects.toMatchObject({
       code: 'UNREACHABLE',
       status: 0,
     })
-    expect(performance.now() - started).toBeLessThan(400)
+    expect(broken.seen.filter(({ url }) => url === READ.path)).toHaveLength(1)
   })
 
   test('without a leader, the client repeats a write with the same idempotency key until there is one', async () => {
@@ -229,7 +229,7 @@ describe('several nodes', () => {
     expect(other.seen).toEqual([])
   })
 
-  test('if a port accepts no connection, the client tries the next one after two seconds', async () => {
+  test('if a port accepts no connection, the client tries the next one before the call times out', async () => {
     // It never answers the TCP handshake, so no call can be sent.
     const mute = createTcpServer()
     await new Promise<void>((resolve) => mute.listen(0, '127.0.0.1', () => resolve()))
@@ -237,9 +237,7 @@ describe('several nodes', () => {
     const muteUrl = `https://127.0.0.1:${(mute.address() as AddressInfo).port}`
     const node = await serve((_, response) => response.end('{}'))
     const { client: tried, said } = client(muteUrl, node.url)
-    const startedAt = performance.now()
     await tried.call(READ, anyResponse)
-    expect(performance.now() - startedAt).toBeLessThan(4_000)
     expect(said).toEqual([`${muteUrl}: UNREACHABLE; trying ${node.url}`])
   })
 

@@ -6,6 +6,7 @@ import { colours } from '../../cli/render/colour.ts'
 import { renderDifference } from '../../cli/render/difference.ts'
 import { splitLines } from '../../cli/render/split-lines.ts'
 import { printable, renderTable } from '../../cli/render/table.ts'
+import { normalizedMs, processorMs } from '../processor-time.ts'
 
 const PLAIN = colours({ hasColour: false })
 
@@ -44,11 +45,10 @@ describe('tables', () => {
     }
   })
 
-  test('with 10,000 rows render quickly', () => {
+  test('with 10,000 rows render quickly', async () => {
     const rows = Array.from({ length: 10_000 }, (_, at) => [`api-${at}`, at, 'x'.repeat(40)])
-    const begun = process.cpuUsage()
-    renderTable(['NAME', 'N', 'WHAT'], rows)
-    expect(process.cpuUsage(begun).user / 1_000).toBeLessThan(1_000)
+    const ms = await processorMs(() => renderTable(['NAME', 'N', 'WHAT'], rows))
+    expect(normalizedMs(ms)).toBeLessThan(1_000)
   })
 
   test('show control characters of a definition as ?', () => {

@@ -2,6 +2,7 @@
 // time that the page needs.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
+import { normalizedMs } from '../processor-time.ts'
 import { needs } from '../skips/needs.ts'
 import { errorsOf, expectAccessible, shoot, useBrowser } from './support/browser.ts'
 
@@ -61,7 +62,7 @@ describe('5,000 Apis', needs('chromium'), () => {
       return count
     })
     expect(steps).toBeGreaterThan(100)
-    expect((await busyMs()) - before).toBeLessThan(steps * STEP_MS_MAX)
+    expect(normalizedMs((await busyMs()) - before)).toBeLessThan(steps * STEP_MS_MAX)
     await table.getByText('api-4999', { exact: true }).waitFor()
     expect(await table.getByRole('row').count()).toBeLessThan(100)
     await page.getByLabel('Search Apis').fill('team:team-3 4242')

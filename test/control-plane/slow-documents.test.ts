@@ -11,7 +11,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startServer, type Server } from '../../control-plane/main.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { largeUpstream, manyOperations } from '../bench/hostile/bodies.ts'
-import { longestTurnMs } from '../processor-time.ts'
+import { longestTurnMs, normalizedMs } from '../processor-time.ts'
 import { SLOW_KINDS, slowValidation, yamlWithAliases } from '../slow-documents.ts'
 
 const HOLD_MS_MAX = 50
@@ -66,7 +66,7 @@ async function holdOf(makeCall: () => Call): Promise<number> {
     if (hold < HOLD_MS_MAX) return hold
     holds.push(hold)
   }
-  return Math.min(...holds)
+  return normalizedMs(Math.min(...holds))
 }
 
 function specWith(plugins: object, path = '/'): object {

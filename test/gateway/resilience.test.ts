@@ -71,17 +71,17 @@ describe('retries', () => {
 
   test('a slow attempt is replaced by another, within the timeout of the request', async () => {
     const [slow, well] = [await target(never), await target(says(200, 'well'))]
-    const retries = { attempts: 1, perTryMs: 50 }
+    const retries = { attempts: 1, perTryMs: 300 }
     const gateway = await worker(api('x', '/', { ...targets(slow.url, well.url), retries }))
     for (let i = 0; i < 2; i++) expect(await (await fetch(gateway.url)).text()).toBe('well')
     expect(slow.requests).toHaveLength(1)
-    const alone = { ...targets(slow.url), retries: { attempts: 10, perTryMs: 50 } }
-    gateway.adopt(api('x', '/', { ...alone, timeouts: { requestMs: 180 } }))
+    const alone = { ...targets(slow.url), retries: { attempts: 10, perTryMs: 200 } }
+    gateway.adopt(api('x', '/', { ...alone, timeouts: { requestMs: 720 } }))
     const began = performance.now()
     const answer = await fetch(gateway.url)
     expect(answer.status).toBe(504)
     expect(await codeOf(answer)).toBe('UPSTREAM_TIMEOUT')
-    expect(performance.now() - began).toBeGreaterThanOrEqual(170)
+    expect(performance.now() - began).toBeGreaterThanOrEqual(710)
     expect(slow.requests.length).toBeGreaterThan(2)
     expect(slow.requests.length).toBeLessThan(6)
   })

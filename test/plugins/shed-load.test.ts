@@ -59,6 +59,7 @@ test('at 100 % no request passes, even on routes without plugins', async () => {
 })
 
 test('a blocked event loop is detected', async () => {
+  const startedAt = performance.now()
   const looks: number[] = []
   const stop = watchLateness(
     () => performance.now(),
@@ -69,5 +70,5 @@ test('a blocked event loop is detected', async () => {
   while (performance.now() < untilMs);
   await until('a late look', () => looks.some((lateMs) => lateMs > 100))
   stop()
-  expect(Math.max(...looks)).toBeLessThan(10_000)
+  expect(Math.max(...looks)).toBeLessThan(performance.now() - startedAt)
 })

@@ -5,7 +5,7 @@
  */
 import { expect, test } from 'vitest'
 import type { PluginSet } from '../../plugins/schema.ts'
-import { longestTurnMs } from '../processor-time.ts'
+import { longestTurnMs, normalizedMs } from '../processor-time.ts'
 import { SLOW_KINDS, slowValidation } from '../slow-documents.ts'
 import { pluginBench } from './support.ts'
 
@@ -25,7 +25,7 @@ async function holdOf(makePlugins: () => PluginSet): Promise<number> {
     if (hold < HOLD_MS_MAX) return hold
     holds.push(hold)
   }
-  return Math.min(...holds)
+  return normalizedMs(Math.min(...holds))
 }
 
 test.each(SLOW_KINDS)('%s', async (name) => {

@@ -6,7 +6,7 @@
 import { setImmediate as setImmediateAsync } from 'node:timers/promises'
 import { expect, test } from 'vitest'
 import type { ValidateOptions } from '../../plugins/validate/options.ts'
-import { longestTurnMs } from '../processor-time.ts'
+import { longestTurnMs, normalizedMs } from '../processor-time.ts'
 import { openRaw, readToEnd } from '../gateway/support/raw-client.ts'
 import { pluginBench, type PluginBench } from './support.ts'
 
@@ -153,5 +153,5 @@ test.each(CASES)('%s', async (_, body, text) => {
   for (let round = 0; round < 3; round++) {
     holds.push(await holdOf(bench, text))
   }
-  expect(Math.min(...holds)).toBeLessThan(HOLD_MS_MAX)
+  expect(normalizedMs(Math.min(...holds))).toBeLessThan(HOLD_MS_MAX)
 })

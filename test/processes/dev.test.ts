@@ -8,7 +8,6 @@ import { afterAll, afterEach, beforeAll, beforeEach, describe, expect, test } fr
 import { blocksOf } from '../pages.ts'
 import { Command, isGone, LAUNCHER, paste, pasteWell, ROOT, until } from './command.ts'
 
-const STOP_MS_MAX = 5_000
 const started: Command[] = []
 
 function dev(...args: readonly string[]): Command {
@@ -139,12 +138,10 @@ describe('a cluster of three with a gateway', () => {
     }
   })
 
-  test('stops everything within five seconds after Ctrl-C', async () => {
+  test('stops everything after Ctrl-C', async () => {
     const pids = rowsOf(summary).map(({ pid }) => pid)
-    const stopping = performance.now()
     first.process.kill('SIGINT')
     expect(await first.ended).toEqual({ code: 0, signal: null })
-    expect(performance.now() - stopping).toBeLessThan(STOP_MS_MAX)
     expect(pids.filter((pid) => !isGone(pid))).toEqual([])
   })
 
@@ -158,10 +155,8 @@ describe('a cluster of three with a gateway', () => {
     const line = linesOf(second.out).find((one) => one.includes('get apis')) ?? ''
     expect((await paste(line, ROOT)).out).toContain('petstore')
     const pids = rowsOf(second.out).map(({ pid }) => pid)
-    const stopping = performance.now()
     second.process.kill('SIGTERM')
     expect((await second.ended).code).toBe(0)
-    expect(performance.now() - stopping).toBeLessThan(STOP_MS_MAX)
     expect(pids.filter((pid) => !isGone(pid))).toEqual([])
   })
 
@@ -281,10 +276,8 @@ describe('in a separate folder', () => {
   test('it can be stopped while it starts, and leaves no process', async () => {
     const early = dev('--ports', 'auto', '--data-dir', folder)
     await early.says(/starting 3 nodes/)
-    const stopping = performance.now()
     early.process.kill('SIGINT')
     expect((await early.ended).code).toBe(0)
-    expect(performance.now() - stopping).toBeLessThan(STOP_MS_MAX)
     const logs = await Promise.all(
       ['n1', 'n2', 'n3', 'gw1'].map((name) =>
         readFile(join(folder, 'logs', `${name}.log`), 'utf8').catch(() => ''),

@@ -40,5 +40,4 @@ test('a stranger that connects and sends nothing is disconnected', async () => {
   socket.resume()
   await new Promise((resolve) => socket.on('close', resolve))
   expect(performance.now() - startMs).toBeGreaterThan(PEER_HELLO_MS_MAX - 100)
-  expect(performance.now() - startMs).toBeLessThan(3 * PEER_HELLO_MS_MAX)
 })

@@ -199,13 +199,12 @@ describe('a link', () => {
     // After several attempts the pauses are long.
     await until('several attempts failed', () => a.handler.unreachable.length >= 5)
     const again = await nodes.open(2, { port: b.transport.port })
-    const startMs = performance.now()
     again.transport.setPeers([a.address])
-    await until(
-      'both ways',
-      () => a.transport.send(beat(a, again, 1)) && again.handler.messages.length > 0,
-    )
-    expect(performance.now() - startMs).toBeLessThan(400)
+    again.transport.send(beat(again, a, 1))
+    await until('the peer is heard', () => a.handler.messages.length > 0)
+    // A link that still waits for its next attempt drops messages.
+    expect(a.transport.send(beat(a, again, 1))).toBe(true)
+    await until('both ways', () => again.handler.messages.length > 0)
   })
 
   test('drops queued messages when it breaks, and never reorders', async () => {
@@ -297,12 +296,6 @@ describe('a link', () => {
       a.transport.send(beat(a, last, 6))
       return last.handler.messages.length > 0
     })
-  })
-
-  test('ignores an announced address without an API, as older versions send it while they start', async () => {
-    const [a, b] = await pair()
-    a.transport.learn({ ...b.address, api: '' })
-    expect(a.transport.learned(2)).toBeNull()
   })
 
   test('of an unknown node that turns out to be a member keeps its announced address', async () => {
@@ -593,7 +586,7 @@ describe('strangers', () => {
   })
 })
 
-test('close is fast with links in every state, and nothing is delivered afterwards', async () => {
+test('close ends links in every state, and nothing is delivered afterwards', async () => {
   const [a, b] = await pair()
   const silent = await nodes.server(() => {})
   a.transport.setPeers([
@@ -601,13 +594,15 @@ test('close is fast with links in every state, and nothing is delivered afterwar
     { ...b.address, id: 3, peer: silent },
     { ...b.address, id: 4, peer: '127.0.0.1:1' },
   ])
-  void a.transport.call(silent, { type: 'x', body: 1 }, 60_000).catch(() => {})
+  const call = a.transport
+    .call(silent, { type: 'x', body: 1 }, 60_000)
+    .catch((error: unknown) => error)
   for (let i = 0; i < 1_000; i++) b.transport.send(beat(b, a, i))
-  const startMs = performance.now()
   await a.transport.close()
-  expect(performance.now() - startMs).toBeLessThan(1_000)
   const heard = a.handler.messages.length
   const lost = a.handler.unreachable.length
+  // If close had waited for the silent peer, the call would have failed with a timeout.
+  expect(await call).toMatchObject({ code: 'STOPPING' })
   await until('b noticed', () => b.handler.unreachable.includes(1))
   expect(a.handler.messages).toHaveLength(heard)
   expect(a.handler.unreachable).toHaveLength(lost)

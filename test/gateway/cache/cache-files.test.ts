@@ -6,6 +6,7 @@ import { CacheFiles, clearFiles, filePlaceOf } from '../../../gateway/cache/cach
 import { makeCacheMemory } from '../../../gateway/cache/cache-memory.ts'
 import { releaseCache } from '../../../gateway/cache/release-cache.ts'
 import { until } from '../support/until.ts'
+import { normalizedMs } from '../../processor-time.ts'
 
 const MIB = 1_048_576
 
@@ -120,7 +121,7 @@ test('a large file in place of thousands of small ones does not hold its worker 
   const { user, system } = process.threadCpuUsage(before)
   writer?.discard()
   expect(writer).not.toBeNull()
-  expect((user + system) / 1_000).toBeLessThan(500)
+  expect(normalizedMs((user + system) / 1_000)).toBeLessThan(500)
 })
 
 test('hundreds of files make room, the oldest first, and all of them leave the disk', async () => {

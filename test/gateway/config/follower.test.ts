@@ -104,13 +104,15 @@ test('continues where it was after the connection was cut', async () => {
 })
 
 test('returns to a node that was away, and reports since when it had none', async () => {
+  const startedMs = Date.now()
   node.put(A)
   const { replica, follower } = follow()
   await caughtUp(replica)
   await node.stop()
   await until('the loss', () => !follower.status.isConnected)
   const { lastConnectedAtMs } = follower.status
-  expect(Math.abs(Date.now() - (lastConnectedAtMs ?? 0))).toBeLessThan(5_000)
+  expect(lastConnectedAtMs).toBeGreaterThanOrEqual(startedMs)
+  expect(lastConnectedAtMs).toBeLessThanOrEqual(Date.now())
   node.put(B)
   await node.start()
   await caughtUp(replica)

@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { Deadlines } from '../../../gateway/process/deadlines.ts'
 import { DEADLINE_STEP_MS } from '../../../shared/limits/limits.ts'
 import { until } from '../support/until.ts'
@@ -9,14 +9,18 @@ function ownerOf(passed: number[]): { onDeadline(): void } {
   return { onDeadline: () => void passed.push(now()) }
 }
 
-test('a deadline passes once, never early and not much too late', async () => {
+test('a deadline passes once, never early and at most one step late', () => {
+  vi.useFakeTimers()
+  onTestFinished(() => void vi.useRealTimers())
   const deadlines = new Deadlines(now)
   const passed: number[] = []
-  const startedAt = now()
   deadlines.create(ownerOf(passed)).set(70)
-  await until('the deadline', () => passed.length === 1)
-  expect(passed[0]! - startedAt).toBeGreaterThanOrEqual(70)
-  expect(passed[0]! - startedAt).toBeLessThan(1_000)
+  vi.advanceTimersByTime(69)
+  expect(passed).toHaveLength(0)
+  vi.advanceTimersByTime(1 + DEADLINE_STEP_MS)
+  expect(passed).toHaveLength(1)
+  vi.advanceTimersByTime(60_000)
+  expect(passed).toHaveLength(1)
   deadlines.close()
 })
 

@@ -8,6 +8,7 @@ import { connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { sendRaw } from '../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../support/target.ts'
+import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 type Route = ApiSpec['routes'][number]
 
@@ -204,10 +205,11 @@ test.each([
   { path: '^/((.*)(.*)){400}[^b]', match: 'regex', rewrite: { prefix: '/' } },
 ] satisfies Route[])('a path that %j would take long for gets 414 at once', async (route) => {
   await ask(route, 'GET /a')
-  const startedAtMs = performance.now()
-  const { response } = await ask(route, `GET /${'a'.repeat(8_000)}`)
-  expect(response).toMatch(/^HTTP\/1.1 414 /)
-  expect(performance.now() - startedAtMs).toBeLessThan(300)
+  const ms = await processorMs(async () => {
+    const { response } = await ask(route, `GET /${'a'.repeat(8_000)}`)
+    expect(response).toMatch(/^HTTP\/1.1 414 /)
+  })
+  expect(normalizedMs(ms)).toBeLessThan(300)
   expect((await ask(route, `GET /${'a'.repeat(490)}`)).head).toBeDefined()
 })
 

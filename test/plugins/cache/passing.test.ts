@@ -215,6 +215,7 @@ test('interim responses reach clients of HTTP/2 alone, and only the last one is 
   expect(bench.reached).toHaveLength(1)
 })
 
+// The test times out before the drain time or the target's timeout would expire.
 test('a gateway stops at once, though a target never answers what only the store waits for', async () => {
   const bench = await cacheBench({ workers: 1, drainMs: 60_000 })
   const stale = { 'Cache-Control': 'public, max-age=0, stale-while-revalidate=30' }
@@ -223,7 +224,5 @@ test('a gateway stops at once, though a target never answers what only the store
   bench.answer = () => {}
   expect((await bench.get('/a')).body).toBe('old')
   await until('the second request', () => bench.reached.length === 2)
-  const before = performance.now()
   await bench.gateway.stop()
-  expect(performance.now() - before).toBeLessThan(20_000)
-})
+}, 30_000)

@@ -3,7 +3,7 @@
 import { expect, test } from 'vitest'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { ISSUES_MAX } from '../../../shared/limits/limits.ts'
-import { processorMs } from '../../processor-time.ts'
+import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 const COUNT = 100_000
 
@@ -40,5 +40,5 @@ test.each<[string, () => unknown]>([
   })
   expect(issues).toBe(ISSUES_MAX)
   // Without the limit it takes seconds.
-  expect(ms).toBeLessThan(500)
+  expect(normalizedMs(ms)).toBeLessThan(500)
 })

@@ -20,9 +20,10 @@ test('a proxy that cannot reach the node does not count as another cluster', asy
 test('a port that accepts no connection fails after two seconds', async () => {
   const mute = createMuteServer()
   await new Promise<void>((resolve) => void mute.listen(0, '127.0.0.1', resolve))
-  const startedAt = performance.now()
   const asked = fetchAuthority(`https://127.0.0.1:${(mute.address() as AddressInfo).port}`, 'a')
-  await expect(asked).rejects.toMatchObject({ code: 'PEER_UNREACHABLE' })
-  expect(performance.now() - startedAt).toBeLessThan(4_000)
+  await expect(asked).rejects.toMatchObject({
+    code: 'PEER_UNREACHABLE',
+    message: expect.stringContaining('no connection in 2000 ms'),
+  })
   mute.close()
 })

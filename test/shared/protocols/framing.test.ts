@@ -9,6 +9,7 @@ import {
   type Frame,
 } from '../../../shared/protocols/framing.ts'
 import { FRAME_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 const frames = fc.array(
   fc.record({ type: fc.nat(255), payload: fc.uint8Array({ maxLength: 300 }) }),
@@ -115,14 +116,16 @@ test('random bytes give frames or FRAME_CORRUPT, and nothing else', () => {
   )
 })
 
-test('the work for a large frame is linear in its size', () => {
+test('the work for a large frame is linear in its size', async () => {
   // Quadratic copying of 16 MiB in 4 KiB chunks would move 32 GiB.
   const payload = Buffer.alloc(16 * 1024 * 1024, 7)
   const bytes = encodeFrame(9, payload)
   const decoder = new FrameDecoder()
-  const startMs = performance.now()
-  const out = split(bytes, [4_096]).flatMap((piece) => decoder.push(piece))
-  expect(performance.now() - startMs).toBeLessThan(2_000)
+  const out: Frame[] = []
+  const ms = await processorMs(() => {
+    for (const piece of split(bytes, [4_096])) out.push(...decoder.push(piece))
+  })
+  expect(normalizedMs(ms)).toBeLessThan(2_000)
   expect(out).toHaveLength(1)
   expect(payload.equals(out[0]?.payload ?? Buffer.alloc(0))).toBe(true)
 })

@@ -3,6 +3,7 @@ import { parseBodyTemplate } from '../../../shared/text/body-template/parse.ts'
 import { renderBodyTemplate } from '../../../shared/text/body-template/render.ts'
 import type { OutputFormat } from '../../../shared/text/body-template/syntax.ts'
 import type { BodyData } from '../../../shared/text/body-template/values.ts'
+import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 /** Fills in a template. Returns the text, or the reason for which there is none. */
 function fill(
@@ -129,15 +130,13 @@ test.each([
   ['objects as names', '{{range .a}}{{$x := index $.a $.names}}{{end}}'],
   ['lists of nothing', '{{range .a}}{{$x := join "" $.empty}}{{end}}'],
   ['elements of XML', '{{range .a}}{{$x := xml $.names}}{{end}}'],
-])('%s end soon', (_what, template) => {
+])('%s end soon', async (_what, template) => {
   const a = Array.from({ length: 5_000 }, (_, at) => at)
   const names = Object.fromEntries(a.map((at) => [`name${at}`, at]))
   const body = { a, names, empty: a.map(() => ''), text: 'a'.repeat(500_000) }
-  const before = process.cpuUsage()
-  expect(fill(template, body, 'text')).toMatch(/_MAX\)$/)
-  const { user, system } = process.cpuUsage(before)
-  // The bound is about 20 ms. The rest is for a busy machine.
-  expect((user + system) / 1_000).toBeLessThan(200)
+  const ms = await processorMs(() => expect(fill(template, body, 'text')).toMatch(/_MAX\)$/))
+  // The bound is about 20 ms. The rest is for compiling and collecting garbage.
+  expect(normalizedMs(ms)).toBeLessThan(200)
 })
 
 test('a body that is nested too deeply never ends the process', () => {

@@ -6,9 +6,10 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { createServer, type AddressInfo } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { getCACertificates, setDefaultCACertificates } from 'node:tls'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
-import type { StoreDecision, StoreCharge } from '../../../../gateway/callers/limits/limit-store.ts'
+import type { StoreCharge } from '../../../../gateway/callers/limits/limit-store.ts'
 import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
 import { freePort } from '../../../free-port.ts'
 import { needs } from '../../../skips/needs.ts'
@@ -51,6 +52,11 @@ async function admitted(
 ): Promise<number> {
   const all = await Promise.all(Array.from({ length: n }, () => limits.decide([asked])))
   return all.filter((decision) => decision?.refusing === -1).length
+}
+
+/** The result of a promise, or `waits` if it is still pending in the next turn of the event loop. */
+function inThisTurn<T>(promise: Promise<T>): Promise<T | 'waits'> {
+  return Promise.race([promise, setImmediate('waits' as const)])
 }
 
 describe('limits in Redis', needs('redis-server'), () => {
@@ -138,13 +144,11 @@ describe('limits in Redis', needs('redis-server'), () => {
   })
 
   test('a dead Redis delays no request, and is used again when it is back', async () => {
-    const { limits, troubles } = await connect(server.settings)
+    const { limits, troubles } = await connect({ ...server.settings, answerMs: 600_000 })
     await limits.decide([charge(3)])
     await server.kill()
-    const beganMs = performance.now()
+    // A call that waited for its timeout would outlast the test.
     for (let i = 0; i < 100; i++) expect(await limits.decide([charge(3)])).toBeNull()
-    // Far less than a hundred times the timeout.
-    expect(performance.now() - beganMs).toBeLessThan(2_000)
     expect(troubles).toHaveLength(1)
     await server.start()
     await until('it is used again', async () => (await limits.decide([charge(3)])) !== null)
@@ -156,13 +160,11 @@ describe('limits in Redis', needs('redis-server'), () => {
     const { limits, troubles } = await connect({ ...server.settings, answerMs: 100 })
     server.signal('SIGSTOP')
     const beganMs = performance.now()
-    expect(await admitted(limits, charge(3), 50)).toBe(0)
-    const waitedMs = performance.now() - beganMs
-    expect(waitedMs).toBeGreaterThanOrEqual(99)
-    expect(waitedMs).toBeLessThan(1_000)
-    const afterMs = performance.now()
-    for (let i = 0; i < 50; i++) expect(await limits.decide([charge(3)])).toBeNull()
-    expect(performance.now() - afterMs).toBeLessThan(1_000)
+    const calls = Array.from({ length: 50 }, () => limits.decide([charge(3)]))
+    await Promise.race(calls)
+    expect(performance.now() - beganMs).toBeGreaterThanOrEqual(99)
+    expect(await inThisTurn(Promise.all(calls))).toEqual(calls.map(() => null))
+    for (let i = 0; i < 50; i++) expect(await inThisTurn(limits.decide([charge(3)]))).toBeNull()
     expect(troubles).toEqual(['no response within 100 ms'])
     server.signal('SIGCONT')
     await until('it is used again', async () => (await limits.decide([charge(1e6)])) !== null)
@@ -214,16 +216,12 @@ test('a Redis that closes every connection is called less and less often', async
   const { port } = server.address() as AddressInfo
   const place = { host: '127.0.0.1', port, isTls: false, db: 0 }
   const settings = { ...place, username: null, password: null, answerMs: 100 }
+  const beganMs = performance.now()
   const { limits } = await connect(settings)
-  const endMs = performance.now() + 1_500
-  const decisions: (StoreDecision | null)[] = []
-  while (performance.now() < endMs) {
-    decisions.push(await limits.decide([charge(1)]))
-    await new Promise((resolve) => setImmediate(resolve))
-  }
-  expect(decisions.length).toBeGreaterThan(100)
-  expect(decisions.every((decision) => decision === null)).toBe(true)
-  // After at most 100, 200, 400 and 800 ms, and at least half of each.
-  expect(calls).toBeGreaterThan(2)
-  expect(calls).toBeLessThan(8)
+  await until('five attempts to connect', async () => {
+    expect(await inThisTurn(limits.decide([charge(1)]))).toBeNull()
+    return calls >= 5
+  })
+  // The pauses are at least half of 100, 200, 400 and 800 ms.
+  expect(performance.now() - beganMs).toBeGreaterThan(740)
 })

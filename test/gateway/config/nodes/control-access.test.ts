@@ -156,7 +156,7 @@ describe('with a token to enrol', () => {
     await until('it watches', () => isWatching(gateway))
     const spec = { gateway: 'gw1', reason: 'stolen' }
     expect((await write(cluster, '/v1/revocations/gw1', 'PUT', spec)).status).toBe(201)
-    await until('its watch has ended', () => gateway.ended > 0, 2_000)
+    await until('its watch has ended', () => gateway.ended > 0)
     await until('it hears why', () => gateway.log.has('its certificate is revoked: stolen'))
     expect(gateway.opened).toBe(1)
     // After the revocation is undone, the gateway returns by itself.
@@ -177,7 +177,7 @@ describe('a gateway whose token was revoked', () => {
     const gateway = await aGateway(cluster, { token })
     await until('it watches', () => isWatching(gateway))
     expect((await revoke(cluster, token)).status).toBe(201)
-    await until('its watch has ended', () => gateway.ended > 0, 2_000)
+    await until('its watch has ended', () => gateway.ended > 0)
     const refusals = () => gateway.log.lines.filter((line) => line.includes('does not let this'))
     // First for its certificate, then for the token.
     await until('both are refused', () => refusals().length === 2)

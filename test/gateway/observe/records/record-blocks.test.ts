@@ -47,6 +47,7 @@ const REQUESTS = [
 ]
 
 test('they say the same as the access log, also of refused and malformed requests', async () => {
+  const startedMs = Date.now()
   const gateway = await worker(1)
   for (const request of REQUESTS) await sendRaw(gateway.port, request)
   await until('all records', () => gateway.records.length === REQUESTS.length)
@@ -55,10 +56,10 @@ test('they say the same as the access log, also of refused and malformed request
   expect(all).toEqual(
     logged.map((record) => ({ ...record, time: expect.any(Number), stream: null })),
   )
-  // The clock is read twice.
-  all.forEach(({ time }, at) => {
-    expect(Math.abs(time - Date.parse(logged[at]?.time ?? ''))).toBeLessThan(1_000)
-  })
+  // The clock is read twice, so the two times may differ.
+  const times = [...all.map(({ time }) => time), ...logged.map(({ time }) => Date.parse(time))]
+  expect(Math.min(...times)).toBeGreaterThanOrEqual(startedMs)
+  expect(Math.max(...times)).toBeLessThanOrEqual(Date.now())
 })
 
 test('the sample of the access log does not change them', async () => {

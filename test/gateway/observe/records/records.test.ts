@@ -46,9 +46,9 @@ async function firstRecord({ records }: OneWorker): Promise<Json> {
 const GET = 'GET /pets/7?api_key=s3cret&page=2&bare HTTP/1.1\r\nHost: Pets.example.com:80\r\n'
 
 test('a record has exactly the fields that the reference lists', async () => {
+  const startedMs = Date.now()
   const behind = await target((_request, response) => response.end('hello'))
   const gateway = await worker({}, api('petstore', '/pets/', targets(behind.url)))
-  const startedMs = Date.now()
   await sendRaw(
     gateway.port,
     `${GET}X-Request-Id: r-1\r\nUser-Agent: "quoted" \\ é\r\nReferer: https://me:pw@a.test/x?token=t#f\r\n` +
@@ -94,7 +94,8 @@ test('a record has exactly the fields that the reference lists', async () => {
     firstTokenMs: null,
     cost: 0,
   })
-  expect(Math.abs(Date.parse(String(record['time'])) - startedMs)).toBeLessThan(5_000)
+  expect(Date.parse(String(record['time']))).toBeGreaterThanOrEqual(startedMs)
+  expect(Date.parse(String(record['time']))).toBeLessThanOrEqual(Date.now())
   expect(record['upstreamMs']).toBeLessThanOrEqual(record['durationMs'] as number)
   const page = readPage('docs/reference/access-records.md')
   const [, table = ''] = page.split('| field | what it tells |')

@@ -129,7 +129,7 @@ test('the spans of a request are linked: client, gateway, target', async () => {
     server?.endTimeUnixNano,
   ].map((text) => BigInt(text ?? 0))
   expect(from <= asked && asked <= to).toBe(true)
-  expect(Number(to / 1_000_000n) - Date.now()).toBeLessThan(60_000)
+  expect(Number(to / 1_000_000n)).toBeLessThan(Date.now() + 60_000)
   expect(JSON.stringify(taker.exports)).toContain(
     '"service.instance.id","value":{"stringValue":"gw1"}',
   )

@@ -11,6 +11,7 @@ import { connectHttp2, fetchHttp2 } from '../../support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../../support/one-worker.ts'
 import { openRaw, readUntil, sendRaw } from '../../support/raw-client.ts'
 import { startRawTarget, type TestTarget } from '../../support/target.ts'
+import { normalizedMs, processorMs } from '../../../processor-time.ts'
 
 type Route = ApiSpec['routes'][number]
 
@@ -292,8 +293,9 @@ describe('beside plain redirects', () => {
 
   test('a long value full of spaces takes no time', async () => {
     const spaces = ' '.repeat(100_000)
-    const startedAtMs = performance.now()
-    await received(`Set-Cookie: a=1; path${spaces}x;${spaces}domain${spaces}=${spaces}`)
-    expect(performance.now() - startedAtMs).toBeLessThan(500)
+    const ms = await processorMs(() =>
+      received(`Set-Cookie: a=1; path${spaces}x;${spaces}domain${spaces}=${spaces}`),
+    )
+    expect(normalizedMs(ms)).toBeLessThan(500)
   })
 })

@@ -6,6 +6,7 @@ import { adoptChanges, EMPTY_TABLE, explain, matchRoute } from '../../../../shar
 import { anyRequest, apiDefinition } from '../arbitraries.ts'
 import { dumbMatch } from '../dumb-table.ts'
 import { api, put, request, routes, tableOf, upstream } from '../samples.ts'
+import { normalizedMs, processorMs } from '../../../processor-time.ts'
 
 // Goal: the index decides exactly like a linear search, for every type of match, host and predicate, and `explain`
 // always agrees with `matchRoute`.
@@ -159,15 +160,16 @@ test('header names match in any case, and a route can require that a header is a
   expect(at({ 'x-tenant': 'other' })).toBeUndefined()
 })
 
-test('an expression that would hang a backtracking engine is fast', () => {
+test('an expression that would hang a backtracking engine is fast', async () => {
   const table = routes(
     { path: '^/(a+)+$', match: 'regex' },
     { path: '/{a}-{b}-{c}-{d}-{e}x', match: 'template' },
   )
-  const start = performance.now()
-  expect(matchRoute(table, request(`/${'a'.repeat(5_000)}!`))).toBeNull()
-  expect(matchRoute(table, request(`/${'-'.repeat(5_000)}`))).toBeNull()
-  expect(performance.now() - start).toBeLessThan(2_000)
+  const ms = await processorMs(() => {
+    expect(matchRoute(table, request(`/${'a'.repeat(5_000)}!`))).toBeNull()
+    expect(matchRoute(table, request(`/${'-'.repeat(5_000)}`))).toBeNull()
+  })
+  expect(normalizedMs(ms)).toBeLessThan(2_000)
 })
 
 /** Two texts with the same hash. About 100,000 attempts suffice, because a hash has 32 bits. */

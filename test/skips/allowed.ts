@@ -17,6 +17,7 @@ const IN_CI: Readonly<Record<string, string>> = {
   'grpc-interop-client': 'takes too long to compile',
   'grpc-interop-server': 'takes too long to compile',
   llama: 'downloads a language model',
+  's3-versity': 'takes too long to compile, and the same tests run against s3',
   'otel-collector': 'takes too long to compile',
 }
 

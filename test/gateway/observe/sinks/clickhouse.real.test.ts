@@ -47,7 +47,7 @@ test('a batch that is sent again adds no rows', async (context) => {
     ['/b\n"', null, '2026-12-23 07:01:02.345', 2.5],
     ['/c', 'ada', '2026-12-23 07:01:02.345', 2.5],
   ])
-}, 60_000)
+})
 
 test('a row that the table cannot hold is found, counted and left out', async (context) => {
   await query(context, 'CREATE TABLE numbers (path UInt8) ENGINE = MergeTree ORDER BY path')
@@ -55,10 +55,10 @@ test('a row that the table cannot hold is found, counted and left out', async (c
   await sender.deliver(batchOf({ path: '1' }, { path: '2' }, { path: '/x' }, { path: '4' }))
   expect(await query(context, 'SELECT arraySort(groupArray(path)) FROM numbers')).toBe('[1,2,4]')
   expect(sender.refused).toMatchObject([{ records: 1 }])
-}, 60_000)
+})
 
 test('a missing table is no fault of the records', async (context) => {
   const sender = await open(context, { table: 'later' })
   await expect(sender.deliver(manyRecords(3))).rejects.toThrow(/later/)
   expect(sender.refused).toEqual([])
-}, 60_000)
+})

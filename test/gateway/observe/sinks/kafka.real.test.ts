@@ -76,7 +76,7 @@ test('records with equal keys get into one partition, those without a key into a
   expect(found.map(({ record }) => record.path).toSorted()).toEqual(paths)
   expect([...partitionsOf('billing'), ...partitionsOf('shop')]).toHaveLength(2)
   expect(partitionsOf('null').size).toBe(3)
-}, 60_000)
+})
 
 test('a record that is too large for the topic is found, counted and left out', async (context) => {
   await tool(
@@ -97,4 +97,4 @@ test('a record that is too large for the topic is found, counted and left out', 
   expect(sender.refused).toEqual([{ records: 1, reason: 'MESSAGE_TOO_LARGE' }])
   const found = await read(context, 'small', 4)
   expect(found.map(({ record }) => record.path)).toEqual(['/0', '/1', '/3', '/4'])
-}, 60_000)
+})

@@ -47,7 +47,7 @@ test('a batch that is sent again adds no documents, and each day has its index',
   ])
   expect(found[0]?._source).toMatchObject({ '@timestamp': '2026-12-23T07:01:02.345Z', status: 200 })
   expect(sender.refused).toEqual([])
-}, 60_000)
+})
 
 test('documents that the index refuses are counted and left out', async (context) => {
   const properties = {
@@ -63,7 +63,7 @@ test('documents that the index refuses are counted and left out', async (context
   expect(sender.refused).toEqual([
     { records: 2, reason: expect.stringContaining('mapper_parsing_exception') as string },
   ])
-}, 60_000)
+})
 
 test('a data stream takes records', async (context) => {
   const template = { index_patterns: ['stream-*'], data_stream: {} }
@@ -71,7 +71,7 @@ test('a data stream takes records', async (context) => {
   const sender = await open(context, 'stream-access')
   await sender.deliver(manyRecords(3))
   expect(await documents(context, 'stream-access')).toHaveLength(3)
-}, 60_000)
+})
 
 test('an index that is closed for writes delays its records', async (context) => {
   await call(context, 'PUT /full')
@@ -83,4 +83,4 @@ test('an index that is closed for writes delays its records', async (context) =>
   await sender.deliver(batch)
   expect(await documents(context, 'full')).toHaveLength(3)
   expect(sender.refused).toEqual([])
-}, 60_000)
+})

@@ -1,4 +1,4 @@
-// Goal: nodes keep their backups in S3, and restore from there. Method: complete nodes with short intervals, and a real S3 server.
+// Goal: nodes keep their backups in S3, and restore from there. Method: complete nodes with short intervals, and real S3 servers.
 import { afterEach, expect, test, vi } from 'vitest'
 import type { Server } from '../../../../../control-plane/main.ts'
 import { call } from '../../../../conformance/api-client.ts'
@@ -6,35 +6,40 @@ import { sharedServer } from '../../../../servers/shared-server.ts'
 import { found, putUpstream, testDirectory } from '../../../servers.ts'
 import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
-const S3 = sharedServer('s3')
+const STORES = ['s3', 's3-versity'].map((name) => [name, sharedServer(name)] as const)
 
 afterEach(() => vi.unstubAllEnvs())
 
-test('in S3, only the leader keeps backups, the next leader goes on, and one restores from there', async (context) => {
-  const s3 = S3.of(context)
-  vi.stubEnv('AWS_ENDPOINT_URL', s3['url'])
-  vi.stubEnv('AWS_REGION', s3['region'])
-  vi.stubEnv('AWS_ACCESS_KEY_ID', s3['accessKeyId'])
-  vi.stubEnv('AWS_SECRET_ACCESS_KEY', s3['secretAccessKey'])
-  const dir = await testDirectory()
-  const to = `s3://${s3['bucket']}/fleet/one`
-  const options = { backupTo: `${to}?path-style=true`, ...OFTEN }
-  const { servers } = await found(dir, 3, options)
-  const leaderOf = async (server: Server): Promise<string> =>
-    (await call(server.apiUrl, 'GET /v1/cluster')).body.leader
-  const [first] = servers
-  if (!first) throw new Error('no node')
-  const { body } = await putUpstream(first.apiUrl, 'kept', 1)
-  const leader = await leaderOf(first)
-  const saved = await untilSaved(first, leader, body.revision)
-  expect(await restored(dir, `${to}/${saved}?path-style=true`)).toEqual(await definitionsOf(first))
-  const rest = servers.filter(({ name }) => name !== leader)
-  await servers.find(({ name }) => name === leader)?.stop()
-  const [second] = rest
-  if (!second) throw new Error('no node')
-  const { body: later } = await putUpstream(second.apiUrl, 'later', 1)
-  const next = await leaderOf(second)
-  await untilSaved(second, next, later.revision)
-  const others = rest.filter(({ name }) => name !== next)
-  for (const { name } of others) expect(await backupOf(second, name)).toBe(null)
-}, 60_000)
+test.for(STORES)(
+  'in %s, only the leader keeps backups, the next leader goes on, and one restores from there',
+  async ([, store], context) => {
+    const s3 = store.of(context)
+    vi.stubEnv('AWS_ENDPOINT_URL', s3['url'])
+    vi.stubEnv('AWS_REGION', s3['region'])
+    vi.stubEnv('AWS_ACCESS_KEY_ID', s3['accessKeyId'])
+    vi.stubEnv('AWS_SECRET_ACCESS_KEY', s3['secretAccessKey'])
+    const dir = await testDirectory()
+    const to = `s3://${s3['bucket']}/fleet/one`
+    const options = { backupTo: `${to}?path-style=true`, ...OFTEN }
+    const { servers } = await found(dir, 3, options)
+    const leaderOf = async (server: Server): Promise<string> =>
+      (await call(server.apiUrl, 'GET /v1/cluster')).body.leader
+    const [first] = servers
+    if (!first) throw new Error('no node')
+    const { body } = await putUpstream(first.apiUrl, 'kept', 1)
+    const leader = await leaderOf(first)
+    const saved = await untilSaved(first, leader, body.revision)
+    expect(await restored(dir, `${to}/${saved}?path-style=true`)).toEqual(
+      await definitionsOf(first),
+    )
+    const rest = servers.filter(({ name }) => name !== leader)
+    await servers.find(({ name }) => name === leader)?.stop()
+    const [second] = rest
+    if (!second) throw new Error('no node')
+    const { body: later } = await putUpstream(second.apiUrl, 'later', 1)
+    const next = await leaderOf(second)
+    await untilSaved(second, next, later.revision)
+    const others = rest.filter(({ name }) => name !== next)
+    for (const { name } of others) expect(await backupOf(second, name)).toBe(null)
+  },
+)

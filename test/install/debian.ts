@@ -17,6 +17,7 @@ export const PACKAGES: Readonly<Record<string, string>> = {
   mmdebstrap: 'mmdebstrap',
   mount: 'mount',
   mvn: 'maven',
+  nft: 'nftables',
   nginx: 'nginx',
   nsenter: 'util-linux',
   openssl: 'openssl',

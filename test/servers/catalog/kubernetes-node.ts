@@ -33,7 +33,7 @@ export const KUBERNETES_NODE: Server = {
   version: KUBERNETES.version,
   license: KUBERNETES.license,
   about: 'Kubernetes with one node that runs pods',
-  system: ['ip', 'openssl', 'unshare', 'unzip'],
+  system: ['ip', 'nft', 'openssl', 'unshare', 'unzip'],
   steps: [
     ...controlPlaneSteps('cni-plugins=1.3.0', 'coredns=1.8.4'),
     { using: 'apt-get', script: RUNTIME },

@@ -199,11 +199,11 @@ test('the number of remembered gateways is bounded, and the longest silent one i
 })
 
 test('a thousand simultaneous reports cause one publication', async () => {
-  const published = vi.spyOn(station(0).node.gateways, 'publish')
+  const published = vi.spyOn(station(0).node.gateways, 'publishNews')
   for (let i = 0; i < 1_000; i++) station(0).gateways.report(`g${i}`, reportOf(1))
   await vi.advanceTimersByTimeAsync(5)
   expect(published).toHaveBeenCalledTimes(1)
-  expect(published.mock.calls[0]?.[0]).toHaveLength(1_000)
+  expect(published.mock.calls[0]?.[0].changed).toHaveLength(1_000)
 })
 
 test('a gateway that just connected to another node counts before that node publishes it', async () => {

@@ -191,6 +191,10 @@ test.each(CASES)('$what ends the streams of the credential, and no others', asyn
   for (const socket of [...eves, ...bobs]) await ticks(socket)
   const ended = eves.map(readToEnd)
   takeBack(staged)
+  const areEnded = (): boolean => eves.every((socket) => socket.readableEnded || socket.destroyed)
+  // The ticks share the gateway's event loop, so they slow down with it.
+  for (let tick = 0; tick < 100 && !areEnded(); tick++) await Promise.all(bobs.map(ticks))
+  expect(areEnded()).toBe(true)
   for (const text of await Promise.all(ended)) expect(text).not.toContain('\r\n0\r\n')
   for (const socket of bobs) await ticks(socket)
   await until('both records', () => gateway.records.length === 2)

@@ -40,12 +40,14 @@ export class FastConnection {
   #isServing = false
   #isUsed = false
   #isGone = false
+  /** The client has closed its side. It still gets the responses to its complete requests. */
+  #hasEnded = false
   /** Start of the idle period, or of an incomplete request. */
   #sinceMs = performance.now()
   readonly #listeners = {
     data: (chunk: Buffer) => this.#onData(chunk),
     drain: () => this.#onResponseSent(),
-    end: () => void this.#options.socket.end(),
+    end: () => this.#onEnd(),
     error: () => this.close(),
     close: () => this.#leave(),
   }
@@ -88,6 +90,18 @@ export class FastConnection {
     takeTurn(() => this.#read())
   }
 
+  #onEnd(): void {
+    this.#hasEnded = true
+    const isWaiting = this.#length === 0 || this.#length < this.#wanted
+    if (isWaiting && !this.#isServing) this.#options.socket.end()
+  }
+
+  /** Waits for more data, unless none can come. */
+  #resume(): void {
+    if (this.#hasEnded) this.#options.socket.end()
+    else this.#options.socket.resume()
+  }
+
   /** Processes the next request. Reading from the network is paused. */
   #read(): void {
     if (this.#isGone) return
@@ -100,7 +114,7 @@ export class FastConnection {
     this.#keep(bytes)
     if (read.type !== 'partial') return this.#handOver()
     this.#wanted = read.bytes
-    this.#options.socket.resume()
+    this.#resume()
   }
 
   #keep(bytes: Buffer): void {
@@ -123,14 +137,14 @@ export class FastConnection {
   #onResponseSent(): void {
     this.#sinceMs = performance.now()
     if (this.#length > 0) setImmediate(() => this.#read())
-    else this.#options.socket.resume()
+    else this.#resume()
   }
 
   #handOver(): void {
     const { socket, handOver } = this.#options
     this.#leave()
     for (const [event, listener] of Object.entries(this.#listeners)) socket.off(event, listener)
-    if (socket.writableEnded) {
+    if (this.#hasEnded) {
       socket.destroy()
       return
     }

@@ -55,9 +55,11 @@ export class MemberService {
     leadership.assertLeading()
     const hello = { type: 'hello', body: null }
     const { from, body } = await transport.call(peer, hello, MEMBER_CALL_MS_MAX)
-    if (from.clusterId !== null) {
-      const which =
-        from.clusterId === identity.clusterId ? 'this cluster already' : 'another cluster'
+    // On a connection from before it joined, a member still appears to have no cluster. Only members list members.
+    const hasJoined = this.#options.state().members.has(from.id) && 'members' in Object(body)
+    if (from.clusterId !== null || hasJoined) {
+      const isOurs = hasJoined || from.clusterId === identity.clusterId
+      const which = isOurs ? 'this cluster already' : 'another cluster'
       throw new RaftwayError(
         'MEMBER_EXISTS',
         `the node at ${peer} (${from.name}) belongs to ${which}`,

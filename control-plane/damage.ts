@@ -5,6 +5,7 @@ import type { Logger } from '../shared/logger.ts'
 import { readMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { assertNothingLost } from './node/recovery/lost-entries.ts'
 import type { DiskRoom } from './ports.ts'
+import type { Retention } from './storage/history/retention.ts'
 import type { NodeStore } from './storage/node-store.ts'
 import { openStoreIn } from './storage/open-store.ts'
 
@@ -24,13 +25,15 @@ export async function openOrReplace(options: {
   readonly mayHeal: boolean
   readonly space: DiskRoom
   readonly logger: Logger
+  readonly retention?: Partial<Retention> | undefined
 }): Promise<OpenedStore> {
-  const { dataDir, mayHeal, space, logger } = options
+  const { dataDir, mayHeal, space, logger, retention } = options
+  const open = () => openStoreIn(dataDir, logger, space, retention)
   const card = await readMemberCard(dataDir)
   const hasOthers = card !== null && card.members.some(({ id }) => id !== card.nodeId)
   let store: NodeStore
   try {
-    store = await openWhole(dataDir, logger, space)
+    store = await openWhole(open)
   } catch (error) {
     if (!isRaftwayError(error, 'STORAGE_CORRUPT')) throw error
     if (!mayHeal || !hasOthers) throw withoutWayOut(error, mayHeal)
@@ -39,7 +42,7 @@ export async function openOrReplace(options: {
       { reason: describeError(error), aside, member: card.name, nodeId: card.nodeId },
       'the data of this node is DAMAGED: it is kept aside, and the cluster is asked to replace this member',
     )
-    store = await openStoreIn(dataDir, logger, space)
+    store = await open()
   }
   if (store.identity !== null || card === null || !mayHeal) return { store, lost: null }
   if (!hasOthers) {
@@ -55,8 +58,8 @@ export async function openOrReplace(options: {
 }
 
 /** Opens a store. Throws STORAGE_CORRUPT if it cannot be read, or is known to have lost entries. */
-async function openWhole(dataDir: string, logger: Logger, space: DiskRoom): Promise<NodeStore> {
-  const store = await openStoreIn(dataDir, logger, space)
+async function openWhole(open: () => Promise<NodeStore>): Promise<NodeStore> {
+  const store = await open()
   try {
     await assertNothingLost(store.notes)
     return store

@@ -5,12 +5,13 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import { describeError, RaftwayError } from '../shared/errors.ts'
 import { OWN_RELEASE } from '../shared/features.ts'
-import { API_DRAIN_MS, TRANSFER_MS_MAX } from '../shared/limits/limits.ts'
+import { TRANSFER_MS_MAX } from '../shared/limits/limits.ts'
 import type { Logger } from '../shared/logger.ts'
 import { makeOwnDirectory } from '../shared/process/own-directory.ts'
 import { Random } from '../shared/random.ts'
 import { TOKEN_SECRET_BYTES } from '../shared/callers/token-text.ts'
 import { VERSION } from '../shared/version.ts'
+import { DEFAULT_BOUNDS, type ApiBounds } from './api/bounds.ts'
 import { startApi, type ApiServer } from './api/server.ts'
 import { Admission } from './cluster/admission.ts'
 import { formOrJoin, FormingResponder } from './cluster/forming.ts'
@@ -33,7 +34,7 @@ import {
   type CheckedServerOptions,
   type ServerOptions,
 } from './options.ts'
-import type { Auth, Identity, Lookup, NodeAddress, PeerNote } from './ports.ts'
+import type { Auth, ControlPlane, Identity, Lookup, NodeAddress, PeerNote } from './ports.ts'
 import type { Security } from './security.ts'
 import { beginScrub } from './scrubbing.ts'
 import type { BackupSchedule } from './storage/backup/kept/backup-schedule.ts'
@@ -58,6 +59,10 @@ export type Server = {
   readonly peer: string
   /** Fingerprint of the cluster authority's certificate, as tokens contain it; null without TLS. */
   readonly fingerprint: string | null
+  /** The node behind the API, for callers in the same process. */
+  readonly plane: ControlPlane
+  /** The node's log and database. `stop` closes them. */
+  readonly store: NodeStore
   /**
    * Resolves when the node belongs to a cluster and has a certificate for its current address. Rejects if that fails.
    */
@@ -98,7 +103,8 @@ export async function startServer(given: ServerOptions): Promise<Server> {
   let store: NodeStore | null = null
   try {
     const { dataDir, healCorrupt: mayHeal } = options
-    const opened = await openOrReplace({ dataDir, mayHeal, space, logger: given.logger })
+    const { logger, retention } = given
+    const opened = await openOrReplace({ dataDir, mayHeal, space, logger, retention })
     store = opened.store
     await assertNotRemoved(store.notes)
     const { notes, restored } = store
@@ -138,6 +144,7 @@ class ServerProcess {
   readonly #logger: Logger
   readonly #announceToken: (token: string) => void
   readonly #sealKeys: SealKeys
+  readonly #bounds: ApiBounds
   readonly #store: NodeStore
   readonly #space: DiskSpace
   /** The former member card, if this node has lost its data. */
@@ -166,7 +173,7 @@ class ServerProcess {
 
   constructor(
     options: CheckedServerOptions,
-    { logger, announceToken = () => {}, sealKeys = [] }: ServerOptions,
+    { logger, announceToken = () => {}, sealKeys = [], bounds }: ServerOptions,
     found: OpenedStore & { readonly space: DiskSpace; readonly pass: JoinPass },
   ) {
     const { store, space, lost, pass } = found
@@ -178,6 +185,7 @@ class ServerProcess {
     this.#lookup = systemLookup(options.dnsServer)
     this.#announceToken = announceToken
     this.#sealKeys = sealKeys
+    this.#bounds = { ...DEFAULT_BOUNDS, ...bounds }
     this.#logger = logger
     this.#store = store
     const release = OWN_RELEASE
@@ -226,6 +234,7 @@ class ServerProcess {
         clock: SYSTEM_CLOCK,
         logger: this.#logger,
         version: VERSION,
+        bounds: this.#bounds,
         electionMs: this.#options.electionMs,
         forgetGatewaysAfterMs: this.#options.forgetGatewaysAfterMs,
         gatewaysFile: join(this.#options.dataDir, 'gateways.known'),
@@ -256,6 +265,8 @@ class ServerProcess {
       apiUrl: this.#api.url,
       peer: this.#self.peer,
       fingerprint: security?.credentials.fingerprint ?? null,
+      plane: this.#proxy,
+      store: this.#store,
       formed,
       ended: this.#ended.promise,
       reload: async () => this.#security?.reload(),
@@ -266,6 +277,8 @@ class ServerProcess {
 
   async #form(transport: TcpTransport): Promise<void> {
     const hints = await this.#findCluster(transport)
+    // A node that began now would outlive `stop`, and keep writing to the data directory.
+    if (this.#aborted.signal.aborted) throw new RaftwayError('STOPPING', 'this node is stopping')
     const identity = this.#store.identity
     if (identity === null) throw new RaftwayError('INTERNAL', 'a formed node has an identity')
     const node = new Node({
@@ -307,6 +320,7 @@ class ServerProcess {
         newSecret: () => randomBytes(TOKEN_SECRET_BYTES).toString('base64url'),
         fingerprint: () => this.#security?.credentials.fingerprint ?? '',
         announce: this.#announceToken,
+        checkMs: this.#options.tickMs,
       },
       onFatal: (error) => this.#ended.resolve(error),
     })
@@ -315,7 +329,6 @@ class ServerProcess {
     this.#peers.deliverTo(node)
     this.#proxy.arrive(node)
     this.#keepCard(node, identity, hints)
-    if (this.#aborted.signal.aborted) return
     this.#scrub = beginScrub({
       options: this.#options,
       store: this.#store,
@@ -412,7 +425,7 @@ class ServerProcess {
     for (const stop of this.#stops) stop()
     // The API serves callers during the leadership transfer, and answers running requests before the node stops.
     this.#api?.drain()
-    await Promise.all([this.#node?.handOver(TRANSFER_MS_MAX), pause(API_DRAIN_MS)])
+    await Promise.all([this.#node?.handOver(TRANSFER_MS_MAX), pause(this.#bounds.drainMs)])
     await this.#api?.close()
     await Promise.all([this.#scrub?.stop(), this.#backups?.stop()])
     await this.#node?.stop(TRANSFER_MS_MAX)

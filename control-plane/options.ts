@@ -31,7 +31,9 @@ import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import type { Issue } from '../shared/errors.ts'
 import type { Logger } from '../shared/logger.ts'
 import { parseToken } from '../shared/callers/token-text.ts'
+import type { ApiBounds } from './api/bounds.ts'
 import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
+import type { Retention } from './storage/history/retention.ts'
 
 const endpointSchema = z.strictObject({ host: z.string().min(1), port: z.int().min(0).max(65_535) })
 const hostPortSchema = z
@@ -239,6 +241,10 @@ export type ServerOptions = z.input<typeof optionsSchema> & {
   readonly sealKeys?: SealKeys
   /** Called once with the first admin's token, on the leader that creates it. Without it, nobody gets the token. */
   readonly announceToken?: (token: string) => void
+  /** Overrides limits of the API. The command line has no such option. */
+  readonly bounds?: Partial<ApiBounds>
+  /** Overrides how much log and history the node keeps. The command line has no such option. */
+  readonly retention?: Partial<Retention>
 }
 
 export type CheckedServerOptions = z.output<typeof optionsSchema>
@@ -321,7 +327,8 @@ export function checkServerOptions(
 ):
   | { readonly ok: true; readonly options: CheckedServerOptions }
   | { readonly ok: false; readonly issues: readonly Issue[] } {
-  const { logger: _logger, announceToken: _announce, sealKeys: _keys, ...plain } = options
+  const { logger: _logger, announceToken: _announce, sealKeys: _keys, ...rest } = options
+  const { bounds: _bounds, retention: _retention, ...plain } = rest
   const parsed = optionsSchema.safeParse(plain)
   if (parsed.success) return { ok: true, options: parsed.data }
   return {

@@ -1,5 +1,6 @@
 import {
   API_BODY_BYTES_MAX,
+  API_DRAIN_MS,
   API_STRANGERS_MAX,
   BOOKMARK_MS,
   READ_BARRIER_MS_MAX,
@@ -27,6 +28,8 @@ export type ApiBounds = {
   readonly replayTextBytesMax: number
   /** How long a read or a response waits until this node has caught up. */
   readonly catchUpMs: number
+  /** How long a stopping node keeps serving, so that clients can move to another one. */
+  readonly drainMs: number
 }
 
 export const DEFAULT_BOUNDS: ApiBounds = {
@@ -40,4 +43,5 @@ export const DEFAULT_BOUNDS: ApiBounds = {
   replayRevisions: REPLAY_REVISIONS,
   replayTextBytesMax: REPLAY_TEXT_BYTES_MAX,
   catchUpMs: READ_BARRIER_MS_MAX,
+  drainMs: API_DRAIN_MS,
 }

@@ -17,6 +17,8 @@ export type BootstrapPort = {
   fingerprint(): string
   /** Shows the token. It is never stored, so this is the only time. */
   announce(token: string): void
+  /** How often a node checks whether it must create the token. Default: CHECK_MS. */
+  readonly checkMs?: number
 }
 
 const CHECK_MS = 100
@@ -46,7 +48,7 @@ export function keepBootstrapped(
   if (port === undefined) return () => {}
   // One proposal per term is enough: a leader loses no entries within its term.
   let proposedIn = 0
-  return clock.every(CHECK_MS, () => {
+  return clock.every(port.checkMs ?? CHECK_MS, () => {
     // Only after applying an entry of its own term does a leader know that no token exists (Raft thesis 6.4).
     const isSure = raw.role === 'leader' && applier.term === raw.term
     if (!isSure || applier.state.access !== null || proposedIn === raw.term) return

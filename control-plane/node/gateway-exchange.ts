@@ -24,7 +24,7 @@ const namesSchema = z.array(z.string()).max(GATEWAYS_MAX)
 
 export type GatewayExchangeOptions = {
   readonly self: NodeAddress
-  readonly transport: Transport
+  readonly transport: Pick<Transport, 'sendNote' | 'call' | 'learned'>
   readonly members: () => ReadonlyMap<NodeId, NodeAddress>
   readonly isHeard: (id: NodeId) => boolean
 }

@@ -6,7 +6,7 @@ import type { DiskRoom } from '../ports.ts'
 import { ConsumerImage } from './consumer-image.ts'
 import { LevelDisk } from './level-disk.ts'
 import { NodeStore, type StoreOptions } from './node-store.ts'
-import { DEFAULT_RETENTION } from './history/retention.ts'
+import { DEFAULT_RETENTION, type Retention } from './history/retention.ts'
 import { SegmentDirectory } from './log/segment-files.ts'
 
 /** Unlike the system clock, these timers keep the process alive until everything applied is written. */
@@ -32,6 +32,7 @@ export async function openStoreIn(
   dataDir: string,
   logger: Logger,
   space?: Pick<DiskRoom, 'look'>,
+  retention?: Partial<Retention>,
 ): Promise<NodeStore> {
   const path = join(dataDir, 'db')
   await mkdir(path, { recursive: true })
@@ -41,7 +42,7 @@ export async function openStoreIn(
     logger,
     clock: CLOCK,
     image: new ConsumerImage(join(dataDir, IMAGE)),
-    retention: DEFAULT_RETENTION,
+    retention: { ...DEFAULT_RETENTION, ...retention },
     // 48 random bits, so that two nodes of a cluster never get the same id.
     makeNodeId: () => Math.max(1, randomBytes(6).readUIntBE(0, 6)),
   })

@@ -53,7 +53,7 @@ type RemoteNode = {
 export type GatewayListener = (name: string, status: GatewayStatus | null) => void
 
 export type GatewayRegistryOptions = {
-  readonly plane: ControlPlane
+  readonly plane: Pick<ControlPlane, 'gateways' | 'self'>
   readonly logger: Logger
   /** The config hash at a revision, or null if unknown. */
   readonly hashAt: (revision: number) => string | null

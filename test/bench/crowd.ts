@@ -5,12 +5,11 @@
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { freePort } from '../free-port.ts'
-import { call, Process } from '../processes/processes.ts'
+import { call, Fleet, type Process } from '../processes/processes.ts'
 import { consumerName, writeBackup } from './crowd/made-backup.ts'
 import { percentile, printFigure } from './figures.ts'
 import { cpuUsOf, residentMb } from './gateway/observed.ts'
@@ -30,20 +29,21 @@ const IDLE_US = 50_000
 /** Prints a line for each start, and one for the changes after it. */
 export async function run(): Promise<void> {
   for (const consumers of [FEW, MANY]) {
-    const dir =
-      KEPT === null ? await mkdtemp(join(tmpdir(), 'raftway-bench-')) : `${KEPT}/${consumers}`
+    const fleet = await Fleet.open()
+    const dir = KEPT === null ? fleet.dir : `${KEPT}/${consumers}`
     try {
       if (!existsSync(join(dir, 'n1'))) await fill(dir, consumers)
-      const node = await nodeOn(dir)
-      try {
-        for (const start of STARTS) await measureStart(node, { start, consumers })
-        await untilIdle(node)
-        await measureChanges(node, consumers)
-      } finally {
-        await node.kill('SIGKILL')
-      }
+      const node = fleet.addNode({
+        apiPort: await freePort(),
+        peer: `127.0.0.1:${await freePort()}`,
+        dataDir: join(dir, 'n1'),
+        options: ['--log-level', 'warn'],
+      })
+      for (const start of STARTS) await measureStart(node, { start, consumers })
+      await untilIdle(node)
+      await measureChanges(node, consumers)
     } finally {
-      if (KEPT === null) await rm(dir, { recursive: true })
+      await fleet.close()
     }
   }
 }
@@ -58,14 +58,6 @@ async function fill(dir: string, consumers: number): Promise<void> {
   const restoreMs = performance.now() - began
   printFigure({ bench: 'crowd', what: 'restore', consumers, s: restoreMs / 1_000 })
   await rm(file)
-}
-
-async function nodeOn(dir: string): Promise<Process> {
-  const [api, peer] = [await freePort(), await freePort()]
-  const dataDir = join(dir, 'n1')
-  const args = ['server', 'start', '--name', 'n1', '--data-dir', dataDir, '--log-level', 'warn']
-  args.push('--api', `127.0.0.1:${api}`, '--peer', `127.0.0.1:${peer}`)
-  return new Process('n1', `http://127.0.0.1:${api}`, dataDir, args)
 }
 
 async function measureStart(

@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { makeFoundingToken } from '../../control-plane/founding-token.ts'
-import { call, type Answer } from '../control-plane/tls/secure-nodes.ts'
+import { call, type Answer } from '../control-plane/tls/client.ts'
 import { freePort } from '../free-port.ts'
 import { Fleet, Process, until } from './processes.ts'
 

@@ -141,6 +141,19 @@ export class Process {
   }
 }
 
+/** How one node of a fleet is reached and run. */
+export type NodePlan = {
+  readonly apiPort: number
+  /** HOST:PORT of its peer port. */
+  readonly peer: string
+  /** Options beside its name, directory and addresses. */
+  readonly options: readonly string[]
+  readonly scheme?: 'http' | 'https'
+  /** Default: a folder of the fleet. */
+  readonly dataDir?: string | undefined
+  readonly env?: NodeJS.ProcessEnv | undefined
+}
+
 /** The nodes, gateways and targets of one test. `close` ends all of them. */
 export class Fleet {
   readonly dir: string
@@ -159,19 +172,42 @@ export class Fleet {
 
   /** Starts `count` fresh nodes that form a cluster, and waits until they serve. */
   async form(count: number, options: readonly string[] = []): Promise<void> {
-    const ports = await Promise.all(Array.from({ length: count * 2 }, freePort))
-    this.#peers = ports.slice(0, count).map((port) => `127.0.0.1:${port}`)
-    for (let i = 0; i < count; i++)
-      this.#addNode(this.#peers[i] ?? '', ports[count + i] ?? 0, { expect: count, options })
+    await this.addFounders(count, options)
     for (const node of this.nodes) node.start()
     await Promise.all(this.nodes.map((node) => node.ready()))
+  }
+
+  /** Adds `count` nodes that will form a cluster, without starting them. */
+  async addFounders(
+    count: number,
+    options: readonly string[],
+    scheme: 'http' | 'https' = 'http',
+  ): Promise<void> {
+    const ports = await Promise.all(Array.from({ length: count * 2 }, freePort))
+    this.#peers = ports.slice(0, count).map((port) => `127.0.0.1:${port}`)
+    for (const [at, peer] of this.#peers.entries()) {
+      const apiPort = ports[count + at] ?? 0
+      this.addNode({ apiPort, peer, scheme, options: [...this.#joinOptions(), ...options] })
+    }
+  }
+
+  /** Adds a node without starting it. Nodes are named n1, n2 and so on. */
+  addNode({ apiPort, peer, options, scheme = 'http', dataDir, env }: NodePlan): Process {
+    const name = `n${this.nodes.length + 1}`
+    const api = `127.0.0.1:${apiPort}`
+    dataDir ??= join(this.dir, name)
+    const args = ['server', 'start', '--name', name, '--data-dir', dataDir]
+    args.push('--api', api, '--peer', peer, ...options)
+    const node = new Process(name, `${scheme}://${api}`, dataDir, args, env)
+    this.nodes.push(node)
+    return node
   }
 
   /** Starts one more node with the same options as the others. */
   async another(options: readonly string[] = []): Promise<Process> {
     const peer = `127.0.0.1:${await freePort()}`
-    const expect = this.nodes.length
-    const node = this.#addNode(peer, await freePort(), { expect, options })
+    const apiPort = await freePort()
+    const node = this.addNode({ apiPort, peer, options: [...this.#joinOptions(), ...options] })
     node.start()
     return node
   }
@@ -258,35 +294,8 @@ export class Fleet {
     await rm(this.dir, { recursive: true, force: true })
   }
 
-  #addNode(
-    peer: string,
-    apiPort: number,
-    { expect, options }: { readonly expect: number; readonly options: readonly string[] },
-  ): Process {
-    const name = `n${this.nodes.length + 1}`
-    const dataDir = join(this.dir, name)
-    const args = [
-      'server',
-      'start',
-      '--name',
-      name,
-      '--data-dir',
-      dataDir,
-      '--api',
-      `127.0.0.1:${apiPort}`,
-    ]
-    args.push(
-      '--peer',
-      peer,
-      '--join',
-      this.#peers.join(','),
-      '--expect',
-      String(Math.min(expect, this.#peers.length)),
-      ...options,
-    )
-    const node = new Process(name, `http://127.0.0.1:${apiPort}`, dataDir, args)
-    this.nodes.push(node)
-    return node
+  #joinOptions(): readonly string[] {
+    return ['--join', this.#peers.join(','), '--expect', String(this.#peers.length)]
   }
 }
 

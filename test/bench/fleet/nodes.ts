@@ -1,14 +1,12 @@
 // Three real nodes of any checkout, plain or with TLS, and the calls that the benchmark makes as their operator.
 import { execFileSync } from 'node:child_process'
-import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { createSecureContext, type SecureContext } from 'node:tls'
 import { Agent } from 'undici'
 import { newKey } from '../../../gateway/config/nodes/client-pair.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
-import { freePort } from '../../free-port.ts'
-import { Process, until, type Json } from '../../processes/processes.ts'
+import { Fleet, until, type Process, type Json } from '../../processes/processes.ts'
 
 const START_MS_MAX = 120_000
 const ADMIN_TOKEN = /^bootstrap admin token: (\S+)$/m
@@ -16,38 +14,31 @@ const APIS_A_TRANSACTION = 250
 
 /** The nodes of one run. */
 export class Nodes {
-  readonly all: Process[] = []
-  readonly #dir: string
+  readonly all: readonly Process[]
+  readonly #fleet: Fleet
   #agent = new Agent()
   #ca = ''
   #adminToken: string | null = null
   #gatewayToken: string | null = null
   #changes = 0
 
-  private constructor(dir: string) {
-    this.#dir = dir
+  private constructor(fleet: Fleet) {
+    this.#fleet = fleet
+    this.all = fleet.nodes
   }
 
   static async open(): Promise<Nodes> {
-    return new Nodes(await mkdtemp(join(tmpdir(), 'raftway-bench-')))
+    return new Nodes(await Fleet.open())
   }
 
   /** Starts the nodes of the checkout in `root`, and waits until they serve. */
   async form(root: string, scheme: 'http' | 'https'): Promise<void> {
     const launcher = join(root, 'bin/raftway.js')
-    const ports = await Promise.all(Array.from({ length: 6 }, freePort))
-    const peers = ports.slice(3).map((port) => `127.0.0.1:${port}`)
     const more = scheme === 'https' ? await this.#foundingOptions(launcher) : []
-    for (const [at, peer] of peers.entries()) {
-      const name = `n${at + 1}`
-      const dataDir = join(this.#dir, name)
-      const api = `127.0.0.1:${ports[at]}`
-      const args = ['server', 'start', '--name', name, '--data-dir', dataDir, '--api', api]
-      args.push('--peer', peer, '--join', peers.join(), '--expect', '3', ...more)
-      const node = new Process(name, `${scheme}://${api}`, dataDir, args)
+    await this.#fleet.addFounders(3, more, scheme)
+    for (const node of this.all) {
       node.launcher = launcher
       node.start()
-      this.all.push(node)
     }
     if (scheme === 'https') await this.#logIn()
     await this.ready()
@@ -125,9 +116,8 @@ export class Nodes {
   }
 
   async close(): Promise<void> {
-    await Promise.all(this.all.map((node) => node.kill('SIGKILL')))
+    await this.#fleet.close()
     await this.#agent.destroy()
-    await rm(this.#dir, { recursive: true, force: true })
   }
 
   #running(): Process {
@@ -137,7 +127,7 @@ export class Nodes {
   }
 
   async #foundingOptions(launcher: string): Promise<readonly string[]> {
-    const file = join(this.#dir, 'founding.token')
+    const file = join(this.#fleet.dir, 'founding.token')
     const args = [launcher, 'token', 'create', '--role', 'node', '--founding']
     await writeFile(file, execFileSync(process.execPath, args, { stdio: 'pipe' }), { mode: 0o600 })
     return ['--join-token', `@${file}`]

@@ -1,9 +1,8 @@
-import { mkdir, mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { freePort } from '../../free-port.ts'
 import { programOf } from '../../programs.ts'
-import { Process, until, type Json } from '../processes.ts'
+import { Fleet, until, type Process, type Json } from '../processes.ts'
 import { nameOfForwarder, nameOfPeer } from './dialler.ts'
 import { FakeClock } from './fake-clock.ts'
 import { Network } from './network.ts'
@@ -28,17 +27,17 @@ export type View = {
 
 const READY_MS_MAX = 60_000
 
-/** A cluster of real nodes whose links all go through relays. `close` ends everything. */
+/** A fleet of nodes whose links all go through relays. `close` ends everything. */
 export class Nodes {
-  readonly dir: string
+  readonly #fleet: Fleet
   readonly network: Network
   readonly all: ChaosNode[] = []
   readonly #onExit = () => {
     for (const { process: child } of this.all) child.killNow()
   }
 
-  private constructor(dir: string, seed: number) {
-    this.dir = dir
+  private constructor(fleet: Fleet, seed: number) {
+    this.#fleet = fleet
     this.network = new Network(seed)
     process.once('exit', this.#onExit)
   }
@@ -50,8 +49,7 @@ export class Nodes {
     readonly dataDirs: Readonly<Record<string, string>>
     readonly args: readonly string[]
   }): Promise<Nodes> {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-chaos-'))
-    const nodes = new Nodes(dir, options.seed)
+    const nodes = new Nodes(await Fleet.open(), options.seed)
     try {
       await nodes.#open(options)
     } catch (error) {
@@ -59,6 +57,10 @@ export class Nodes {
       throw new Error(`${String(error)}\n${nodes.tails}`, { cause: error })
     }
     return nodes
+  }
+
+  get dir(): string {
+    return this.#fleet.dir
   }
 
   /** The last log lines of every node. */
@@ -154,9 +156,8 @@ export class Nodes {
 
   async close(): Promise<void> {
     process.off('exit', this.#onExit)
-    await Promise.all(this.all.map((node) => node.process.kill('SIGKILL')))
+    await this.#fleet.close()
     await this.network.close()
-    await rm(this.dir, { recursive: true, force: true })
   }
 
   async #open(options: {
@@ -181,16 +182,11 @@ export class Nodes {
       const clock =
         library === null ? null : new FakeClock(join(this.dir, `${name}.clock`), library)
       await clock?.set(0)
-      const args = ['server', 'start', '--name', name, '--data-dir', dataDir]
-      args.push('--api', `127.0.0.1:${api}`, '--advertise-api', `http://127.0.0.1:${frontApi}`)
-      args.push('--peer', `127.0.0.1:${peer}`, '--advertise-peer', `127.0.0.1:${frontPeer}`)
+      const args = ['--advertise-api', `http://127.0.0.1:${frontApi}`]
+      args.push('--advertise-peer', `127.0.0.1:${frontPeer}`)
       args.push('--join', join_, '--expect', String(options.count), ...options.args)
-      const url = `http://127.0.0.1:${api}`
-      this.all.push({
-        name,
-        clock,
-        process: new Process(name, url, dataDir, args, clock?.env ?? {}),
-      })
+      const plan = { apiPort: api, peer: `127.0.0.1:${peer}`, dataDir, env: clock?.env }
+      this.all.push({ name, clock, process: this.#fleet.addNode({ ...plan, options: args }) })
     }
     for (const node of this.all) node.process.start()
     await Promise.all(this.all.map((node) => node.process.ready(READY_MS_MAX)))

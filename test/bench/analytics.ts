@@ -1,10 +1,11 @@
 // Goal: measure what analytics cost a gateway. Method: gateways that watch a node with analytics and one without, loaded
 // in turns, so that other work on the machine affects both. Processor time of all threads comes from /proc.
-import { TestControlPlane } from '../gateway/support/control-plane.ts'
 import { BareTarget, benchApi, BenchGateway, load } from './gateway/load.ts'
 import { benchNode } from './analytics/node.ts'
 import { blockCost } from './gateway/in-process.ts'
 import { percentile, printFigure } from './figures.ts'
+import { WatchedNode } from '../nodes/watched-node.ts'
+import { ANALYTICS } from '../control-plane/analytics/store-options.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 15)
 const REQUESTS_PER_ROUND = 8_000
@@ -19,7 +20,15 @@ export async function run(): Promise<void> {
     p50: blockCost(),
   })
   const target = await BareTarget.open()
-  const nodes = [await startNode(target.url, 404), await startNode(target.url, 204)]
+  const nodes = [await WatchedNode.start(), await WatchedNode.start({ analytics: ANALYTICS })]
+  let recordBytes = 0
+  for (const node of nodes) {
+    await node.put(benchApi(target.url))
+    node.onResponse = ({ request, body }) => {
+      if (request.url?.endsWith('/records') === true) recordBytes += body.length
+      return true
+    }
+  }
   const gateways: BenchGateway[] = []
   for (const { url } of nodes) gateways.push(await BenchGateway.watching(url))
   const costs: number[][] = gateways.map(() => [])
@@ -34,7 +43,7 @@ export async function run(): Promise<void> {
     }
   } finally {
     await Promise.all(gateways.map((gateway) => gateway.close()))
-    await Promise.all(nodes.map((node) => node.stop()))
+    await Promise.all(nodes.map((node) => node.close()))
     target.close()
   }
   const [off = [], on = []] = costs
@@ -46,16 +55,7 @@ export async function run(): Promise<void> {
     on: percentile(on, 0.5),
     ratioOfRounds: percentile(ratios, 0.5),
     ratioOfMins: Math.min(...on) / Math.min(...off),
-    bytesARecord: (nodes[1]?.bytesTaken ?? 0) / (WARM_UP + ROUNDS * REQUESTS_PER_ROUND),
+    bytesARecord: recordBytes / (WARM_UP + ROUNDS * REQUESTS_PER_ROUND),
   })
   await benchNode()
-}
-
-async function startNode(targetUrl: string, recordsStatus: number): Promise<TestControlPlane> {
-  const node = new TestControlPlane()
-  node.recordsStatus = recordsStatus
-  node.keepsBatches = false
-  await node.start()
-  node.put(benchApi(targetUrl))
-  return node
 }

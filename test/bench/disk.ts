@@ -1,15 +1,13 @@
 // Measures the disk space of a node that keeps updating the same 100 definitions, with one node and then three
 // (RAFTWAY_BENCH_NODES), through the HTTP API.
 import { randomBytes } from 'node:crypto'
-import { mkdtemp, readdir, rm, stat } from 'node:fs/promises'
-import { createServer } from 'node:net'
-import { once } from 'node:events'
-import { tmpdir } from 'node:os'
+import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Pool } from 'undici'
-import { startServer, type Server } from '../../control-plane/main.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { printFigure } from './figures.ts'
+import { DEFAULT_RETENTION } from '../../control-plane/storage/history/retention.ts'
+import { startCluster } from '../nodes/cluster.ts'
 
 const UPDATES = Number(process.env['RAFTWAY_BENCH_UPDATES'] ?? 100_000)
 const MARKS = [0.1, 0.25, 0.5, 0.75, 1].map((share) => Math.round(UPDATES * share))
@@ -27,18 +25,10 @@ export async function run(): Promise<void> {
 }
 
 async function measure(count: number): Promise<void> {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-bench-'))
-  const ports = await Promise.all(Array.from({ length: count }, freePort))
-  const peers = ports.map((port) => `127.0.0.1:${port}`)
-  const servers = await Promise.all(
-    ports.map((port, at) =>
-      start({ dir, name: `n${at + 1}`, port, join: count === 1 ? [] : peers }),
-    ),
-  )
-  await Promise.all(servers.map((server) => server.formed))
-  const [first] = servers
-  if (first === undefined) return
-  const pool = new Pool(first.apiUrl, { connections: CLIENTS })
+  const retention = DEFAULT_RETENTION
+  const cluster = await startCluster(count, { electionMs: 2_000, logger: SILENT, retention })
+  const { dir } = cluster
+  const pool = new Pool(cluster.url(0), { connections: CLIENTS })
   let done = 0
   const startedMs = performance.now()
   for (const mark of MARKS) {
@@ -55,30 +45,9 @@ async function measure(count: number): Promise<void> {
     })
   }
   await pool.close()
-  await Promise.all(servers.map((server) => server.stop()))
+  await Promise.all(cluster.nodes.map((node) => node.stop()))
   await print(dir, { nodes: count, updates: done, stopped: 'yes' })
-  await rm(dir, { recursive: true })
-}
-
-function start(options: {
-  readonly dir: string
-  readonly name: string
-  readonly port: number
-  readonly join: readonly string[]
-}): Promise<Server> {
-  const { dir, name, port, join: peers } = options
-  return startServer({
-    name,
-    dataDir: join(dir, name),
-    api: { host: '127.0.0.1', port: 0 },
-    peer: { host: '127.0.0.1', port },
-    join: [...peers],
-    expect: peers.length === 0 ? null : peers.length,
-    advertiseApi: null,
-    advertisePeer: null,
-    electionMs: 2_000,
-    logger: SILENT,
-  })
+  await cluster.close()
 }
 
 async function put(pool: Pool, n: number): Promise<void> {
@@ -140,13 +109,4 @@ async function bytesBelow(path: string): Promise<number> {
   if (!found.isDirectory()) return found.blocks * 512
   const sizes = await Promise.all((await readdir(path)).map((name) => bytesBelow(join(path, name))))
   return sizes.reduce((sum, size) => sum + size, 0)
-}
-
-async function freePort(): Promise<number> {
-  const server = createServer().listen(0, '127.0.0.1')
-  await once(server, 'listening')
-  const address = server.address()
-  server.close()
-  await once(server, 'close')
-  return address !== null && typeof address !== 'string' ? address.port : 0
 }

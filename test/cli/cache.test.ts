@@ -1,10 +1,10 @@
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { z } from 'zod'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 
-let node: LoneNode
+let node: CommandBench
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
   const spec = {
     hosts: ['shop.example'],
     routes: [{ path: '/' }],

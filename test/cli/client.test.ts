@@ -1,17 +1,18 @@
 import { createServer, type IncomingMessage, type ServerResponse } from 'node:http'
 import { createServer as createSecureServer } from 'node:https'
 import { createServer as createTcpServer, type AddressInfo } from 'node:net'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test } from 'vitest'
 import { anyResponse, configResponse } from '../../cli/responses.ts'
 import { ControlClient, type Call } from '../../cli/client.ts'
 import { ApiProblem, CommandFailure } from '../../cli/failures.ts'
 import { anAuthority, aPair } from '../control-plane/tls/certificates.ts'
+import { freePort } from '../free-port.ts'
 
 // Tests the client against servers that behave like nodes in trouble. commands.test.ts has real nodes.
 
 const closers: (() => Promise<void>)[] = []
 
-afterEach(async () => {
+afterAll(async () => {
   for (const close of closers.splice(0)) await close()
 })
 
@@ -59,9 +60,7 @@ function client(...urls: readonly string[]): {
 
 /** A port on which nothing listens. */
 async function deadUrl(): Promise<string> {
-  const { url } = await serve(() => {})
-  await closers.pop()?.()
-  return url
+  return `http://127.0.0.1:${await freePort()}`
 }
 
 function problem(response: ServerResponse, status: number, code: string, more: object = {}): void {
@@ -74,7 +73,7 @@ function problem(response: ServerResponse, status: number, code: string, more: o
 const READ: Call = { method: 'GET', path: '/v1/cluster' }
 const WRITE: Call = { method: 'POST', path: '/v1/transactions', body: { operations: [] } }
 
-describe('several nodes', () => {
+describe.concurrent('several nodes', () => {
   test('the client skips a node that is down, and reports it', async () => {
     const dead = await deadUrl()
     const alive = await serve((_, response) => response.end('{"ok":true}'))
@@ -252,7 +251,7 @@ describe('several nodes', () => {
   })
 })
 
-describe('errors', () => {
+describe.concurrent('errors', () => {
   test('are final, and list every issue', async () => {
     const issues = [{ path: 'operations.0.spec', message: 'is required' }]
     const node = await serve((_, response) =>

@@ -1,46 +1,23 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { startServer, type Server } from '../../control-plane/main.ts'
-import { SILENT } from '../../shared/logger.ts'
 import { raftway, type Ran } from './terminal.ts'
+import { Cluster } from '../nodes/cluster.ts'
 
 // Commands that need several nodes: one node forms a cluster, and two others join it, all in this process.
 
-let folder = ''
-const servers: Server[] = []
+const nodes = new Cluster(() => ({ electionMs: 500 }))
 
 beforeAll(async () => {
-  folder = await mkdtemp(join(tmpdir(), 'raftway-cluster-'))
-  for (const name of ['n1', 'n2', 'n3']) await add(name)
+  const first = await nodes.start('n1')
+  for (const name of ['n2', 'n3'])
+    await (
+      await nodes.start(name, { join: [first.peer] })
+    ).server.formed
 })
 
-afterAll(async () => {
-  await Promise.all(servers.map((server) => server.stop()))
-  await rm(folder, { recursive: true, force: true })
-})
-
-async function add(name: string): Promise<void> {
-  const address = { host: '127.0.0.1', port: 0 }
-  const [first] = servers
-  const server = await startServer({
-    name,
-    dataDir: join(folder, name),
-    api: address,
-    peer: address,
-    join: first === undefined ? [] : [first.peer],
-    expect: null,
-    advertiseApi: null,
-    advertisePeer: null,
-    logger: SILENT,
-  })
-  servers.push(server)
-  await server.formed
-}
+afterAll(() => nodes.close())
 
 function cluster(line: string): Promise<Ran> {
-  const control = servers.map(({ apiUrl }) => apiUrl).join(',')
+  const control = nodes.nodes.map(({ url }) => url).join(',')
   return raftway(['cluster', ...line.split(' ')], { env: { RAFTWAY_CONTROL: control } })
 }
 
@@ -63,7 +40,7 @@ test('leadership is transferred; a node that is down is shown so, and can be rem
   expect(anywhere.out).toMatch(/^n[12] leads\n$/)
   expect((await cluster('transfer-leader nobody')).exit).toBe(5)
 
-  const [stopped] = servers.splice(2, 1)
+  const [stopped] = nodes.nodes.splice(2, 1)
   await stopped?.stop()
   await expect
     .poll(async () => (await cluster('status')).out, { timeout: 20_000 })

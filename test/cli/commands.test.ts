@@ -5,15 +5,15 @@ import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 import { raftway as runWords, type Around, type Ran } from './terminal.ts'
 
 // Client commands against a real node, all in this process.
 
-let node: LoneNode
+let node: CommandBench
 
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
 })
 
 afterAll(() => node.close())

@@ -8,13 +8,13 @@ import { csvRecords } from '../../cli/consumers/import/csv.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import { IMPORT_BATCH_ROWS } from '../../shared/limits/limits.ts'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 import type { Around, Ran } from './terminal.ts'
 
-let node: LoneNode
+let node: CommandBench
 
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
 })
 
 afterAll(() => node.close())

@@ -9,7 +9,7 @@ import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.t
 import { readSealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { pathOf } from '../programs.ts'
 import { needs } from '../skips/needs.ts'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 import type { Around, Ran } from './terminal.ts'
 
 const read = readSealKeys(randomBytes(32).toString('base64'))
@@ -17,10 +17,10 @@ const sealKeys = read.ok ? read.keys : []
 
 /** Runs a program on a terminal. */
 
-let node: LoneNode
+let node: CommandBench
 
 beforeAll(async () => {
-  node = await LoneNode.open(sealKeys)
+  node = await CommandBench.open(sealKeys)
 })
 
 afterAll(() => node.close())

@@ -3,12 +3,12 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 
-let node: LoneNode
+let node: CommandBench
 
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
 })
 afterAll(() => node.close())
 beforeEach(() => node.empty())

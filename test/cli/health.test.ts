@@ -2,14 +2,14 @@ import { createServer, type Server } from 'node:http'
 import { createServer as createTcpServer } from 'node:net'
 import { once } from 'node:events'
 import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 import { raftway } from './terminal.ts'
 
-let node: LoneNode
+let node: CommandBench
 const servers: { close(): unknown }[] = []
 
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
 })
 
 afterEach(() => {

@@ -2,7 +2,7 @@ import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 
 const DOCUMENT = `openapi: 3.1.0
 paths:
@@ -30,10 +30,10 @@ spec:
   plugins: { validate: { openapi: { file: ./docs/a.yaml } } }
 `
 
-let node: LoneNode
+let node: CommandBench
 
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
   await mkdir(join(node.folder, 'files/docs'), { recursive: true })
   await writeFile(join(node.folder, 'files/api.yaml'), API)
 })

@@ -1,11 +1,11 @@
 // Goal: a new gateway token says which gateways it admits, and a revocation names those it disconnects.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { call, TestWatch } from '../conformance/api-client.ts'
-import { LoneNode } from './lone-node.ts'
+import { CommandBench } from './command-bench.ts'
 
-let node: LoneNode
+let node: CommandBench
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
 })
 afterAll(() => node.close())
 

@@ -5,17 +5,17 @@ import stringWidth from 'string-width'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { encodeRecords } from '../../shared/records/codec.ts'
 import { call } from '../conformance/api-client.ts'
-import { storeOptions } from '../control-plane/analytics/store-options.ts'
-import { startCluster, type Running } from '../control-plane/api/start.ts'
+import { ANALYTICS } from '../control-plane/analytics/store-options.ts'
 import { accessRecord } from '../shared/records/access-record.ts'
 import { raftway } from './terminal.ts'
+import { startCluster, type Cluster } from '../nodes/cluster.ts'
 
 let dir: string
-let running: Running
+let running: Cluster
 
 beforeAll(async () => {
   dir = await mkdtemp(join(tmpdir(), 'raftway-traffic-'))
-  running = await startCluster(1, (name) => ({ analytics: storeOptions(join(dir, name)) }))
+  running = await startCluster(1, { analytics: ANALYTICS })
   const time = Date.now() - 5_000
   const records = [
     accessRecord({ time, durationMs: 10 }),
@@ -63,10 +63,8 @@ test('requests are saved in the format that the file name says', async () => {
 })
 
 test('a saved file that lacks the requests of a node comes with a note', async () => {
-  const two = await startCluster(2, (name) => ({
-    analytics: storeOptions(join(dir, `two-${name}`)),
-  }))
-  await two.servers[1]?.close()
+  const two = await startCluster(2, { analytics: ANALYTICS })
+  await two.node(1).stop()
   const file = join(dir, 'some.csv')
   const { exit, said } = await raftway(['requests', 'save', file, '--control', two.url(0)])
   expect([exit, said]).toEqual([0, expect.stringContaining('without the requests of n2')])

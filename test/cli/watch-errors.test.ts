@@ -1,18 +1,16 @@
 // Goal: a change that makes requests fail is undone, and nothing else is. Method: real nodes, which get access records
 // as gateways send them, while `apply` watches.
 import { randomUUID } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { describe, expect, test, type TestContext } from 'vitest'
 import { affectedApis } from '../../cli/apply/affected-apis.ts'
 import { findFault } from '../../cli/apply/error-watch.ts'
 import { encodeRecords } from '../../shared/records/codec.ts'
 import { call } from '../conformance/api-client.ts'
-import { storeOptions } from '../control-plane/analytics/store-options.ts'
-import { startCluster, type Running } from '../control-plane/api/start.ts'
+import { ANALYTICS } from '../control-plane/analytics/store-options.ts'
 import { accessRecord } from '../shared/records/access-record.ts'
 import { raftway, type Ran } from './terminal.ts'
+import { startCluster } from '../nodes/cluster.ts'
+import { clusterForTest } from '../nodes/support.ts'
 
 const api = (path: string): string =>
   JSON.stringify({
@@ -21,29 +19,20 @@ const api = (path: string): string =>
     spec: { routes: [{ path }], upstream: { targets: [{ url: 'http://127.0.0.1:1' }] } },
   })
 
-describe('apply --watch-errors', () => {
-  let dir: string
-  let running: Running
-
-  beforeEach(async () => {
-    dir = await mkdtemp(join(tmpdir(), 'raftway-watch-errors-'))
-    running = await startCluster(1, (name) => ({ analytics: storeOptions(join(dir, name)) }))
-    await run(['apply', '-f', '-'], { stdin: api('/old') })
-  })
-  afterEach(async () => {
-    await running.close()
-    await rm(dir, { recursive: true })
-  })
-
+/** A node with analytics and the Api `shop`. */
+async function startShop(context: TestContext) {
+  const cluster = clusterForTest(context)
+  await cluster.found(1, { analytics: ANALYTICS })
+  const url = cluster.url(0)
   const run = (argv: readonly string[], around = {}): Promise<Ran> =>
-    raftway([...argv, '--control', running.url(0)], around)
+    raftway([...argv, '--control', url], around)
 
   /** Sends records of 50 requests, of which `failed` got 502. */
   async function serve(failed: number, time = Date.now()): Promise<void> {
     const records = Array.from({ length: 50 }, (_, at) =>
       accessRecord({ time, api: 'shop', status: at < failed ? 502 : 200 }),
     )
-    await call(running.url(0), 'POST /v1/gateways/gw1/records', {
+    await call(url, 'POST /v1/gateways/gw1/records', {
       text: Buffer.from(encodeRecords(records)),
       headers: { 'raftway-batch': randomUUID() },
     })
@@ -63,11 +52,17 @@ describe('apply --watch-errors', () => {
     await Promise.race([changed.promise, ran])
     await onChanged()
     while (!over.signal.aborted) await (failed === null ? ran : serve(failed))
-    const { body } = await call(running.url(0), 'GET /v1/apis/shop')
+    const { body } = await call(url, 'GET /v1/apis/shop')
     return { ...(await ran), path: body.spec.routes[0].path }
   }
 
-  test('undoes a change after which more requests fail, and keeps those of others', async () => {
+  await run(['apply', '-f', '-'], { stdin: api('/old') })
+  return { url, run, serve, watched }
+}
+
+describe.concurrent('apply --watch-errors', () => {
+  test('undoes a change after which more requests fail, and keeps those of others', async (context) => {
+    const { url, run, watched } = await startShop(context)
     const other = api('/other').replace('shop', 'other')
     const ran = await watched(
       5,
@@ -77,12 +72,13 @@ describe('apply --watch-errors', () => {
     expect(ran.said).toMatch(
       /UNDONE in revision \d+: \d+ of \d+ requests got 5xx from Api "shop": 10 %, and 0 % in the hour before/,
     )
-    expect(await call(running.url(0), 'GET /v1/apis/other')).toMatchObject({ status: 200 })
+    expect(await call(url, 'GET /v1/apis/other')).toMatchObject({ status: 200 })
     const history = await run(['history', '--limit', '1'])
     expect(history.out).toMatch(/undo revision 2: .* got 5xx/)
   })
 
-  test('keeps a change that somebody has built on', async () => {
+  test('keeps a change that somebody has built on', async (context) => {
+    const { run, watched } = await startShop(context)
     const ran = await watched(
       5,
       async () => void (await run(['apply', '-f', '-'], { stdin: api('/newer') })),
@@ -91,14 +87,16 @@ describe('apply --watch-errors', () => {
     expect(ran.said).toContain('NOT undone, because somebody has changed these definitions since')
   })
 
-  test('keeps a change if as many requests failed before', async () => {
+  test('keeps a change if as many requests failed before', async (context) => {
+    const { serve, watched } = await startShop(context)
     for (let i = 0; i < 3; i++) await serve(5, Date.now() - 600_000)
     const ran = await watched(6)
     expect(ran).toMatchObject({ exit: 0, path: '/new' })
     expect(ran.said).toContain('no more errors than before')
   })
 
-  test('says that there were too few requests', async () => {
+  test('says that there were too few requests', async (context) => {
+    const { watched } = await startShop(context)
     const ran = await watched(null)
     expect(ran).toMatchObject({ exit: 0, path: '/new' })
     expect(ran.said).toContain(
@@ -106,7 +104,8 @@ describe('apply --watch-errors', () => {
     )
   })
 
-  test('tells programs the outcome', async () => {
+  test('tells programs the outcome', async (context) => {
+    const { run } = await startShop(context)
     const argv = ['apply', '-f', '-', '--watch-errors', '1ms', '-o', 'json']
     const { out } = await run(argv, { stdin: api('/new') })
     expect(JSON.parse(out)).toMatchObject({

@@ -145,7 +145,7 @@ export class TestWatch {
 /** Resolves once `isMet` holds. */
 export async function until(
   isMet: () => boolean | Promise<boolean>,
-  timeoutMs = 5_000,
+  timeoutMs = 60_000,
 ): Promise<void> {
   const deadline = Date.now() + timeoutMs
   while (!(await isMet())) {

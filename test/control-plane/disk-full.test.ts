@@ -5,8 +5,9 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { call, TestWatch, until } from '../conformance/api-client.ts'
+import { ready } from '../nodes/node.ts'
+import { clusterForTest, configOf, putUpstream } from '../nodes/support.ts'
 import { needs } from '../skips/needs.ts'
-import { configOf, found, putUpstream, ready, startAt, testDirectory } from './servers.ts'
 
 const MIB = 2 ** 20
 const RESERVE = { diskReserveBytes: 8 * MIB }
@@ -42,10 +43,10 @@ async function fill(dir: string): Promise<void> {
 test(
   'a node with a full disk refuses writes, serves reads, and accepts writes again once there is room',
   needs('root'),
-  async () => {
-    const dir = await testDirectory()
-    const disk = await smallDisk(dir, 'n1')
-    const { servers } = await found(dir, 1, RESERVE)
+  async (context) => {
+    const cluster = clusterForTest(context)
+    const disk = await smallDisk(cluster.dir, 'n1')
+    const servers = await cluster.found(1, RESERVE)
     const [server] = servers
     if (server === undefined) throw new Error('no node')
     await until(async () => (await readdir(disk)).includes('ballast'), 10_000)
@@ -77,19 +78,20 @@ test(
 test(
   'a full leader transfers leadership, and a full follower falls behind until it has room',
   needs('root'),
-  async () => {
-    const dir = await testDirectory()
-    for (const name of ['n1', 'n2', 'n3']) await smallDisk(dir, name)
-    const { servers, places } = await found(dir, 3, RESERVE)
+  async (context) => {
+    const cluster = clusterForTest(context)
+    for (const name of ['n1', 'n2', 'n3']) await smallDisk(cluster.dir, name)
+    const servers = await cluster.found(3, RESERVE)
+    const nodes = [...cluster.nodes]
     const [first] = servers
     if (first === undefined) throw new Error('no node')
     await putUpstream(first.apiUrl, 'a', 1)
     const { leader } = (await call(first.apiUrl, 'GET /v1/cluster')).body
-    const at = places.findIndex(({ name }) => name === leader)
+    const at = nodes.findIndex(({ name }) => name === leader)
     const other = servers.find((_, i) => i !== at)
-    const place = places[at]
-    if (other === undefined || place === undefined) throw new Error('no node')
-    await fill(place.dataDir)
+    const node = nodes[at]
+    if (other === undefined || node === undefined) throw new Error('no node')
+    await fill(node.dataDir)
     await until(async () => {
       const { body } = await call(other.apiUrl, 'GET /v1/cluster')
       return body.leader !== null && body.leader !== leader
@@ -100,7 +102,7 @@ test(
         20_000,
       )
     }
-    await rm(join(place.dataDir, 'filler'))
+    await rm(join(node.dataDir, 'filler'))
     const full = servers[at]
     if (full === undefined) throw new Error('no node')
     await until(async () => (await configOf(full.apiUrl)).names.length === 21, 20_000)
@@ -108,18 +110,19 @@ test(
   },
 )
 
-test('a node starts on a disk that other programs filled', needs('root'), async () => {
-  const dir = await testDirectory()
-  const disk = await smallDisk(dir, 'n1')
-  const { servers, places } = await found(dir, 1, RESERVE)
+test('a node starts on a disk that other programs filled', needs('root'), async (context) => {
+  const cluster = clusterForTest(context)
+  const disk = await smallDisk(cluster.dir, 'n1')
+  const servers = await cluster.found(1, RESERVE)
+  const nodes = [...cluster.nodes]
   const [server] = servers
-  const [place] = places
-  if (server === undefined || place === undefined) throw new Error('no node')
+  const [node] = nodes
+  if (server === undefined || node === undefined) throw new Error('no node')
   await until(async () => (await readdir(disk)).includes('ballast'), 10_000)
   await putUpstream(server.apiUrl, 'a', 1)
   await server.stop()
   await fill(disk)
-  const again = await startAt(place, RESERVE)
+  const again = await node.start(RESERVE)
   await until(
     async () => (await call(again.apiUrl, 'GET /v1/config?consistency=stale')).status === 200,
     10_000,

@@ -2,57 +2,60 @@
 // complete nodes in this process, with real sockets and disks, and a stranger that speaks their protocol.
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterAll, describe, expect, test, type TestContext } from 'vitest'
 import { makeFoundingToken } from '../../control-plane/founding-token.ts'
 import type { Server, ServerOptions } from '../../control-plane/main.ts'
 import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
 import { OWN_RELEASE } from '../../shared/features.ts'
 import { call, until, type Reply } from '../conformance/api-client.ts'
 import { freePort } from '../free-port.ts'
-import { placeFor, startAt, testDirectory, type Place } from './servers.ts'
-import { LineLogger } from './tls/certificates.ts'
-import { aToken } from './tls/secure-nodes.ts'
-import { TestNodes, type TestNode } from './transport/nodes.ts'
+import { aToken } from './tls/client.ts'
+import { TestNodes } from './transport/nodes.ts'
+import { LineLogger } from '../nodes/line-logger.ts'
+import type { Cluster } from '../nodes/cluster.ts'
+import type { TestNode } from '../nodes/node.ts'
+import { clusterForTest } from '../nodes/support.ts'
 
 /** An attacker with the program and access to the peer port, but without secrets. */
 const strangers = new TestNodes()
-afterEach(() => strangers.closeAll())
-
-type Node = { readonly place: Place; readonly server: Server; readonly log: LineLogger }
+afterAll(() => strangers.closeAll())
 
 /** A cluster whose API requires tokens and whose links have no TLS. */
 class Guarded {
-  readonly dir: string
-  readonly first: Node
+  readonly nodes: Cluster
+  readonly first: TestNode
   readonly admin: string
 
-  private constructor(dir: string, first: Node, admin: string) {
-    this.dir = dir
+  private constructor(nodes: Cluster, first: TestNode, admin: string) {
+    this.nodes = nodes
     this.first = first
     this.admin = admin
   }
 
-  static async found(): Promise<Guarded> {
-    const dir = await testDirectory()
+  static async found(context: TestContext): Promise<Guarded> {
+    const nodes = clusterForTest(context)
     const told = Promise.withResolvers<string>()
     const announceToken = (token: string): void => told.resolve(token)
-    const first = await startIn(dir, 'n1', { auth: 'on', announceToken })
-    const cluster = new Guarded(dir, first, await told.promise)
+    const first = await nodes.start('n1', { auth: 'on', announceToken })
+    const cluster = new Guarded(nodes, first, await told.promise)
     // The token is announced shortly before it becomes valid.
     await until(async () => (await cluster.call('GET /v1/cluster')).status === 200)
     return cluster
   }
 
   /** A cluster in which n1 and n2 vote. */
-  static async foundWithSecond(): Promise<{ readonly cluster: Guarded; readonly second: Node }> {
-    const cluster = await Guarded.found()
+  static async foundWithSecond(context: TestContext): Promise<{
+    readonly cluster: Guarded
+    readonly second: TestNode
+  }> {
+    const cluster = await Guarded.found(context)
     const second = await cluster.newcomer('n2', { auth: 'on', joinToken: await cluster.token() })
     await second.server.formed
     await cluster.votes('n2')
     return { cluster, second }
   }
 
-  call(line: string, json?: unknown, node: Node = this.first): Promise<Reply> {
+  call(line: string, json?: unknown, node: TestNode = this.first): Promise<Reply> {
     const headers = { authorization: `Bearer ${this.admin}` }
     return call(node.server.apiUrl, line, { headers, ...(json === undefined ? {} : { json }) })
   }
@@ -75,8 +78,8 @@ class Guarded {
   }
 
   /** A new node that searches for this cluster. */
-  newcomer(name: string, more: Partial<ServerOptions>): Promise<Node> {
-    return startIn(this.dir, name, { join: [this.first.server.peer], ...more })
+  newcomer(name: string, more: Partial<ServerOptions>): Promise<TestNode> {
+    return this.nodes.start(name, { join: [this.first.server.peer], ...more })
   }
 
   async votes(name: string): Promise<void> {
@@ -86,15 +89,9 @@ class Guarded {
   }
 }
 
-async function startIn(dir: string, name: string, more: Partial<ServerOptions>): Promise<Node> {
-  const place = await placeFor(dir, name)
-  const log = new LineLogger()
-  return { place, log, server: await startAt(place, { logger: log, ...more }) }
-}
-
 describe('a cluster without TLS whose callers need tokens', () => {
-  test('refuses a new node whose own API would be open, and names the right option', async () => {
-    const cluster = await Guarded.found()
+  test.concurrent('refuses a new node whose own API would be open, and names the right option', async (context) => {
+    const cluster = await Guarded.found(context)
     const { server } = await cluster.newcomer('n2', { auth: 'off' })
     await expect(server.formed).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
@@ -104,15 +101,15 @@ describe('a cluster without TLS whose callers need tokens', () => {
     expect(cluster.first.log.has('a node was refused')).toBe(true)
   })
 
-  test('refuses a new node without a join token', async () => {
-    const cluster = await Guarded.found()
+  test.concurrent('refuses a new node without a join token', async (context) => {
+    const cluster = await Guarded.found(context)
     const { server } = await cluster.newcomer('n2', { auth: 'on' })
     await expect(server.formed).rejects.toThrow(/no join token.*raftway token create --role node/)
     expect(await cluster.members()).toHaveLength(1)
   })
 
-  test('accepts a new node once for a join token, and no log line contains the token', async () => {
-    const cluster = await Guarded.found()
+  test.concurrent('accepts a new node once for a join token, and no log line contains the token', async (context) => {
+    const cluster = await Guarded.found(context)
     const joinToken = await cluster.token()
     const second = await cluster.newcomer('n2', { auth: 'on', joinToken })
     await second.server.formed
@@ -124,12 +121,12 @@ describe('a cluster without TLS whose callers need tokens', () => {
       expect(log.lines.join('\n')).not.toContain(secret)
     // It restarts without the token.
     await second.server.stop()
-    const again = await startAt(second.place, { auth: 'on' })
+    const again = await second.start({ auth: 'on' })
     await again.formed
     await until(async () => (await call(again.apiUrl, 'GET /readyz')).status === 200)
   })
 
-  test.each([
+  test.concurrent.for([
     { what: 'that it does not know', spec: null, why: 'not known' },
     { what: 'of another role', spec: { role: 'gateway' }, why: 'role gateway' },
     {
@@ -142,22 +139,23 @@ describe('a cluster without TLS whose callers need tokens', () => {
       spec: { role: 'node', names: ['n9'] },
       why: 'is for n9, not for n2',
     },
-  ])('refuses a join token $what', async ({ spec, why }) => {
-    const cluster = await Guarded.found()
+  ])('refuses a join token $what', async ({ spec, why }, context) => {
+    const cluster = await Guarded.found(context)
     const joinToken = spec === null ? aToken('j', {}, '').text : await cluster.token(spec)
     const { server } = await cluster.newcomer('n2', { auth: 'on', joinToken })
     await expect(server.formed).rejects.toThrow(why)
     expect(await cluster.members()).toHaveLength(1)
   })
 
-  test('adds a waiting node only if that node has a join token', async () => {
-    const cluster = await Guarded.found()
+  test.concurrent('adds a waiting node only if that node has a join token', async (context) => {
+    const cluster = await Guarded.found(context)
     const nowhere = [`127.0.0.1:${await freePort()}`]
     const joinToken = await cluster.token()
-    const open = await startIn(cluster.dir, 'open', { join: nowhere })
-    const bare = await startIn(cluster.dir, 'bare', { join: nowhere, auth: 'on' })
-    const held = await startIn(cluster.dir, 'held', { join: nowhere, auth: 'on', joinToken })
-    const add = ({ server: { peer } }: Node) => cluster.call('POST /v1/cluster/members', { peer })
+    const open = await cluster.nodes.start('open', { join: nowhere })
+    const bare = await cluster.nodes.start('bare', { join: nowhere, auth: 'on' })
+    const held = await cluster.nodes.start('held', { join: nowhere, auth: 'on', joinToken })
+    const add = ({ server: { peer } }: TestNode) =>
+      cluster.call('POST /v1/cluster/members', { peer })
     expect((await add(open)).body).toMatchObject({ code: 'JOIN_REFUSED', status: 403 })
     expect((await add(bare)).body).toMatchObject({ code: 'JOIN_REFUSED' })
     expect((await add(held)).status).toBe(201)
@@ -165,8 +163,8 @@ describe('a cluster without TLS whose callers need tokens', () => {
     await cluster.votes('held')
   })
 
-  test('takes back a member that lost its data, but not a node that only claims to be it', async () => {
-    const cluster = await Guarded.found()
+  test.concurrent('takes back a member that lost its data, but not a node that only claims to be it', async (context) => {
+    const cluster = await Guarded.found(context)
     const lost = await cluster.newcomer('n2', { auth: 'on', joinToken: await cluster.token() })
     await lost.server.formed
     await cluster.votes('n2')
@@ -174,9 +172,9 @@ describe('a cluster without TLS whose callers need tokens', () => {
     await third.server.formed
     await cluster.votes('n3')
     await lost.server.stop()
-    await rm(join(lost.place.dataDir, 'db'), { recursive: true })
+    await rm(join(lost.dataDir, 'db'), { recursive: true })
     // Existing members may use another --auth for a while, also after a replacement.
-    const again = await startAt(lost.place, { auth: 'off' })
+    const again = await lost.start({ auth: 'off' })
     await again.formed
     await cluster.votes('n2')
 
@@ -187,12 +185,12 @@ describe('a cluster without TLS whose callers need tokens', () => {
     await expect(asked).rejects.toMatchObject({ code: 'JOIN_REFUSED' })
   })
 
-  test('does not believe a node that claims to be a member', async () => {
-    const { cluster } = await Guarded.foundWithSecond()
+  test.concurrent('does not believe a node that claims to be a member', async (context) => {
+    const { cluster } = await Guarded.foundWithSecond(context)
     const { clusterId } = (await cluster.call('GET /v1/cluster')).body
     const { id } = await cluster.member('n2')
     const logger = new LineLogger()
-    const stranger: TestNode = await strangers.open(id, { clusterId, logger })
+    const stranger = await strangers.open(id, { clusterId, logger })
     stranger.identity = { ...stranger.address, name: 'n2' }
     const target = cluster.first.server.peer
     for (const type of ['hello', 'removed', 'moved', 'join', 'gateways']) {
@@ -212,33 +210,33 @@ describe('a cluster without TLS whose callers need tokens', () => {
     expect(await cluster.members()).toMatchObject([{ name: 'n1' }, { name: 'n2', healthy: true }])
   })
 
-  test('sends nothing to a stranger at the address of a member', async () => {
-    const { cluster, second } = await Guarded.foundWithSecond()
+  test.concurrent('sends nothing to a stranger at the address of a member', async (context) => {
+    const { cluster, second } = await Guarded.foundWithSecond(context)
     const { clusterId } = (await cluster.call('GET /v1/cluster')).body
     const { id } = await cluster.member('n2')
     await second.server.stop()
-    const stranger = await strangers.open(id, { clusterId, port: second.place.peer })
+    const stranger = await strangers.open(id, { clusterId, port: second.peerPort })
     await until(() => cluster.first.log.has(`n${id} has not shown that it belongs`))
     expect(stranger.handler.messages).toEqual([])
     expect(stranger.handler.notes).toEqual([])
   })
 })
 
-test('with TLS, a new node whose own API would be open is refused as well', async () => {
-  const dir = await testDirectory()
+test.concurrent('with TLS, a new node whose own API would be open is refused as well', async (context) => {
+  const nodes = clusterForTest(context)
   const joinToken = await makeFoundingToken()
-  const { server } = await startIn(dir, 'n1', { joinToken, auth: 'on' })
+  const { server } = await nodes.start('n1', { joinToken, auth: 'on' })
   await server.formed
-  const open = await startIn(dir, 'n2', { join: [server.peer], joinToken, auth: 'off' })
+  const open = await nodes.start('n2', { join: [server.peer], joinToken, auth: 'off' })
   await expect(open.server.formed).rejects.toThrow('start n2 with --auth on')
 })
 
-test('a cluster without tokens accepts nodes with the same --auth, and gives the reason to others', async () => {
-  const dir = await testDirectory()
-  const { server } = await startIn(dir, 'n1', {})
-  const joined = await startIn(dir, 'n2', { join: [server.peer] })
+test.concurrent('a cluster without tokens accepts nodes with the same --auth, and gives the reason to others', async (context) => {
+  const nodes = clusterForTest(context)
+  const { server } = await nodes.start('n1', {})
+  const joined = await nodes.start('n2', { join: [server.peer] })
   await joined.server.formed
-  const strict = await startIn(dir, 'n3', { join: [server.peer], auth: 'on' })
+  const strict = await nodes.start('n3', { join: [server.peer], auth: 'on' })
   await expect(strict.server.formed).rejects.toThrow(
     'n3 runs with --auth on, and this cluster with --auth off: start n3 with --auth off',
   )
@@ -247,50 +245,50 @@ test('a cluster without tokens accepts nodes with the same --auth, and gives the
 describe('a cluster that seals secrets', () => {
   const [own, other] = [sealKeyOf(Buffer.alloc(32, 1)), sealKeyOf(Buffer.alloc(32, 2))]
 
-  test('accepts a new node with the same seal key, and names both keys to a node with another one', async () => {
-    const dir = await testDirectory()
-    const { server } = await startIn(dir, 'n1', { sealKeys: [own] })
+  test.concurrent('accepts a new node with the same seal key, and names both keys to a node with another one', async (context) => {
+    const nodes = clusterForTest(context)
+    const { server } = await nodes.start('n1', { sealKeys: [own] })
     const join = [server.peer]
-    const stranger = await startIn(dir, 'n2', { join, sealKeys: [other] })
+    const stranger = await nodes.start('n2', { join, sealKeys: [other] })
     await expect(stranger.server.formed).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
       message: `n2 runs with seal key ${other.id}, and this cluster with seal key ${own.id}: start n2 with the --seal-key file that the members have`,
     })
-    const bare = await startIn(dir, 'n3', { join })
+    const bare = await nodes.start('n3', { join })
     await expect(bare.server.formed).rejects.toThrow('n3 runs without --seal-key, and this cluster')
     await stranger.server.stop()
-    const cured = await startAt(stranger.place, { join, sealKeys: [own, other] })
+    const cured = await stranger.start({ join, sealKeys: [own, other] })
     await cured.formed
   })
 
-  test('does not accept a waiting node with another seal key when an operator adds it', async () => {
-    const dir = await testDirectory()
-    const { server } = await startIn(dir, 'n1', { sealKeys: [own] })
-    const waiting = await startIn(dir, 'n2', { join: ['127.0.0.1:1'], sealKeys: [other] })
+  test.concurrent('does not accept a waiting node with another seal key when an operator adds it', async (context) => {
+    const nodes = clusterForTest(context)
+    const { server } = await nodes.start('n1', { sealKeys: [own] })
+    const waiting = await nodes.start('n2', { join: ['127.0.0.1:1'], sealKeys: [other] })
     const json = { peer: waiting.server.peer }
     const reply = await call(server.apiUrl, 'POST /v1/cluster/members', { json })
     expect(reply.body).toMatchObject({ status: 403, code: 'JOIN_REFUSED' })
     expect(reply.body.detail).toContain(`n2 runs with seal key ${other.id}`)
   })
 
-  test('gets its first seal key with new nodes', async () => {
-    const dir = await testDirectory()
-    const { server } = await startIn(dir, 'n1', {})
-    const next = await startIn(dir, 'n2', { join: [server.peer], sealKeys: [own] })
+  test.concurrent('gets its first seal key with new nodes', async (context) => {
+    const nodes = clusterForTest(context)
+    const { server } = await nodes.start('n1', {})
+    const next = await nodes.start('n2', { join: [server.peer], sealKeys: [own] })
     await expect(next.server.formed).resolves.toBeUndefined()
   })
 })
 
 describe('founders', () => {
-  test('does not form from nodes with different seal keys, and they report why', async () => {
-    const dir = await testDirectory()
-    const places = await Promise.all(['n1', 'n2'].map((name) => placeFor(dir, name)))
-    const join = places.map(({ peer }) => `127.0.0.1:${peer}`)
+  test.concurrent('does not form from nodes with different seal keys, and they report why', async (context) => {
+    const nodes = clusterForTest(context)
+    const founders = await Promise.all(['n1', 'n2'].map((name) => nodes.prepare(name)))
+    const join = founders.map(({ peer }) => peer)
     const logs = await Promise.all(
-      places.map(async (place, at) => {
+      founders.map(async (node, at) => {
         const logger = new LineLogger()
         const sealKeys = [sealKeyOf(Buffer.alloc(32, at))]
-        await startAt(place, { join, expect: 2, logger, sealKeys })
+        await node.start({ join, expect: 2, logger, sealKeys })
         return logger
       }),
     )
@@ -300,53 +298,56 @@ describe('founders', () => {
     expect(logs.some((log) => log.has('founded a cluster'))).toBe(false)
   })
 
-  test('nodes whose callers need tokens require a founding token, also without TLS', async () => {
-    const dir = await testDirectory()
+  test.concurrent('nodes whose callers need tokens require a founding token, also without TLS', async (context) => {
+    const nodes = clusterForTest(context)
     const join = ['127.0.0.1:1', '127.0.0.1:2']
-    const start = startIn(dir, 'n1', { join, expect: 2, auth: 'on' })
+    const start = nodes.start('n1', { join, expect: 2, auth: 'on' })
     await expect(start).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
       message: expect.stringContaining('raftway token create --role node --founding') as unknown,
     })
   })
 
-  test.each([
+  test.concurrent.for([
     { what: 'with TLS', open: {} },
     { what: 'without TLS', open: { tls: 'off', joinToken: null } as const },
-  ])('found nothing $what while one of them has an open API, and say why', async ({ open }) => {
-    const dir = await testDirectory()
-    const joinToken = await makeFoundingToken()
-    const tls = 'tls' in open ? open.tls : 'on'
-    const places = await Promise.all(['n1', 'n2'].map((name) => placeFor(dir, name)))
-    const join = places.map(({ peer }) => `127.0.0.1:${peer}`)
-    const logs = await Promise.all(
-      places.map(async (place, at) => {
-        const log = new LineLogger()
-        const own = at === 0 ? ({ auth: 'on' } as const) : ({ auth: 'off', ...open } as const)
-        await startAt(place, { join, expect: 2, tls, joinToken, logger: log, ...own })
-        return log
-      }),
-    )
-    await until(() =>
-      logs.every((log) => /runs with --auth o.*with the same/.test(log.lines.join())),
-    )
-    expect(logs.some((log) => log.has('founded a cluster'))).toBe(false)
-  })
+  ])(
+    'found nothing $what while one of them has an open API, and say why',
+    async ({ open }, context) => {
+      const nodes = clusterForTest(context)
+      const joinToken = await makeFoundingToken()
+      const tls = 'tls' in open ? open.tls : 'on'
+      const founders = await Promise.all(['n1', 'n2'].map((name) => nodes.prepare(name)))
+      const join = founders.map(({ peer }) => peer)
+      const logs = await Promise.all(
+        founders.map(async (node, at) => {
+          const log = new LineLogger()
+          const own = at === 0 ? ({ auth: 'on' } as const) : ({ auth: 'off', ...open } as const)
+          await node.start({ join, expect: 2, tls, joinToken, logger: log, ...own })
+          return log
+        }),
+      )
+      await until(() =>
+        logs.every((log) => /runs with --auth o.*with the same/.test(log.lines.join())),
+      )
+      expect(logs.some((log) => log.has('founded a cluster'))).toBe(false)
+    },
+  )
 
-  test('nodes without TLS form without a node that has another founding token, and later accept nodes with the same one', async () => {
-    const dir = await testDirectory()
+  test.concurrent('nodes without TLS form without a node that has another founding token, and later accept nodes with the same one', async (context) => {
+    const nodes = clusterForTest(context)
     const joinToken = await makeFoundingToken()
     const names = ['n1', 'n2', 'n3', 'n4']
-    const places = await Promise.all(names.map((name) => placeFor(dir, name)))
-    const list = places.slice(0, 3).map(({ peer }) => `127.0.0.1:${peer}`)
+    const founders = await Promise.all(names.map((name) => nodes.prepare(name)))
+    const list = founders.slice(0, 3).map(({ peer }) => peer)
     const options = { join: list, expect: 3, auth: 'on', tls: 'off' } as const
     const other = { ...options, joinToken: await makeFoundingToken() }
-    const stranger = await startIn(dir, 'stranger', other)
+    const stranger = await nodes.start('stranger', other)
     const logs: LineLogger[] = []
     const start = (at: number): Promise<Server> => {
       const logger = new LineLogger()
       logs.push(logger)
-      return startAt(places[at] as Place, { ...options, joinToken, logger })
+      return founders[at]!.start({ ...options, joinToken, logger })
     }
     const [one, two] = [await start(0), await start(1)]
     await until(() => logs.some((log) => log.has('stranger does not have the founding token')))
@@ -360,12 +361,12 @@ describe('founders', () => {
 })
 
 describe('a member whose --auth differs from the others', () => {
-  test('keeps running, and every member warns in its log and in the status', async () => {
-    const { cluster, second } = await Guarded.foundWithSecond()
+  test.concurrent('keeps running, and every member warns in its log and in the status', async (context) => {
+    const { cluster, second } = await Guarded.foundWithSecond(context)
     expect(await cluster.members()).toMatchObject([{ auth: 'on' }, { auth: 'on' }])
     await second.server.stop()
     const log = new LineLogger()
-    const again = await startAt(second.place, { auth: 'off', logger: log })
+    const again = await second.start({ auth: 'off', logger: log })
     await until(() => log.has('asks for tokens (--auth on), and this node does not'))
     await until(() => cluster.first.log.has('a member runs with --auth off'))
     const line = cluster.first.log.lines.find((one) => one.includes('runs with --auth off'))
@@ -373,7 +374,7 @@ describe('a member whose --auth differs from the others', () => {
     expect(await cluster.members()).toMatchObject([{ auth: 'on' }, { auth: 'off' }])
     // It serves every caller, but still no node can join through it without a token.
     expect((await call(again.apiUrl, 'GET /v1/cluster')).status).toBe(200)
-    const third = await startIn(cluster.dir, 'n3', { join: [again.peer] })
+    const third = await cluster.nodes.start('n3', { join: [again.peer] })
     await expect(third.server.formed).rejects.toMatchObject({ code: 'JOIN_REFUSED' })
   })
 })

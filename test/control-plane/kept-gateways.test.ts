@@ -4,7 +4,8 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { call, TestWatch, until } from '../conformance/api-client.ts'
-import { placeFor, ready, startAt, testDirectory } from './servers.ts'
+import { ready } from '../nodes/node.ts'
+import { clusterForTest } from '../nodes/support.ts'
 
 async function behindOf(apiUrl: string): Promise<readonly { readonly name: string }[]> {
   const json = { spec: { targets: [{ url: 'http://127.0.0.1:1' }] } }
@@ -12,26 +13,26 @@ async function behindOf(apiUrl: string): Promise<readonly { readonly name: strin
   return body.rollout.behind
 }
 
-test('a lost gateway is still named after all nodes restart, until an operator forgets it', async () => {
-  const place = await placeFor(await testDirectory(), 'n1')
-  const first = await startAt(place)
+test('a lost gateway is still named after all nodes restart, until an operator forgets it', async (context) => {
+  const node = await clusterForTest(context).prepare('n1')
+  const first = await node.start()
   await ready(first)
   const watch = await TestWatch.open(first.apiUrl, '?gateway=lost')
   const { revision, hash } = await watch.nextOf('snapshot-end')
   const json = { revision, hash, version: '1', status: 'serving', quarantined: [] }
   expect((await call(first.apiUrl, 'POST /v1/gateways/lost/report', { json })).status).toBe(204)
   // This also holds after a crash, not only after an orderly stop.
-  await until(() => existsSync(join(place.dataDir, 'gateways.known')))
+  await until(() => existsSync(join(node.dataDir, 'gateways.known')))
   watch.close()
   await first.stop()
 
-  const second = await startAt(place)
+  const second = await node.start()
   await ready(second)
   expect(await behindOf(second.apiUrl)).toMatchObject([{ name: 'lost', revision }])
   expect((await call(second.apiUrl, 'DELETE /v1/gateways/lost')).status).toBe(200)
   await second.stop()
 
-  const third = await startAt(place)
+  const third = await node.start()
   await ready(third)
   expect(await behindOf(third.apiUrl)).toEqual([])
 })

@@ -11,7 +11,8 @@ import { SILENT } from '../../shared/logger.ts'
 import { Random } from '../../shared/random.ts'
 import { raftway } from '../cli/terminal.ts'
 import { call, TestWatch, until } from '../conformance/api-client.ts'
-import { configOf, found, placeFor, putUpstream, ready, startAt, testDirectory } from './servers.ts'
+import { ready } from '../nodes/node.ts'
+import { clusterForTest, configOf, putUpstream } from '../nodes/support.ts'
 
 async function json(argv: readonly string[]) {
   const { exit, out, said } = await raftway([...argv, '-o', 'json'])
@@ -19,9 +20,9 @@ async function json(argv: readonly string[]) {
   return JSON.parse(out)
 }
 
-test('a backup under load contains every write acknowledged before it, also from a follower', async () => {
-  const dir = await testDirectory()
-  const { servers } = await found(dir, 3)
+test.concurrent('a backup under load contains every write acknowledged before it, also from a follower', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(3)
   const urls = servers.map(({ apiUrl }) => apiUrl)
   let acknowledged = 0
   const over = new AbortController()
@@ -36,7 +37,7 @@ test('a backup under load contains every write acknowledged before it, also from
   for (const [at, url] of urls.entries()) {
     await until(() => acknowledged > (at + 1) * 20)
     const before = acknowledged
-    const file = join(dir, `saved-${at}`)
+    const file = join(cluster.dir, `saved-${at}`)
     const saved = await json(['snapshot', 'save', file, '--control', url])
     expect(saved.revision).toBeGreaterThanOrEqual(before)
     const seen = await json(['snapshot', 'inspect', file])
@@ -54,18 +55,19 @@ test('a backup under load contains every write acknowledged before it, also from
   over.abort()
   await load
   // No temporary files of unfinished backups are left.
-  expect((await readdir(dir)).filter((name) => name.startsWith('.'))).toEqual([])
+  expect((await readdir(cluster.dir)).filter((name) => name.startsWith('.'))).toEqual([])
 })
 
-test('a restored cluster starts at a higher revision with its own id, and watchers of the old cluster follow it', async () => {
-  const dir = await testDirectory()
-  const { servers, places } = await found(dir, 1)
+test.concurrent('a restored cluster starts at a higher revision with its own id, and watchers of the old cluster follow it', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(1)
+  const nodes = [...cluster.nodes]
   const [old] = servers
-  const [place] = places
-  if (old === undefined || place === undefined) throw new Error('no node')
+  const [node] = nodes
+  if (old === undefined || node === undefined) throw new Error('no node')
   await putUpstream(old.apiUrl, 'kept', 1)
   await putUpstream(old.apiUrl, 'kept', 2)
-  const file = join(dir, 'saved')
+  const file = join(cluster.dir, 'saved')
   const saved = await json(['snapshot', 'save', file, '--control', old.apiUrl])
   const savedConfig = await configOf(old.apiUrl)
   for (let n = 0; n < 5; n++) await putUpstream(old.apiUrl, `lost-${n}`, 3)
@@ -80,12 +82,12 @@ test('a restored cluster starts at a higher revision with its own id, and watche
     await until(() => replica.revision === saved.revision + 5)
     await old.stop()
     // The new cluster uses the addresses of the old one.
-    const next = { ...place, dataDir: join(dir, 'restored') }
-    const argv = ['snapshot', 'restore', file, '--data-dir', next.dataDir, '--name', 'n1']
-    const restored = await json([...argv, '--advertise-peer', `127.0.0.1:${place.peer}`])
+    const dataDir = join(cluster.dir, 'restored')
+    const argv = ['snapshot', 'restore', file, '--data-dir', dataDir, '--name', 'n1']
+    const restored = await json([...argv, '--advertise-peer', node.peer])
     expect(restored).toMatchObject({ revision: saved.revision + REVISION_BUMP })
     expect(restored.clusterId).not.toBe(saved.clusterId)
-    const server = await startAt(next)
+    const server = await node.start({ dataDir })
     await ready(server)
     const config = await configOf(server.apiUrl)
     expect(config).toMatchObject({ hash: savedConfig.hash, names: ['kept'] })
@@ -109,26 +111,26 @@ test('a restored cluster starts at a higher revision with its own id, and watche
   }
 })
 
-test('three founders restore the same backup, elect a leader, and accept new members', async () => {
-  const dir = await testDirectory()
-  const { servers } = await found(dir, 1)
+test.concurrent('three founders restore the same backup, elect a leader, and accept new members', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(1)
   const [old] = servers
   if (old === undefined) throw new Error('no node')
   await putUpstream(old.apiUrl, 'kept', 1)
-  const file = join(dir, 'saved')
+  const file = join(cluster.dir, 'saved')
   await json(['snapshot', 'save', file, '--control', old.apiUrl])
   await old.stop()
-  const places = await Promise.all(['a', 'b', 'c'].map((name) => placeFor(dir, name)))
-  const members = places.map(({ name, peer }) => `${name}=127.0.0.1:${peer}`).join(',')
+  const nodes = await Promise.all(['a', 'b', 'c'].map((name) => cluster.prepare(name)))
+  const members = nodes.map(({ name, peer }) => `${name}=${peer}`).join(',')
   let clusterId: string | null = null
-  for (const { name, dataDir } of places) {
+  for (const { name, dataDir } of nodes) {
     const argv = ['snapshot', 'restore', file, '--data-dir', dataDir, '--name', name]
     const id: readonly string[] = clusterId === null ? [] : ['--cluster-id', clusterId]
     const made = await json([...argv, '--members', members, ...id])
     clusterId ??= made.clusterId as string
     expect(made.clusterId).toBe(clusterId)
   }
-  const restored = await Promise.all(places.map((place) => startAt(place)))
+  const restored = await Promise.all(nodes.map((node) => node.start()))
   await Promise.all(restored.map((server) => ready(server)))
   const [first] = restored
   if (first === undefined) throw new Error('no node')
@@ -136,23 +138,23 @@ test('three founders restore the same backup, elect a leader, and accept new mem
   await until(async () => (await putUpstream(first.apiUrl, 'later', 2)).status < 300, 20_000)
   for (const { apiUrl } of restored)
     expect((await configOf(apiUrl)).names).toEqual(['kept', 'later'])
-  const extra = await startAt(await placeFor(dir, 'd'), { join: [first.peer] })
+  const extra = await (await cluster.prepare('d')).start({ join: [first.peer] })
   await ready(extra)
   expect((await configOf(extra.apiUrl)).names).toEqual(['kept', 'later'])
 })
 
-test('damage anywhere in a backup is found, with its place, and nothing is restored', async () => {
-  const dir = await testDirectory()
-  const { servers } = await found(dir, 1)
+test.concurrent('damage anywhere in a backup is found, with its place, and nothing is restored', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(1)
   const [server] = servers
   if (server === undefined) throw new Error('no node')
   for (let n = 0; n < 30; n++) await putUpstream(server.apiUrl, `u${n}`, n + 1)
-  const file = join(dir, 'saved')
+  const file = join(cluster.dir, 'saved')
   await json(['snapshot', 'save', file, '--control', server.apiUrl])
   const bytes = await readFile(file)
   const seed = 20_261_125
   const random = new Random(seed)
-  const damaged = join(dir, 'damaged')
+  const damaged = join(cluster.dir, 'damaged')
   for (let round = 0; round < 60; round++) {
     const copy = Buffer.from(bytes)
     const at = random.below(copy.length)
@@ -163,40 +165,50 @@ test('damage anywhere in a backup is found, with its place, and nothing is resto
     expect({ seed, round, at, exit, out }).toEqual({ seed, round, at, exit: 8, out: '' })
     expect(said).toMatch(/BACKUP_DAMAGED: .*(byte \d+|format)/)
   }
-  const longer = join(dir, 'longer')
+  const longer = join(cluster.dir, 'longer')
   await writeFile(longer, Buffer.concat([bytes, Buffer.from('x')]))
   expect((await raftway(['snapshot', 'inspect', longer])).exit).toBe(8)
-  const argv = ['snapshot', 'restore', damaged, '--data-dir', join(dir, 'made'), '--name', 'n1']
+  const argv = [
+    'snapshot',
+    'restore',
+    damaged,
+    '--data-dir',
+    join(cluster.dir, 'made'),
+    '--name',
+    'n1',
+  ]
   expect((await raftway(argv)).exit).toBe(8)
-  expect(await readdir(dir)).not.toContain('made')
+  expect(await readdir(cluster.dir)).not.toContain('made')
 })
 
-test('a restore refuses a directory with data, a running node, and a lower revision', async () => {
-  const dir = await testDirectory()
-  const { servers, places } = await found(dir, 1)
+test.concurrent('a restore refuses a directory with data, a running node, and a lower revision', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(1)
+  const nodes = [...cluster.nodes]
   const [server] = servers
-  const [place] = places
-  if (server === undefined || place === undefined) throw new Error('no node')
+  const [node] = nodes
+  if (server === undefined || node === undefined) throw new Error('no node')
   await putUpstream(server.apiUrl, 'u', 1)
-  const file = join(dir, 'saved')
+  const file = join(cluster.dir, 'saved')
   await json(['snapshot', 'save', file, '--control', server.apiUrl])
   const restore = ['snapshot', 'restore', file, '--name', 'n1', '--data-dir']
-  expect(await raftway([...restore, place.dataDir])).toMatchObject({ exit: 4 })
-  const back = await raftway([...restore, join(dir, 'new'), '--revision-floor', '1'])
+  expect(await raftway([...restore, node.dataDir])).toMatchObject({ exit: 4 })
+  const back = await raftway([...restore, join(cluster.dir, 'new'), '--revision-floor', '1'])
   expect(back).toMatchObject({ exit: 8 })
   expect(back.said).toContain('above revision 1')
   const recover = ['server', 'recover', '--force-new-cluster', '--yes', '--data-dir']
-  const running = await raftway([...recover, place.dataDir])
+  const running = await raftway([...recover, node.dataDir])
   expect(running).toMatchObject({ exit: 4 })
   expect(running.said).toContain('DATA_DIRECTORY_IN_USE')
 })
 
-test('a survivor becomes a cluster of one with everything in its log, and the old members cannot join', async () => {
-  const dir = await testDirectory()
-  const { servers, places } = await found(dir, 3)
+test.concurrent('a survivor becomes a cluster of one with everything in its log, and the old members cannot join', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(3)
+  const nodes = [...cluster.nodes]
   const [first, ...others] = servers
-  const [place, ...gone] = places
-  if (first === undefined || place === undefined) throw new Error('no node')
+  const [node, ...gone] = nodes
+  if (first === undefined || node === undefined) throw new Error('no node')
   for (let n = 0; n < 20; n++) await putUpstream(first.apiUrl, `u${n}`, n + 1)
   const before = await configOf(first.apiUrl)
   const { body: old } = await call(first.apiUrl, 'GET /v1/cluster')
@@ -206,7 +218,7 @@ test('a survivor becomes a cluster of one with everything in its log, and the ol
     json: { spec: { targets: [{ url: 'http://127.0.0.1:9' }] } },
   })
   await first.stop()
-  const argv = ['server', 'recover', '--force-new-cluster', '--data-dir', place.dataDir]
+  const argv = ['server', 'recover', '--force-new-cluster', '--data-dir', node.dataDir]
   const refused = await raftway(argv, { stdin: 'yes\n' })
   expect(refused.exit).toBe(1)
   expect(refused.said).toContain('What may be LOST')
@@ -215,7 +227,7 @@ test('a survivor becomes a cluster of one with everything in its log, and the ol
   const recovered = JSON.parse(out)
   expect(recovered.from.revision).toBeGreaterThanOrEqual(before.revision)
   expect(recovered.revision).toBe(recovered.from.revision + REVISION_BUMP)
-  const server = await startAt(place)
+  const server = await node.start()
   await ready(server)
   const { body: now } = await call(server.apiUrl, 'GET /v1/cluster')
   expect(now.clusterId).not.toBe(old.clusterId)
@@ -224,7 +236,7 @@ test('a survivor becomes a cluster of one with everything in its log, and the ol
   expect(config.names).toEqual(expect.arrayContaining(before.names))
   expect((await putUpstream(server.apiUrl, 'later', 1)).body.revision).toBe(recovered.revision + 1)
   // The others restart on their old data. They form a cluster of their own and never join this one.
-  const back = await Promise.all(gone.map((each) => startAt(each)))
+  const back = await Promise.all(gone.map((each) => each.start()))
   for (const each of back) await ready(each)
   expect((await call(server.apiUrl, 'GET /v1/cluster')).body.members).toHaveLength(1)
   const [one] = back

@@ -8,14 +8,17 @@ import { ConfigFollower } from '../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../gateway/config/config-replica.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { until } from '../conformance/api-client.ts'
-import { found, placeFor, putUpstream, ready, startAt, testDirectory } from './servers.ts'
 import { TestNodes } from './transport/nodes.ts'
+import { ready } from '../nodes/node.ts'
+import { clusterForTest, putUpstream } from '../nodes/support.ts'
 
 const GATEWAYS = 12
 
-test('after a rolling restart the gateways spread over all nodes again', async () => {
-  const { places, servers } = await found(await testDirectory(), 3)
-  const urls = places.map(({ api }) => `http://127.0.0.1:${api}`)
+test('after a rolling restart the gateways spread over all nodes again', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(3)
+  const { nodes } = cluster
+  const urls = nodes.map(({ url }) => url)
   const gateways = Array.from({ length: GATEWAYS }, (_, at) => {
     const replica = new ConfigReplica()
     const options = { name: `gw${at}`, controlUrls: urls, labels: {}, logger: SILENT }
@@ -29,9 +32,9 @@ test('after a rolling restart the gateways spread over all nodes again', async (
       const here = gateways.filter(({ follower: { status } }) => status.url === url)
       return here.filter(({ follower: { status } }) => status.isConnected).length
     })
-  for (const [at, place] of places.entries()) {
+  for (const [at, node] of nodes.entries()) {
     await servers[at]?.stop()
-    await ready(await startAt(place))
+    await ready(await node.start())
   }
   await until(() => atEach().every((count) => count === GATEWAYS / urls.length), 60_000)
   const { body } = await putUpstream(urls[0] ?? '', 'u', 1)
@@ -39,18 +42,17 @@ test('after a rolling restart the gateways spread over all nodes again', async (
   expect(atEach()).toEqual([4, 4, 4])
 })
 
-test('a node that is starting answers no peer before it knows the address of its API', async () => {
+test('a node that is starting answers no peer before it knows the address of its API', async (context) => {
   const peers = new TestNodes()
   onTestFinished(() => peers.closeAll())
   const { transport } = await peers.open(9, { clusterId: null })
-  const place = await placeFor(await testDirectory(), 'n1')
-  const hello = () =>
-    transport.call(`127.0.0.1:${place.peer}`, { type: 'hello', body: null }, 5_000)
+  const node = await clusterForTest(context).prepare('n1')
+  const hello = () => transport.call(node.peer, { type: 'hello', body: null }, 5_000)
   // The node reads this file after it has opened its peer port, and before it opens its API. A pipe holds it there.
-  const file = join(place.dataDir, 'gateways.known')
-  await mkdir(place.dataDir)
+  const file = join(node.dataDir, 'gateways.known')
+  await mkdir(node.dataDir)
   execFileSync('mkfifo', [file])
-  const starting = startAt(place)
+  const starting = node.start()
   const pipe = await open(file, 'w')
   const early = await hello().catch((error: unknown) => error)
   await pipe.close()

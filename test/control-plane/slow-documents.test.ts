@@ -3,49 +3,28 @@
  * long to check, through each call that takes definitions. Between two turns of its event loop, its thread may use only so much
  * processor time. Wall time would measure what else runs on the machine.
  */
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { startServer, type Server } from '../../control-plane/main.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { largeUpstream, manyOperations } from '../bench/hostile/bodies.ts'
 import { longestTurnMs, normalizedMs } from '../processor-time.ts'
 import { SLOW_KINDS, slowValidation, yamlWithAliases } from '../slow-documents.ts'
+import { startCluster, type Cluster } from '../nodes/cluster.ts'
 
 const HOLD_MS_MAX = 50
-const ANY_PORT = { host: '127.0.0.1', port: 0 }
 const UPSTREAM = { targets: [{ url: 'http://127.0.0.1:9' }] }
 
-let dataDir: string
-let server: Server
+let cluster: Cluster
 
 beforeAll(async () => {
-  dataDir = await mkdtemp(join(tmpdir(), 'raftway-slow-'))
-  server = await startServer({
-    name: 'n1',
-    dataDir,
-    api: ANY_PORT,
-    peer: ANY_PORT,
-    join: [],
-    expect: null,
-    advertiseApi: null,
-    advertisePeer: null,
-    electionMs: 1_000,
-    logger: SILENT,
-  })
-  await server.formed
+  cluster = await startCluster(1, { logger: SILENT })
 })
 
-afterAll(async () => {
-  await server.stop()
-  await rm(dataDir, { recursive: true })
-})
+afterAll(() => cluster.close())
 
 type Call = { readonly line: string; readonly json: object; readonly statuses: readonly number[] }
 
-/** Returns the longest turn of the event loop during a call. The shortest of some rounds, because the first one also compiles code. */
+/** Returns the longest turn of the event loop during a call. A long one gets two more attempts, because the first also compiles code. */
 async function holdOf(makeCall: () => Call): Promise<number> {
   const holds: number[] = []
   for (let round = 0; round < 3; round++) {
@@ -54,7 +33,7 @@ async function holdOf(makeCall: () => Call): Promise<number> {
     const body = JSON.stringify(json)
     const headers = { 'content-type': 'application/json' }
     const hold = await longestTurnMs(async () => {
-      const reply = await request(server.apiUrl + path, {
+      const reply = await request(cluster.url(0) + path, {
         method: method as 'PUT',
         headers,
         body,

@@ -10,21 +10,20 @@ import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { SILENT } from '../../shared/logger.ts'
-import { TestControlPlane } from './support/control-plane.ts'
 import { openRaw, readUntil } from './support/raw-client.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
+import { WatchedNode } from '../nodes/watched-node.ts'
 
 const WORKERS = 3
 const CONNECTIONS = 24
 
-let node: TestControlPlane
+let node: WatchedNode
 let target: TestTarget
 let directory: string
 const closing: (() => Promise<void>)[] = []
 
 beforeEach(async () => {
-  node = new TestControlPlane()
-  await node.start()
+  node = await WatchedNode.start()
   target = await startTarget((_request, response) => response.end('here'))
   directory = await mkdtemp(join(tmpdir(), 'raftway-consumers-'))
 })
@@ -32,7 +31,7 @@ beforeEach(async () => {
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
   await target.close()
-  await node.stop()
+  await node.close()
   await rm(directory, { recursive: true })
 })
 
@@ -88,32 +87,33 @@ function guarded(): DefinitionInput {
 }
 
 test('a changed, revoked or new key applies in every worker once the gateway reports it', async () => {
-  node.put(guarded(), consumer('ada', 'first'))
+  await node.put(guarded(), consumer('ada', 'first'))
   const gateway = await start()
   await node.reported(1)
   expect(await statuses(gateway, 'first')).toEqual(new Set(['200']))
-  await node.reported(node.put(consumer('ada', 'second'), consumer('bob', 'bobs')))
+  await node.apply(consumer('ada', 'second'), consumer('bob', 'bobs'))
   expect(await statuses(gateway, 'first')).toEqual(new Set(['401']))
   expect(await statuses(gateway, 'second')).toEqual(new Set(['200']))
-  await node.reported(node.commit([{ op: 'delete', kind: 'Consumer', name: 'ada' }]))
+  await node.reported(await node.delete('Consumer', 'ada'))
   expect(await statuses(gateway, 'second')).toEqual(new Set(['401']))
   expect(await statuses(gateway, 'bobs')).toEqual(new Set(['200']))
 
   await gateway.stop()
   closing.length = 0
-  await node.stop()
+  node.disconnect()
   const again = await start()
   expect(await statuses(again, 'bobs')).toEqual(new Set(['200']))
   expect(await statuses(again, 'second')).toEqual(new Set(['401']))
 })
 
 test('a Consumer that this version does not understand is quarantined, and its last good version stays', async () => {
-  node.put(guarded(), consumer('ada', 'first'))
+  node.claimNewerVersion()
+  await node.put(guarded(), consumer('ada', 'first'))
   const gateway = await start()
   await node.reported(1)
   const { spec } = consumer('ada', 'second')
   const later = { kind: 'Consumer', name: 'ada', spec: { ...spec, hours: 'nine to five' } }
-  const { quarantined } = await node.reported(node.put(later as DefinitionInput))
+  const { quarantined } = await node.reported(await node.putUnchecked(later))
   expect(quarantined).toMatchObject([{ kind: 'Consumer', name: 'ada' }])
   expect(await statuses(gateway, 'first')).toEqual(new Set(['200']))
   expect(await statuses(gateway, 'second')).toEqual(new Set(['401']))
@@ -121,7 +121,7 @@ test('a Consumer that this version does not understand is quarantined, and its l
   // After a restart the key still works.
   await gateway.stop()
   closing.length = 0
-  await node.stop()
+  node.disconnect()
   const again = await start()
   expect(await statuses(again, 'first')).toEqual(new Set(['200']))
   expect(await statuses(again, 'second')).toEqual(new Set(['401']))
@@ -130,9 +130,10 @@ test('a Consumer that this version does not understand is quarantined, and its l
 test('a Consumer whose HMAC secret cannot be decrypted is reported, and its keys still work', async () => {
   const gateway = await start()
   const ada = consumer('ada', 'first')
-  const secret = { sealed: `${'f'.repeat(16)}.AAAA` }
+  // The node seals it with a key that this gateway does not have.
+  const secret = 's'.repeat(32)
   const credentials = { ...ada.spec.credentials, hmac: [{ keyId: 'ada', secret }] }
-  const revision = node.put(guarded(), { ...ada, spec: { credentials } })
+  const revision = await node.put(guarded(), { ...ada, spec: { credentials } })
   const { quarantined } = await node.reported(revision)
   expect(quarantined).toMatchObject([{ kind: 'Consumer', name: 'ada' }])
   expect(await statuses(gateway, 'first')).toEqual(new Set(['200']))

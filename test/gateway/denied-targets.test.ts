@@ -1,6 +1,6 @@
 /**
  * Goal: no definition can make a gateway call its own status port, or an address that its operator denies. Method: a
- * whole gateway with a node that speaks the watch protocol, and every kind of definition that names an address.
+ * whole gateway with a real node, and every kind of definition that names an address.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,28 +11,27 @@ import type { GatewayOptions } from '../../gateway/process/options.ts'
 import type { UpstreamReport } from '../../gateway/upstream/report.ts'
 import type { UpstreamSpec } from '../../shared/definitions/upstreams/upstream.ts'
 import { freePort } from '../free-port.ts'
-import { TestControlPlane } from './support/control-plane.ts'
 import { api, targets } from './support/definitions.ts'
 import { stream } from './support/one-streams.ts'
 import { openRaw, readToEnd } from './support/raw-client.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
 import { until } from './support/until.ts'
+import { WatchedNode } from '../nodes/watched-node.ts'
 
-let node: TestControlPlane
+let node: WatchedNode
 let directory: string
 let warnings: { readonly about: object; readonly text: string }[]
 const closing: (() => Promise<unknown>)[] = []
 
 beforeEach(async () => {
-  node = new TestControlPlane()
-  await node.start()
+  node = await WatchedNode.start()
   directory = await mkdtemp(join(tmpdir(), 'raftway-denied-'))
   warnings = []
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
-  await node.stop()
+  await node.close()
   await rm(directory, { recursive: true })
 })
 
@@ -64,7 +63,7 @@ async function target(): Promise<TestTarget> {
 
 /** The response that clients get from a target. */
 async function ask(gateway: RunningGateway, upstream: UpstreamSpec): Promise<string> {
-  await node.reported(node.put(api('a', '/', upstream)))
+  await node.apply(api('a', '/', upstream))
   const answer = await fetch(`http://127.0.0.1:${gateway.httpPort}/status`)
   const text = await answer.text()
   return `${answer.status} ${text.includes('UPSTREAM_DENIED') ? 'UPSTREAM_DENIED' : text}`
@@ -129,26 +128,24 @@ test('health checks, discovery and mirrors cannot reach it either', async () => 
   const gateway = await start({ network: { denyTargets: ['127.0.0.1'] } })
   const { url } = mine
   const port = Number(new URL(url).port)
-  await node.reported(
-    node.put(
-      ...(['http', 'tcp', 'grpc'] as const).map((type) =>
-        api(type, `/${type}`, { ...targets(url), health: { active: { type, intervalMs: 50 } } }),
-      ),
-      api('other-port', '/other-port', {
-        ...targets('http://127.0.0.2:9'),
-        health: { active: { type: 'http', port, path: '/', intervalMs: 50 } },
-      }),
-      api('listed', '/listed', { discover: { http: { url } } }),
-      {
-        kind: 'Api',
-        name: 'copied',
-        spec: {
-          routes: [{ path: '/copied', mirror: { upstream: 'mirror' } }],
-          upstream: targets('http://127.0.0.2:9'),
-        },
-      },
-      { kind: 'Upstream', name: 'mirror', spec: targets(url) },
+  await node.apply(
+    ...(['http', 'tcp', 'grpc'] as const).map((type) =>
+      api(type, `/${type}`, { ...targets(url), health: { active: { type, intervalMs: 50 } } }),
     ),
+    api('other-port', '/other-port', {
+      ...targets('http://127.0.0.2:9'),
+      health: { active: { type: 'http', port, path: '/', intervalMs: 50 } },
+    }),
+    api('listed', '/listed', { discover: { http: { url } } }),
+    {
+      kind: 'Api',
+      name: 'copied',
+      spec: {
+        routes: [{ path: '/copied', mirror: { upstream: 'mirror' } }],
+        upstream: targets('http://127.0.0.2:9'),
+      },
+    },
+    { kind: 'Upstream', name: 'mirror', spec: targets(url) },
   )
   await fetch(`http://127.0.0.1:${gateway.httpPort}/copied`)
   const reason = expect.stringContaining('127.0.0.1 is an address')
@@ -172,7 +169,7 @@ test('health checks, discovery and mirrors cannot reach it either', async () => 
 test('no Stream can reach it', async () => {
   const port = await freePort()
   const gateway = await start({ network: { streamPorts: [String(port)], streamHost: '127.0.0.1' } })
-  await node.reported(node.put(stream('s', port, [gateway.statusPort])))
+  await node.apply(stream('s', port, [gateway.statusPort]))
   const socket = await openRaw(port)
   socket.write('GET /status HTTP/1.0\r\n\r\n')
   expect(await readToEnd(socket).catch(() => '')).toBe('')
@@ -184,13 +181,11 @@ test('keys, tokens and events are neither sent there nor loaded from there', asy
   const mine = await target()
   const gateway = await start({ network: { denyTargets: ['127.0.0.1'] } })
   const { url } = mine
-  await node.reported(
-    node.put(
-      api('jwt', '/jwt', targets('http://127.0.0.2:9'), {
-        plugins: { jwt: { keys: [{ jwks: url }] } },
-      }),
-      { kind: 'Webhook', name: 'w', spec: { url, events: ['auth-failed'] } },
-    ),
+  await node.apply(
+    api('jwt', '/jwt', targets('http://127.0.0.2:9'), {
+      plugins: { jwt: { keys: [{ jwks: url }] } },
+    }),
+    { kind: 'Webhook', name: 'w', spec: { url, events: ['auth-failed'] } },
   )
   const head = Buffer.from('{"alg":"RS256","kid":"k"}').toString('base64url')
   const claims = Buffer.from('{"iss":"i","exp":9999999999}').toString('base64url')

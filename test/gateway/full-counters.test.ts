@@ -11,12 +11,12 @@ import { Agent, request } from 'undici'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import { SILENT } from '../../shared/logger.ts'
-import { TestControlPlane } from './support/control-plane.ts'
 import { api, targets } from './support/definitions.ts'
 import { textOf } from './support/openid-provider.ts'
 import { startTarget, type TestTarget } from './support/target.ts'
 import { until } from './support/until.ts'
 import { consumer, withKey } from '../plugins/support.ts'
+import { WatchedNode } from '../nodes/watched-node.ts'
 
 const HOUR = 3_600_000
 
@@ -31,8 +31,7 @@ beforeEach(async () => {
   warnings = []
   heard = []
   agent = new Agent({ connections: 20 })
-  const node = new TestControlPlane()
-  await node.start()
+  const node = await WatchedNode.start()
   const directory = await mkdtemp(join(tmpdir(), 'raftway-full-'))
   const hear = async (incoming: IncomingMessage, response: ServerResponse): Promise<void> => {
     const told = JSON.parse(await textOf(incoming)) as { readonly events: typeof heard }
@@ -57,7 +56,7 @@ beforeEach(async () => {
   )
   closing.push(
     () => rm(directory, { recursive: true }),
-    () => node.stop(),
+    () => node.close(),
     () => hook.close(),
     () => target.close(),
     () => gateway.stop(),
@@ -67,14 +66,12 @@ beforeEach(async () => {
     'rate-limit': { limits: [{ name: 'few', limit: 3, windowMs: HOUR, by }] },
   })
   const upstream = targets(target.url)
-  await node.reported(
-    node.put(
-      api('tenants', '/tenants', upstream, { plugins: limits({ header: 'x-tenant' }) }),
-      api('places', '/places', upstream, { plugins: limits('ip') }),
-      api('callers', '/callers', upstream, { plugins: { 'key-auth': {}, ...limits('consumer') } }),
-      ...Array.from({ length: 8 }, (_, i) => consumer(`c${i}`, withKey(`k${i}`))),
-      { kind: 'Webhook', name: 'w', spec: { url: hook.url, events: ['counters-full'] } },
-    ),
+  await node.apply(
+    api('tenants', '/tenants', upstream, { plugins: limits({ header: 'x-tenant' }) }),
+    api('places', '/places', upstream, { plugins: limits('ip') }),
+    api('callers', '/callers', upstream, { plugins: { 'key-auth': {}, ...limits('consumer') } }),
+    ...Array.from({ length: 8 }, (_, i) => consumer(`c${i}`, withKey(`k${i}`))),
+    { kind: 'Webhook', name: 'w', spec: { url: hook.url, events: ['counters-full'] } },
   )
 })
 

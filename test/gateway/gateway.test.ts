@@ -1,6 +1,6 @@
 /**
  * Goal: a whole gateway works, with its worker threads. Method: `startGateway`, as the command line calls it, with real
- * targets and a node that speaks the watch protocol.
+ * targets and a real node.
  */
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
@@ -12,12 +12,10 @@ import { Worker } from 'node:worker_threads'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { startGateway, type RunningGateway } from '../../gateway/main.ts'
 import type { GatewayOptions } from '../../gateway/process/options.ts'
-import type { Definition } from '../../shared/definitions/kinds.ts'
 import { isRaftwayError } from '../../shared/errors.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { VERSION } from '../../shared/version.ts'
-import { gatewayReportSchema } from '../../shared/protocols/watch-protocol.ts'
-import { TestControlPlane } from './support/control-plane.ts'
+import { gatewayReportSchema, type WatchLine } from '../../shared/protocols/watch-protocol.ts'
 import { consumer, withKey } from '../plugins/support.ts'
 import { api, targets } from './support/definitions.ts'
 import { openRaw, readToEnd, readUntil, sendRaw } from './support/raw-client.ts'
@@ -25,20 +23,24 @@ import type { UpstreamReport } from '../../gateway/upstream/report.ts'
 import { deadUrl, startTarget, type TestTarget } from './support/target.ts'
 import { TestAuthority } from './support/test-authority.ts'
 import { until } from './support/until.ts'
+import { SEAL_KEYS, WatchedNode } from '../nodes/watched-node.ts'
+import { ConfigHash } from '../../shared/config-hash.ts'
 
-let node: TestControlPlane
+/** Each worker takes half a second to start. Tests of the supervisor alone need only one. */
+const ONE_WORKER = { workers: 1 }
+
+let node: WatchedNode
 let directory: string
 const closing: (() => Promise<void>)[] = []
 
 beforeEach(async () => {
-  node = new TestControlPlane()
-  await node.start()
+  node = await WatchedNode.start()
   directory = await mkdtemp(join(tmpdir(), 'raftway-gateway-'))
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
-  await node.stop()
+  await node.close()
   await rm(directory, { recursive: true })
   vi.restoreAllMocks()
 })
@@ -48,6 +50,7 @@ async function start(more: Partial<GatewayOptions> = {}): Promise<RunningGateway
     {
       name: 'gw1',
       controlUrls: [node.url],
+      sealKeys: SEAL_KEYS,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
       dataDir: directory,
@@ -109,7 +112,7 @@ async function applied(gateway: RunningGateway, revision: number): Promise<Statu
 
 test("every worker serves the node's config, and the node gets a report", async () => {
   const [a, b] = [await target('a'), await target('b')]
-  node.put(api('a', '/a', targets(a.url)))
+  await node.put(api('a', '/a', targets(a.url)))
   const gateway = await start({ labels: { zone: 'x' } })
   const report = await node.reported(1)
   expect(gatewayReportSchema.parse(report)).toEqual({
@@ -125,7 +128,7 @@ test("every worker serves the node's config, and the node gets a report", async 
     http: '127.0.0.1:0',
     failing: [],
   })
-  node.put(api('b', '/b', targets(b.url)))
+  await node.put(api('b', '/b', targets(b.url)))
   await node.reported(2)
   // Enough connections that both workers get some.
   const answers = await Promise.all(Array.from({ length: 40 }, () => ask(gateway, '/b')))
@@ -135,7 +138,7 @@ test("every worker serves the node's config, and the node gets a report", async 
 test('the status port has the format that tools rely on', async () => {
   const a = await target('a')
   const gateway = await start()
-  node.put(api('a', '/a', targets(a.url)))
+  await node.put(api('a', '/a', targets(a.url)))
   await applied(gateway, 1)
   expect(await statusOf(gateway)).toEqual({
     name: 'gw1',
@@ -174,26 +177,26 @@ test('the status port has the format that tools rely on', async () => {
 })
 
 test('a gateway that never had a config opens its ports when it has one', async () => {
-  node.put(api('a', '/a', targets((await target('a')).url)))
-  const gateway = await start()
+  await node.put(api('a', '/a', targets((await target('a')).url)))
+  const gateway = await start(ONE_WORKER)
   expect([await ready(gateway), (await ask(gateway, '/a')).status]).toEqual([200, 200])
 })
 
 test('without a config the gateway is not ready, responds with NO_CONFIG, and keeps trying', async () => {
-  await node.stop()
-  const gateway = await start()
+  node.disconnect()
+  const gateway = await start(ONE_WORKER)
   expect(await ready(gateway)).toBe(503)
   const answer = await ask(gateway, '/')
   expect(answer.status).toBe(503)
   expect(await answer.json()).toMatchObject({ error: { code: 'NO_CONFIG' } })
-  await node.start()
+  await node.reconnect()
   await until('readiness', async () => (await ready(gateway)) === 200)
   expect((await ask(gateway, '/')).status).toBe(404)
 })
 
 test('300 changes under load cause no response other than 200', async () => {
   const [a, b] = [await target('a'), await target('b')]
-  node.put(api('stable', '/stable', targets(a.url)))
+  await node.put(api('stable', '/stable', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
   const load = { isOver: false }
@@ -206,7 +209,10 @@ test('300 changes under load cause no response other than 200', async () => {
   })
   for (let i = 0; i < 300; i++) {
     const url = i % 2 === 0 ? b.url : a.url
-    node.put(api('stable', '/stable', targets(url)), api(`n${i % 7}`, `/n${i}`, targets(a.url)))
+    await node.put(
+      api('stable', '/stable', targets(url)),
+      api(`n${i % 7}`, `/n${i}`, targets(a.url)),
+    )
     if (i % 20 === 0) await applied(gateway, node.revision)
   }
   const status = await applied(gateway, 301)
@@ -219,7 +225,7 @@ test('300 changes under load cause no response other than 200', async () => {
 
 test('a config with a wrong hash is loaded again, and every request still succeeds', async () => {
   const [a, b] = [await target('a'), await target('b')]
-  node.put(api('stays', '/stays', targets(a.url)), api('moves', '/moves', targets(a.url)))
+  await node.put(api('stays', '/stays', targets(a.url)), api('moves', '/moves', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
   const load = { isOver: false }
@@ -228,8 +234,8 @@ test('a config with a wrong hash is loaded again, and every request still succee
     while (!load.isOver) statuses.add((await ask(gateway, '/stays')).status)
   })()
   // The node sends a wrong hash, so the gateway's config must differ from the node's.
-  const moved = { ...api('moves', '/moves', targets(b.url)), revision: 2, createdRevision: 1 }
-  node.commit([{ op: 'put', definition: moved as Definition }], 'f'.repeat(64))
+  node.spoilNextHash()
+  await node.put(api('moves', '/moves', targets(b.url)))
   const { hash } = await node.reported(2)
   expect(hash).toBe(node.hash)
   // The config came as a snapshot, not as changes.
@@ -240,7 +246,7 @@ test('a config with a wrong hash is loaded again, and every request still succee
     return texts.every((text) => text === 'b')
   })
   // Changes arrive as before.
-  node.put(api('later', '/later', targets(b.url)))
+  await node.put(api('later', '/later', targets(b.url)))
   await applied(gateway, 3)
   expect(node.watches).toHaveLength(2)
   load.isOver = true
@@ -252,7 +258,7 @@ test('a dead worker is replaced, and its successor never serves without a config
   // The test finds the threads through one of Node's own events, and changes nothing in them.
   const seen = vi.spyOn(Worker.prototype, 'postMessage')
   const a = await target('a')
-  node.put(api('a', '/a', targets(a.url)))
+  await node.put(api('a', '/a', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
   const workers = (): Worker[] => [...new Set(seen.mock.contexts as Worker[])]
@@ -262,7 +268,7 @@ test('a dead worker is replaced, and its successor never serves without a config
   await until('one worker', async () => (await statusOf(gateway)).workers === 1)
   expect((await ask(gateway, '/a')).status).toBe(200)
   // The new worker gets changes from the meantime too.
-  node.put(api('b', '/b', targets(a.url)))
+  await node.put(api('b', '/b', targets(a.url)))
   await until('two workers', async () => (await statusOf(gateway)).workers === 2)
   await applied(gateway, 2)
   expect(workers()).toHaveLength(3)
@@ -278,7 +284,7 @@ test('the status port shows every target, over all workers and across changes', 
   const [a, dead] = [await target('a'), await deadUrl()]
   const health = { active: { type: 'tcp' as const, intervalMs: 50, unhealthyAfter: 1 } }
   const upstream = { targets: [{ url: a.url, weight: 3 }, { url: dead }], health }
-  node.put(api('a', '/', upstream))
+  await node.put(api('a', '/', upstream))
   const gateway = await start()
   await applied(gateway, 1)
   const base = `http://127.0.0.1:${gateway.statusPort}`
@@ -292,7 +298,7 @@ test('the status port shows every target, over all workers and across changes', 
   })
   const answers = await Promise.all(Array.from({ length: 20 }, () => ask(gateway, '/')))
   expect(answers.every(({ status }) => status === 200)).toBe(true)
-  node.put(api('a', '/', { ...upstream, timeouts: { idleMs: 1_234 } }))
+  await node.put(api('a', '/', { ...upstream, timeouts: { idleMs: 1_234 } }))
   await applied(gateway, 2)
   const told = await targetsOf()
   expect(told.get(a.url)).toMatchObject({ state: 'up', weight: 3, requests: 20, failures: 0 })
@@ -315,14 +321,15 @@ test('the status port shows every target, over all workers and across changes', 
 
 test('an unknown definition is quarantined; its last good version stays, even after a restart', async () => {
   const [a, b] = [await target('a'), await target('b')]
-  node.put(api('x', '/x', targets(a.url)), api('y', '/y', targets(a.url)))
+  node.claimNewerVersion()
+  await node.put(api('x', '/x', targets(a.url)), api('y', '/y', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
   const future = {
     ...api('x', '/x', targets(b.url)),
-    spec: { ...api('x', '/x', 'u').spec, warp: 9 },
+    spec: { ...api('x', '/x', targets(b.url)).spec, warp: 9 },
   }
-  node.put(future, api('y', '/y', targets(b.url)))
+  await node.putUnchecked(future, api('y', '/y', targets(b.url)))
   const report = await node.reported(2)
   expect(report.quarantined).toEqual([
     { kind: 'Api', name: 'x', reason: expect.stringContaining('spec.warp') },
@@ -332,34 +339,56 @@ test('an unknown definition is quarantined; its last good version stays, even af
   expect((await statusOf(gateway)).quarantined).toHaveLength(1)
 
   await gateway.stop()
-  await node.stop()
+  node.disconnect()
   const again = await start()
   expect((await statusOf(again)).quarantined).toHaveLength(1)
   expect(await (await ask(again, '/x')).text()).toBe('a')
-  await node.start()
-  node.put(api('x', '/x', targets(b.url)))
+  await node.reconnect()
+  await node.put(api('x', '/x', targets(b.url)))
   const status = await applied(again, 3)
   expect(status.quarantined).toEqual([])
   expect(await (await ask(again, '/x')).text()).toBe('b')
 })
 
+/** A node rejects references to nothing, so the proxy removes a definition and adjusts the hash in both directions. */
+function omitFromNextChange(kind: string): void {
+  node.alterLine = (text) => {
+    const line = JSON.parse(text) as WatchLine
+    if (line.type !== 'change') return text
+    const hash = ConfigHash.fromHex(line.hash)
+    const changes = line.changes.filter((change) => {
+      if (change.op !== 'put' || change.definition.kind !== kind) return true
+      hash.remove(JSON.stringify(change.definition))
+      return false
+    })
+    node.alterLine = (next) => next
+    node.alterGatewayLine = (report) => report.replace(hash.toHex(), line.hash)
+    return JSON.stringify({ ...line, changes, hash: hash.toHex() })
+  }
+}
+
 test('a definition that does not compile is quarantined, until its missing part arrives', async () => {
   const [a, b] = [await target('a'), await target('b')]
-  node.put(api('x', '/x', targets(a.url)))
+  await node.put(api('x', '/x', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
-  node.put(api('x', '/x', 'missing'))
+  omitFromNextChange('Upstream')
+  await node.put(api('x', '/x', 'missing'), {
+    kind: 'Upstream',
+    name: 'missing',
+    spec: targets(a.url),
+  })
   const report = await node.reported(2)
   expect(report.quarantined).toMatchObject([{ kind: 'Api', name: 'x' }])
   expect(await (await ask(gateway, '/x')).text()).toBe('a')
 
   await gateway.stop()
-  await node.stop()
+  node.disconnect()
   const again = await start()
   expect(await (await ask(again, '/x')).text()).toBe('a')
   expect((await statusOf(again)).quarantined).toMatchObject([{ kind: 'Api', name: 'x' }])
-  await node.start()
-  node.put({ kind: 'Upstream', name: 'missing', spec: targets(b.url) })
+  await node.reconnect()
+  await node.put({ kind: 'Upstream', name: 'missing', spec: targets(b.url) })
   expect((await applied(again, 3)).quarantined).toEqual([])
   expect(await (await ask(again, '/x')).text()).toBe('b')
 })
@@ -367,10 +396,10 @@ test('a definition that does not compile is quarantined, until its missing part 
 test('without its control plane it keeps serving, says since when, and restarts from its file', async () => {
   const startedMs = Date.now()
   const a = await target('a')
-  node.put(api('a', '/a', targets(a.url)))
-  const gateway = await start()
+  await node.put(api('a', '/a', targets(a.url)))
+  const gateway = await start(ONE_WORKER)
   await applied(gateway, 1)
-  await node.stop()
+  node.disconnect()
   const away = await until('the loss', async () => {
     const { controlPlane } = await statusOf(gateway)
     return controlPlane.connected ? null : controlPlane
@@ -381,7 +410,7 @@ test('without its control plane it keeps serving, says since when, and restarts 
   expect(await ready(gateway)).toBe(200)
   await gateway.stop()
 
-  const again = await start()
+  const again = await start(ONE_WORKER)
   expect(await ready(again)).toBe(200)
   expect((await ask(again, '/a')).status).toBe(200)
   expect(await statusOf(again)).toMatchObject({
@@ -391,7 +420,7 @@ test('without its control plane it keeps serving, says since when, and restarts 
     controlPlane: { connected: false, url: node.url, awaySince: null },
     routes: 1,
   })
-  await node.start()
+  await node.reconnect()
   await until('the control plane', async () => (await statusOf(again)).source === 'control-plane')
   expect(node.watches.at(-1)?.get('from')).toBe('1')
 })
@@ -404,21 +433,21 @@ async function waits(gateway: RunningGateway, answer: Promise<Response>): Promis
 
 test('a gateway that was cut off loads missed changes before it serves new requests', async () => {
   const a = await target('a')
-  node.put(api('revoked', '/a', targets(a.url)))
+  await node.put(api('revoked', '/a', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
   for (const again of [false, true]) {
-    await node.stop()
+    node.disconnect()
     await until('the loss', async () => !(await statusOf(gateway)).controlPlane.connected)
     expect((await ask(gateway, '/a')).status).toBe(again ? 404 : 200)
-    if (again) node.put(api('allowed', '/a', targets(a.url)))
-    else node.delete('Api', 'revoked')
-    node.isMute = true
-    await node.start()
+    if (again) await node.put(api('allowed', '/a', targets(a.url)))
+    else await node.delete('Api', 'revoked')
+    node.hold()
+    await node.reconnect()
     await until('the node', async () => (await statusOf(gateway)).controlPlane.connected)
     const answers = Array.from({ length: 20 }, () => ask(gateway, '/a'))
     expect(await waits(gateway, Promise.race(answers))).toBe(true)
-    node.unmute()
+    node.release()
     const statuses = new Set((await Promise.all(answers)).map(({ status }) => status))
     expect([...statuses]).toEqual([again ? 200 : 404])
   }
@@ -426,49 +455,49 @@ test('a gateway that was cut off loads missed changes before it serves new reque
 
 test('a restarted gateway loads missed changes before it serves the first request', async () => {
   const a = await target('a')
-  node.put(api('revoked', '/a', targets(a.url)))
+  await node.put(api('revoked', '/a', targets(a.url)))
   const gateway = await start()
   await applied(gateway, 1)
   await gateway.stop()
-  node.delete('Api', 'revoked')
-  node.isMute = true
+  await node.delete('Api', 'revoked')
+  node.hold()
   const again = await start()
   const answer = ask(again, '/a')
   await until('the node', async () => (await statusOf(again)).controlPlane.connected)
   expect(await waits(again, answer)).toBe(true)
-  node.unmute()
+  node.release()
   expect((await answer).status).toBe(404)
 })
 
 test('a node that never sends its changes does not stop the service', async () => {
   const a = await target('a')
-  node.put(api('a', '/a', targets(a.url)))
-  const gateway = await start()
+  await node.put(api('a', '/a', targets(a.url)))
+  const gateway = await start(ONE_WORKER)
   await applied(gateway, 1)
-  await node.stop()
-  node.delete('Api', 'a')
-  node.isMute = true
-  await node.start()
+  node.disconnect()
+  await node.delete('Api', 'a')
+  node.hold()
+  await node.reconnect()
   await until('the node', async () => (await statusOf(gateway)).controlPlane.connected)
   expect((await ask(gateway, '/a')).status).toBe(200)
 })
 
 test('a damaged last-good file is refused, the previous one is used, and both are reported', async () => {
   const a = await target('a')
-  node.put(api('a', '/a', targets(a.url)))
-  const first = await start()
+  await node.put(api('a', '/a', targets(a.url)))
+  const first = await start(ONE_WORKER)
   await applied(first, 1)
   await first.stop()
-  const second = await start()
-  node.put(api('b', '/b', targets(a.url)))
+  const second = await start(ONE_WORKER)
+  await node.put(api('b', '/b', targets(a.url)))
   await applied(second, 2)
   await second.stop()
-  await node.stop()
+  node.disconnect()
   const path = join(directory, 'last-good.json')
   const bytes = await readFile(path)
   bytes[bytes.length - 20] = bytes[bytes.length - 20]! ^ 1
   await writeFile(path, bytes)
-  const third = await start()
+  const third = await start(ONE_WORKER)
   expect((await ask(third, '/a')).status).toBe(200)
   expect((await ask(third, '/b')).status).toBe(404)
   const status = await statusOf(third)
@@ -483,7 +512,7 @@ test('a stop finishes open requests, closes idle connections, and accepts nothin
     finish = () => response.end('and finished')
   })
   closing.push(() => slow.close())
-  node.put(api('a', '/a', targets(slow.url)))
+  await node.put(api('a', '/a', targets(slow.url)))
   const gateway = await start()
   await applied(gateway, 1)
   const idle = await openRaw(gateway.httpPort)
@@ -518,8 +547,8 @@ async function startWithCallers(): Promise<{
     replies.push(response)
   })
   closing.push(() => slow.close())
-  node.put(api('a', '/a', targets(slow.url), { plugins: { 'key-auth': {} } }))
-  for (const name of ['eve', 'bob']) node.put(consumer(name, withKey(`the-key-of-${name}`)))
+  await node.put(api('a', '/a', targets(slow.url), { plugins: { 'key-auth': {} } }))
+  for (const name of ['eve', 'bob']) await node.put(consumer(name, withKey(`the-key-of-${name}`)))
   const gateway = await start({ drainMs: 20_000 })
   await node.reported(3)
   return {
@@ -543,7 +572,7 @@ test('when a gateway reports a revocation as applied, it has ended the requests 
   await Promise.all([...eves, bob].map((socket) => readUntil(socket, begins)))
   let ended = 0
   for (const socket of eves) socket.once('close', () => (ended += 1))
-  node.put(consumer('eve'))
+  await node.put(consumer('eve', { credentials: {} }))
   await node.reported(4)
   await until('the end of all', () => ended === eves.length)
   finish()
@@ -557,11 +586,11 @@ test('a stopping gateway applies and reports changes until its last connection h
   await readUntil(busy, begins)
   const stopped = gateway.stop()
   await until('the stop', async () => (await ready(gateway)) === 503)
-  node.put(consumer('eve', { ...withKey('the-key-of-eve'), enabled: false }))
+  await node.put(consumer('eve', { ...withKey('the-key-of-eve'), enabled: false }))
   await node.reported(4)
   idle.write('GET /a HTTP/1.1\r\nHost: x\r\nX-Api-Key: the-key-of-eve\r\n\r\n')
   expect(await readToEnd(idle)).toMatch(/^HTTP\/1.1 403 [^]*"CONSUMER_DISABLED"/)
-  node.put(consumer('eve'))
+  await node.put(consumer('eve', { credentials: {} }))
   await node.reported(5)
   const rest = readToEnd(busy)
   finish()
@@ -576,7 +605,7 @@ test('a stopping gateway applies and reports changes until its last connection h
 test('at the end of its drain time a stop refuses requests without a response, and ends', async () => {
   const stuck = await startTarget(() => {})
   closing.push(() => stuck.close())
-  node.put(api('a', '/a', targets(stuck.url)))
+  await node.put(api('a', '/a', targets(stuck.url)))
   const gateway = await start({ drainMs: 100 })
   await applied(gateway, 1)
   const answer = ask(gateway, '/a')
@@ -591,7 +620,7 @@ test('a directory of definitions is enough', async () => {
   const definitions = await mkdtemp(join(tmpdir(), 'raftway-definitions-'))
   closing.push(() => rm(definitions, { recursive: true }))
   await writeFile(join(definitions, 'a.json'), JSON.stringify(api('a', '/a', targets(a.url))))
-  const gateway = await start({ controlUrls: [], definitionsDir: definitions })
+  const gateway = await start({ ...ONE_WORKER, controlUrls: [], definitionsDir: definitions })
   expect((await ask(gateway, '/a')).status).toBe(200)
   expect(await statusOf(gateway)).toMatchObject({ source: 'definitions', routes: 1 })
   await writeFile(join(definitions, 'b.json'), JSON.stringify(api('b', '/b', targets(a.url))))
@@ -650,7 +679,7 @@ test('every invalid option is named at once', async () => {
 
 test('after a stop the access log has every request of every worker', async () => {
   const behind = await target('x')
-  node.put(api('a', '/', targets(behind.url)))
+  await node.put(api('a', '/', targets(behind.url)))
   const path = join(directory, 'access.log')
   const gateway = await start({ records: { to: path, format: '{path} {status}' } })
   await node.reported(1)
@@ -683,7 +712,7 @@ test('after a stop the collector has the spans of every worker', async () => {
   })
   closing.push(() => taker.close())
   const behind = await target('x')
-  node.put(api('a', '/', targets(behind.url)))
+  await node.put(api('a', '/', targets(behind.url)))
   const gateway = await start({ otlp: taker.url })
   await applied(gateway, 1)
   const get = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n'
@@ -697,7 +726,7 @@ test("every worker serves TLS with the node's certificates, and resumes sessions
   const authority = await TestAuthority.make('servers')
   const a = await target('a')
   const pair = await authority.issue(['one.test'])
-  node.put(api('a', '/a', targets(a.url)), { kind: 'Certificate', name: 'one', spec: pair })
+  await node.put(api('a', '/a', targets(a.url)), { kind: 'Certificate', name: 'one', spec: pair })
   const gateway = await start({ https: '127.0.0.1:0' })
   await applied(gateway, 1)
   const options = {

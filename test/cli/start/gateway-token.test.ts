@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readGatewayToken } from '../../../cli/start/gateway-token.ts'
-import { LineLogger } from '../../control-plane/tls/certificates.ts'
-import { aToken } from '../../control-plane/tls/secure-nodes.ts'
+import { aToken } from '../../control-plane/tls/client.ts'
+import { LineLogger } from '../../nodes/line-logger.ts'
 
 let dataDir = ''
 beforeEach(async () => {

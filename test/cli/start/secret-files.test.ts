@@ -3,7 +3,7 @@ import { chmod, mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { warnOfReaders } from '../../../cli/start/secret-files.ts'
-import { LineLogger } from '../../control-plane/tls/certificates.ts'
+import { LineLogger } from '../../nodes/line-logger.ts'
 
 let folder = ''
 

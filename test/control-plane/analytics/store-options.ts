@@ -1,15 +1,16 @@
 import type { StoreOptions } from '../../../control-plane/analytics/protocol.ts'
+import type { AnalyticsOptions } from '../../../control-plane/options.ts'
+
+/** The usual options of a node that keeps access records. */
+export const ANALYTICS: AnalyticsOptions = {
+  keepMs: 100 * 365 * 24 * 3_600_000,
+  bytesMax: 2 ** 40,
+  shortensAddresses: false,
+  omits: [],
+  countriesFile: null,
+}
 
 /** The usual options of a store in a directory. */
 export function storeOptions(dir: string, options: Partial<StoreOptions> = {}): StoreOptions {
-  return {
-    dir,
-    keepMs: 100 * 365 * 24 * 3_600_000,
-    bytesMax: 2 ** 40,
-    freeBytesMin: 0,
-    shortensAddresses: false,
-    omits: [],
-    countriesFile: null,
-    ...options,
-  }
+  return { ...ANALYTICS, dir, freeBytesMin: 0, ...options }
 }

@@ -3,28 +3,23 @@
 // print their input, nor that expectRefusal asserts.
 /* oxlint-disable vitest/valid-expect, vitest/expect-expect */
 import { Agent, request } from 'undici'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import { ATTEMPTS_BURST } from '../../../shared/limits/limits.ts'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { apiSpec, call, TestWatch, until, type Reply } from '../../conformance/api-client.ts'
 import { CALLS, EVERYBODY, MAY } from './rights-table.ts'
-import {
-  addToken,
-  ADMIN,
-  callAs,
-  FORWARDING_SECRET,
-  makeToken,
-  startSecured,
-} from './secured-cluster.ts'
-import { startCluster, type Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
+import { Network, startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 
-let running: Running
-const tokens = { admin: ADMIN.text, editor: '', viewer: '', gateway: '', node: '' }
+let running: RelayedCluster
+const tokens = { admin: '', editor: '', viewer: '', gateway: '', node: '' }
 beforeAll(async () => {
-  running = await startSecured(2)
+  running = await startRelayed(3, { auth: 'on' })
+  tokens.admin = running.adminToken
   for (const role of ['editor', 'viewer', 'gateway', 'node'] as const) {
-    tokens[role] = await addToken(running.url(0), `the-${role}`, { role })
+    tokens[role] = await addToken(running, `the-${role}`, { role })
   }
 })
 
@@ -104,8 +99,8 @@ describe('a refusal', () => {
   test('the refusal is the same for an unknown name and for a wrong secret', async () => {
     const unknown = makeToken('never-made', { role: 'admin' }).text
     const wrong = makeToken('the-editor', { role: 'admin' }).text
-    const own = await startSecured(1)
-    await addToken(own.url(0), 'the-editor', { role: 'editor' })
+    const own = await startCluster(1, { auth: 'on' })
+    await addToken(own, 'the-editor', { role: 'editor' })
     const [a, b] = await Promise.all(
       [unknown, wrong].map((token) => callAs(token, own.url(0), 'GET /v1/apis')),
     )
@@ -132,19 +127,21 @@ describe('a refusal', () => {
 describe('a token', () => {
   test('an expired or revoked token is refused with the reason', async () => {
     const base = running.url(0)
-    const expired = await addToken(base, 'expired', {
+    const expired = await addToken(running, 'expired', {
       role: 'admin',
       expiresAt: '2020-01-01T00:00:00Z',
     })
     const reply = await callAs(expired, base, 'GET /v1/apis')
     expectRefusal(reply, 401, 'UNAUTHENTICATED')
     expect(reply.body.detail).toBe('The token has expired.')
-    const revoked = await addToken(base, 'revoked', { role: 'admin' })
+    const revoked = await addToken(running, 'revoked', { role: 'admin' })
     for (const at of [0, 1]) {
       expect((await callAs(revoked, running.url(at), 'GET /v1/apis')).status).toBe(200)
     }
     const revocation = { spec: { token: 'revoked', reason: 'test' } }
-    await callAs(ADMIN.text, running.url(1), 'PUT /v1/revocations/any-name', { json: revocation })
+    await callAs(running.adminToken, running.url(1), 'PUT /v1/revocations/any-name', {
+      json: revocation,
+    })
     for (const at of [0, 1]) {
       const after = await callAs(revoked, running.url(at), 'GET /v1/apis')
       expectRefusal(after, 401, 'UNAUTHENTICATED')
@@ -153,35 +150,36 @@ describe('a token', () => {
   })
 
   test('a token that was revoked while a node was offline is refused once that node installs a snapshot', async () => {
-    const away = running.node(1)
-    const token = await addToken(running.url(0), 'outlived', { role: 'admin' })
+    const token = await addToken(running, 'outlived', { role: 'admin' })
     expect((await callAs(token, running.url(1), 'GET /v1/apis')).status).toBe(200)
-    away.hold()
+    await running.network.hold(1)
     const revocation = { spec: { token: 'outlived', reason: 'test' } }
-    await callAs(ADMIN.text, running.url(0), 'PUT /v1/revocations/outlived', { json: revocation })
-    away.installFrom(running.node(0))
-    away.release()
+    await callAs(running.adminToken, running.url(0), 'PUT /v1/revocations/outlived', {
+      json: revocation,
+    })
+    await running.network.releaseWithSnapshot(1)
     expectRefusal(await callAs(token, running.url(1), 'GET /v1/apis'), 401, 'UNAUTHENTICATED')
   })
 
   test('a deleted token is unknown at once', async () => {
-    const token = await addToken(running.url(0), 'deleted', { role: 'viewer' })
-    await callAs(ADMIN.text, running.url(0), 'DELETE /v1/tokens/deleted')
+    const token = await addToken(running, 'deleted', { role: 'viewer' })
+    await callAs(running.adminToken, running.url(0), 'DELETE /v1/tokens/deleted')
     expect([401, 429]).toContain((await callAs(token, running.url(0), 'GET /v1/apis')).status)
   })
 
   test('a new token works at once on every node, even on one that lags', async () => {
-    running.node(1).hold()
-    const token = await addToken(running.url(0), 'fresh', { role: 'viewer' })
+    await running.network.hold(1)
+    using barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
+    const token = await addToken(running, 'fresh', { role: 'viewer' })
     const early = callAs(token, running.url(1), 'GET /v1/cluster')
-    await until(() => running.node(1).readBarriers > 0)
-    running.node(1).release()
+    await until(() => barriers.mock.calls.length > 0)
+    running.network.release(1)
     expect((await early).status).toBe(200)
   })
 
   test('a token limited to some kinds writes only those, by any call', async () => {
     const base = running.url(1)
-    const token = await addToken(base, 'apis-only', { role: 'editor', kinds: ['Api'] })
+    const token = await addToken(running, 'apis-only', { role: 'editor', kinds: ['Api'] })
     const put = (kind: string, name: string, spec: unknown): object => ({
       op: 'put',
       kind,
@@ -206,7 +204,7 @@ describe('a token', () => {
       const reply = await callAs(token, base, line, json === undefined ? {} : { json })
       expectRefusal(reply, 403, 'FORBIDDEN')
     }
-    expect((await callAs(ADMIN.text, base, 'GET /v1/apis/kinds-b')).status).toBe(404)
+    expect((await callAs(running.adminToken, base, 'GET /v1/apis/kinds-b')).status).toBe(404)
   })
 
   test('a token of an editor cannot write access definitions by any call', async () => {
@@ -245,7 +243,7 @@ describe('a token', () => {
 
   test('an Api that adopts keys is for those who may write Consumers', async () => {
     const base = running.url(0)
-    const token = await addToken(base, 'no-consumers', { role: 'editor', kinds: ['Api'] })
+    const token = await addToken(running, 'no-consumers', { role: 'editor', kinds: ['Api'] })
     const adopt = { url: 'http://old.example/', until: '2999-01-01T00:00:00Z', plans: ['gold'] }
     const plugins = { 'key-auth': { adopt } }
     const { routes, ...spec } = apiSpec('adopts') as { routes: object[] }
@@ -257,14 +255,16 @@ describe('a token', () => {
         403,
         { right: 'write', kind: 'Consumer' },
       ])
-      expect((await callAs(ADMIN.text, base, 'PUT /v1/apis/adopts', body)).status).toBeLessThan(300)
+      expect(
+        (await callAs(running.adminToken, base, 'PUT /v1/apis/adopts', body)).status,
+      ).toBeLessThan(300)
     }
   })
 
   test('a viewer token limited to some kinds reads only those, by any call', async () => {
     const base = running.url(0)
-    const token = await addToken(base, 'sees-apis', { role: 'viewer', kinds: ['Api'] })
-    await callAs(ADMIN.text, base, 'PUT /v1/apis/seen', { json: { spec: apiSpec('seen') } })
+    const token = await addToken(running, 'sees-apis', { role: 'viewer', kinds: ['Api'] })
+    await callAs(running.adminToken, base, 'PUT /v1/apis/seen', { json: { spec: apiSpec('seen') } })
     expect((await callAs(token, base, 'GET /v1/apis/seen')).status).toBe(200)
     expectRefusal(await callAs(token, base, 'GET /v1/tokens'), 403, 'FORBIDDEN')
     expectRefusal(await callAs(token, base, 'GET /v1/watch'), 403, 'FORBIDDEN')
@@ -285,14 +285,14 @@ describe('an open stream', () => {
       const name = `stream-${what}`
       const base = running.url(1)
       const expiresAt = new Date(Date.now() + 3_000).toISOString()
-      const token = await addToken(base, name, {
+      const token = await addToken(running, name, {
         role: 'gateway',
         ...(what === 'expired' ? { expiresAt } : {}),
       })
       const watch = await TestWatch.open(base, '', { authorization: `Bearer ${token}` })
       await watch.nextOf('snapshot-end')
       const admin = (line: string, json?: unknown): Promise<Reply> =>
-        callAs(ADMIN.text, running.url(0), line, json === undefined ? {} : { json })
+        callAs(running.adminToken, running.url(0), line, json === undefined ? {} : { json })
       if (what === 'revoked') await admin(`PUT /v1/revocations/${name}`, { spec: { token: name } })
       if (what === 'deleted') await admin(`DELETE /v1/tokens/${name}`)
       if (what === 'rewritten')
@@ -306,7 +306,7 @@ describe('an open stream', () => {
 
   test('a backup in progress is cut off once its token is revoked', async () => {
     const [base, name] = [running.url(1), 'backs-up']
-    const token = await addToken(base, name, { role: 'admin' })
+    const token = await addToken(running, name, { role: 'admin' })
     const piece = Buffer.alloc(64 * 1024)
     let isClosed = false
     const backup = {
@@ -320,18 +320,14 @@ describe('an open stream', () => {
         return Promise.resolve()
       },
     }
-    const node = running.node(1)
-    const openBackup = node.openBackup.bind(node)
-    onTestFinished(() => {
-      node.openBackup = openBackup
-    })
-    node.openBackup = () => Promise.resolve(backup)
+    // A backup without an end, so that the revocation always comes first.
+    using _ = vi.spyOn(running.node(1).plane, 'openBackup').mockResolvedValue(backup)
     const { body } = await request(`${base}/v1/snapshot`, {
       headers: { authorization: `Bearer ${token}` },
     })
     const pieces = body[Symbol.asyncIterator]()
     expect((await pieces.next()).done).toBe(false)
-    await callAs(ADMIN.text, running.url(0), `PUT /v1/revocations/${name}`, {
+    await callAs(running.adminToken, running.url(0), `PUT /v1/revocations/${name}`, {
       json: { spec: { token: name } },
     })
     await expect(
@@ -344,11 +340,13 @@ describe('an open stream', () => {
 
   test('an open stream continues when another token is revoked', async () => {
     const base = running.url(0)
-    const token = await addToken(base, 'stays', { role: 'viewer' })
+    const token = await addToken(running, 'stays', { role: 'viewer' })
     const watch = await TestWatch.open(base, '', { authorization: `Bearer ${token}` })
     await watch.nextOf('snapshot-end')
     const revocation = { spec: { token: 'somebody-else' } }
-    const reply = await callAs(ADMIN.text, base, 'PUT /v1/revocations/other', { json: revocation })
+    const reply = await callAs(running.adminToken, base, 'PUT /v1/revocations/other', {
+      json: revocation,
+    })
     expect((await watch.nextOf('change')).revision).toBe(reply.body.revision)
     expect(watch.isOver).toBe(false)
     watch.close()
@@ -372,8 +370,8 @@ describe('headers between nodes', () => {
       encodeCaller(forged, head, null),
       encodeCaller(forged, head, 'a guess'),
       // Copied from another request: the signature does not fit this one.
-      encodeCaller(forged, { ...head, target: '/v1/apis/other' }, FORWARDING_SECRET),
-      encodeCaller(forged, { ...head, key: 'l' }, FORWARDING_SECRET),
+      encodeCaller(forged, { ...head, target: '/v1/apis/other' }, running.forwardingSecret),
+      encodeCaller(forged, { ...head, key: 'l' }, running.forwardingSecret),
     ]) {
       for (const token of [null, tokens.viewer]) {
         for (const at of [0, 1]) {
@@ -388,7 +386,7 @@ describe('headers between nodes', () => {
         }
       }
     }
-    expect((await callAs(ADMIN.text, running.url(0), `GET ${target}`)).status).toBe(404)
+    expect((await callAs(running.adminToken, running.url(0), `GET ${target}`)).status).toBe(404)
   })
 
   test('a forged forwarding header alone does not change the rights of a request', async () => {
@@ -423,29 +421,32 @@ describe('headers between nodes', () => {
   })
 
   test('a leader without the forwarding secret refuses with NOT_LEADER, so the node retries, and lets no caller in', async () => {
-    const early = await startCluster(1, {
-      access: { isOpen: false, isLoopback: true, hasOpenMetrics: false, peerOf: () => null },
-    })
+    // The first leader cannot commit the secret.
+    const network = new Network()
+    network.drops = ({ type }) => type === 'app'
+    onTestFinished(() => network.cluster.close())
+    const servers = await network.cluster.startFounders(2, { auth: 'on' })
+    await until(() => servers.some(({ plane }) => plane.isLeader))
+    const early = servers.find(({ plane }) => plane.isLeader)?.apiUrl ?? ''
     const head = { method: 'PUT', target: '/v1/apis/a', key: 'k' }
     const headers = {
-      'raftway-caller': encodeCaller(forged, head, FORWARDING_SECRET),
+      'raftway-caller': encodeCaller(forged, head, running.forwardingSecret),
       'idempotency-key': 'k',
     }
-    const reply = await call(early.url(0), 'PUT /v1/apis/a', { json: {}, headers })
+    const reply = await call(early, 'PUT /v1/apis/a', { json: {}, headers })
     expectRefusal(reply, 503, 'NOT_LEADER')
-    await early.close()
   })
 })
 
 describe('replacing the whole config', () => {
   test('tokens, revocations and purges that the new config does not contain stay', async () => {
     const base = running.url(0)
-    const token = await addToken(base, 'survivor', { role: 'viewer' })
-    await callAs(ADMIN.text, base, 'PUT /v1/revocations/survives', {
+    const token = await addToken(running, 'survivor', { role: 'viewer' })
+    await callAs(running.adminToken, base, 'PUT /v1/revocations/survives', {
       json: { spec: { token: 'gone-for-good' } },
     })
     await callAs(tokens.editor, base, 'POST /v1/cache/purge', { json: {} })
-    const { body: before } = await callAs(ADMIN.text, base, 'GET /v1/config')
+    const { body: before } = await callAs(running.adminToken, base, 'GET /v1/config')
     const reply = await callAs(tokens.editor, base, 'PUT /v1/config', { json: { definitions: [] } })
     expect(reply.status, reply.text).toBe(200)
     const { body } = await callAs(token, base, 'GET /v1/config')
@@ -458,7 +459,7 @@ describe('replacing the whole config', () => {
       'GET /v1/history?kind=Revocation&name=survives',
     )
     const revision = history.items[0].revision - 1
-    const back = await callAs(ADMIN.text, base, 'POST /v1/rollback', { json: { revision } })
+    const back = await callAs(running.adminToken, base, 'POST /v1/rollback', { json: { revision } })
     expect(back.status, back.text).toBe(200)
     expect((await callAs(token, base, 'GET /v1/revocations/survives')).status).toBe(200)
     expect(before.definitions.length).toBeGreaterThan(body.definitions.length)
@@ -467,7 +468,7 @@ describe('replacing the whole config', () => {
 
 describe('failed attempts', () => {
   test('failed attempts from one address are delayed, while valid tokens pass', async () => {
-    const own = await startSecured(1)
+    const own = await startCluster(1, { auth: 'on' })
     try {
       const wrong = makeToken('nobody', { role: 'admin' }).text
       const statuses: number[] = []
@@ -480,11 +481,11 @@ describe('failed attempts', () => {
       const last = await callAs(wrong, own.url(0), 'GET /v1/apis')
       expectRefusal(last, 429, 'TOO_MANY_ATTEMPTS')
       expect(Number(last.headers['retry-after'])).toBeGreaterThan(0)
-      expect((await callAs(ADMIN.text, own.url(0), 'GET /v1/apis')).status).toBe(200)
+      expect((await callAs(own.adminToken, own.url(0), 'GET /v1/apis')).status).toBe(200)
       // A delayed attempt causes no read in the cluster.
-      const before = own.node(0).readBarriers
+      using barriers = vi.spyOn(own.node(0).plane, 'readBarrier')
       await callAs(wrong, own.url(0), 'GET /v1/apis')
-      expect(own.node(0).readBarriers).toBe(before)
+      expect(barriers).not.toHaveBeenCalled()
     } finally {
       await own.close()
     }
@@ -492,7 +493,7 @@ describe('failed attempts', () => {
 })
 
 describe('an open API', () => {
-  let open: Running
+  let open: Cluster
   beforeAll(async () => {
     open = await startCluster(1)
   })
@@ -548,15 +549,15 @@ describe('an open API', () => {
   })
 
   test('an open API off loopback serves programs under any host name, and browsers only under its own host names', async () => {
-    const access = {
-      isOpen: true,
-      isLoopback: false,
-      hasOpenMetrics: true,
-      hosts: ['api.internal'],
-    }
-    const reached = await startCluster(1, { access })
+    const reached = await startCluster(1, ({ apiPort: port }) => ({
+      api: { host: '0.0.0.0', port },
+      advertiseApi: `http://127.0.0.1:${port}`,
+      apiHosts: ['api.internal'],
+      auth: 'off',
+      insecure: true,
+    }))
     const ask = async (headers: Readonly<Record<string, string>>): Promise<Reply> =>
-      call(reached.url(0), 'GET /v1/apis', { headers })
+      call(reached.node(0).advertisedUrl, 'GET /v1/apis', { headers })
     const browser = { 'accept-language': 'en' }
     try {
       expect((await ask({ host: 'raftway.svc:7400' })).status).toBe(200)
@@ -579,9 +580,10 @@ describe('the audit log', () => {
       if ('audit' in fields) ('vouchedBy' in fields ? vouched : lines).push({ ...fields })
     }
     const logger: Logger = { ...SILENT, info: note, warn: note }
-    const own = await startSecured(2, { logger })
+    const own = await startCluster(2, { auth: 'on', logger })
+    lines.length = 0
     try {
-      const token = await addToken(own.url(0), 'ci', { role: 'editor' })
+      const token = await addToken(own, 'ci', { role: 'editor' })
       const json = { spec: apiSpec('audited') }
       await callAs(token, own.url(1), 'PUT /v1/apis/audited?dryRun=false', { json })
       const operations = [
@@ -620,7 +622,7 @@ describe('the audit log', () => {
       expect(vouched).toEqual(lines.slice(1, 3).map((line) => ({ ...line, ...by })))
       expect(lines[1]?.['revision']).toBeGreaterThan(1)
       const text = JSON.stringify(lines)
-      for (const secret of [token, ADMIN.text]) {
+      for (const secret of [token, own.adminToken]) {
         expect(text).not.toContain(secret.split('.')[1])
       }
       expect(text).not.toContain('in-a-query')

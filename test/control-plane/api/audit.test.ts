@@ -4,10 +4,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { apiSpec, call, TestWatch, until } from '../../conformance/api-client.ts'
-import { ADMIN, FORWARDING_SECRET, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 
-let running: Running
+let running: RelayedCluster
 let lines: Record<string, unknown>[]
 beforeEach(async () => {
   lines = []
@@ -15,7 +14,8 @@ beforeEach(async () => {
     if ('audit' in fields) lines.push({ ...fields })
   }
   const logger: Logger = { ...SILENT, info: note, warn: note }
-  running = await startSecured(1, { logger })
+  running = await startRelayed(2, { auth: 'on', logger })
+  lines.length = 0
 })
 afterEach(() => running.close())
 
@@ -24,7 +24,7 @@ const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, a
 /** The headers of an attacker who has read the forwarding secret of a cluster without TLS. */
 function forged(line: string): Record<string, string> {
   const [method = '', target = ''] = line.split(' ')
-  const caller = encodeCaller(ROOT, { method, target, key: '' }, FORWARDING_SECRET)
+  const caller = encodeCaller(ROOT, { method, target, key: '' }, running.forwardingSecret)
   return { 'raftway-caller': caller, 'raftway-forwarded': 'n7' }
 }
 
@@ -53,30 +53,28 @@ test('a forwarded request for a missing definition is in the audit log, so the f
 })
 
 test('a write whose client disconnects before the response is in the audit log', async () => {
-  const hasBegun = Promise.withResolvers<void>()
-  const hasLeft = Promise.withResolvers<void>()
-  running.node(0).beforeWrite = () => {
-    hasBegun.resolve()
-    return hasLeft.promise
-  }
+  // Without its only follower, the leader cannot commit.
+  await running.network.hold(1)
+  const { log } = running.node(0).server.store
+  const before = log.lastIndex()
   const { hostname, port } = new URL(running.url(0))
   const socket = connect(Number(port), hostname)
   const body = JSON.stringify({ definitions: [{ kind: 'Api', name: 'a', spec: apiSpec('a') }] })
   const head = [
     'PUT /v1/config HTTP/1.1',
     'Host: n1',
-    `Authorization: Bearer ${ADMIN.text}`,
+    `Authorization: Bearer ${running.adminToken}`,
     'Content-Type: application/json',
     `Content-Length: ${Buffer.byteLength(body)}`,
   ]
   socket.write(`${head.join('\r\n')}\r\n\r\n${body}`)
-  await hasBegun.promise
+  await until(() => log.lastIndex() > before)
   socket.destroy()
   await new Promise((resolve) => socket.once('close', resolve))
   // When the node has answered another request, it has seen the end of that connection.
   await call(running.url(0), 'GET /healthz')
   expect(lines).toEqual([])
-  hasLeft.resolve()
+  running.network.release(1)
   await until(() => lines.length > 0)
   expect(lines).toMatchObject([
     { action: 'PUT /v1/config', caller: 'token:bootstrap', status: 200, definitions: ['Api/a'] },

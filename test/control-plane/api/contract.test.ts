@@ -1,7 +1,7 @@
 import { apiContract } from '../../conformance/api.ts'
-import { startCluster } from './start.ts'
+import { startCluster } from '../../nodes/cluster.ts'
 
-apiContract('a cluster without consensus', async () => {
+apiContract('three nodes', async () => {
   const running = await startCluster(3)
-  return { leader: running.url(0), follower: running.url(1), close: running.close }
+  return { leader: running.url(0), follower: running.url(1), close: () => running.close() }
 })

@@ -3,36 +3,36 @@
 /* oxlint-disable vitest/valid-expect */
 // Method: two real APIs of a cluster without consensus. Every request goes to the follower.
 import { argon2Sync, randomBytes } from 'node:crypto'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { openSecret, readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
 import { CREDENTIALS_PER_CONSUMER_MAX } from '../../../shared/limits/limits.ts'
-import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { call, type CallOptions, type Reply } from '../../conformance/api-client.ts'
-import { startCluster, type Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
 
-let running: Running
-let nowMs: number
+let running: Cluster
 let logged: string[]
 beforeEach(async () => {
-  nowMs = Date.parse('2030-01-01T00:00:00.000Z')
+  vi.useFakeTimers({ toFake: ['Date'], now: Date.parse('2030-01-01T00:00:00.000Z') })
   logged = []
   const log = (...words: readonly unknown[]): void => void logged.push(JSON.stringify(words))
   running = await startCluster(2, {
     sealKeys,
-    clock: { ...SYSTEM_CLOCK, now: () => nowMs },
     logger: { debug: log, info: log, warn: log, error: log },
   })
   await ask('PUT /v1/consumers/alice', {
     json: { labels: { team: 'a' }, spec: { plans: ['gold'] } },
   })
 })
-afterEach(() => running.close())
+afterEach(async () => {
+  await running.close()
+  vi.useRealTimers()
+})
 
 function ask(line: string, options: CallOptions = {}): Promise<Reply> {
   return call(running.url(1), line, options)
@@ -60,7 +60,7 @@ function keyNames(): (readonly [string, string | null])[] {
 async function everywhere(): Promise<string> {
   const history = await ask('GET /v1/history')
   const shown = await ask('GET /v1/config')
-  return JSON.stringify(running.cluster.log) + history.text + shown.text + logged.join('\n')
+  return running.node(0).raftLogText() + history.text + shown.text + logged.join('\n')
 }
 
 function expectRefusal(reply: Reply, status: number, code: string): void {
@@ -186,7 +186,7 @@ describe('a key', () => {
     const full = await post('alice/keys')
     expectRefusal(full, 422, 'INVALID_DEFINITION')
     expect(full.body.issues[0].path).toBe('spec.credentials.keys')
-    nowMs += 60_000
+    vi.setSystemTime(Date.now() + 60_000)
     expect((await post('alice/keys')).status).toBe(201)
     expect(keyNames().map(([name]) => name)).not.toContain('short')
   })

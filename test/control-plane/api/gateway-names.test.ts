@@ -4,12 +4,12 @@ import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { TokenSpec } from '../../../shared/definitions/consumers/access.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
 import { CALLS, GATEWAY_CALLS } from './rights-table.ts'
-import { addToken, ADMIN, callAs, makeToken, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
+import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 
-let running: Running
+let running: RelayedCluster
 beforeAll(async () => {
-  running = await startSecured(2)
+  running = await startRelayed(2, { auth: 'on', electionMs: 500 })
 })
 afterAll(() => running.close())
 
@@ -24,7 +24,7 @@ async function outcome(token: string, line: string, name: string, at = 0): Promi
 }
 
 async function enrolledWith(token: string): Promise<readonly string[]> {
-  const { body } = await callAs(ADMIN.text, running.url(0), `GET /v1/tokens/${token}`)
+  const { body } = await callAs(running.adminToken, running.url(0), `GET /v1/tokens/${token}`)
   return body.spec.enrolled.map(({ name }: { readonly name: string }) => name)
 }
 
@@ -41,7 +41,7 @@ describe.each(GATEWAY_CALLS)('%s', (line) => {
     'a new token is bound to the first gateway name that uses it (node %i)',
     async (at) => {
       const token = `first-${randomUUID()}`
-      const text = await addToken(running.url(0), token, { role: 'gateway' })
+      const text = await addToken(running, token, { role: 'gateway' })
       expect(await outcome(text, line, 'gw1', at)).toBe('let in')
       expect(await enrolledWith(token)).toEqual(['gw1'])
       const refused = await outcome(text, line, 'gw2', at)
@@ -52,7 +52,7 @@ describe.each(GATEWAY_CALLS)('%s', (line) => {
 
   test('a token with gateway names is valid for those, and using it writes nothing', async () => {
     const token = `named-${randomUUID()}`
-    const text = await addToken(running.url(0), token, { role: 'gateway', names: ['edge-*'] })
+    const text = await addToken(running, token, { role: 'gateway', names: ['edge-*'] })
     for (const at of [0, 1]) {
       expect(await outcome(text, line, 'edge-7', at)).toBe('let in')
       const refused = await outcome(text, line, 'gw1', at)
@@ -63,7 +63,7 @@ describe.each(GATEWAY_CALLS)('%s', (line) => {
 })
 
 test('two gateways that use one new token at the same time get one name', async () => {
-  const text = await addToken(running.url(0), 'raced', { role: 'gateway' })
+  const text = await addToken(running, 'raced', { role: 'gateway' })
   const names = ['gw1', 'gw2', 'gw3', 'gw4']
   const outcomes = await Promise.all(
     names.map((name, at) => outcome(text, 'POST /v1/gateways/{name}/report', name, at % 2)),
@@ -74,15 +74,18 @@ test('two gateways that use one new token at the same time get one name', async 
 
 test('without a leader a new gateway waits, and a known gateway is accepted', async () => {
   const [old, fresh] = [
-    await addToken(running.url(0), 'known-before', { role: 'gateway' }),
-    await addToken(running.url(0), 'comes-late', { role: 'gateway' }),
+    await addToken(running, 'known-before', { role: 'gateway' }),
+    await addToken(running, 'comes-late', { role: 'gateway' }),
   ]
   expect(await outcome(old, 'GET /v1/watch?gateway={name}', 'gw1')).toBe('let in')
-  const leader = running.node(0)
-  running.cluster.lead(null)
-  expect(await outcome(old, 'GET /v1/watch?gateway={name}', 'gw1')).toBe('let in')
+  await running.settled()
+  running.network.mayCampaign = () => false
+  await running.network.isolate(0)
+  expect(await outcome(old, 'GET /v1/watch?gateway={name}', 'gw1', 1)).toBe('let in')
   const reply = await callAs(fresh, running.url(1), 'POST /v1/gateways/gw2/report', { json: {} })
-  running.cluster.lead(leader)
+  running.network.mayCampaign = (from) => from === 0
+  await running.network.reconnect(0)
+  await running.lead(0)
   expect(reply.body.code).toBe('NO_LEADER')
   expect(await outcome(fresh, 'GET /v1/watch?gateway={name}', 'gw2')).toBe('let in')
 })
@@ -90,7 +93,7 @@ test('without a leader a new gateway waits, and a known gateway is accepted', as
 test('an open watch ends once its token is bound to other names', async () => {
   const made = makeToken('renamed', { role: 'gateway', names: ['gw*'] })
   const put = (spec: TokenSpec) =>
-    callAs(ADMIN.text, running.url(0), 'PUT /v1/tokens/renamed', { json: { spec } })
+    callAs(running.adminToken, running.url(0), 'PUT /v1/tokens/renamed', { json: { spec } })
   expect((await put(made.spec)).status).toBe(201)
   const headers = { authorization: `Bearer ${made.text}` }
   const watch = await TestWatch.open(running.url(1), '?gateway=gw1', headers)
@@ -102,5 +105,6 @@ test('an open watch ends once its token is bound to other names', async () => {
 
 test('an admin may act as any gateway', async () => {
   for (const line of GATEWAY_CALLS)
-    for (const name of ['gw1', 'gw2']) expect(await outcome(ADMIN.text, line, name)).toBe('let in')
+    for (const name of ['gw1', 'gw2'])
+      expect(await outcome(running.adminToken, line, name)).toBe('let in')
 })

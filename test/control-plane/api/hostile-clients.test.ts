@@ -5,12 +5,12 @@ import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
 import { apiSpec, call, until } from '../../conformance/api-client.ts'
 import { processorMs } from '../../processor-time.ts'
-import { ADMIN, callAs, startSecured } from './secured-cluster.ts'
-import { startCluster, type Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { callAs } from '../../nodes/tokens.ts'
 
 const MIB = 1024 * 1024
 
-let running: Running
+let running: Cluster
 const sockets: Socket[] = []
 
 afterEach(async () => {
@@ -40,7 +40,7 @@ function head(line: string, length: number): string {
 }
 
 test('a caller without rights is refused before it sends a body', async () => {
-  running = await startSecured(1)
+  running = await startCluster(1, { auth: 'on' })
   for (const length of [100, 10 * MIB]) {
     const { socket, text } = dial()
     socket.write(head('POST /v1/transactions', length))
@@ -50,14 +50,14 @@ test('a caller without rights is refused before it sends a body', async () => {
 })
 
 test('a client that sends Expect: 100-continue gets 100 only if it is authorized', async () => {
-  running = await startSecured(1)
+  running = await startCluster(1, { auth: 'on' })
   const ask = head('POST /v1/transactions', MIB).replace('\r\n', '\r\nExpect: 100-continue\r\n')
   const stranger = dial()
   stranger.socket.write(ask)
   await until(() => stranger.text().includes('UNAUTHENTICATED'))
   expect(stranger.text()).not.toContain('100 Continue')
   const admin = dial()
-  admin.socket.write(ask.replace('\r\n', `\r\nAuthorization: Bearer ${ADMIN.text}\r\n`))
+  admin.socket.write(ask.replace('\r\n', `\r\nAuthorization: Bearer ${running.adminToken}\r\n`))
   await until(() => admin.text().includes('100 Continue'))
 })
 
@@ -113,10 +113,11 @@ test('a client that pipelines requests and reads no responses is disconnected', 
 test('a refused client that keeps its side open is disconnected', async () => {
   running = await startCluster(1)
   const { port } = new URL(running.url(0))
-  for (const request of [
+  const requests = [
     'rubbish\r\n\r\n',
     `GET /healthz HTTP/1.1\r\nHost: localhost\r\nContent-Length: ${MIB}\r\n\r\n`,
-  ]) {
+  ]
+  const linger = async (request: string): Promise<void> => {
     const socket = connect({ port: Number(port), host: '127.0.0.1', allowHalfOpen: true })
     sockets.push(socket)
     socket.on('error', () => {})
@@ -128,13 +129,14 @@ test('a refused client that keeps its side open is disconnected', async () => {
       return socket.destroyed
     })
   }
+  await Promise.all(requests.map(linger))
   expect((await call(running.url(0), 'GET /healthz')).status).toBe(200)
 })
 
 test('unauthenticated connections never displace authenticated ones', async () => {
-  running = await startSecured(1, { bounds: { strangersMax: 10 } })
+  running = await startCluster(1, { auth: 'on', bounds: { strangersMax: 10 } })
   const known = dial()
-  const request = `GET /v1/apis/a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${ADMIN.text}\r\n\r\n`
+  const request = `GET /v1/apis/a HTTP/1.1\r\nHost: localhost\r\nAuthorization: Bearer ${running.adminToken}\r\n\r\n`
   known.socket.write(request)
   await until(() => known.text().includes('DEFINITION_NOT_FOUND'))
   const strangers: Line[] = []
@@ -146,7 +148,7 @@ test('unauthenticated connections never displace authenticated ones', async () =
     await once(line.socket, 'connect')
   }
   await until(() => strangers.filter(({ socket }) => !socket.destroyed).length === 10)
-  expect((await callAs(ADMIN.text, running.url(0), 'GET /v1/apis')).status).toBe(200)
+  expect((await callAs(running.adminToken, running.url(0), 'GET /v1/apis')).status).toBe(200)
   expect(known.socket.destroyed).toBe(false)
   known.socket.write(request)
   await until(() => known.text().split('DEFINITION_NOT_FOUND').length === 3)

@@ -1,12 +1,12 @@
 // Goal: an Idempotency-Key belongs to its caller, whichever node receives the request.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Reply } from '../../conformance/api-client.ts'
-import { addToken, callAs, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 
-let running: Running
+let running: Cluster
 beforeEach(async () => {
-  running = await startSecured(2)
+  running = await startCluster(2, { auth: 'on' })
 })
 afterEach(() => running.close())
 
@@ -18,8 +18,8 @@ function createKey(token: string, at: number, consumer: string): Promise<Reply> 
 }
 
 test('two callers may use the same key, and each gets its own result through another node', async () => {
-  const alice = await addToken(running.url(0), 'alice', { role: 'editor' })
-  const bob = await addToken(running.url(0), 'bob', { role: 'editor' })
+  const alice = await addToken(running, 'alice', { role: 'editor' })
+  const bob = await addToken(running, 'bob', { role: 'editor' })
   const put = (token: string, at: number, name: string): Promise<Reply> =>
     callAs(token, running.url(at), `PUT /v1/consumers/${name}`, {
       headers: HEADERS,
@@ -39,8 +39,8 @@ test('two callers may use the same key, and each gets its own result through ano
 })
 
 test('a caller that repeats the exact request of another caller gets a key of its own', async () => {
-  const alice = await addToken(running.url(0), 'alice', { role: 'editor' })
-  const bob = await addToken(running.url(0), 'bob', { role: 'editor' })
+  const alice = await addToken(running, 'alice', { role: 'editor' })
+  const bob = await addToken(running, 'bob', { role: 'editor' })
   await callAs(alice, running.url(0), 'PUT /v1/consumers/c', { json: { spec: {} } })
   const first = await createKey(alice, 0, 'c')
   const second = await createKey(bob, 1, 'c')

@@ -2,13 +2,13 @@
 // of real APIs that ask for tokens.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { request } from 'undici'
-import { ADMIN, addToken, callAs, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 
-let running: Running
+let running: Cluster
 
 beforeAll(async () => {
-  running = await startSecured(1)
+  running = await startCluster(1, { auth: 'on' })
 })
 
 afterAll(async () => {
@@ -42,11 +42,11 @@ const next = async (lines: AsyncGenerator<Line>): Promise<Line | undefined> =>
 
 test('names what has changed, but not to a token that may see only some definitions', async () => {
   const scope = { labels: { team: 'a' } }
-  const limited = await addToken(running.url(0), 'team-a', { role: 'viewer', scope })
-  const [all, some] = [follow(ADMIN.text), follow(limited)]
+  const limited = await addToken(running, 'team-a', { role: 'viewer', scope })
+  const [all, some] = [follow(running.adminToken), follow(limited)]
   expect([await next(all), await next(some)]).toMatchObject([{ type: 'hello' }, { type: 'hello' }])
   const spec = { targets: [{ url: 'http://127.0.0.1:9' }] }
-  await callAs(ADMIN.text, running.url(0), 'PUT /v1/upstreams/pets', { json: { spec } })
+  await callAs(running.adminToken, running.url(0), 'PUT /v1/upstreams/pets', { json: { spec } })
   expect(await next(all)).toMatchObject({ changes: [{ kind: 'Upstream', name: 'pets' }] })
   expect(await next(some)).toMatchObject({ changes: [], isAll: true })
   await all.return(undefined)
@@ -54,9 +54,9 @@ test('names what has changed, but not to a token that may see only some definiti
 })
 
 test('ends when the token is revoked', async () => {
-  const lines = follow(await addToken(running.url(0), 'eve', { role: 'viewer' }))
+  const lines = follow(await addToken(running, 'eve', { role: 'viewer' }))
   expect(await next(lines)).toMatchObject({ type: 'hello' })
-  await callAs(ADMIN.text, running.url(0), 'DELETE /v1/tokens/eve')
+  await callAs(running.adminToken, running.url(0), 'DELETE /v1/tokens/eve')
   const rest = await Array.fromAsync(lines)
   expect(rest.at(-1)).toMatchObject({ type: 'refused' })
 })

@@ -2,10 +2,10 @@ import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { call, type Reply } from '../../conformance/api-client.ts'
 import { checkReply } from '../../conformance/described.ts'
 import { CALLS } from './rights-table.ts'
-import { startCluster, type Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 
 const described = inject('openApi')
-let running: Running
+let running: Cluster
 
 beforeAll(async () => {
   running = await startCluster(1)
@@ -16,10 +16,8 @@ test('a node describes its own API, before it belongs to a cluster as well', asy
   const { status, text } = await call(running.url(0), 'GET /openapi.json')
   expect(status).toBe(200)
   expect(JSON.parse(text)).toEqual(described)
-  const { identity } = running.node(0)
-  running.node(0).identity = null
-  expect((await call(running.url(0), 'GET /openapi.json')).status).toBe(200)
-  running.node(0).identity = identity
+  const unformed = await running.start('n2', { join: ['127.0.0.1:1'] })
+  expect((await call(unformed.url, 'GET /openapi.json')).status).toBe(200)
 })
 
 test('every call is described, and no other', () => {

@@ -8,15 +8,15 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
-import { startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import type { OpenIdOptions } from '../../../control-plane/options.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 
 let provider: OpenIdProvider
-let running: Running
+let running: Cluster
 
 beforeAll(async () => {
   provider = await startOpenIdProvider()
-  const openId = {
+  const openId: OpenIdOptions = {
     issuer: provider.issuer,
     clientId: CLIENT_ID,
     clientSecret: CLIENT_SECRET,
@@ -24,8 +24,8 @@ beforeAll(async () => {
       { claim: 'groups', value: 'ops', role: 'admin' },
       { claim: 'realm.roles', value: 'reader', role: 'viewer' },
     ],
-  } as const
-  running = await startSecured(2, { openId })
+  }
+  running = await startCluster(2, { auth: 'on', openId })
 })
 
 afterAll(async () => {

@@ -3,7 +3,7 @@ import { GatewayRegistry } from '../../../control-plane/api/gateways/gateway-reg
 import { RolloutBoard, type Rollout } from '../../../control-plane/api/rollout.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
-import { LoneCluster, type LoneNode } from './lone-cluster.ts'
+import { linkedExchanges, type LinkedExchange } from './gateways/linked-exchanges.ts'
 
 // Gateway registries of several nodes that publish to each other, with fake timers.
 
@@ -13,10 +13,10 @@ let nodes: Station[] = []
 class Station {
   readonly gateways: GatewayRegistry
   readonly rollouts: RolloutBoard
-  readonly node: LoneNode
+  readonly node: LinkedExchange
   readonly errors: object[] = []
 
-  constructor(node: LoneNode) {
+  constructor(node: LinkedExchange) {
     const hashAt = (revision: number): string | null => (revision === 5 ? HASH : null)
     const logger = { ...SILENT, error: (fields: object) => this.errors.push(fields) }
     this.node = node
@@ -36,7 +36,7 @@ beforeEach(() => {
       'setImmediate',
     ],
   })
-  nodes = new LoneCluster(2).nodes.map((node) => new Station(node))
+  nodes = linkedExchanges().map((node) => new Station(node))
 })
 
 afterEach(() => {

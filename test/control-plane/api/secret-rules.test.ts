@@ -8,29 +8,32 @@ import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
-import { addToken, ADMIN, callAs, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 
 const EVIL = 'https://evil.test/take'
 const GOOD = 'https://id.example.com/introspect'
 
 type Named = { readonly kind: string; readonly name: string }
 
-let running: Running
+let running: Cluster
 let limited = ''
 let editor = ''
 
 beforeAll(async () => {
   const read = readSealKeys(randomBytes(32).toString('hex'))
   if (!read.ok) throw new Error(read.message)
-  running = await startSecured(2, { sealKeys: read.keys })
-  const base = running.url(0)
-  limited = await addToken(base, 'limited', { role: 'editor', kinds: ['Api', 'Webhook'] })
-  editor = await addToken(base, 'editor', { role: 'editor' })
-  await put(ADMIN.text, 'secrets/payroll-db', { value: 'hunter2' })
+  running = await startCluster(2, { auth: 'on', sealKeys: read.keys })
+  limited = await addToken(running, 'limited', { role: 'editor', kinds: ['Api', 'Webhook'] })
+  editor = await addToken(running, 'editor', { role: 'editor' })
+  await put(running.adminToken, 'secrets/payroll-db', { value: 'hunter2' })
   const usableBy = { kinds: ['Api'], labels: { team: 'shop' } }
-  await put(ADMIN.text, 'secrets/shared', { value: 'x', hosts: ['id.example.com'], usableBy })
-  await put(ADMIN.text, 'secrets/bound', { value: 'x', hosts: ['id.example.com'] })
+  await put(running.adminToken, 'secrets/shared', {
+    value: 'x',
+    hosts: ['id.example.com'],
+    usableBy,
+  })
+  await put(running.adminToken, 'secrets/bound', { value: 'x', hosts: ['id.example.com'] })
 })
 afterAll(() => running.close())
 
@@ -135,11 +138,15 @@ test('a Secret may be used only for its listed hosts', async () => {
 })
 
 test('the hosts of a Secret apply to admins too, and the refusal says what to add', async () => {
-  const refused = await put(ADMIN.text, 'webhooks/w', webhook('bound', 'http://10.0.0.7:9000/x'))
+  const refused = await put(
+    running.adminToken,
+    'webhooks/w',
+    webhook('bound', 'http://10.0.0.7:9000/x'),
+  )
   expectForbidden(refused, 'spec.url', '"http://10.0.0.7:9000"', '`hosts`')
-  expect((await put(ADMIN.text, 'webhooks/w', webhook('bound', GOOD))).status).toBe(201)
+  expect((await put(running.adminToken, 'webhooks/w', webhook('bound', GOOD))).status).toBe(201)
   const login = await put(
-    ADMIN.text,
+    running.adminToken,
     'apis/login',
     api(oidc({ client: 'bound', session: 'bound' })),
   )
@@ -149,16 +156,16 @@ test('the hosts of a Secret apply to admins too, and the refusal says what to ad
 
 test('a Secret goes to the targets of a named Upstream only if it is for them', async () => {
   const targets = (host: string): object => ({ targets: [{ url: `https://${host}` }] })
-  await put(ADMIN.text, 'upstreams/good', targets('id.example.com'))
-  await put(ADMIN.text, 'upstreams/other', targets('other.example.com'))
+  await put(running.adminToken, 'upstreams/good', targets('id.example.com'))
+  await put(running.adminToken, 'upstreams/other', targets('other.example.com'))
   const headers = { request: { set: { 'X-Key': '{{secret.bound}}' } } }
   const spec = (upstream: string): object => ({
     ...api({ headers }, undefined, 'n.test'),
     upstream,
   })
-  const refused = await put(ADMIN.text, 'apis/named', spec('other'))
+  const refused = await put(running.adminToken, 'apis/named', spec('other'))
   expectForbidden(refused, 'spec.upstream', '"other.example.com"', '`hosts`')
-  expect((await put(ADMIN.text, 'apis/named', spec('good'))).status).toBe(201)
+  expect((await put(running.adminToken, 'apis/named', spec('good'))).status).toBe(201)
 })
 
 test('a caller that may write Secrets can reference any, and others can only keep or delete such a definition', async () => {
@@ -210,11 +217,11 @@ test('Defaults send no Secret to the targets of everybody', async () => {
   const naming = (secret: string) => ({
     plugins: { headers: { request: { set: { Authorization: `Bearer {{secret.${secret}}}` } } } },
   })
-  const reply = await put(ADMIN.text, 'defaults/default', naming('payroll-db'))
+  const reply = await put(running.adminToken, 'defaults/default', naming('payroll-db'))
   const place = 'spec.plugins.headers.request.set.Authorization'
   expectForbidden(reply, place, 'every Api', 'hosts')
-  expect((await put(ADMIN.text, 'defaults/default', naming('bound'))).status).toBe(201)
-  await callAs(ADMIN.text, running.url(1), 'DELETE /v1/defaults/default')
+  expect((await put(running.adminToken, 'defaults/default', naming('bound'))).status).toBe(201)
+  await callAs(running.adminToken, running.url(1), 'DELETE /v1/defaults/default')
 })
 
 test('a Sink names Secrets that exist, for their hosts only, with every type', async () => {
@@ -222,7 +229,7 @@ test('a Sink names Secrets that exist, for their hosts only, with every type', a
   const kafka = (secret: string) => ({
     kafka: { brokers, topic: 't', username: 'u', password: { secret } },
   })
-  const unknown = await put(ADMIN.text, 'sinks/events', kafka('not-there'))
+  const unknown = await put(running.adminToken, 'sinks/events', kafka('not-there'))
   expect(unknown.body, unknown.text).toMatchObject({ status: 422 })
   expect(unknown.body.issues).toEqual([
     {
@@ -230,15 +237,15 @@ test('a Sink names Secrets that exist, for their hosts only, with every type', a
       message: expect.stringContaining('"not-there", which does not exist') as string,
     },
   ])
-  const elsewhere = await put(ADMIN.text, 'sinks/events', kafka('bound'))
+  const elsewhere = await put(running.adminToken, 'sinks/events', kafka('bound'))
   expectForbidden(elsewhere, 'spec.kafka.brokers.0', 'id.example.com:9093', '`hosts`')
   const url = 'postgres://raftway@db.example.com/logs'
   const postgres = { postgres: { url, password: { secret: 'bound' }, table: 'access' } }
-  const database = await put(ADMIN.text, 'sinks/rows', postgres)
+  const database = await put(running.adminToken, 'sinks/rows', postgres)
   expectForbidden(database, 'spec.postgres.url', '"db.example.com:5432"')
   // The key only signs requests.
   const s3 = { bucket: 'logs', region: 'x', accessKeyId: 'a', secretAccessKey: { secret: 'bound' } }
-  expect((await put(ADMIN.text, 'sinks/files', { s3 })).status).toBe(201)
+  expect((await put(running.adminToken, 'sinks/files', { s3 })).status).toBe(201)
   const operations = [
     { op: 'put', kind: 'Sink', name: 'events', spec: kafka('not-there') },
     { op: 'put', kind: 'Secret', name: 'not-there', spec: { value: 'x' } },

@@ -10,7 +10,8 @@ import {
   type SealKey,
 } from '../../../shared/definitions/secrets/seal.ts'
 import { call, TestWatch, type Reply } from '../../conformance/api-client.ts'
-import { startCluster, type Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { ready } from '../../nodes/node.ts'
 
 const SECRET = 'hunter2-is-the-secret'
 const OLD_KEY = freshKey()
@@ -23,7 +24,7 @@ function freshKey(): SealKey {
   return key
 }
 
-let running: Running
+let running: Cluster
 beforeEach(async () => {
   running = await startCluster(2, { sealKeys: [OLD_KEY] })
 })
@@ -74,7 +75,8 @@ describe('a secret', () => {
     expect(created.status, created.text).toBe(201)
     const { redacted } = created.body.spec.value
     expect(redacted).toMatch(/^[0-9a-f]{32}$/)
-    expect(JSON.stringify(running.cluster.log)).not.toContain(SECRET)
+    expect(running.node(0).raftLogText()).toContain(sealedOf())
+    expect(running.node(0).raftLogText()).not.toContain(SECRET)
     expect(openSecret([OLD_KEY], place(), sealedOf())).toEqual({ ok: true, value: SECRET })
     const change = await watch.nextOf('change')
     expect(change.changes[0].definition).toEqual(created.body)
@@ -255,13 +257,13 @@ describe('a new key', () => {
   })
 
   test('resealing without the old key changes nothing, and names the missing key', async () => {
-    await put(SECRET)
-    const log = running.cluster.log
-    const other = await startCluster(1, { sealKeys: [NEW_KEY] })
-    for (const command of log) other.cluster.append(command)
-    const reply = await call(other.url(0), 'POST /v1/reseal')
+    await running.close()
+    running = await startCluster(1, { sealKeys: [OLD_KEY] })
+    await put(SECRET, 0)
+    await running.node(0).stop()
+    await ready(await running.node(0).start({ sealKeys: [NEW_KEY] }))
+    const reply = await call(running.url(0), 'POST /v1/reseal')
     expect(reply.body).toMatchObject({ code: 'SEAL_KEY_MISSING' })
     expect(reply.body.detail).toContain(OLD_KEY.id)
-    await other.close()
   })
 })

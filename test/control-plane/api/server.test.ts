@@ -2,14 +2,12 @@ import { connect, type Socket } from 'node:net'
 import { once } from 'node:events'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Logger } from '../../../shared/logger.ts'
-import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
-import { startApi } from '../../../control-plane/api/server.ts'
 import { apiSpec, call, until } from '../../conformance/api-client.ts'
-import { startCluster, type Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 
 // The server around the calls: limits, failures, start and stop.
 
-let running: Running
+let running: Cluster
 let log: { readonly level: string; readonly fields: object; readonly message: string }[]
 
 const logger: Logger = {
@@ -25,6 +23,7 @@ const logger: Logger = {
 beforeEach(async () => {
   log = []
   running = await startCluster(1, { logger, bounds: { bodyBytesMax: 1_000 } })
+  log.length = 0
 })
 
 afterEach(() => running.close())
@@ -73,7 +72,7 @@ test('a body that exceeds the limit while it arrives is refused', async () => {
   expect(text()).toMatch(/^HTTP\/1\.1 413 /)
   socket.write('0\r\n\r\n')
   await once(socket, 'close')
-  expect(running.node(0).writes).toBe(0)
+  expect(running.node(0).state.revision).toBe(0)
 })
 
 test('invalid HTTP, and a head above the limit, get a response, then the connection closes', async () => {
@@ -95,14 +94,18 @@ test('invalid HTTP, and a head above the limit, get a response, then the connect
 })
 
 test('an internal error is written to the log, and not shown to the client', async () => {
-  running.node(0).beforeWrite = () => {
-    throw new Error('the password is swordfish')
-  }
-  const reply = await call(running.url(0), 'PUT /v1/apis/a', { json: { spec: apiSpec('a') } })
+  await call(running.url(0), 'PUT /v1/apis/a', { json: { spec: apiSpec('a') } })
+  const { store } = running.node(0).server
+  await store.written(1)
+  await store.close()
+  const reply = await call(running.url(0), 'GET /v1/history')
   expect(reply.body).toMatchObject({ status: 500, code: 'INTERNAL', issues: [] })
-  expect(reply.text).not.toMatch(/swordfish|\.ts/)
+  expect(reply.text).not.toMatch(/not open|\.ts/)
   expect(log).toMatchObject([
-    { level: 'error', fields: { call: 'PUT /v1/apis/a', error: 'the password is swordfish' } },
+    {
+      level: 'error',
+      fields: { call: 'GET /v1/history', error: expect.stringContaining('not open') },
+    },
   ])
 })
 
@@ -113,21 +116,21 @@ test('errors of clients are not logged', async () => {
 })
 
 test('a node without a cluster answers only health checks', async () => {
-  running.node(0).identity = null
+  const { url } = await running.start('n2', { join: ['127.0.0.1:1'] })
   for (const line of [
     'GET /v1/apis',
     'PUT /v1/apis/a',
     'GET /v1/watch',
     'POST /v1/cluster/leader',
   ]) {
-    const reply = await call(running.url(0), line)
+    const reply = await call(url, line)
     expect(reply.body).toMatchObject({ status: 503, code: 'NOT_FORMED' })
     expect(reply.headers['retry-after']).toBe('1')
   }
-  expect((await call(running.url(0), 'GET /healthz')).status).toBe(200)
-  expect((await call(running.url(0), 'GET /metrics')).status).toBe(200)
-  expect((await call(running.url(0), 'GET /v1/cluster')).status).toBe(200)
-  const ready = await call(running.url(0), 'GET /readyz')
+  expect((await call(url, 'GET /healthz')).status).toBe(200)
+  expect((await call(url, 'GET /metrics')).status).toBe(200)
+  expect((await call(url, 'GET /v1/cluster')).status).toBe(200)
+  const ready = await call(url, 'GET /readyz')
   expect([ready.status, ready.body.reason]).toEqual([503, 'the node belongs to no cluster yet'])
 })
 
@@ -151,21 +154,13 @@ test('closing answers a write that waits for gateways, and refuses the next one'
     const { text } = await call(running.url(0), 'GET /metrics')
     return text.includes('raftway_rollouts_waiting 1')
   })
-  const closing = running.close()
+  const closing = running.node(0).stop()
   expect((await pending).body.rollout).toMatchObject({ gateways: 1, applied: 0 })
   await closing
   await expect(call(running.url(0), 'GET /healthz')).rejects.toThrow(/ECONNREFUSED/)
 })
 
 test('an address in use fails the start', async () => {
-  const { port } = new URL(running.url(0))
-  const again = startApi({
-    host: '127.0.0.1',
-    port: Number(port),
-    plane: running.node(0),
-    clock: SYSTEM_CLOCK,
-    logger,
-    version: '0.0.0',
-  })
+  const again = running.start('n2', { api: { host: '127.0.0.1', port: running.node(0).apiPort } })
   await expect(again).rejects.toThrow(/EADDRINUSE/)
 })

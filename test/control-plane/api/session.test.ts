@@ -2,13 +2,13 @@
 // ask for tokens, and the headers that browsers send.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { request } from 'undici'
-import { ADMIN, addToken, callAs, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 
-let running: Running
+let running: Cluster
 
 beforeAll(async () => {
-  running = await startSecured(2)
+  running = await startCluster(2, { auth: 'on' })
 })
 
 afterAll(async () => {
@@ -44,24 +44,24 @@ const cookieOf = (cookies: readonly string[]): string => cookies.at(-1)?.split('
 
 describe('a session', () => {
   test('is kept in a cookie that scripts and other sites cannot use', async () => {
-    const secured = await signIn(ADMIN.text, {
+    const secured = await signIn(running.adminToken, {
       origin: 'https://ops.example.com',
       'sec-fetch-site': 'same-origin',
     })
     expect(secured.cookies).toHaveLength(1)
     expect(secured.cookies[0]).toMatch(/; HttpOnly; SameSite=Strict; Secure$/)
     // Browsers that refuse Secure over plain HTTP keep the first.
-    const plain = await signIn(ADMIN.text)
+    const plain = await signIn(running.adminToken)
     expect(plain.cookies.map((cookie) => cookie.endsWith('; Secure'))).toEqual([false, true])
   })
 
   test('counts on every node, until the token is revoked', async () => {
-    const token = await addToken(running.url(0), 'eve', { role: 'viewer' })
+    const token = await addToken(running, 'eve', { role: 'viewer' })
     const cookie = cookieOf((await signIn(token)).cookies)
     expect(await statusOf('GET /v1/apis', { cookie })).toBe(200)
     expect(await statusOf('GET /v1/apis', { cookie }, 1)).toBe(200)
     expect(await statusOf('DELETE /v1/apis/x', { cookie })).toBe(403)
-    await callAs(ADMIN.text, running.url(0), 'DELETE /v1/tokens/eve')
+    await callAs(running.adminToken, running.url(0), 'DELETE /v1/tokens/eve')
     expect(await statusOf('GET /v1/apis', { cookie })).toBe(401)
   })
 
@@ -74,13 +74,13 @@ describe('a session', () => {
     ['another origin, from an old browser', 'DELETE', { origin: 'http://evil.example' }, 401],
     ['no origin at all', 'DELETE', { origin: 'null' }, 401],
   ])('with a call by %s', async (_who, method, headers, status) => {
-    const cookie = cookieOf((await signIn(ADMIN.text)).cookies)
+    const cookie = cookieOf((await signIn(running.adminToken)).cookies)
     expect(await statusOf(`${method} /v1/apis/none`, { cookie, ...headers })).toBe(status)
   })
 
   test('cannot be started by another page, or with a wrong token', async () => {
-    expect((await signIn(ADMIN.text, { 'sec-fetch-site': 'cross-site' })).status).toBe(401)
-    const wrong = await signIn(`${ADMIN.text.slice(0, -1)}_`)
+    expect((await signIn(running.adminToken, { 'sec-fetch-site': 'cross-site' })).status).toBe(401)
+    const wrong = await signIn(`${running.adminToken.slice(0, -1)}_`)
     expect(wrong).toEqual({ status: 401, cookies: [] })
   })
 })

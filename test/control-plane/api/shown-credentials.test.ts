@@ -7,8 +7,8 @@ import { openSecret, readSealKeys } from '../../../shared/definitions/secrets/se
 import { isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
 import { TestWatch, type Reply } from '../../conformance/api-client.ts'
 import { CALLS } from './rights-table.ts'
-import { addToken, ADMIN, callAs, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
@@ -31,14 +31,14 @@ const SPEC = {
   },
 }
 
-let running: Running
-const tokens = { admin: ADMIN.text, editor: '', viewer: '', forApis: '', gateway: '' }
+let running: Cluster
+const tokens = { admin: '', editor: '', viewer: '', forApis: '', gateway: '' }
 type Who = keyof typeof tokens
 
 beforeAll(async () => {
-  running = await startSecured(2, { sealKeys })
-  const add = (name: string, spec: Parameters<typeof addToken>[2]) =>
-    addToken(running.url(0), name, spec)
+  running = await startCluster(2, { auth: 'on', sealKeys })
+  tokens.admin = running.adminToken
+  const add = (name: string, spec: Parameters<typeof addToken>[2]) => addToken(running, name, spec)
   tokens.editor = await add('the-editor', { role: 'editor' })
   tokens.viewer = await add('the-viewer', { role: 'viewer' })
   tokens.forApis = await add('for-apis', { role: 'editor', kinds: ['Api'] })

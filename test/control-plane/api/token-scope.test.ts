@@ -7,23 +7,23 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { Reply } from '../../conformance/api-client.ts'
 import { CALLS } from './rights-table.ts'
-import { addToken, ADMIN, callAs, startSecured } from './secured-cluster.ts'
-import type { Running } from './start.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { addToken, callAs } from '../../nodes/tokens.ts'
 
 const A = { team: 'a' }
 const B = { team: 'b' }
 const UPSTREAM = { targets: [{ url: 'http://127.0.0.1:9001' }] }
 
-let running: Running
-const tokens = { admin: ADMIN.text, a: '', forApis: '', viewer: '', withHosts: '' }
+let running: Cluster
+const tokens = { admin: '', a: '', forApis: '', viewer: '', withHosts: '' }
 type Who = keyof typeof tokens
 
 beforeAll(async () => {
   const read = readSealKeys(randomBytes(32).toString('hex'))
   if (!read.ok) throw new Error(read.message)
-  running = await startSecured(2, { sealKeys: read.keys })
-  const add = (name: string, spec: Parameters<typeof addToken>[2]) =>
-    addToken(running.url(0), name, spec)
+  running = await startCluster(2, { auth: 'on', sealKeys: read.keys })
+  tokens.admin = running.adminToken
+  const add = (name: string, spec: Parameters<typeof addToken>[2]) => addToken(running, name, spec)
   tokens.a = await add('team-a', { role: 'editor', scope: { labels: A } })
   tokens.forApis = await add('apis-a', { role: 'editor', kinds: ['Api'], scope: { labels: A } })
   tokens.viewer = await add('sees-a', { role: 'viewer', scope: { labels: A } })
@@ -390,7 +390,7 @@ describe('a token for some hosts', () => {
   test('may list many hosts, and forwarding keeps all of them', async () => {
     const hosts = Array.from({ length: 250 }, (_, at) => `${'x'.repeat(12)}${at}.a.example`)
     const labels = A
-    const token = await addToken(running.url(0), 'many', {
+    const token = await addToken(running, 'many', {
       role: 'editor',
       scope: { labels, hosts },
     })
@@ -401,7 +401,7 @@ describe('a token for some hosts', () => {
       expectForbidden(await write('y.a.example', at), 'spec.hosts.0', 'and 245 more')
     }
     const tooMany = hosts.map((host) => `${host}/shop/carts/`)
-    const made = addToken(running.url(0), 'more', {
+    const made = addToken(running, 'more', {
       role: 'editor',
       scope: { labels, hosts: tooMany },
     })

@@ -11,8 +11,8 @@ import { Credentials, type Subject } from '../../../control-plane/cluster/creden
 import { seedSeal } from '../../../control-plane/cluster/seed-seal.ts'
 import { readSealKeys, type SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { LineLogger } from '../tls/certificates.ts'
 import { ManualClock } from '../manual-clock.ts'
+import { LineLogger } from '../../nodes/line-logger.ts'
 
 const SEED = randomBytes(32)
 const LIFETIME_MS = 30_000

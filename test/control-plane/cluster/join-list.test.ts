@@ -1,13 +1,9 @@
 // Goal: names in a join list follow the current DNS records. Method: a DNS server of the test.
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { expandJoin } from '../../../control-plane/cluster/join-list.ts'
-import { startServer, type Server } from '../../../control-plane/main.ts'
 import { systemLookup } from '../../../control-plane/system-lookup.ts'
-import { SILENT } from '../../../shared/logger.ts'
 import { DnsServer } from './dns-server.ts'
+import { clusterForTest } from '../../nodes/support.ts'
 
 let dns: DnsServer
 
@@ -63,40 +59,17 @@ test('a name that cannot be resolved is reported with the reason, and the other 
   })
 })
 
-test('nodes that start before their DNS names exist form a cluster once the names exist', async () => {
-  const dir = await mkdtemp(join(tmpdir(), 'raftway-dns-'))
-  const anyPort = { host: '127.0.0.1', port: 0 }
-  const servers: Server[] = []
-  try {
-    for (const name of ['n1', 'n2', 'n3']) {
-      const server = await startServer({
-        name,
-        dataDir: join(dir, name),
-        api: anyPort,
-        peer: anyPort,
-        join: ['_raftway._tcp.test'],
-        dnsServer: dns.address,
-        expect: 3,
-        advertiseApi: null,
-        advertisePeer: null,
-        electionMs: 1_000,
-        logger: SILENT,
-        announceToken: () => {},
-      })
-      servers.push(server)
-    }
-    const asked = dns.asked
-    expect(asked).toBeGreaterThan(0)
-    const port = (server: Server) => Number(server.peer.split(':').at(-1))
-    dns.hosts.set('box.test', ['127.0.0.1'])
-    dns.services.set(
-      '_raftway._tcp.test',
-      servers.map((server) => ({ name: 'box.test', port: port(server) })),
-    )
-    await Promise.all(servers.map(({ formed }) => formed))
-    expect(dns.asked).toBeGreaterThan(asked)
-  } finally {
-    await Promise.all(servers.map((server) => server.stop()))
-    await rm(dir, { recursive: true, force: true })
-  }
+test('nodes that start before their DNS names exist form a cluster once the names exist', async (context) => {
+  const cluster = clusterForTest(context)
+  const options = { join: ['_raftway._tcp.test'], dnsServer: dns.address, expect: 3 }
+  for (const name of ['n1', 'n2', 'n3']) await cluster.start(name, options)
+  const asked = dns.asked
+  expect(asked).toBeGreaterThan(0)
+  dns.hosts.set('box.test', ['127.0.0.1'])
+  dns.services.set(
+    '_raftway._tcp.test',
+    cluster.nodes.map(({ peerPort }) => ({ name: 'box.test', port: peerPort })),
+  )
+  await Promise.all(cluster.nodes.map(({ server }) => server.formed))
+  expect(dns.asked).toBeGreaterThan(asked)
 })

@@ -7,15 +7,16 @@ import { promisify } from 'node:util'
 import { afterEach, describe, expect, test } from 'vitest'
 import { needs } from '../../skips/needs.ts'
 import { anAuthority, aPair } from './certificates.ts'
-import { call, SecureNodes, until, type SecureServer } from './secure-nodes.ts'
+import { call, tlsCluster, until } from './client.ts'
+import type { TestNode } from '../../nodes/node.ts'
 
 const run = promisify(execFile)
-const nodes = new SecureNodes()
-afterEach(() => nodes.closeAll())
+const nodes = tlsCluster()
+afterEach(() => nodes.close())
 
-const authorityFile = ({ dataDir }: SecureServer): string => join(dataDir, 'tls/authority.crt')
+const authorityFile = ({ dataDir }: TestNode): string => join(dataDir, 'tls/authority.crt')
 
-async function ready(node: SecureServer): Promise<SecureServer> {
+async function ready(node: TestNode): Promise<TestNode> {
   await node.server.formed
   const ca = await readFile(authorityFile(node), 'utf8')
   await until('it is ready', async () => {

@@ -10,10 +10,10 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
-import { call, SecureNodes, until } from './secure-nodes.ts'
-import { lone, secretIn, two, type Lone } from './token-cluster.ts'
+import { call, tlsCluster, until } from './client.ts'
+import { lone, secretIn, two, type Lone } from './stolen-credentials.ts'
 
-const nodes = new SecureNodes()
+const nodes = tlsCluster()
 let provider: OpenIdProvider
 
 beforeEach(async () => {
@@ -21,7 +21,7 @@ beforeEach(async () => {
   provider.habits.claims = { groups: ['ops'] }
 })
 afterEach(async () => {
-  await nodes.closeAll()
+  await nodes.close()
   await provider.target.close()
 })
 
@@ -62,7 +62,7 @@ test('a login counts on every node, and a session that is signed with the secret
   await until('the second node has the authority', () =>
     isSignedIn(second.server.apiUrl, ca, cookie),
   )
-  await nodes.stop(second)
+  await second.stop()
   const secret = await secretIn(nodes, second.dataDir)
   expect(secret).not.toBe('')
   const session = { name: 'eve', role: 'admin', revision: 0, untilMs: 2 ** 50 } as const
@@ -73,7 +73,7 @@ test('a login counts on every node, and a session that is signed with the secret
 test('a node without a login by OpenID takes no signed session', async () => {
   const cluster = await lone(nodes, withOpenId())
   const cookie = await logIn(cluster)
-  await nodes.stop(cluster.node)
+  await cluster.node.stop()
   const { dataDir } = cluster.node
   const { server } = await nodes.start('n1', { auth: 'on', dataDir })
   await server.formed

@@ -5,10 +5,10 @@ import { connect } from 'node:net'
 import { Duplex } from 'node:stream'
 import { connect as connectTls } from 'node:tls'
 import { afterEach, expect, onTestFinished, test } from 'vitest'
-import { SecureNodes, until } from './secure-nodes.ts'
+import { tlsCluster, until } from './client.ts'
 
-const nodes = new SecureNodes()
-afterEach(() => nodes.closeAll())
+const nodes = tlsCluster()
+afterEach(() => nodes.close())
 
 /** A connection that has carried one call. */
 async function openClient(url: string) {

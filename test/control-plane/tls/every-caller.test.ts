@@ -9,7 +9,7 @@ import type { Role } from '../../../shared/definitions/consumers/access.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { CALLS, MAY } from '../api/rights-table.ts'
 import { aPair, anAuthority } from './certificates.ts'
-import { aToken, call, SecureNodes, until } from './secure-nodes.ts'
+import { aToken, call, tlsCluster, until } from './client.ts'
 import {
   enrolled,
   joinToken,
@@ -19,7 +19,7 @@ import {
   two,
   type Lone,
   type Pair,
-} from './token-cluster.ts'
+} from './stolen-credentials.ts'
 
 /**
  * How a caller authenticates: with a token, with a certificate, or by a forwarded caller that claims to be an admin.
@@ -30,7 +30,7 @@ type Guise = {
   readonly speaksForAdmin?: { readonly secret: string | null }
 }
 
-const nodes = new SecureNodes()
+const nodes = tlsCluster()
 const agents: Agent[] = []
 let cluster: Lone
 
@@ -39,7 +39,7 @@ beforeAll(async () => {
 })
 afterAll(async () => {
   await Promise.all(agents.map((agent) => agent.destroy()))
-  await nodes.closeAll()
+  await nodes.close()
 })
 
 const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '10.9.9.9' }

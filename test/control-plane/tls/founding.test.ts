@@ -5,16 +5,17 @@ import { afterEach, describe, expect, test } from 'vitest'
 import { makeFoundingToken } from '../../../control-plane/founding-token.ts'
 import { parseToken } from '../../../shared/callers/token-text.ts'
 import { freePort } from '../../free-port.ts'
-import { aToken, call, SecureNodes, until, type SecureServer } from './secure-nodes.ts'
+import { aToken, call, tlsCluster, until } from './client.ts'
+import type { TestNode } from '../../nodes/node.ts'
 
-const nodes = new SecureNodes()
-afterEach(() => nodes.closeAll())
+const nodes = tlsCluster()
+afterEach(() => nodes.close())
 
-const authorityOf = ({ dataDir }: SecureServer): Promise<string> =>
+const authorityOf = ({ dataDir }: TestNode): Promise<string> =>
   readFile(join(dataDir, 'tls/authority.crt'), 'utf8')
 
 async function put(
-  node: SecureServer,
+  node: TestNode,
   path: string,
   spec: unknown,
 ): Promise<Awaited<ReturnType<typeof call>>> {
@@ -24,13 +25,13 @@ async function put(
   return answer
 }
 
-async function members(node: SecureServer): Promise<readonly { name: string; role: string }[]> {
+async function members(node: TestNode): Promise<readonly { name: string; role: string }[]> {
   const { body } = await call(`${node.server.apiUrl}/v1/cluster`, { ca: await authorityOf(node) })
   return body['members'] as { name: string; role: string }[]
 }
 
 /** A cluster of one, and the fingerprint that its tokens must contain. */
-async function lone(): Promise<{ node: SecureServer; fingerprint: string }> {
+async function lone(): Promise<{ node: TestNode; fingerprint: string }> {
   const node = await nodes.start('n1')
   await node.server.formed
   await until('n1 leads', async () => (await members(node)).length === 1)
@@ -107,7 +108,7 @@ describe('joining with a token', () => {
       expect(log.lines.join('\n')).not.toContain('PRIVATE KEY')
     }
     // It restarts without its token and without TLS options.
-    await nodes.stop(second)
+    await second.stop()
     const again = await nodes.start('n2', {
       dataDir: second.dataDir,
       tls: null,
@@ -122,7 +123,7 @@ describe('joining with a token', () => {
 
   test('a node that stopped before it received the authority, and restarts at another address, is reachable there', async () => {
     const { second } = await joinedWithToken()
-    await nodes.stop(second)
+    await second.stop()
     // The state before another member has sent the authority.
     await rm(join(second.dataDir, 'tls/authority.seed'), { force: true })
     const again = await nodes.start('n2', {
@@ -219,7 +220,7 @@ describe('a node that cannot join', () => {
   test('a cluster without TLS enables it with a founding token on every node', async () => {
     const plain = await nodes.start('n1', { tls: 'off' })
     await plain.server.formed
-    await nodes.stop(plain)
+    await plain.stop()
     const { dataDir } = plain
     await expect(nodes.start('n1', { dataDir })).rejects.toMatchObject({
       code: 'CERTIFICATE_MISSING',
@@ -232,7 +233,7 @@ describe('a node that cannot join', () => {
   test('a node whose certificate is lost does not start', async () => {
     const { node } = await lone()
     const first = node.server.fingerprint
-    await nodes.stop(node)
+    await node.stop()
     await rm(join(node.dataDir, 'tls'), { recursive: true })
     await expect(nodes.start('n1', { dataDir: node.dataDir })).rejects.toMatchObject({
       code: 'CERTIFICATE_MISSING',

@@ -6,10 +6,11 @@ import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { GATEWAY_CALLS } from '../api/rights-table.ts'
-import { aToken, call, SecureNodes, until, type Answer, type SecureServer } from './secure-nodes.ts'
+import { aToken, call, tlsCluster, until, type Answer } from './client.ts'
+import type { TestNode } from '../../nodes/node.ts'
 
-const nodes = new SecureNodes()
-let node: SecureServer
+const nodes = tlsCluster()
+let node: TestNode
 let admin = ''
 let ca = ''
 
@@ -25,7 +26,7 @@ beforeAll(async () => {
     return admin !== '' && (await asAdmin('GET /v1/tokens')).status === 200
   })
 })
-afterAll(() => nodes.closeAll())
+afterAll(() => nodes.close())
 
 type Pair = { readonly key: string; readonly cert: string }
 type Made = { readonly name: string; readonly text: string; readonly spec: Record<string, unknown> }

@@ -7,9 +7,9 @@ import { join } from 'node:path'
 import { afterEach, describe, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import { readCertificate } from '../../../shared/callers/certificate.ts'
-import { TestNodes, type TestNode } from '../transport/nodes.ts'
+import { TestNodes, type TestNode as Peer } from '../transport/nodes.ts'
 import { linksOf } from './certificates.ts'
-import { call, SecureNodes, until, type Answer, type SecureServer } from './secure-nodes.ts'
+import { call, tlsCluster, until, type Answer } from './client.ts'
 import {
   enrolled,
   joinToken,
@@ -19,13 +19,14 @@ import {
   two,
   type Lone,
   type Pair,
-} from './token-cluster.ts'
+} from './stolen-credentials.ts'
+import type { TestNode } from '../../nodes/node.ts'
 
-const nodes = new SecureNodes()
+const nodes = tlsCluster()
 const strangers = new TestNodes()
 afterEach(async () => {
   await strangers.closeAll()
-  await nodes.closeAll()
+  await nodes.close()
 })
 
 const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '10.9.9.9' }
@@ -49,7 +50,7 @@ function forge(
 }
 
 /** A peer that uses this certificate, and can claim anything. */
-async function peerWith({ node }: Lone, pair: Pair, clusterId: string | null): Promise<TestNode> {
+async function peerWith({ node }: Lone, pair: Pair, clusterId: string | null): Promise<Peer> {
   const certificate = readCertificate(pair.cert)
   const subject = certificate?.toLegacyObject().subject as Record<string, string>
   const authority = readCertificate(await readFile(join(node.dataDir, 'tls/authority.crt')))
@@ -60,7 +61,7 @@ async function peerWith({ node }: Lone, pair: Pair, clusterId: string | null): P
   return peer
 }
 
-const ask = (peer: TestNode, { node }: Lone, type: string, body: unknown = null) =>
+const ask = (peer: Peer, { node }: Lone, type: string, body: unknown = null) =>
   peer.transport.call(node.server.peer, { type, body }, 5_000)
 
 describe('the forwarding secret from a readable data directory', () => {
@@ -162,7 +163,7 @@ describe('the certificate of a member', () => {
     })
     await open.closed
     expect(await second.server.ended).toMatchObject({ code: 'MEMBER_REMOVED' })
-    await nodes.stop(second)
+    await second.stop()
 
     const peer = await peerWith(cluster, pair, clusterId)
     expect(await ask(peer, cluster, 'am-i-member')).toMatchObject({ body: false })
@@ -188,7 +189,7 @@ describe('the certificate of a member', () => {
     const url = `${node.server.apiUrl}/v1/cluster/members/n2`
     expect(await call(url, { ca, token: admin, method: 'DELETE' })).toMatchObject({ status: 200 })
     await second.server.ended
-    await nodes.stop(second)
+    await second.stop()
     const { second: again } = await two(nodes, cluster)
     // Through n2, which forwards the request to n1.
     const target = `${again.server.apiUrl}/v1/upstreams/u`
@@ -199,7 +200,7 @@ describe('the certificate of a member', () => {
   })
 })
 
-async function lineWith({ log }: SecureServer, text: string): Promise<string> {
+async function lineWith({ log }: TestNode, text: string): Promise<string> {
   await until(`a line with ${text}`, () => log.has(text))
   return log.lines.find((line) => line.includes(text)) ?? ''
 }

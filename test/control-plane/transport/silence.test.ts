@@ -1,6 +1,6 @@
 // Goal: a silent peer is detected. In its own file, because each test takes seconds.
 import { connect } from 'node:net'
-import { afterEach, expect, test } from 'vitest'
+import { afterAll, expect, test } from 'vitest'
 import {
   PEER_HELLO_MS_MAX,
   PEER_PING_MS,
@@ -9,9 +9,9 @@ import {
 import { TestNodes, until } from './nodes.ts'
 
 const nodes = new TestNodes()
-afterEach(() => nodes.closeAll())
+afterAll(() => nodes.closeAll())
 
-test('an idle link stays open, and a link that went silent without closing is given up', async () => {
+test.concurrent('an idle link stays open, and a link that went silent without closing is given up', async () => {
   const a = await nodes.open(1)
   const b = await nodes.open(2)
   const relay = await nodes.relay(b.address.peer)
@@ -32,7 +32,7 @@ test('an idle link stays open, and a link that went silent without closing is gi
   await until('healed', () => heardMs() < PEER_PING_MS)
 })
 
-test('a stranger that connects and sends nothing is disconnected', async () => {
+test.concurrent('a stranger that connects and sends nothing is disconnected', async () => {
   const a = await nodes.open(1)
   const startMs = performance.now()
   const socket = connect(a.transport.port, '127.0.0.1')

@@ -11,7 +11,6 @@ import { PEER_STRANGER_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import {
   anAuthority,
   aPair,
-  LineLogger,
   linksOf,
   TestCredentials,
   TestRevocations,
@@ -22,6 +21,7 @@ import { CallClient } from '../../../control-plane/transport/call-client.ts'
 import { dial } from '../../../control-plane/transport/greeting.ts'
 import { pinnedLinks } from '../../../control-plane/transport/tls-links.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
+import { LineLogger } from '../../nodes/line-logger.ts'
 
 const nodes = new TestNodes()
 afterEach(() => nodes.closeAll())

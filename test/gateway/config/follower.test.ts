@@ -1,6 +1,6 @@
 /**
- * Goal: the replica always ends up equal to the control plane, whatever goes wrong with a watch. Method: a real HTTP
- * server that speaks the watch protocol, and a follower without workers.
+ * Goal: the replica always ends up equal to the control plane, whatever goes wrong with a watch. Method: real nodes
+ * behind proxies that cause the faults, and a follower without workers.
  */
 import { createServer, type AddressInfo } from 'node:net'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
@@ -8,17 +8,18 @@ import { ConfigFollower, type ConnectionStatus } from '../../../gateway/config/f
 import { ConfigReplica, type Delta } from '../../../gateway/config/config-replica.ts'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { VERSION } from '../../../shared/version.ts'
-import { TestControlPlane } from '../support/control-plane.ts'
-import { api } from '../support/definitions.ts'
+import { api, targets } from '../support/definitions.ts'
 import { until } from '../support/until.ts'
+import { WatchedNode } from '../../nodes/watched-node.ts'
+import type { NodeOptions } from '../../nodes/node.ts'
+import { GATEWAY_ROOM_HEADER } from '../../../shared/protocols/watch-format.ts'
 
-let node: TestControlPlane
+let node: WatchedNode
 const closing: (() => void | Promise<void>)[] = []
 
 beforeEach(async () => {
-  node = new TestControlPlane()
-  await node.start()
-  closing.push(() => node.stop())
+  node = await WatchedNode.start()
+  closing.push(() => node.close())
 })
 
 afterEach(async () => {
@@ -49,22 +50,32 @@ function follow(
   return { replica, follower, deltas, connections }
 }
 
+/** Another node. It is a cluster of its own, so a test can give it changes that the first one lacks. */
+async function another(options: NodeOptions = {}): Promise<WatchedNode> {
+  const other = await WatchedNode.start(options)
+  closing.push(() => other.close())
+  return other
+}
+
 async function caughtUp(replica: ConfigReplica): Promise<void> {
   await until(`revision ${node.revision}`, () => replica.revision === node.revision)
   expect(replica.hash).toBe(node.hash)
 }
 
-const A = api('a', '/a', 'u')
-const B = api('b', '/b', 'u')
+const UPSTREAM = targets('http://127.0.0.1:9')
+const A = api('a', '/a', UPSTREAM)
+const B = api('b', '/b', UPSTREAM)
+/** A node with these options refuses every watch. */
+const FULL = { bounds: { watchersMax: 0 } }
 
 test('receives a snapshot first, then each change', async () => {
-  node.put(A, B)
+  await node.put(A, B)
   const { replica, deltas } = follow()
   await caughtUp(replica)
   expect(replica.texts.size).toBe(2)
-  node.put(api('a', '/other', 'u'))
+  await node.put(api('a', '/other', UPSTREAM))
   await caughtUp(replica)
-  node.delete('Api', 'b')
+  await node.delete('Api', 'b')
   await caughtUp(replica)
   expect(deltas.map(({ delta }) => delta.revision)).toEqual([1, 2, 3])
   expect([...replica.texts.keys()]).toEqual(['Api/a'])
@@ -86,18 +97,18 @@ test('says that the node may speak TLS if it closes a plain connection', async (
 test('an empty config is a valid config', async () => {
   const { replica } = follow()
   await until('the snapshot', () => replica.revision === 0)
-  node.put(A)
+  await node.put(A)
   await caughtUp(replica)
   expect(replica.texts.size).toBe(1)
 })
 
 test('continues where it was after the connection was cut', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica, deltas, connections } = follow()
   await caughtUp(replica)
   node.cut()
   await until('the cut to be noticed', () => connections.at(-1)?.isConnected === false)
-  node.put(B)
+  await node.put(B)
   await caughtUp(replica)
   expect(node.watches[1]?.get('from')).toBe('1')
   expect(deltas.map(({ delta }) => delta.revision)).toEqual([1, 2])
@@ -105,39 +116,42 @@ test('continues where it was after the connection was cut', async () => {
 
 test('returns to a node that was away, and reports since when it had none', async () => {
   const startedMs = Date.now()
-  node.put(A)
+  await node.put(A)
   const { replica, follower } = follow()
   await caughtUp(replica)
-  await node.stop()
+  node.disconnect()
   await until('the loss', () => !follower.status.isConnected)
   const { lastConnectedAtMs } = follower.status
   expect(lastConnectedAtMs).toBeGreaterThanOrEqual(startedMs)
   expect(lastConnectedAtMs).toBeLessThanOrEqual(Date.now())
-  node.put(B)
-  await node.start()
+  await node.put(B)
+  await node.reconnect()
   await caughtUp(replica)
   expect(follower.status.isConnected).toBe(true)
 })
 
 test('after a compacted revision it receives a snapshot, and applies only the differences', async () => {
-  node.put(A, B)
+  const retention = { historyRevisions: 0, historyMs: 0, historyCheckMs: 10 }
+  await node.restart({ retention, bounds: { recentChangesBytesMax: 1 } })
+  await node.put(A, B)
   const { replica, deltas } = follow()
   await caughtUp(replica)
-  node.cut()
-  node.put(api('a', '/new', 'u'))
-  node.delete('Api', 'b')
-  node.compacted = 3
+  node.disconnect()
+  await node.put(api('a', '/new', UPSTREAM))
+  await node.delete('Api', 'b')
+  await until('the compaction', () => node.real.state.compactedRevision === 3)
+  await node.reconnect()
   await caughtUp(replica)
   expect(deltas.at(-1)?.delta.puts).toHaveLength(1)
   expect(deltas.at(-1)?.delta.deletes).toEqual([{ kind: 'Api', name: 'b' }])
 })
 
 test('a config with a wrong hash is never applied, and is repaired by a snapshot', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica, deltas } = follow()
   await caughtUp(replica)
-  const definition = { ...B, revision: 2, createdRevision: 2 } as const
-  node.commit([{ op: 'put', definition }], 'f'.repeat(64))
+  node.spoilNextHash()
+  await node.put(B)
   await caughtUp(replica)
   expect(node.watches[1]?.has('from')).toBe(false)
   expect(deltas).toHaveLength(2)
@@ -145,54 +159,50 @@ test('a config with a wrong hash is never applied, and is repaired by a snapshot
 })
 
 test('invalid lines end the watch, and a new one starts', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica } = follow()
   await caughtUp(replica)
-  node.say({ type: 'change', revision: 2, hash: 'zz', changes: [] })
+  node.inject({ type: 'change', revision: 2, hash: 'zz', changes: [] })
   await until('another watch', () => node.watches.length === 2)
-  node.put(B)
+  await node.put(B)
   await caughtUp(replica)
   expect(replica.texts.size).toBe(2)
 })
 
 test('lines of a newer protocol are ignored', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica } = follow()
   await caughtUp(replica)
-  node.say({ type: 'weather', revision: 5 } as never)
-  node.put(B)
+  node.inject({ type: 'weather', revision: 5 })
+  await node.put(B)
   await caughtUp(replica)
   expect(node.watches).toHaveLength(1)
 })
 
 test('switches to the next node at once', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  node.put(A)
-  other.put(A)
+  const other = await another()
+  await node.put(A)
+  await other.put(A)
   const { replica, follower } = follow([node.url, other.url])
   await caughtUp(replica)
-  await node.stop()
-  other.put(B)
+  node.disconnect()
+  await other.put(B)
   await until('the other node', () => replica.revision === 2)
   expect(follower.status.url).toBe(other.url)
   expect(other.watches[0]?.get('from')).toBe('1')
 })
 
 test('skips a node that refuses watches', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  node.refuseWith = 503
-  other.put(A)
+  const other = await another()
+  await node.restart(FULL)
+  await other.put(A)
   const { replica, follower } = follow([node.url, other.url])
   await until('the other node', () => replica.revision === 1)
   expect(follower.status.url).toBe(other.url)
 })
 
 test('does not follow an older node, unless the node says that it was restored', async () => {
-  node.put(A)
+  await node.put(A)
   const replica = new ConfigReplica()
   replica.restore({ revision: 40, hash: '0'.repeat(64), texts: new Map() })
   follow([node.url], replica)
@@ -202,7 +212,7 @@ test('does not follow an older node, unless the node says that it was restored',
 })
 
 test('reports to the watched node at once, and merges reports that wait', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica, follower } = follow()
   await caughtUp(replica)
   const report = { hash: replica.hash, version: VERSION, quarantined: [] }
@@ -212,10 +222,11 @@ test('reports to the watched node at once, and merges reports that wait', async 
 })
 
 test('trusts only nodes of the same version', async () => {
-  node.put(A)
+  await node.put(A)
+  node.claimNewerVersion()
   const first = follow()
   await caughtUp(first.replica)
-  node.version = VERSION
+  node.headers.clear()
   const second = follow()
   await caughtUp(second.replica)
   expect(first.deltas[0]?.isTrusted).toBe(false)
@@ -223,52 +234,50 @@ test('trusts only nodes of the same version', async () => {
 })
 
 test('a stopped follower receives nothing more', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica, follower } = follow()
   await caughtUp(replica)
   follower.stop()
   await until('the end of the watch', () => node.watchers === 0)
-  node.put(B)
+  await node.put(B)
   node.cut()
   expect(replica.revision).toBe(1)
   expect(node.watches).toHaveLength(1)
 })
 
 test('does not follow a watch in a later format, and keeps serving its config', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica } = follow()
   await caughtUp(replica)
   const { revision, hash } = replica
-  node.watchFormat = 2
-  await node.stop()
-  node.put(B)
-  await node.start()
+  node.headers.set('raftway-watch-format', '2')
+  node.disconnect()
+  await node.put(B)
+  await node.reconnect()
   const before = node.watches.length
   await until('the gateway has tried again', () => node.watches.length > before + 1)
   expect({ revision: replica.revision, hash: replica.hash }).toEqual({ revision, hash })
   // A node with a known format is followed again.
-  node.watchFormat = 1
+  node.headers.clear()
   await caughtUp(replica)
 })
 
 test('leaves a node that may miss changes for one that follows the cluster', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  for (const each of [node, other]) each.put(A)
-  other.isReady = false
+  const other = await another()
+  for (const each of [node, other]) await each.put(A)
+  other.refusals.set('readyz', 503)
   const { replica, follower, connections } = follow([node.url, other.url])
   await caughtUp(replica)
   const stale = { type: 'bookmark', revision: 1, stale: 'no leader is known' } as const
-  node.say(stale)
-  await until('the other node to be asked', () => other.asked > 1)
+  node.inject(stale)
+  await until('the other node to be asked', () => other.readinessChecks > 1)
   // No node follows the cluster: the gateway stays, and takes what there is.
-  node.put(B)
+  await node.put(B)
   await caughtUp(replica)
   expect(node.watches).toHaveLength(1)
-  other.put(B)
-  other.put(api('c', '/c', 'u'))
-  other.isReady = true
+  await other.put(B)
+  await other.put(api('c', '/c', UPSTREAM))
+  other.refusals.clear()
   await until('the change that only the other node has', () => replica.revision === 3)
   expect(follower.status.url).toBe(other.url)
   expect(connections.every(({ isConnected }) => isConnected)).toBe(true)
@@ -276,64 +285,59 @@ test('leaves a node that may miss changes for one that follows the cluster', asy
 })
 
 test('leaves a node that is frozen or behind a cut cable after the first unanswered report', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  for (const each of [node, other]) each.put(A)
+  const other = await another()
+  for (const each of [node, other]) await each.put(A)
   const { replica, follower } = follow([node.url, other.url])
   await caughtUp(replica)
-  node.isFrozen = true
-  other.put(B)
+  node.hold()
+  await other.put(B)
   follower.report({ revision: 1, hash: replica.hash, version: VERSION, quarantined: [] })
   await until('the change that only the other node has', () => replica.revision === 2, 20_000)
   expect(follower.status.url).toBe(other.url)
 })
 
 test('one address may lead to another node', async () => {
-  node.put(A)
+  await node.put(A)
   const { replica } = follow()
   await caughtUp(replica)
-  node.say({ type: 'bookmark', revision: 1, stale: 'no leader is known' })
+  node.inject({ type: 'bookmark', revision: 1, stale: 'no leader is known' })
   await until('another watch', () => node.watches.length === 2)
   expect(node.watches[1]?.get('from')).toBe('1')
 })
 
 test('stays with a node that follows the cluster again', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  other.isReady = false
-  node.put(A)
+  const other = await another()
+  other.refusals.set('readyz', 503)
+  await node.put(A)
   const { replica } = follow([node.url, other.url])
   await caughtUp(replica)
-  node.say({ type: 'bookmark', revision: 1, stale: 'no leader is known' })
-  await until('the other node to be asked', () => other.asked > 0)
-  node.say({ type: 'bookmark', revision: 1 })
-  node.put(B)
+  node.inject({ type: 'bookmark', revision: 1, stale: 'no leader is known' })
+  await until('the other node to be asked', () => other.readinessChecks > 0)
+  node.inject({ type: 'bookmark', revision: 1 })
+  await node.put(B)
   await caughtUp(replica)
-  other.isReady = true
-  const { asked } = other
+  other.refusals.clear()
+  const { readinessChecks } = other
   node.cut()
   await until('a watch of the next node', () => other.watches.length === 1)
-  expect(other.asked).toBe(asked)
+  expect(other.readinessChecks).toBe(readinessChecks)
 })
 
 test('leaves a crowded node for one with room, and stays if there is none', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  for (const each of [node, other]) each.put(A)
+  const other = await another()
+  other.headers.set(GATEWAY_ROOM_HEADER, null)
+  for (const each of [node, other]) await each.put(A)
   const { replica, follower, connections } = follow([node.url, other.url])
   await caughtUp(replica)
-  node.say({ type: 'crowded' })
-  await until('the other node to be asked', () => other.asked === 1)
-  node.put(B)
+  node.inject({ type: 'crowded' })
+  await until('the other node to be asked', () => other.readinessChecks === 1)
+  await node.put(B)
   await caughtUp(replica)
   expect(node.watches).toHaveLength(1)
-  other.put(B)
-  other.hasRoom = true
+  await other.put(B)
+  other.headers.set(GATEWAY_ROOM_HEADER, 'yes')
   await until('the other node', () => {
-    node.say({ type: 'crowded' })
+    node.inject({ type: 'crowded' })
     return follower.status.url === other.url
   })
   expect(other.watches[0]?.get('from')).toBe('2')
@@ -341,39 +345,37 @@ test('leaves a crowded node for one with room, and stays if there is none', asyn
 })
 
 test('stays with the only node it knows, however crowded', async () => {
-  node.put(A)
+  node.headers.set(GATEWAY_ROOM_HEADER, null)
+  await node.put(A)
   const { replica } = follow()
   await caughtUp(replica)
   for (let times = 1; times <= 2; times++) {
     await until('the node to be asked', () => {
-      node.say({ type: 'crowded' })
-      return node.asked >= times
+      node.inject({ type: 'crowded' })
+      return node.readinessChecks >= times
     })
   }
-  node.put(B)
+  await node.put(B)
   await caughtUp(replica)
   expect(node.watches).toHaveLength(1)
 })
 
 test('leaves a crowded node that falls behind for one that follows the cluster', async () => {
-  const other = new TestControlPlane()
-  await other.start()
-  closing.push(() => other.stop())
-  for (const each of [node, other]) each.put(A)
+  const other = await another()
+  other.headers.set(GATEWAY_ROOM_HEADER, null)
+  for (const each of [node, other]) await each.put(A)
   const { replica, follower } = follow([node.url, other.url])
   await caughtUp(replica)
-  node.say({ type: 'crowded' })
-  node.say({ type: 'bookmark', revision: 1, stale: 'no leader is known' })
+  node.inject({ type: 'crowded' })
+  node.inject({ type: 'bookmark', revision: 1, stale: 'no leader is known' })
   await until('the other node', () => follower.status.url === other.url)
-  expect(other.hasRoom).toBe(false)
+  expect(other.watches).toHaveLength(1)
 })
 
 test('says why no config arrives', async () => {
-  const mute = new TestControlPlane()
-  mute.isMute = true
-  await mute.start()
-  closing.push(() => mute.stop())
-  node.refuseWith = 503
+  const mute = await another()
+  mute.hold()
+  await node.restart(FULL)
   const warnings: string[] = []
   const logger: Logger = {
     ...SILENT,
@@ -381,7 +383,7 @@ test('says why no config arrives', async () => {
   }
   for (const { url } of [node, mute]) follow([url], new ConfigReplica(), logger)
   await until('both reasons', () => warnings.length === 2)
-  expect(warnings.join('\n')).toMatch(/503 .*NO_LEADER.* no config has come yet/)
+  expect(warnings.join('\n')).toMatch(/503 .*OVERLOADED.* no config has come yet/)
   expect(warnings.join('\n')).toMatch(/the watch is open, but .* a proxy .* no config has come yet/)
 })
 
@@ -392,7 +394,7 @@ test('warns only if no node returns for a long time', async () => {
   await until('the watch', () => connections.at(-1)?.isConnected)
   vi.useFakeTimers({ toFake: ['Date'] })
   closing.push(() => void vi.useRealTimers())
-  await node.stop()
+  node.disconnect()
   await until('the end of the watch', () => connections.at(-1)?.isConnected === false)
   expect(told).toEqual([])
   vi.setSystemTime(Date.now() + 31_000)

@@ -9,9 +9,9 @@ import { afterEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { call } from '../../conformance/api-client.ts'
-import { startCluster, type Running } from '../../control-plane/api/start.ts'
 import { startMcpServer } from '../support/mcp-server.ts'
 import { until } from '../support/until.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 
 const closing: (() => Promise<unknown>)[] = []
 
@@ -38,14 +38,14 @@ test('a session goes on at other gateways, and after restarts', async () => {
     expect(await ask(second, 'tools/list', session)).toEqual({ status: 200, session })
   }
   await second.stop()
-  await cluster.close()
+  for (const node of cluster.nodes.toReversed()) await node.stop()
   const again = await start(cluster, directory, 1)
   for (const session of sessions) {
     expect(await ask(again, 'tools/list', session)).toEqual({ status: 200, session })
   }
 })
 
-async function start(cluster: Running, directory: string, node: number): Promise<RunningGateway> {
+async function start(cluster: Cluster, directory: string, node: number): Promise<RunningGateway> {
   const gateway = await startGateway(
     {
       name: `gw${node}`,

@@ -75,7 +75,8 @@ test('each caller gets responses for this caller, or such as say that they are f
     await Promise.all(asked)
     if (round % 10 !== 9) continue
     const purges = [{ at: round }]
-    await bench.put({ kind: 'Purge', name: 'recent', spec: { forgotten: 0, purges } })
+    const list = { kind: 'Purge', name: 'recent', spec: { forgotten: 0, purges } }
+    await bench.node.reported(await bench.node.putUnchecked(list))
   }
   expect(wrong).toEqual([])
   expect(hits).toBeGreaterThan(ROUNDS)
@@ -84,12 +85,13 @@ test('each caller gets responses for this caller, or such as say that they are f
 test('an internal Api tells its target who has called the first Api, and keeps callers apart', async () => {
   const bench = await cacheBench(
     {},
-    { plugins: { 'key-auth': {} }, upstream: { api: 'inner' } },
+    {},
     consumer('alice', withKey('K1')),
     consumer('bob', withKey('K2')),
   )
   const spec = { internal: true, plugins: { cache: {} } }
-  await bench.put(api('inner', '/', targets(bench.targetUrl), spec))
+  const outer = api('shop', '/', { api: 'inner' }, { plugins: { 'key-auth': {} } })
+  await bench.put(outer, api('inner', '/', targets(bench.targetUrl), spec))
   bench.answer = ({ headers }, response) => {
     response.writeHead(200, { 'Cache-Control': 'max-age=60' }).end(headers['x-consumer-name'])
   }
@@ -103,12 +105,13 @@ test('an internal Api tells its target who has called the first Api, and keeps c
 test('a response of an internal Api that checks keys itself is for one caller', async () => {
   const bench = await cacheBench(
     {},
-    { plugins: { cache: { defaultSeconds: 60 } }, upstream: { api: 'inner' } },
+    {},
     consumer('alice', withKey('K1')),
     consumer('bob', withKey('K2')),
   )
   const spec = { internal: true, plugins: { 'key-auth': {} } }
-  await bench.put(api('inner', '/', targets(bench.targetUrl), spec))
+  const outer = api('shop', '/', { api: 'inner' }, { plugins: { cache: { defaultSeconds: 60 } } })
+  await bench.put(outer, api('inner', '/', targets(bench.targetUrl), spec))
   bench.answer = ({ headers }, response) => void response.end(headers['x-consumer-name'])
   expect((await bench.get('/a')).status).toBe(401)
   expect((await bench.get('/a', ALICE.fields)).body).toBe('alice')

@@ -12,6 +12,11 @@ function purge(purges: PurgeSpec['purges'], forgotten = 0): DefinitionInput {
   return { kind: 'Purge', name: 'recent', spec: { forgotten, purges } }
 }
 
+/** Writes the list of purges as a node does, and waits until the gateway has it. */
+async function apply({ node }: CacheBench, list: DefinitionInput): Promise<void> {
+  await node.reported(await node.putUnchecked(list))
+}
+
 async function started(): Promise<CacheBench> {
   const bench = await cacheBench()
   bench.answer = (_request, response) => {
@@ -29,16 +34,17 @@ async function bodies(bench: CacheBench, path = '/a'): Promise<ReadonlySet<strin
 test('a purge drops what it selects in all workers, and nothing else', async () => {
   const bench = await started()
   expect(await bodies(bench, '/a')).toEqual(new Set(['1']))
-  await bench.put(
+  await apply(
+    bench,
     purge([
       { at: 1, tag: 'other' },
       { at: 2, prefix: '/b' },
     ]),
   )
   expect(await bodies(bench, '/a')).toEqual(new Set(['1']))
-  await bench.put(purge([{ at: 3, api: 'shop', tag: 'product-7' }]))
+  await apply(bench, purge([{ at: 3, api: 'shop', tag: 'product-7' }]))
   expect(await bodies(bench, '/a')).toEqual(new Set(['2']))
-  await bench.put(purge([{ at: 4 }]))
+  await apply(bench, purge([{ at: 4 }]))
   expect(await bodies(bench, '/a')).toEqual(new Set(['3']))
 })
 
@@ -48,7 +54,7 @@ test('a response that was asked for before a purge is delivered, and not stored'
   bench.answer = (_request, response) => void late.push(response)
   const first = bench.get('/a')
   await until('the request', () => late.length === 1)
-  await bench.put(purge([{ at: 1 }]))
+  await apply(bench, purge([{ at: 1 }]))
   late[0]?.writeHead(200, STORED).end('old')
   expect((await first).body).toBe('old')
   const second = bench.get('/a')
@@ -61,10 +67,10 @@ test('a response that was asked for before a purge is delivered, and not stored'
 test('a gateway that was away purges when it is back', async () => {
   const bench = await started()
   await bodies(bench)
-  await bench.node.stop()
+  bench.node.disconnect()
   expect(await bodies(bench)).toEqual(new Set(['1']))
-  const revision = bench.node.put(purge([{ at: 7, tag: 'home' }]))
-  await bench.node.start()
+  const revision = await bench.node.putUnchecked(purge([{ at: 7, tag: 'home' }]))
+  await bench.node.reconnect()
   await bench.node.reported(revision)
   expect(await bodies(bench)).toEqual(new Set(['2']))
 })
@@ -72,7 +78,7 @@ test('a gateway that was away purges when it is back', async () => {
 test('a gateway that missed more purges than are kept drops everything', async () => {
   const bench = await started()
   await bodies(bench)
-  await bench.put(purge([{ at: 9, tag: 'other' }], 8))
+  await apply(bench, purge([{ at: 9, tag: 'other' }], 8))
   expect(await bodies(bench)).toEqual(new Set(['2']))
 })
 
@@ -82,7 +88,7 @@ test('a purge of something else does not keep a response from being stored', asy
   bench.answer = (_request, response) => void late.push(response)
   const first = bench.get('/a')
   await until('the request', () => late.length === 1)
-  await bench.put(purge([{ at: 1, tag: 'other' }]))
+  await apply(bench, purge([{ at: 1, tag: 'other' }]))
   late[0]?.writeHead(200, STORED).end('same')
   await first
   expect(await bodies(bench)).toEqual(new Set(['same']))

@@ -14,11 +14,11 @@ import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import type { PluginSet } from '../../../plugins/schema.ts'
-import { TestControlPlane } from '../../gateway/support/control-plane.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../../gateway/support/one-worker.ts'
 import { startTarget } from '../../gateway/support/target.ts'
 import { T0 } from '../support.ts'
+import { SEAL_KEYS, WatchedNode } from '../../nodes/watched-node.ts'
 
 type Closing = (() => Promise<unknown>)[]
 
@@ -42,7 +42,7 @@ export type Received = {
 export type CacheBench = {
   readonly gateway: RunningGateway
   readonly dataDir: string
-  readonly node: TestControlPlane
+  readonly node: WatchedNode
   readonly targetUrl: string
   /** The requests that reached the target. */
   readonly reached: readonly IncomingMessage[]
@@ -75,9 +75,8 @@ export async function openBench(
   closing: Closing,
   options: Partial<GatewayOptions> = {},
 ): Promise<CacheBench> {
-  const node = new TestControlPlane()
-  await node.start()
-  closing.push(() => node.stop())
+  const node = await WatchedNode.start()
+  closing.push(() => node.close())
   const dataDir = await mkdtemp(join(tmpdir(), 'raftway-cache-'))
   closing.push(() => rm(dataDir, { recursive: true }))
   const bench = { answer: (_request, response) => void response.end('ok') } as { answer: Handler }
@@ -87,6 +86,7 @@ export async function openBench(
     {
       name: 'gw1',
       controlUrls: [node.url],
+      sealKeys: SEAL_KEYS,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
       dataDir,
@@ -98,7 +98,7 @@ export async function openBench(
   )
   closing.push(() => gateway.stop())
   const put = async (...definitions: readonly DefinitionInput[]): Promise<void> => {
-    await node.reported(node.put(...definitions))
+    await node.apply(...definitions)
   }
   const open: CacheBench['open'] = (path, headers = {}, method = 'GET') =>
     openAt(gateway.httpPort, path, { headers, method })

@@ -8,7 +8,7 @@ import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { parseAllDocuments } from 'yaml'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { startOneWorker } from '../../../gateway/support/one-worker.ts'
-import { LoneNode } from '../../lone-node.ts'
+import { CommandBench } from '../../command-bench.ts'
 
 const service = (name: string, ...plugins: readonly object[]): object => ({
   name,
@@ -24,10 +24,10 @@ const SHOP = {
   consumers: [{ username: 'ada', keyauth_credentials: [{ key: 'key-of-ada' }] }],
 }
 
-let node: LoneNode
+let node: CommandBench
 
 beforeAll(async () => {
-  node = await LoneNode.open()
+  node = await CommandBench.open()
 })
 
 afterAll(() => node.close())

@@ -1,33 +1,28 @@
+import { writeFileSync } from 'node:fs'
 import { once } from 'node:events'
 import { readdirSync, readlinkSync } from 'node:fs'
-import { mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { call, type Reply } from '../../../conformance/api-client.ts'
-import { storeOptions } from '../../analytics/store-options.ts'
+import { ANALYTICS } from '../../analytics/store-options.ts'
 import { accessRecord } from '../../../shared/records/access-record.ts'
-import { ADMIN, addToken, callAs, startSecured } from '../secured-cluster.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { addToken, callAs } from '../../../nodes/tokens.ts'
 
 // Three nodes with a store each, which are processes of their own.
 
-let dir: string
-let running: Running
+let running: Cluster
 let ids = 0
 
 beforeAll(async () => {
-  dir = await mkdtemp(join(tmpdir(), 'raftway-analytics-'))
-  running = await startCluster(3, (name) => ({ analytics: storeOptions(join(dir, name)) }))
+  running = await startCluster(3, { analytics: ANALYTICS })
 })
-afterAll(async () => {
-  await running.close()
-  await rm(dir, { recursive: true })
-})
+afterAll(() => running.close())
 
 function batch(records: readonly Partial<AccessRecord>[]): Buffer {
   const now = Date.now()
@@ -71,7 +66,7 @@ test('any node answers for all, and names those that are missing', async () => {
     missing: [],
   })
   expect(body.rows[0]).not.toHaveProperty('time')
-  await running.servers[0]?.close()
+  await running.node(0).stop()
   const rest = await call(running.url(2), `GET ${path}`)
   expect(rest.body).toMatchObject({ rows: [{ requests: 1 }, { requests: 1 }], missing: ['n1'] })
 })
@@ -156,9 +151,7 @@ test('an empty batch asks whether a node keeps records, and a damaged one is ref
 })
 
 test('a token for a label sees the records of its own Apis only, on every node', async () => {
-  const secured = await startSecured(2, (name) => ({
-    analytics: storeOptions(join(dir, `secured-${name}`)),
-  }))
+  const secured = await startCluster(2, { auth: 'on', analytics: ANALYTICS })
   const api = (team: string) => ({
     json: {
       labels: { team },
@@ -172,17 +165,22 @@ test('a token for a label sees the records of its own Apis only, on every node',
   try {
     const [first, second] = [secured.url(0), secured.url(1)]
     for (const team of ['a', 'b'])
-      expect((await callAs(ADMIN.text, first, `PUT /v1/apis/${team}`, api(team))).status).toBe(201)
-    const limited = await addToken(first, 'a', { role: 'viewer', scope: { labels: { team: 'a' } } })
+      expect(
+        (await callAs(secured.adminToken, first, `PUT /v1/apis/${team}`, api(team))).status,
+      ).toBe(201)
+    const limited = await addToken(secured, 'a', {
+      role: 'viewer',
+      scope: { labels: { team: 'a' } },
+    })
     const records = [{ api: 'a' }, { api: 'b' }, { api: null }]
     for (const url of [first, second]) {
-      const sent = await callAs(ADMIN.text, url, 'POST /v1/gateways/gw1/records', {
+      const sent = await callAs(secured.adminToken, url, 'POST /v1/gateways/gw1/records', {
         text: batch(records),
         headers: { 'raftway-batch': `batch-${++ids}` },
       })
       expect(sent.status).toBe(204)
     }
-    const all = await callAs(ADMIN.text, second, 'GET /v1/analytics?by=api')
+    const all = await callAs(secured.adminToken, second, 'GET /v1/analytics?by=api')
     expect(all.body.rows).toHaveLength(3)
     const own = await callAs(limited, second, 'GET /v1/analytics?by=api')
     expect(own.body).toMatchObject({ rows: [{ api: 'a', requests: 2 }], missing: [] })
@@ -211,7 +209,9 @@ test('an export has the records of all nodes, and leaves no files behind', async
   const parquet = await request(`${running.url(2)}${path}&format=parquet`)
   expect(parquet.headers['content-type']).toBe('application/vnd.apache.parquet')
   expect((await parquet.body.text()).slice(0, 4)).toBe('PAR1')
-  const left = await Promise.all(['n2', 'n3'].map((name) => readdir(join(dir, name))))
+  const left = await Promise.all(
+    [1, 2].map((at) => readdir(join(running.node(at).dataDir, 'analytics'))),
+  )
   expect(left.flat().filter((name) => name.startsWith('export'))).toEqual([])
 })
 
@@ -226,9 +226,7 @@ test('the records of a consumer are deleted on all nodes, and later on those tha
 })
 
 test('a new Api does not show the records of a deleted one to its owner', async () => {
-  const secured = await startSecured(1, () => ({
-    analytics: storeOptions(join(dir, 'ends')),
-  }))
+  const secured = await startCluster(1, { auth: 'on', analytics: ANALYTICS })
   const url = secured.url(0)
   const api = {
     json: {
@@ -241,21 +239,24 @@ test('a new Api does not show the records of a deleted one to its owner', async 
     },
   }
   const record = async (): Promise<void> => {
-    await callAs(ADMIN.text, url, 'POST /v1/gateways/gw1/records', {
+    await callAs(secured.adminToken, url, 'POST /v1/gateways/gw1/records', {
       text: batch([{ api: 'shop' }]),
       headers: { 'raftway-batch': `batch-${++ids}` },
     })
   }
   try {
-    const limited = await addToken(url, 'a', { role: 'viewer', scope: { labels: { team: 'a' } } })
-    await callAs(ADMIN.text, url, 'PUT /v1/apis/shop', api)
+    const limited = await addToken(secured, 'a', {
+      role: 'viewer',
+      scope: { labels: { team: 'a' } },
+    })
+    await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', api)
     await record()
     const rows = async (): Promise<unknown> =>
       (await callAs(limited, url, 'GET /v1/analytics')).body.rows
     expect(await rows()).toMatchObject([{ requests: 1 }])
-    await callAs(ADMIN.text, url, 'DELETE /v1/apis/shop')
+    await callAs(secured.adminToken, url, 'DELETE /v1/apis/shop')
     expect(await rows()).toEqual([])
-    await callAs(ADMIN.text, url, 'PUT /v1/apis/shop', api)
+    await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', api)
     expect(await rows()).toEqual([])
     await record()
     expect(await rows()).toMatchObject([{ requests: 1 }])
@@ -285,12 +286,11 @@ test('a batch that was sent to several nodes counts once', async () => {
 })
 
 test('a node whose own store fails answers for the others, and names itself', async () => {
-  const broken = join(dir, 'broken')
-  // No store can be opened where a file is in the way of its directory.
-  await writeFile(broken, '')
-  const two = await startCluster(2, (name) => ({
-    analytics: storeOptions(name === 'n1' ? join(broken, 'store') : join(dir, 'whole')),
-  }))
+  const two = await startCluster(2, ({ name, dataDir }) => {
+    // A store cannot be opened if a file is in the way of its directory.
+    if (name === 'n1') writeFileSync(join(dataDir, 'analytics'), '')
+    return { analytics: ANALYTICS }
+  })
   try {
     await send(two.url(1), [{}])
     const totals = await call(two.url(0), 'GET /v1/analytics')

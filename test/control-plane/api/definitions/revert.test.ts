@@ -1,9 +1,9 @@
 // Goal: a change can be undone without touching what others changed since. It lets nobody in again.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call, type Reply } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
-let running: Running
+let running: Cluster
 beforeEach(async () => {
   running = await startCluster(2)
 })

@@ -3,12 +3,12 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
 import { call, type Reply } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
 const SEAL_KEYS = readSealKeys('5'.repeat(64))
 const HOUR_MS = 3_600_000
 
-let running: Running
+let running: Cluster
 beforeEach(async () => {
   running = await startCluster(2, { sealKeys: SEAL_KEYS.ok ? SEAL_KEYS.keys : [] })
 })

@@ -1,8 +1,8 @@
 // Goal: a token for one team gets at nothing of other teams by way of internal Apis, names or reverts.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Reply } from '../../../conformance/api-client.ts'
-import { addToken, ADMIN, callAs, startSecured } from '../secured-cluster.ts'
-import type { Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { addToken, callAs } from '../../../nodes/tokens.ts'
 
 const A = { team: 'a' }
 const B = { team: 'b' }
@@ -10,12 +10,13 @@ const upstream = { targets: [{ url: 'http://127.0.0.1:9' }] }
 const routes = [{ path: '/' }]
 const INTERNAL = { internal: true, routes, upstream }
 
-let running: Running
-const tokens = { admin: ADMIN.text, a: '' }
+let running: Cluster
+const tokens = { admin: '', a: '' }
 
 beforeEach(async () => {
-  running = await startSecured(1)
-  tokens.a = await addToken(running.url(0), 'team-a', { role: 'editor', scope: { labels: A } })
+  running = await startCluster(1, { auth: 'on' })
+  tokens.admin = running.adminToken
+  tokens.a = await addToken(running, 'team-a', { role: 'editor', scope: { labels: A } })
 })
 afterEach(() => running.close())
 

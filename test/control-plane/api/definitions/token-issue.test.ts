@@ -1,13 +1,13 @@
 // Goal: a token that a node has made works, and is told once. Method: a cluster without consensus whose APIs ask for
 // tokens.
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { ADMIN, callAs, startSecured } from '../secured-cluster.ts'
-import type { Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { callAs } from '../../../nodes/tokens.ts'
 
-let running: Running
+let running: Cluster
 
 beforeAll(async () => {
-  running = await startSecured(2)
+  running = await startCluster(2, { auth: 'on' })
 })
 
 afterAll(async () => {
@@ -16,7 +16,7 @@ afterAll(async () => {
 
 /** Asks the node that does not lead. */
 function issue(name: string, spec: object, query = ''): ReturnType<typeof callAs> {
-  return callAs(ADMIN.text, running.url(1), `POST /v1/tokens/${name}/issue${query}`, {
+  return callAs(running.adminToken, running.url(1), `POST /v1/tokens/${name}/issue${query}`, {
     json: { spec },
   })
 }
@@ -28,14 +28,14 @@ test('a new token has the rights that were asked for, and is stored as a hash', 
   expect(token).toMatch(/^rwt_ci\.[\w-]{43}$/)
   expect((await callAs(token, running.url(0), 'GET /v1/apis')).status).toBe(200)
   expect((await callAs(token, running.url(0), 'DELETE /v1/apis/x')).status).toBe(403)
-  const stored = await callAs(ADMIN.text, running.url(0), 'GET /v1/tokens/ci')
+  const stored = await callAs(running.adminToken, running.url(0), 'GET /v1/tokens/ci')
   expect(stored.text).not.toContain(token.slice(7, 30))
 })
 
 test('a name is given once, also after its token was revoked', async () => {
   expect((await issue('once', { role: 'viewer' })).status).toBe(201)
   expect((await issue('once', { role: 'admin' })).status).toBe(412)
-  await callAs(ADMIN.text, running.url(0), 'PUT /v1/revocations/gone', {
+  await callAs(running.adminToken, running.url(0), 'PUT /v1/revocations/gone', {
     json: { spec: { token: 'gone' } },
   })
   expect((await issue('gone', { role: 'viewer' })).status).toBe(412)
@@ -48,5 +48,5 @@ test('mistakes are named with their places, and a dry run makes nothing', async 
   expect(hashed.text).toContain('is set by the node')
   const dry = await issue('dry', { role: 'viewer' }, '?dryRun=true')
   expect([dry.status, dry.text.includes('rwt_')]).toEqual([201, false])
-  expect((await callAs(ADMIN.text, running.url(0), 'GET /v1/tokens/dry')).status).toBe(404)
+  expect((await callAs(running.adminToken, running.url(0), 'GET /v1/tokens/dry')).status).toBe(404)
 })

@@ -5,13 +5,13 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { connect, type Socket } from 'node:net'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
 import { readFastRequest } from '../../../../control-plane/api/fast-path/request.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
 const SPEC = JSON.stringify({
   spec: { routes: [{ path: '/a/' }], upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } },
 })
 
-let running: Running
+let running: Cluster
 
 beforeEach(async () => {
   running = await startCluster(2)
@@ -199,16 +199,23 @@ test('forwarded requests that arrive together are answered in order', async () =
 test('a client that half-closes its connection still gets its response', async () => {
   const line = open()
   line.socket.end(bytes('PUT', '/v1/apis/a', SPEC))
-  expect((await line.answers(1))[0]).toMatch(/^HTTP\/1\.1 201 /)
   await once(line.socket, 'close')
+  expect(await line.answers(1)).toEqual([expect.stringMatching(/^HTTP\/1\.1 201 /)])
+})
+
+test('a client that half-closes its connection gets a response to each complete request', async () => {
+  const line = open()
+  const put = bytes('PUT', '/v1/apis/a', SPEC)
+  line.socket.end(put + put + put.slice(0, -1))
+  await once(line.socket, 'close')
+  expect((await line.answers(3)).map((text) => text.slice(9, 12))).toEqual(['201', '200'])
 })
 
 test('closing the node closes idle connections', async () => {
   const line = open()
   line.socket.write(bytes('GET', '/v1/apis/none'))
   await line.answers(1)
-  await running.close()
-  await once(line.socket, 'close')
+  await Promise.all([once(line.socket, 'close'), running.close()])
   expect(line.isClosed).toBe(true)
 })
 

@@ -3,16 +3,17 @@
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, test, type TestContext } from 'vitest'
 import type { Server } from '../../../../control-plane/main.ts'
 import { FLEET_EVENTS } from '../../../../shared/events.ts'
 import { call, TestWatch, until } from '../../../conformance/api-client.ts'
-import { found, putUpstream, ready, startAt, testDirectory } from '../../servers.ts'
+import { ready } from '../../../nodes/node.ts'
+import { clusterForTest, putUpstream } from '../../../nodes/support.ts'
 
 type Told = { readonly id: string; readonly event: string; readonly [field: string]: unknown }
 
 /** A receiver of events. `refused` has those that it answered with 500. */
-async function receiver() {
+async function receiver({ onTestFinished }: TestContext) {
   const taken: Told[] = []
   const refused: Told[] = []
   const state = { isDown: false }
@@ -47,10 +48,11 @@ async function subscribe(server: Server, url: string): Promise<void> {
   expect((await call(server.apiUrl, 'PUT /v1/webhooks/on-call', { json })).status).toBe(201)
 }
 
-test('an event that the last leader could not deliver comes from the next one, with the same id', async () => {
-  const dir = await testDirectory()
-  const { servers, places } = await found(dir, 3)
-  const hook = await receiver()
+test.concurrent('an event that the last leader could not deliver comes from the next one, with the same id', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(3)
+  const nodes = [...cluster.nodes]
+  const hook = await receiver(context)
   const leader = await leaderOf(servers)
   const [second, third] = servers.filter((server) => server !== leader)
   if (!second || !third) throw new Error('no node')
@@ -62,7 +64,7 @@ test('an event that the last leader could not deliver comes from the next one, w
   await until(() => refused('member-lost') !== undefined, 20_000)
   await until(() => refused('definition-changed') !== undefined, 20_000)
   // Two of three are needed for a leader.
-  await startAt(places.find(({ name }) => name === third.name)!).then((server) => ready(server))
+  await ready(await nodes.find(({ name }) => name === third.name)!.start())
   await leader.stop()
   hook.state.isDown = false
   const taken = (event: string) => hook.taken.filter((each) => each.event === event)
@@ -85,12 +87,12 @@ test('an event that the last leader could not deliver comes from the next one, w
   expect(new Set(ids).size).toBe(ids.length)
 }, 120_000)
 
-test('a gateway that disappears is reported, one that stops in order is not, and failed backups are', async () => {
-  const dir = await testDirectory()
-  const { servers } = await found(dir, 1, { backupTo: '/dev/null/backups', backupEveryMs: 1_000 })
+test.concurrent('a gateway that disappears is reported, one that stops in order is not, and failed backups are', async (context) => {
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(1, { backupTo: '/dev/null/backups', backupEveryMs: 1_000 })
   const [server] = servers
   if (!server) throw new Error('no node')
-  const hook = await receiver()
+  const hook = await receiver(context)
   await subscribe(server, hook.url)
   const begin = async (name: string) => {
     const watch = await TestWatch.open(server.apiUrl, `?gateway=${name}`)

@@ -1,11 +1,12 @@
-// Goal: every gateway receives the counts of all others, once. Method: real APIs of nodes without consensus.
+// Goal: every gateway receives the counts of all others, once. Method: two real nodes.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { call } from '../../../conformance/api-client.ts'
+import { call, until } from '../../../conformance/api-client.ts'
 import type { CountsResponse } from '../../../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../../../shared/protocols/count-sum.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { Network } from '../../../nodes/network.ts'
 
-let running: Running
+let running: Cluster
 
 beforeEach(async () => {
   running = await startCluster(2)
@@ -66,8 +67,15 @@ test('an ended session is sent to all gateways, also to those that connect later
 })
 
 test('all gateways get the same hash seed once the cluster has a secret', async () => {
+  await running.close()
+  // Until the first leader can commit, the cluster has no secret.
+  const network = new Network()
+  network.drops = ({ type }) => type === 'app'
+  running = network.cluster
+  const servers = await running.startFounders(2)
   expect((await tell(0, 'one')).seed).toBeNull()
-  running.cluster.grantAccess({ bootstrapHash: 'h', forwardingSecret: 's', atMs: 0 })
+  network.drops = () => false
+  await until(() => servers.every(({ plane }) => plane.state.access !== null), 20_000)
   const [one, far] = [await tell(0, 'one'), await tell(1, 'far')]
   expect(one.seed).toEqual([expect.any(Number), expect.any(Number)])
   expect(one.seed).toEqual(far.seed)

@@ -1,7 +1,8 @@
 // Goal: each gateway hears each count of the others once, at a cost that grows with the fleet and not with its square.
-// Method: the exchange of one node, on a manual clock.
+// Method: the exchange of one node without a cluster, on a manual clock.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { CountExchange } from '../../../../control-plane/api/gateways/count-exchange.ts'
+import { ControlPlaneProxy } from '../../../../control-plane/node/control-plane-proxy.ts'
 import {
   COUNTS_FORGOTTEN_MS,
   COUNTS_MS,
@@ -10,14 +11,14 @@ import {
 import { otherWork } from '../../../../shared/process/turns.ts'
 import { CountSum, type Counted } from '../../../../shared/protocols/count-sum.ts'
 import { ManualClock } from '../../manual-clock.ts'
-import { LoneCluster } from '../lone-cluster.ts'
 
 let clock: ManualClock
 let exchange: CountExchange
 
 beforeEach(() => {
   clock = new ManualClock()
-  exchange = new CountExchange({ plane: new LoneCluster(1).node(0), clock })
+  const plane = new ControlPlaneProxy(() => ({ id: 1, name: 'n1', api: '', peer: '' }))
+  exchange = new CountExchange({ plane, clock })
 })
 
 afterEach(() => {

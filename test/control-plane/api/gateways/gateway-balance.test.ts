@@ -5,9 +5,9 @@ import { ConfigFollower } from '../../../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../../../gateway/config/config-replica.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { TestWatch, until } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
-let running: Running
+let running: Cluster
 
 afterEach(() => running.close())
 

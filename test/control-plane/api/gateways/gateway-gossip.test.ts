@@ -1,19 +1,19 @@
-// Goal: nodes tell each other only what has changed, and still agree after a loss. Method: registries of two nodes
-// without consensus, with fake timers. No test lasts until the regular list, which would hide a fault.
+// Goal: nodes tell each other only what has changed, and still agree after a loss. Method: registries of two nodes,
+// with fake timers. No test lasts until the regular list, which would hide a fault.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { GatewayRegistry } from '../../../../control-plane/api/gateways/gateway-registry.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import type { GatewayReport } from '../../../../shared/protocols/watch-protocol.ts'
-import { LoneCluster } from '../lone-cluster.ts'
+import { linkedExchanges, type LinkedExchange } from './linked-exchanges.ts'
 
 const NAMES = Array.from({ length: 200 }, (_, at) => `gw-${at}`)
 
-let cluster: LoneCluster
+let nodes: readonly [LinkedExchange, LinkedExchange]
 let near: GatewayRegistry
 let far: GatewayRegistry
 
-function registryOf(at: number): GatewayRegistry {
-  return new GatewayRegistry({ plane: cluster.node(at), logger: SILENT, hashAt: () => null })
+function registryOf(at: 0 | 1): GatewayRegistry {
+  return new GatewayRegistry({ plane: nodes[at], logger: SILENT, hashAt: () => null })
 }
 
 function reportOf(revision: number, more: Partial<GatewayReport> = {}): GatewayReport {
@@ -26,7 +26,7 @@ const reportsOf = (registry: GatewayRegistry) => registry.list().map(({ status }
 
 beforeEach(async () => {
   vi.useFakeTimers()
-  cluster = new LoneCluster(2)
+  nodes = linkedExchanges()
   near = registryOf(0)
   far = registryOf(1)
   for (const name of NAMES) {
@@ -43,8 +43,8 @@ afterEach(() => {
 
 test('after a change, a node sends the revision once and the names, and no list', async () => {
   const notes: unknown[] = []
-  cluster.node(1).gateways.onGateways((_, list) => notes.push(list))
-  cluster.node(1).gateways.onNews((_, { changed, progressed }) => notes.push([changed, progressed]))
+  nodes[1].gateways.onGateways((_, list) => notes.push(list))
+  nodes[1].gateways.onNews((_, { changed, progressed }) => notes.push([changed, progressed]))
   for (const name of NAMES) near.report(name, reportOf(2))
   await settle()
   const progress = { revision: 2, hash: reportOf(2).hash, routes: 2 }
@@ -54,7 +54,7 @@ test('after a change, a node sends the revision once and the names, and no list'
 
 test('regular reports without a change share one note a second', async () => {
   let notes = 0
-  cluster.node(1).gateways.onNews(() => notes++)
+  nodes[1].gateways.onNews(() => notes++)
   for (const name of NAMES) {
     near.report(name, reportOf(1))
     await vi.advanceTimersByTimeAsync(10)
@@ -76,10 +76,10 @@ test.each<Partial<GatewayReport>>([
 })
 
 test('a node that has missed news asks for the list', async () => {
-  cluster.node(0).isMute = true
+  nodes[0].isMute = true
   near.report('gw-1', reportOf(2))
   await settle()
-  cluster.node(0).isMute = false
+  nodes[0].isMute = false
   near.report('gw-2', reportOf(2))
   await settle()
   expect(reportsOf(far)).toEqual(reportsOf(near))

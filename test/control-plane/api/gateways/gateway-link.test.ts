@@ -6,17 +6,17 @@ import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
 import { LINK_LINE_BYTES_MAX } from '../../../../shared/limits/limits.ts'
 import { LINK_PROTOCOL } from '../../../../shared/protocols/link-protocol.ts'
 import { apiSpec, until, type Line } from '../../../conformance/api-client.ts'
-import { addToken, ADMIN, callAs, startSecured } from '../secured-cluster.ts'
-import type { Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { addToken, callAs } from '../../../nodes/tokens.ts'
 
 const WAIT_MS = 20_000
 
-let running: Running
+let running: Cluster
 let token: string
 
 beforeEach(async () => {
-  running = await startSecured(2)
-  token = await addToken(running.url(0), 'edge', { role: 'gateway', names: ['edge-*'] })
+  running = await startCluster(2, { auth: 'on' })
+  token = await addToken(running, 'edge', { role: 'gateway', names: ['edge-*'] })
 })
 
 afterEach(() => running.close())
@@ -56,7 +56,7 @@ function reportOf({ revision, hash }: Line): object {
 }
 
 async function listed(at: number): Promise<readonly Line[]> {
-  return (await callAs(ADMIN.text, running.url(at), 'GET /v1/gateways')).body.items
+  return (await callAs(running.adminToken, running.url(at), 'GET /v1/gateways')).body.items
 }
 
 test('one short line without a response ends the wait of a write on another node', async () => {
@@ -67,7 +67,9 @@ test('one short line without a response ends the wait of a write on another node
   const response = await link.line(({ id }) => id === 1)
   expect(response).toMatchObject({ status: 200, body: { gateways: expect.any(Number) } })
   const put = `PUT /v1/apis/pets?wait=applied&timeoutMs=${WAIT_MS}`
-  const written = callAs(ADMIN.text, running.url(0), put, { json: { spec: apiSpec('pets') } })
+  const written = callAs(running.adminToken, running.url(0), put, {
+    json: { spec: apiSpec('pets') },
+  })
   const { revision, hash } = await link.line(({ type }) => type === 'change')
   link.send({ link: 'applied', body: { revision, hash, routes: 1 } })
   expect((await written).body.rollout).toEqual({ revision, gateways: 1, applied: 1, behind: [] })
@@ -77,7 +79,7 @@ test('one short line without a response ends the wait of a write on another node
 })
 
 test('a link needs the rights of a watch under that name', async () => {
-  const viewer = await addToken(running.url(0), 'viewer', { role: 'viewer' })
+  const viewer = await addToken(running, 'viewer', { role: 'viewer' })
   expect((await openLink('?gateway=core-1')).status).toBe(403)
   expect((await openLink('?gateway=edge-1', { bearer: viewer })).status).toBe(403)
   expect((await openLink('?gateway=edge-1', { bearer: 'none' })).status).toBe(401)
@@ -94,7 +96,7 @@ test('a gateway whose token is gone is not heard any more', async () => {
   const link = await openLink('?gateway=edge-1')
   const snapshot = await link.line(({ type }) => type === 'snapshot-end')
   link.socket.allowHalfOpen = true
-  await callAs(ADMIN.text, running.url(0), 'DELETE /v1/tokens/edge')
+  await callAs(running.adminToken, running.url(0), 'DELETE /v1/tokens/edge')
   expect(await link.line(({ type }) => type === 'closed')).toMatchObject({
     code: 'UNAUTHENTICATED',
   })
@@ -150,7 +152,7 @@ test('a link that sends thousands of lines at once does not hold up another link
 })
 
 test('usage on the link of a follower is counted by the leader, once', async () => {
-  await callAs(ADMIN.text, running.url(0), 'PUT /v1/consumers/eve', { json: { spec: {} } })
+  await callAs(running.adminToken, running.url(0), 'PUT /v1/consumers/eve', { json: { spec: {} } })
   const link = await openLink('?gateway=edge-1')
   const counts = [{ consumer: 'eve', quota: 'calls', used: 3, startMs: 0, periodMs: 2 ** 50 }]
   for (const id of [1, 2]) {

@@ -8,9 +8,9 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { call, until } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
-let running: Running
+let running: Cluster
 let hook: Server
 let heard: { readonly percent: number; readonly used: number; readonly key: string | null }[]
 /** The bodies that Webhooks received, and their Authorization headers. */
@@ -140,14 +140,13 @@ test('Webhooks for quota events get alerts in batches, with their Secret, also i
 test('no alert is sent to ports of the node itself or to denied addresses', async () => {
   await running.close()
   const denials: object[] = []
-  const { port } = hook.address() as AddressInfo
   running = await startCluster(1, {
     logger: { ...SILENT, warn: (about) => denials.push(about) },
-    // The server of the test stands for the peer port.
-    denied: { networks: ['10.9.9.9'], ownPorts: [{ host: '127.0.0.1', port, name: 'the links' }] },
+    denyTargets: ['10.9.9.9'],
   })
   const api = running.url(0).replace('127.0.0.1', 'localhost')
-  const urls = [`${api}/v1/cluster/leader`, hookUrl('/hook'), 'https://10.9.9.9/']
+  const { peer } = running.node(0)
+  const urls = [`${api}/v1/cluster/leader`, `http://${peer}/`, 'https://10.9.9.9/']
   for (const [at, url] of urls.entries()) await put(`webhooks/w${at}`, { url, events: ['quota'] })
   const alerts = { percents: [50] }
   await put('plans/gold', { quotas: [{ name: 'calls', limit: 10, period: 'day', alerts }] })
@@ -160,7 +159,7 @@ test('no alert is sent to ports of the node itself or to denied addresses', asyn
         target: new URL(api).host,
         reason: expect.stringMatching(/^localhost leads to .* is the API of this node$/),
       },
-      { target: `127.0.0.1:${port}`, reason: `127.0.0.1:${port} is the links` },
+      { target: peer, reason: `${peer} is the peer port of this node` },
       { target: '10.9.9.9:443', reason: expect.stringContaining('--deny-targets') },
     ]),
   )

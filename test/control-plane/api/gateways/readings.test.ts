@@ -3,13 +3,13 @@
 import { expect, test } from 'vitest'
 import { ReadingService } from '../../../../control-plane/api/gateways/readings.ts'
 import { READINGS_MS_MAX, READINGS_WAITING_MAX } from '../../../../shared/limits/limits.ts'
-import { LoneCluster } from '../lone-cluster.ts'
+import { linkedExchanges } from './linked-exchanges.ts'
 
 test('silent gateways are awaited until the timeout, with a bounded number of requests', async () => {
   const lines: string[] = []
   const timers: (() => void)[] = []
   const service = new ReadingService({
-    plane: new LoneCluster(1).node(0),
+    plane: linkedExchanges()[0],
     clock: {
       after(ms, action) {
         expect(ms).toBe(READINGS_MS_MAX)

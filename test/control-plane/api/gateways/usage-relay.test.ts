@@ -1,4 +1,4 @@
-// Goal: a follower passes many usage reports to the leader in few calls. Method: real APIs of nodes without consensus.
+// Goal: a follower passes many usage reports to the leader in few calls. Method: two real nodes.
 // The relay of the follower runs on a manual clock.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Forwarder } from '../../../../control-plane/api/cluster/forward.ts'
@@ -9,9 +9,9 @@ import { USAGE_REPORTS_PER_SECOND_MAX } from '../../../../shared/limits/limits.t
 import { SILENT } from '../../../../shared/logger.ts'
 import { call } from '../../../conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
-let running: Running
+let running: Cluster
 let clock: ManualClock
 let relay: UsageRelay
 let calls: number
@@ -20,7 +20,7 @@ beforeEach(async () => {
   running = await startCluster(2)
   for (const name of ['ann', 'bob'])
     await call(running.url(0), `PUT /v1/consumers/${name}`, { json: { spec: {} } })
-  const parts = { plane: running.node(1), clock: SYSTEM_CLOCK }
+  const parts = { plane: running.node(1).plane, clock: SYSTEM_CLOCK }
   const forwarder = new Forwarder({
     ...parts,
     port: new LeaderClient({ ...parts, tls: null }),
@@ -56,7 +56,7 @@ test('a thousand requests for totals take two calls, and each gets its own total
 })
 
 test('reports with use reach the log at a bounded rate, and requests for totals pass them', async () => {
-  const usedOfAnn = () => running.node(0).usage.of('ann')?.quotas['calls']?.used
+  const usedOfAnn = () => running.node(0).plane.usage.of('ann')?.quotas['calls']?.used
   const tenth = USAGE_REPORTS_PER_SECOND_MAX / 10
   const reports = Array.from({ length: 1 + 3 * tenth }, (_, at) => count(at, 'ann', 1))
   clock.pass(100)

@@ -3,9 +3,9 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../../shared/limits/limits.ts'
 import { call, TestWatch } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
-let running: Running
+let running: Cluster
 const watches: TestWatch[] = []
 
 beforeEach(async () => {

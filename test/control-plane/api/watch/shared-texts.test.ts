@@ -3,7 +3,7 @@ import { DEFAULT_BOUNDS } from '../../../../control-plane/api/bounds.ts'
 import { SharedTexts } from '../../../../control-plane/api/watch/shared-texts.ts'
 import { apiSpec, call } from '../../../conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
-import { startCluster } from '../start.ts'
+import { startCluster } from '../../../nodes/cluster.ts'
 
 test('watchers of an older snapshot go on sharing its text, which is freed after the last of them', async (context) => {
   const running = await startCluster(1)
@@ -11,7 +11,7 @@ test('watchers of an older snapshot go on sharing its text, which is freed after
   const put = (name: string) =>
     call(running.url(0), `PUT /v1/apis/${name}`, { json: { spec: apiSpec(name) } })
   const clock = new ManualClock()
-  const texts = new SharedTexts(running.node(0), clock, DEFAULT_BOUNDS)
+  const texts = new SharedTexts(running.node(0).plane, clock, DEFAULT_BOUNDS)
   await put('first')
   const older = texts.acquireSnapshot('sealed', 1)
   await put('second')

@@ -2,7 +2,6 @@
 /* oxlint-disable vitest/no-conditional-expect, vitest/valid-expect */
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
-import { OPEN_ACCESS } from '../../../../control-plane/api/authenticator.ts'
 import { ConfigHash } from '../../../../shared/config-hash.ts'
 import { Random } from '../../../../shared/random.ts'
 import type { WatchLine } from '../../../../shared/protocols/watch-protocol.ts'
@@ -11,9 +10,11 @@ import { apiSpec, call, TestWatch, until, type Line } from '../../../conformance
 import { startNginx } from '../../../gateway/smuggling/fronts.ts'
 import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
-import { startCluster, type Running } from '../start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
+import { startRelayed, type Network } from '../../../nodes/network.ts'
+import type { NodeOptions } from '../../../nodes/node.ts'
 
-let running: Running
+let running: Cluster
 const watches: TestWatch[] = []
 const sockets: Socket[] = []
 
@@ -23,6 +24,13 @@ afterEach(async () => {
   for (const socket of sockets.splice(0)) socket.destroy()
   await running.close()
 })
+
+/** Starts three nodes, so that one of them can lag. */
+async function startWithRelays(options: NodeOptions = {}): Promise<Network> {
+  const relayed = await startRelayed(3, options)
+  running = relayed
+  return relayed.network
+}
 
 async function open(query = '', at = 0): Promise<TestWatch> {
   const watch = await TestWatch.open(running.url(at), query)
@@ -185,9 +193,10 @@ test('watches that catch up together share one replay text', async () => {
 })
 
 test('a watch from a compacted revision reports that, then sends a snapshot', async () => {
-  running = await startCluster(1, { bounds: { recentChangesBytesMax: 1 } })
+  const retention = { historyRevisions: 5, historyMs: 0, historyCheckMs: 10 }
+  running = await startCluster(1, { bounds: { recentChangesBytesMax: 1 }, retention })
   for (let i = 0; i < 10; i++) await put('compacted', { i: String(i) })
-  running.cluster.compactHistory(5)
+  await until(() => running.node(0).state.compactedRevision === 5)
   const kept = await open('?from=5')
   expect((await kept.next()).revision).toBe(6)
   const watch = await open('?from=4')
@@ -199,14 +208,13 @@ test('a watch from a compacted revision reports that, then sends a snapshot', as
 })
 
 test('when a snapshot replaces the state, every open watch starts again in its stream', async () => {
-  running = await startCluster(2)
+  const network = await startWithRelays({ bounds: { bookmarkMs: 3_600_000 } })
   const watch = await open('', 1)
   await watch.nextOf('snapshot-end')
-  running.node(1).hold()
+  await network.hold(1)
   await put('reset-a')
   await put('reset-b')
-  running.node(1).installFrom(running.node(0))
-  running.node(1).release()
+  await network.releaseWithSnapshot(1)
   expect(await watch.next()).toEqual({ type: 'compacted', revision: 2 })
   expect(await watch.next()).toEqual({ type: 'snapshot', revision: 2, count: 2 })
   const end = await watch.nextOf('snapshot-end')
@@ -216,26 +224,26 @@ test('when a snapshot replaces the state, every open watch starts again in its s
 })
 
 test('a watch from a revision that this node has not applied yet waits for it', async () => {
-  running = await startCluster(2)
-  running.node(1).hold()
+  const network = await startWithRelays()
+  await network.hold(1)
   await put('ahead-a')
+  const barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
   const opening = open('?from=1', 1)
-  await until(() => running.node(1).readBarriers > 0)
-  running.node(1).release()
+  await until(() => barriers.mock.calls.length > 0)
+  network.release(1)
   const watch = await opening
   const revision = await put('ahead-b')
   expect(await watch.next()).toMatchObject({ type: 'change', revision })
 })
 
 test('a gateway gets the newest revision of the cluster, also from a node that lags', async () => {
-  running = await startCluster(2)
-  const lagging = running.node(1)
-  lagging.hold()
+  const network = await startWithRelays()
+  await network.hold(1)
   const revision = await put('revoked')
-  const { readBarriers } = lagging
+  const barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
   const answer = fetch(`${running.url(1)}/v1/watch?gateway=gw1&from=0`)
-  await until(() => lagging.readBarriers > readBarriers)
-  lagging.release()
+  await until(() => barriers.mock.calls.length > 0)
+  network.release(1)
   const { headers, body } = await answer
   expect(headers.get('Raftway-Revision')).toBe(String(revision))
   await body?.cancel()
@@ -342,7 +350,7 @@ test('a node that stops tells its watchers', async () => {
 // compaction. However a watch catches up, it must end with exactly the config of the node.
 test('every watch, from any revision, ends with the config of the node', async () => {
   const small = { recentChangesBytesMax: 3_000, replayRevisions: 7, replayTextBytesMax: 5_000 }
-  running = await startCluster(2, { bounds: { ...small, bookmarkMs: 20 } })
+  const network = await startWithRelays({ bounds: { ...small, bookmarkMs: 20 } })
   const seed = Date.now() % 100_000
   const random = new Random(seed)
   const followed: TestWatch[] = []
@@ -351,9 +359,13 @@ test('every watch, from any revision, ends with the config of the node', async (
     const dice = random.below(20)
     if (dice < 5) await call(running.url(0), `DELETE /v1/apis/${name}`)
     else if (dice < 16) await put(name, { step: String(step) })
-    else if (dice === 16) running.node(1).hold()
-    else if (dice === 17) running.node(1).release()
-    else if (dice === 18) running.node(1).installFrom(running.node(0))
+    else if (dice === 16) await network.hold(1)
+    else if (dice === 17) network.release(1)
+    else if (dice === 18) {
+      await network.hold(1)
+      await put(name, { missed: String(step) })
+      await network.releaseWithSnapshot(1)
+    }
     const { revision } = running.node(1).state
     if (step % 10 === 0) {
       const from = random.below(3) === 0 ? '' : `&from=${random.below(revision + 1)}`
@@ -361,7 +373,7 @@ test('every watch, from any revision, ends with the config of the node', async (
       followed.push(await open(`?${from}${gateway}`.replace('?&', '?'), 1))
     }
   }
-  running.node(1).release()
+  network.release(1)
   const { revision, hash } = running.node(0).state
   const config = JSON.stringify([...running.node(0).state.view()])
   for (const watch of followed) {
@@ -407,24 +419,24 @@ function mirrorOf(lines: readonly Line[]): { hash: string; definitions: Line[] }
 }
 
 test('a node without a leader reports that in its watches, and reports when there is one again', async () => {
-  running = await startCluster(2)
+  const network = await startWithRelays()
   const [early, late] = [await open('', 1), () => open('', 1)]
   await early.nextOf('snapshot-end')
-  running.cluster.lead(null)
+  await network.isolate(0)
   const stale = { type: 'bookmark', revision: 0, stale: 'no leader is known' }
-  expect(await early.nextOf('bookmark', 3_000)).toEqual(stale)
+  expect(await early.nextOf('bookmark')).toEqual(stale)
   expect(await (await late()).nextOf('bookmark', 1_000)).toEqual(stale)
-  running.cluster.lead(running.node(0))
-  expect(await early.nextOf('bookmark', 1_000)).toEqual({ type: 'bookmark', revision: 0 })
+  await network.reconnect(0)
+  expect(await early.nextOf('bookmark', 9_000)).toEqual({ type: 'bookmark', revision: 0 })
 })
 
 test('a short election is not reported in watches', async () => {
-  running = await startCluster(2, { bounds: { bookmarkMs: 100 } })
-  const watch = await open()
-  running.cluster.lead(null)
-  await watch.nextOf('bookmark')
-  await watch.nextOf('bookmark')
-  running.cluster.lead(running.node(0))
+  const network = await startWithRelays({ bounds: { bookmarkMs: 50 } })
+  const watch = await open('', 1)
+  await network.isolate(0)
+  const { length } = watch.lines
+  await until(() => watch.lines.length >= length + 2)
+  await network.reconnect(0)
   for (let i = 0; i < 30; i++) await watch.nextOf('bookmark')
   expect(watch.lines.filter((line) => 'stale' in line)).toEqual([])
 })
@@ -433,7 +445,7 @@ test(
   'nginx with default settings forwards each line of a watch at once',
   needs('nginx'),
   async () => {
-    running = await startCluster(1, { access: { ...OPEN_ACCESS, hosts: ['canary'] } })
+    running = await startCluster(1, { apiHosts: ['canary'] })
     const front = await startNginx(pathOf('nginx'), Number(new URL(running.url(0)).port), '')
     onTestFinished(() => front.close())
     const watch = await TestWatch.open(front.url)

@@ -12,15 +12,15 @@ import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import { readSealKeys } from '../../../../shared/definitions/secrets/seal.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { call } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../../../control-plane/api/start.ts'
 import { CLIENT_ID, CLIENT_SECRET, startOpenIdProvider } from '../../support/openid-provider.ts'
 import { startTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
 const read = readSealKeys(randomBytes(32).toString('hex'))
 const sealKeys = read.ok ? read.keys : []
 
-let cluster: Running
+let cluster: Cluster
 let directory: string
 const closing: (() => Promise<unknown>)[] = []
 
@@ -141,7 +141,7 @@ test('without a node a logout applies here, even after a restart, and elsewhere 
   const one = await start('one', 0)
   const copy = await logIn(one)
   expect(await statuses(one, copy)).toEqual([200])
-  await cluster.servers[0]?.close()
+  await cluster.node(0).stop()
   await ask(one, '/out', copy)
   expect(await statuses(one, copy)).toEqual([302])
   await one.stop()

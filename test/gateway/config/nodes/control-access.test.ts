@@ -7,24 +7,18 @@ import { ControlAccess } from '../../../../gateway/config/nodes/control-access.t
 import { ConfigFollower } from '../../../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../../../gateway/config/config-replica.ts'
 import { parseToken } from '../../../../shared/callers/token-text.ts'
-import { LineLogger } from '../../../control-plane/tls/certificates.ts'
-import {
-  aToken,
-  call,
-  SecureNodes,
-  until,
-  type Answer,
-  type SecureServer,
-} from '../../../control-plane/tls/secure-nodes.ts'
+import { aToken, call, tlsCluster, until, type Answer } from '../../../control-plane/tls/client.ts'
+import { LineLogger } from '../../../nodes/line-logger.ts'
+import type { TestNode } from '../../../nodes/node.ts'
 
-const nodes = new SecureNodes()
+const nodes = tlsCluster()
 const followers: ConfigFollower[] = []
 afterEach(async () => {
   for (const follower of followers.splice(0)) follower.stop()
-  await nodes.closeAll()
+  await nodes.close()
 })
 
-type Cluster = { readonly node: SecureServer; readonly admin: string; readonly fingerprint: string }
+type Cluster = { readonly node: TestNode; readonly admin: string; readonly fingerprint: string }
 
 /** A node that requires a token for every call. */
 async function aCluster(certLifetimeMs?: number): Promise<Cluster> {

@@ -14,11 +14,11 @@ import { SILENT } from '../../../../shared/logger.ts'
 import type { Counted } from '../../../../shared/protocols/count-sum.ts'
 import type { GatewayReport } from '../../../../shared/protocols/watch-protocol.ts'
 import { apiSpec, call, until } from '../../../conformance/api-client.ts'
-import { startCluster, type Running } from '../../../control-plane/api/start.ts'
+import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
 const WAIT_MS = 20_000
 
-let running: Running
+let running: Cluster
 
 beforeEach(async () => {
   running = await startCluster(1)

@@ -1,5 +1,5 @@
 // Goal: Streams work in a whole gateway: all workers share their ports, and nodes and operators get reports. Method:
-// `startGateway`, as the command line calls it, with a node that speaks the watch protocol.
+// `startGateway`, as the command line calls it, with a real node.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -8,25 +8,24 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import type { GatewayOptions } from '../../../../gateway/process/options.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { TestControlPlane } from '../../support/control-plane.ts'
 import { freePort } from '../../../free-port.ts'
 import { startTcp, stream } from '../../support/one-streams.ts'
 import { openRaw, readUntil } from '../../support/raw-client.ts'
 import { until } from '../../support/until.ts'
+import { WatchedNode } from '../../../nodes/watched-node.ts'
 
-let node: TestControlPlane
+let node: WatchedNode
 let directory: string
 const closing: (() => Promise<unknown>)[] = []
 
 beforeEach(async () => {
-  node = new TestControlPlane()
-  await node.start()
+  node = await WatchedNode.start()
   directory = await mkdtemp(join(tmpdir(), 'raftway-streams-'))
 })
 
 afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
-  await node.stop()
+  await node.close()
   await rm(directory, { recursive: true })
 })
 
@@ -73,7 +72,7 @@ test('a step is applied when its ports are open in every worker; connections are
   const path = join(directory, 'access.log')
   const network = { streamPorts: [String(port)], streamHost: '127.0.0.1' }
   const gateway = await start({ network, records: { to: path } })
-  const report = await node.reported(node.put(stream('db', port, [await echo()])))
+  const report = await node.apply(stream('db', port, [await echo()]))
   expect(report.quarantined).toEqual([])
   for (let call = 0; call < 20; call++) await greets(port)
   const metrics = await until('all of them counted', async () => {
@@ -106,7 +105,7 @@ test('a port that cannot be opened is in the report and in /status, until it can
   const network = { streamPorts: [String(port)], streamHost: '127.0.0.1' }
   const gateway = await start({ network })
   const target = await echo()
-  const revision = node.put(stream('db', port, [target]), stream('other', other, [target]))
+  const revision = await node.put(stream('db', port, [target]), stream('other', other, [target]))
   const { quarantined } = await node.reported(revision)
   expect(quarantined.map(({ name }) => name)).toEqual(['db', 'other'])
   expect(quarantined[0]?.reason).toContain('EADDRINUSE')
@@ -124,9 +123,9 @@ test('a port that cannot be opened is in the report and in /status, until it can
 test('a gateway without the option opens no Stream ports, and never its own', async () => {
   const own = await freePort()
   const gateway = await start({ http: `127.0.0.1:${own}` })
-  const report = await node.reported(node.put(stream('own', own, [await echo()])))
+  const report = await node.apply(stream('own', own, [await echo()]))
   expect(report.quarantined[0]?.reason).toContain('has for itself')
-  await node.reported(node.put(stream('own', await freePort(), [await echo()])))
+  await node.apply(stream('own', await freePort(), [await echo()]))
   const shown = JSON.stringify((await status(gateway))['quarantined'])
   expect(shown).toContain('started without --stream-ports')
 })

@@ -1,6 +1,6 @@
 /**
  * Goal: the records of all requests reach the nodes, whatever stops in between. Method: `startGateway` with real worker
- * threads, and nodes that keep what they get.
+ * threads, and real nodes behind proxies that record the batches they accept.
  */
 import { access, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,14 +8,17 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { TestControlPlane } from '../../support/control-plane.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
+import { WatchedNode } from '../../../nodes/watched-node.ts'
+import { decodeRecords } from '../../../../shared/records/codec.ts'
+import { ANALYTICS } from '../../../control-plane/analytics/store-options.ts'
+import type { NodeOptions } from '../../../nodes/node.ts'
 
 let directory: string
 let behind: TestTarget
-const nodes: TestControlPlane[] = []
+const nodes: Receiver[] = []
 const gateways: RunningGateway[] = []
 
 beforeEach(async () => {
@@ -25,21 +28,33 @@ beforeEach(async () => {
 
 afterEach(async () => {
   for (const gateway of gateways.splice(0)) await gateway.stop()
-  for (const node of nodes.splice(0)) await node.stop()
+  for (const node of nodes.splice(0)) await node.close()
   await behind.close()
   await rm(directory, { recursive: true })
 })
 
-async function startNode(recordsStatus: number): Promise<TestControlPlane> {
-  const node = new TestControlPlane()
-  node.recordsStatus = recordsStatus
-  await node.start()
-  node.put(api('a', '/', targets(behind.url)))
+type Batch = { readonly id: string; readonly sentTo: string; readonly paths: readonly string[] }
+
+/** A node, and the batches that it has accepted. While `losesResponses`, gateways do not hear of that. */
+type Receiver = WatchedNode & { readonly batches: Batch[]; losesResponses: boolean }
+
+async function startNode(options: NodeOptions = { analytics: ANALYTICS }): Promise<Receiver> {
+  const extra = { batches: [] as Batch[], losesResponses: false }
+  const node = Object.assign(await WatchedNode.start(options), extra)
   nodes.push(node)
+  node.onResponse = ({ request: { url = '', headers }, body, response }) => {
+    if (!url.endsWith('/records') || response.statusCode !== 204) return true
+    const paths = decodeRecords(body).columns.path
+    if (paths.length === 0) return true
+    const sentTo = String(headers['raftway-batch-sent-to'] ?? '')
+    node.batches.push({ id: String(headers['raftway-batch']), sentTo, paths })
+    return !node.losesResponses
+  }
+  await node.put(api('a', '/', targets(behind.url)))
   return node
 }
 
-async function start(...watched: readonly TestControlPlane[]): Promise<RunningGateway> {
+async function start(...watched: readonly Receiver[]): Promise<RunningGateway> {
   const gateway = await startGateway(
     {
       name: 'gw1',
@@ -79,7 +94,7 @@ async function statusOf(gateway: RunningGateway): Promise<readonly DeliveryStatu
 }
 
 /** The paths of all batches, each id once, in order. */
-function pathsAt(...at: readonly TestControlPlane[]): readonly string[] {
+function pathsAt(...at: readonly Receiver[]): readonly string[] {
   const byId = new Map(at.flatMap(({ batches }) => batches.map(({ id, paths }) => [id, paths])))
   return [...byId.values()].flat().toSorted()
 }
@@ -88,7 +103,7 @@ const isOn = (gateway: RunningGateway) => async (): Promise<boolean> =>
   (await statusOf(gateway)).length > 0
 
 test('a node that keeps analytics gets every request once, also the last ones before a stop', async () => {
-  const node = await startNode(204)
+  const node = await startNode()
   const gateway = await start(node)
   await until('the node is asked', isOn(gateway))
   const first = await ask(gateway, 'first')
@@ -101,18 +116,18 @@ test('a node that keeps analytics gets every request once, also the last ones be
 })
 
 test('nodes without analytics get nothing, until one keeps them', async () => {
-  const node = await startNode(501)
+  const node = await startNode({})
   const gateway = await start(node)
   await ask(gateway, 'unseen')
   expect(await statusOf(gateway)).toEqual([])
   await expect(access(join(directory, 'records'))).rejects.toThrow('ENOENT')
-  node.recordsStatus = 204
-  node.cut()
+  await node.restart({ analytics: ANALYTICS })
   await until('the node is asked again', isOn(gateway))
   const seen = await ask(gateway, 'seen')
   await until('all records', () => pathsAt(node).length >= seen.length)
   expect(pathsAt(node)).toEqual(seen.toSorted())
-  node.recordsStatus = 501
+  // A restart would make the gateway ask at once, before it has records to send.
+  node.refusals.set('records', 501)
   await ask(gateway, 'late')
   await until('the gateway notices', async () => (await statusOf(gateway)).length === 0)
   await until(
@@ -122,42 +137,43 @@ test('nodes without analytics get nothing, until one keeps them', async () => {
 })
 
 test('while no node responds, records wait on disk, also when the gateway restarts', async () => {
-  const node = await startNode(204)
+  const node = await startNode()
   const gateway = await start(node)
   await until('the node is asked', isOn(gateway))
-  await node.stop()
+  node.disconnect()
   const before = await ask(gateway, 'before')
   await until('an attempt fails', async () => (await statusOf(gateway))[0]?.error)
   await gateway.stop()
   const next = await start(node)
   const after = await ask(next, 'after')
-  await node.start()
+  await node.reconnect()
   await until('all records', () => pathsAt(node).length === before.length + after.length)
   expect(pathsAt(node)).toEqual([...before, ...after].toSorted())
 })
 
 test('another node gets the same batch, and learns which node may have it', async () => {
-  const [first, second] = [await startNode(0), await startNode(0)]
+  const [first, second] = [await startNode(), await startNode()]
+  for (const node of nodes) node.losesResponses = true
   const gateway = await start(first, second)
   await until('a node is asked', isOn(gateway))
   const paths = await ask(gateway, 'x')
   await until('both were tried', () => first.batches.length > 0 && second.batches.length > 0)
-  for (const node of nodes) node.recordsStatus = 204
+  for (const node of nodes) node.losesResponses = false
   await until('all are taken', async () => (await statusOf(gateway))[0]?.pending === 0)
   expect(pathsAt(first, second)).toEqual(paths.toSorted())
   const [one, other] = [first.batches[0], second.batches[0]]
   expect(one?.id).toBe(other?.id)
-  expect(`${one?.sentTo}${other?.sentTo}`).toMatch(/^node-\d+$/)
+  expect(`${one?.sentTo}${other?.sentTo}`).toMatch(/^n1$/)
 })
 
 test.each([503, 401])('%i keeps the records for later', async (status) => {
-  const node = await startNode(204)
+  const node = await startNode()
   const gateway = await start(node)
   await until('the node is asked', isOn(gateway))
-  node.recordsStatus = status
+  node.refusals.set('records', status)
   const paths = await ask(gateway, 'x')
   await until('an attempt fails', async () => (await statusOf(gateway))[0]?.error)
-  node.recordsStatus = 204
+  node.refusals.clear()
   await until('all records', () => pathsAt(node).length === paths.length)
   expect(node.batches.map(({ sentTo }) => sentTo)).toEqual(node.batches.map(() => ''))
 })

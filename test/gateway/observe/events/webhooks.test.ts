@@ -1,6 +1,6 @@
 /**
  * Goal: Webhooks get the events that they subscribe to, in batches, and again after a failure. Requests never wait for
- * them. Method: a whole gateway with two workers, a node that speaks the watch protocol, and a real HTTP server as the
+ * them. Method: a whole gateway with two workers, a real node, and a real HTTP server as the
  * receiver.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
@@ -11,11 +11,11 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import type { WebhookSpec } from '../../../../shared/definitions/webhook.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { TestControlPlane } from '../../support/control-plane.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { textOf } from '../../support/openid-provider.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
+import { SEAL_KEYS, WatchedNode } from '../../../nodes/watched-node.ts'
 
 type Told = {
   readonly gateway: string
@@ -24,7 +24,7 @@ type Told = {
   readonly dropped: number
 }
 
-let node: TestControlPlane
+let node: WatchedNode
 let gateway: RunningGateway
 let hook: TestTarget
 let heard: Told[]
@@ -44,13 +44,13 @@ beforeEach(async () => {
     response.writeHead(failures < 0 ? 200 : 500).end()
   }
   hook = await startTarget((request, response) => void hear(request, response))
-  node = new TestControlPlane()
-  await node.start()
+  node = await WatchedNode.start()
   const directory = await mkdtemp(join(tmpdir(), 'raftway-events-'))
   gateway = await startGateway(
     {
       name: 'gw1',
       controlUrls: [node.url],
+      sealKeys: SEAL_KEYS,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
       dataDir: directory,
@@ -61,7 +61,7 @@ beforeEach(async () => {
   )
   closing.push(
     () => rm(directory, { recursive: true }),
-    () => node.stop(),
+    () => node.close(),
     () => hook.close(),
     () => gateway.stop(),
   )
@@ -78,12 +78,10 @@ async function listen(
 ): Promise<void> {
   const plugins = { 'key-auth': {} }
   const health = { active: { path: '/', intervalMs: 50, unhealthyAfter: 1, healthyAfter: 1 } }
-  await node.reported(
-    node.put(
-      { kind: 'Webhook', name: 'on-call', spec: { url: `${hook.url}/events`, ...spec } },
-      api('shop', '/shop', targets('http://127.0.0.1:1'), { plugins }),
-      api('cart', '/cart', { ...targets(target), health }, { plugins }),
-    ),
+  await node.apply(
+    { kind: 'Webhook', name: 'on-call', spec: { url: `${hook.url}/events`, ...spec } },
+    api('shop', '/shop', targets('http://127.0.0.1:1'), { plugins }),
+    api('cart', '/cart', { ...targets(target), health }, { plugins }),
   )
 }
 
@@ -124,10 +122,12 @@ test('refused requests of the chosen Apis are reported in one call', async () =>
 test('a Webhook gets its Secret, and no events are sent if the Secret is not for its host', async () => {
   const secret = { kind: 'Secret', name: 'on-call' } as const
   const spec = { value: 'Bearer s3cret' }
-  node.put({ ...secret, spec: { ...spec, hosts: ['hooks.example.com'] } })
+  await node.put({ ...secret, spec })
   await listen({ events: ['auth-failed'], authorization: { secret: 'on-call' } })
+  // A node rejects a Webhook whose Secret is for other hosts, but accepts a Secret that becomes stricter.
+  await node.apply({ ...secret, spec: { ...spec, hosts: ['hooks.example.com'] } })
   await guess('/shop')
-  await node.reported(node.put({ ...secret, spec }))
+  await node.apply({ ...secret, spec })
   await heardOf(1)
   expect(shown).toBe('Bearer s3cret')
 })

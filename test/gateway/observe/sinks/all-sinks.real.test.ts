@@ -16,9 +16,9 @@ import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { QUICK_JAVA } from '../../../install/recipe.ts'
 import { sharedServer, type SharedServer } from '../../../servers/shared-server.ts'
-import { TestControlPlane } from '../../support/control-plane.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
+import { SEAL_KEYS, WatchedNode } from '../../../nodes/watched-node.ts'
 
 type Info = Readonly<Record<string, string>>
 
@@ -127,7 +127,7 @@ const PLACES: Readonly<Record<string, Place>> = {
 }
 
 let behind: TestTarget
-let node: TestControlPlane
+let node: WatchedNode
 let gateway: RunningGateway
 const expected: string[] = []
 
@@ -141,7 +141,14 @@ function pathsIn(lines: string): readonly string[] {
 async function start(): Promise<void> {
   const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
   const dataDir = join(directory, 'gateway')
-  const options = { name: 'gw1', controlUrls: [node.url], ...ports, dataDir, workers: 2 }
+  const options = {
+    name: 'gw1',
+    controlUrls: [node.url],
+    sealKeys: SEAL_KEYS,
+    ...ports,
+    dataDir,
+    workers: 2,
+  }
   gateway = await startGateway(options, SILENT)
 }
 
@@ -156,9 +163,7 @@ async function ask(name: string): Promise<void> {
 
 beforeAll(async () => {
   behind = await startTarget((_request, response) => response.end('hello'))
-  node = new TestControlPlane()
-  node.recordsStatus = 404
-  await node.start()
+  node = await WatchedNode.start()
   await start()
   const found = Object.entries(PLACES).flatMap(([name, place]) => {
     const info = place.server.info()
@@ -172,7 +177,7 @@ beforeAll(async () => {
   }
   const s3 = found.find(({ name }) => name === 's3')?.info['secretAccessKey']
   const secrets = [secret('password', 'test'), secret('s3', s3)]
-  await node.reported(node.put(api('a', '/', targets(behind.url)), ...secrets, ...sinks))
+  await node.apply(api('a', '/', targets(behind.url)), ...secrets, ...sinks)
   await ask('here')
   await Promise.all(found.map(({ place }) => place.server.stop()))
   await ask('away')
@@ -185,7 +190,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   await gateway.stop()
-  await node.stop()
+  await node.close()
   await behind.close()
   await rm(directory, { recursive: true, force: true })
 })

@@ -11,17 +11,17 @@ import { startGateway, type RunningGateway } from '../../../../gateway/main.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import { SILENT } from '../../../../shared/logger.ts'
-import { TestControlPlane } from '../../support/control-plane.ts'
 import { api, targets } from '../../support/definitions.ts'
 import { textOf } from '../../support/openid-provider.ts'
 import { startTarget, type TestTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
 import type { LineRecord } from './support.ts'
+import { SEAL_KEYS, WatchedNode } from '../../../nodes/watched-node.ts'
 
 let directory: string
 let behind: TestTarget
 let receiver: TestTarget
-let node: TestControlPlane
+let node: WatchedNode
 let gateway: RunningGateway
 let isAway: boolean
 let taken: LineRecord[]
@@ -37,16 +37,13 @@ beforeEach(async () => {
     response.writeHead(isAway ? 503 : 204).end()
   }
   receiver = await startTarget((request, response) => void take(request, response))
-  node = new TestControlPlane()
-  // It keeps no analytics, so only Sinks want records.
-  node.recordsStatus = 404
-  await node.start()
+  node = await WatchedNode.start()
   gateway = await start()
 })
 
 afterEach(async () => {
   await gateway.stop()
-  await node.stop()
+  await node.close()
   await receiver.close()
   await behind.close()
   await rm(directory, { recursive: true })
@@ -57,6 +54,7 @@ function start(): Promise<RunningGateway> {
     {
       name: 'gw1',
       controlUrls: [node.url],
+      sealKeys: SEAL_KEYS,
       http: '127.0.0.1:0',
       status: '127.0.0.1:0',
       dataDir: directory,
@@ -75,7 +73,7 @@ const SECRET: DefinitionInput = { kind: 'Secret', name: 'logs', spec: { value: '
 
 /** Resolves when the gateway serves these definitions. */
 async function apply(...definitions: readonly DefinitionInput[]): Promise<void> {
-  await node.reported(node.put(...definitions))
+  await node.apply(...definitions)
 }
 
 async function ask(path: string, count: number): Promise<readonly string[]> {
@@ -138,7 +136,7 @@ test('a changed Sink gets what waits, and a deleted one leaves nothing', async (
       () => false,
     ),
   )
-  await node.reported(node.delete('Sink', 'logs'))
+  await node.reported(await node.delete('Sink', 'logs'))
   await until('the folder is gone', () =>
     access(folder).then(
       () => false,

@@ -3,7 +3,7 @@ import { afterEach, expect, test, vi } from 'vitest'
 import type { Server } from '../../../../../control-plane/main.ts'
 import { call } from '../../../../conformance/api-client.ts'
 import { sharedServer } from '../../../../servers/shared-server.ts'
-import { found, putUpstream, testDirectory } from '../../../servers.ts'
+import { clusterForTest, putUpstream } from '../../../../nodes/support.ts'
 import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
 const STORES = ['s3', 's3-versity'].map((name) => [name, sharedServer(name)] as const)
@@ -18,10 +18,10 @@ test.for(STORES)(
     vi.stubEnv('AWS_REGION', s3['region'])
     vi.stubEnv('AWS_ACCESS_KEY_ID', s3['accessKeyId'])
     vi.stubEnv('AWS_SECRET_ACCESS_KEY', s3['secretAccessKey'])
-    const dir = await testDirectory()
+    const cluster = clusterForTest(context)
     const to = `s3://${s3['bucket']}/fleet/one`
     const options = { backupTo: `${to}?path-style=true`, ...OFTEN }
-    const { servers } = await found(dir, 3, options)
+    const servers = await cluster.found(3, options)
     const leaderOf = async (server: Server): Promise<string> =>
       (await call(server.apiUrl, 'GET /v1/cluster')).body.leader
     const [first] = servers
@@ -29,7 +29,7 @@ test.for(STORES)(
     const { body } = await putUpstream(first.apiUrl, 'kept', 1)
     const leader = await leaderOf(first)
     const saved = await untilSaved(first, leader, body.revision)
-    expect(await restored(dir, `${to}/${saved}?path-style=true`)).toEqual(
+    expect(await restored(cluster, `${to}/${saved}?path-style=true`)).toEqual(
       await definitionsOf(first),
     )
     const rest = servers.filter(({ name }) => name !== leader)

@@ -7,14 +7,15 @@ import { join } from 'node:path'
 import { afterEach, expect, onTestFinished, test, vi } from 'vitest'
 import { call, until } from '../../../../conformance/api-client.ts'
 import { raftway } from '../../../../cli/terminal.ts'
-import { found, putUpstream, ready, startAt, testDirectory } from '../../../servers.ts'
+import { ready } from '../../../../nodes/node.ts'
+import { clusterForTest, putUpstream } from '../../../../nodes/support.ts'
 import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.ts'
 
 afterEach(() => vi.unstubAllEnvs())
 
-test('each node keeps its newest backups in a folder, touches no other file, and one restores', async () => {
-  const dir = await testDirectory()
-  const folder = join(dir, 'backups')
+test.concurrent('each node keeps its newest backups in a folder, touches no other file, and one restores', async (context) => {
+  const cluster = clusterForTest(context)
+  const folder = join(cluster.dir, 'backups')
   await mkdir(folder)
   const foreign = [
     'notes.txt',
@@ -22,7 +23,7 @@ test('each node keeps its newest backups in a folder, touches no other file, and
     'raftway.backup',
   ]
   for (const name of foreign) await writeFile(join(folder, name), 'not ours')
-  const { servers } = await found(dir, 3, { backupTo: folder, ...OFTEN })
+  const servers = await cluster.found(3, { backupTo: folder, ...OFTEN })
   const [first, second] = servers
   if (!first || !second) throw new Error('no node')
   const { body } = await putUpstream(first.apiUrl, 'kept', 1)
@@ -31,10 +32,10 @@ test('each node keeps its newest backups in a folder, touches no other file, and
   const saved = await Promise.all(names.map((name) => untilSaved(second, name, body.revision)))
   expect(new Set(saved).size).toBe(3)
   // The nodes delete it after three more.
-  const copy = join(dir, 'copy.backup')
+  const copy = join(cluster.dir, 'copy.backup')
   await copyFile(join(folder, (await backupOf(second, 'n1')).last.name), copy)
   const definitions = await definitionsOf(first)
-  expect(await restored(dir, copy)).toEqual(definitions)
+  expect(await restored(cluster, copy)).toEqual(definitions)
   // Between a new backup and the end of the oldest, a node has one more.
   await until(async () => {
     const files = (await readdir(folder)).filter((file) => !foreign.includes(file))
@@ -47,12 +48,12 @@ test('each node keeps its newest backups in a folder, touches no other file, and
   expect(files.filter((file) => file.startsWith('.'))).toEqual([])
 })
 
-test('a failed backup is reported and counted, deletes nothing, and is tried again', async () => {
-  const dir = await testDirectory()
-  const folder = join(dir, 'backups')
+test.concurrent('a failed backup is reported and counted, deletes nothing, and is tried again', async (context) => {
+  const cluster = clusterForTest(context)
+  const folder = join(cluster.dir, 'backups')
   // A file where the folder should be.
   await writeFile(folder, '')
-  const { servers } = await found(dir, 1, { backupTo: folder, ...OFTEN })
+  const servers = await cluster.found(1, { backupTo: folder, ...OFTEN })
   const [server] = servers
   if (!server) throw new Error('no node')
   await until(async () => (await backupOf(server, 'n1'))?.failure !== null, 20_000)
@@ -74,24 +75,25 @@ test('a failed backup is reported and counted, deletes nothing, and is tried aga
   )
 })
 
-test('a restarted node continues the schedule, and removes what a killed process left unfinished', async () => {
-  const dir = await testDirectory()
-  const folder = join(dir, 'backups')
+test.concurrent('a restarted node continues the schedule, and removes what a killed process left unfinished', async (context) => {
+  const cluster = clusterForTest(context)
+  const folder = join(cluster.dir, 'backups')
   const options = { backupTo: folder, backupEveryMs: 3_600_000 }
-  const { servers, places } = await found(dir, 1, options)
+  const servers = await cluster.found(1, options)
+  const nodes = [...cluster.nodes]
   const [server] = servers
-  const [place] = places
-  if (!server || !place) throw new Error('no node')
+  const [node] = nodes
+  if (!server || !node) throw new Error('no node')
   const saved = await untilSaved(server, 'n1', 0)
   await server.stop()
   await writeFile(join(folder, `.${saved}.1.partial`), 'half')
-  const again = await startAt(place, options)
+  const again = await node.start(options)
   await ready(again)
   expect(await untilSaved(again, 'n1', 0)).toBe(saved)
   expect(await readdir(folder)).toEqual([saved])
 })
 
-test('a node stops in time, although the server of its backups accepts calls and never responds', async () => {
+test('a node stops in time, although the server of its backups accepts calls and never responds', async (context) => {
   const connected = Promise.withResolvers<void>()
   const silent = createServer(() => connected.resolve())
   silent.listen(0, '127.0.0.1')
@@ -101,7 +103,8 @@ test('a node stops in time, although the server of its backups accepts calls and
   vi.stubEnv('AWS_REGION', 'test')
   vi.stubEnv('AWS_ACCESS_KEY_ID', 'a')
   vi.stubEnv('AWS_SECRET_ACCESS_KEY', 'b')
-  const { servers } = await found(await testDirectory(), 1, { backupTo: 's3://silent', ...OFTEN })
+  const cluster = clusterForTest(context)
+  const servers = await cluster.found(1, { backupTo: 's3://silent', ...OFTEN })
   await connected.promise
   await expect(servers[0]?.stop()).resolves.toBeUndefined()
 })

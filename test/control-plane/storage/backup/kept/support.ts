@@ -2,7 +2,9 @@ import { expect } from 'vitest'
 import type { Server } from '../../../../../control-plane/main.ts'
 import { call, until } from '../../../../conformance/api-client.ts'
 import { raftway } from '../../../../cli/terminal.ts'
-import { configOf, placeFor, ready, startAt } from '../../../servers.ts'
+import type { Cluster } from '../../../../nodes/cluster.ts'
+import { ready } from '../../../../nodes/node.ts'
+import { configOf } from '../../../../nodes/support.ts'
 
 /** Options for a backup every second. */
 export const OFTEN = { backupEveryMs: 1_000, backupKeep: 3 }
@@ -26,13 +28,13 @@ export async function definitionsOf(server: Server) {
 }
 
 /** Restores a backup into a new node, and returns the node's definitions. */
-export async function restored(dir: string, file: string) {
-  const place = await placeFor(dir, 'restored')
-  const args = ['--data-dir', place.dataDir, '--name', place.name]
+export async function restored(cluster: Cluster, file: string) {
+  const node = await cluster.prepare('restored')
+  const args = ['--data-dir', node.dataDir, '--name', node.name]
   const { exit, said } = await raftway(['snapshot', 'restore', file, ...args])
   expect(said).toContain('revoke again')
   expect(exit).toBe(0)
-  const server = await startAt(place)
+  const server = await node.start()
   await ready(server)
   return definitionsOf(server)
 }

@@ -9,16 +9,15 @@ import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { openPinnedCalls } from '../../../control-plane/transport/call-client.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { SILENT } from '../../../shared/logger.ts'
-import { aToken, call, until, type SecureNodes, type SecureServer } from './secure-nodes.ts'
+import { aToken, call, until } from './client.ts'
+import type { TestNode } from '../../nodes/node.ts'
+import type { Cluster } from '../../nodes/cluster.ts'
 
 export type Pair = { readonly key: string; readonly cert: string }
 /** A cluster of one that requires tokens, and the token of its first admin. */
-export type Lone = { readonly node: SecureServer; readonly admin: string; readonly ca: string }
+export type Lone = { readonly node: TestNode; readonly admin: string; readonly ca: string }
 
-export async function lone(
-  nodes: SecureNodes,
-  options: Partial<ServerOptions> = {},
-): Promise<Lone> {
+export async function lone(nodes: Cluster, options: Partial<ServerOptions> = {}): Promise<Lone> {
   const told = Promise.withResolvers<string>()
   const node = await nodes.start('n1', { auth: 'on', announceToken: told.resolve, ...options })
   await node.server.formed
@@ -73,7 +72,7 @@ export async function enrolled(
 }
 
 /** The forwarding secret in a copy of the files of a running node. */
-export async function secretIn(nodes: SecureNodes, dataDir: string): Promise<string> {
+export async function secretIn(nodes: Cluster, dataDir: string): Promise<string> {
   const copy = await nodes.directory()
   // Definition files may appear and disappear during the copy.
   const filter = (path: string): boolean => path !== join(dataDir, 'definitions')
@@ -86,10 +85,10 @@ export async function secretIn(nodes: SecureNodes, dataDir: string): Promise<str
 
 /** n1, and n2 that has joined it and votes. */
 export async function two(
-  nodes: SecureNodes,
+  nodes: Cluster,
   cluster: Lone,
   options: Partial<ServerOptions> = {},
-): Promise<{ readonly second: SecureServer; readonly token: string }> {
+): Promise<{ readonly second: TestNode; readonly token: string }> {
   const { node } = cluster
   const token = await joinToken(cluster)
   const join = [node.server.peer]
@@ -104,7 +103,7 @@ export async function two(
   return { second, token }
 }
 
-export async function pairOf({ dataDir }: SecureServer): Promise<Pair> {
+export async function pairOf({ dataDir }: TestNode): Promise<Pair> {
   const text = await readFile(join(dataDir, 'tls/node.pem'), 'utf8')
   const end = text.indexOf('-----BEGIN CERTIFICATE-----')
   return { key: text.slice(0, end), cert: text.slice(end) }

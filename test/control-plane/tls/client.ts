@@ -1,66 +1,14 @@
-// Complete nodes with TLS in this process: real sockets, real disks, and all their log lines.
+// Calls to nodes with TLS, and tokens for them.
 import { randomBytes, randomUUID } from 'node:crypto'
-import { mkdtemp, rm } from 'node:fs/promises'
 import { request as httpsRequest } from 'node:https'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
-import { startServer, type Server } from '../../../control-plane/main.ts'
-import type { ServerOptions } from '../../../control-plane/options.ts'
 import { formatToken, hashOfSecret } from '../../../shared/callers/token-text.ts'
-import { LineLogger } from './certificates.ts'
-
-export type SecureServer = {
-  readonly server: Server
-  readonly log: LineLogger
-  readonly dataDir: string
-  readonly options: ServerOptions
-}
+import { Cluster } from '../../nodes/cluster.ts'
 
 export type Answer = { readonly status: number; readonly body: Record<string, unknown> }
 
-/** `closeAll` stops everything that was started here. */
-export class SecureNodes {
-  readonly #servers = new Set<Server>()
-  readonly #dirs: string[] = []
-
-  async directory(): Promise<string> {
-    const dir = await mkdtemp(join(tmpdir(), 'raftway-tls-'))
-    this.#dirs.push(dir)
-    return dir
-  }
-
-  async start(name: string, given: Partial<ServerOptions> = {}): Promise<SecureServer> {
-    const log = new LineLogger()
-    const dataDir = given.dataDir ?? (await this.directory())
-    const options: ServerOptions = {
-      name,
-      dataDir,
-      api: { host: '127.0.0.1', port: 0 },
-      peer: { host: '127.0.0.1', port: 0 },
-      join: [],
-      expect: null,
-      advertiseApi: null,
-      advertisePeer: null,
-      tls: 'on',
-      auth: 'off',
-      logger: log,
-      ...given,
-    }
-    const server = await startServer(options)
-    this.#servers.add(server)
-    return { server, log, dataDir, options }
-  }
-
-  async stop({ server }: SecureServer): Promise<void> {
-    this.#servers.delete(server)
-    await server.stop()
-  }
-
-  async closeAll(): Promise<void> {
-    await Promise.all([...this.#servers].map((server) => server.stop()))
-    this.#servers.clear()
-    for (const dir of this.#dirs.splice(0)) await rm(dir, { recursive: true, force: true })
-  }
+/** Nodes with TLS and without tokens, unless a test gives other options. */
+export function tlsCluster(): Cluster {
+  return new Cluster(() => ({ tls: 'on', auth: 'off' }))
 }
 
 /** Sends one API request. Trusts `ca`, and uses the client certificate in `pair` if given. */

@@ -1,0 +1,48 @@
+import { request } from 'undici'
+import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import { startCluster, type Cluster } from '../nodes/cluster.ts'
+import { raftway, type Around, type Ran } from './terminal.ts'
+
+/** Runs command lines against a cluster of one node. */
+export class CommandBench {
+  readonly #cluster: Cluster
+
+  private constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  static async open(sealKeys: SealKeys = []): Promise<CommandBench> {
+    return new CommandBench(await startCluster(1, { sealKeys }))
+  }
+
+  /** A directory for the files of a test. */
+  get folder(): string {
+    return this.#cluster.dir
+  }
+
+  /** URL of the node's API. */
+  get url(): string {
+    return this.#cluster.url(0)
+  }
+
+  close(): Promise<void> {
+    return this.#cluster.close()
+  }
+
+  /** Deletes every definition. Revisions continue to grow. */
+  async empty(): Promise<void> {
+    const answer = await request(`${this.url}/v1/config`, {
+      method: 'PUT',
+      headers: { 'content-type': 'application/json' },
+      body: '{"definitions":[]}',
+    })
+    await answer.body.dump()
+    if (answer.statusCode !== 200) throw new Error(`the config stays: ${answer.statusCode}`)
+  }
+
+  /** Runs a command line against this node. Words are separated by single spaces. */
+  run(line: string, around: Around = {}): Promise<Ran> {
+    const env = { RAFTWAY_CONTROL: this.url, ...around.env }
+    return raftway(line.split(' '), { ...around, env })
+  }
+}

@@ -40,7 +40,7 @@ afterAll(async () => {
 async function type(program: string, ...args: readonly string[]): Promise<string> {
   const command = new Command(program, args, clone, SHELL)
   const { code } = await command.ended
-  expect(code, command.text).toBe(0)
+  if (code !== 0) throw new Error(`${program} ended with exit code ${code}:\n${command.text}`)
   return command.said
 }
 
@@ -66,10 +66,10 @@ test('later commands neither install nor build again', async () => {
 test('a changed console is rebuilt while the node keeps serving it', async () => {
   const before = await get('')
   await appendFile(join(clone, 'console/main.tsx'), "\ndocument.title = 'Changed'\n")
-  let isBuilt = false
-  const built = type('npm', 'run', 'prestart').finally(() => (isBuilt = true))
+  const ended = new AbortController()
+  const built = type('npm', 'run', 'prestart').finally(() => ended.abort())
   const statuses = new Set<number>()
-  while (!isBuilt) statuses.add((await get('')).status)
+  while (!ended.signal.aborted) statuses.add((await get('')).status)
   expect(await built).toContain('Building the web console')
   expect([...statuses]).toEqual([200])
   const scriptOf = (page: string): string => /src="\.\/([^"]+\.js)"/.exec(page)?.[1] ?? ''

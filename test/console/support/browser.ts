@@ -59,8 +59,8 @@ export function errorsOf(page: Page): string[] {
 /** Fails if axe finds a serious fault of accessibility in the page. */
 export async function expectAccessible(page: Page): Promise<void> {
   // The page's policy allows no scripts of others. Playwright's own evaluation is not bound by it.
-  const { source } = await import('axe-core')
-  await page.evaluate(source)
+  const { default: axe } = await import('axe-core')
+  await page.evaluate(axe.source)
   const found = await page.evaluate<readonly Violation[]>(
     'axe.run({ resultTypes: ["violations"] }).then(({ violations }) => violations)',
   )

@@ -1,6 +1,5 @@
 // Goal: the packages install, run, upgrade and go as the page "Install" says. Method: make them, and use them on fresh
 // Debian machines with the real systemd, which are made of namespaces.
-// TEST_LONG=1 adds the tests that install many times.
 // To save minutes: TEST_DISK=FILE is a tar file that `installDebian` made before, TEST_PACKAGES=DIR has finished packages.
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
@@ -15,7 +14,6 @@ import { installDebian, Machine, MACHINE_NEEDS, unpackDisk } from './machine.ts'
 
 const UNITS = ['raftway-server.service', 'raftway-gateway.service']
 const FORMATS = has('buildah') ? 'deb rpm image' : 'deb rpm'
-const IS_LONG = process.env['TEST_LONG'] === '1'
 const WITH_TOKEN = 'export RAFTWAY_TOKEN_FILE=/var/lib/raftway/admin.token;'
 
 describe('packages', needs(...MACHINE_NEEDS), () => {
@@ -28,8 +26,13 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     folder = await mkdtemp(join(tmpdir(), 'raftway-packages-'))
     const install = disk === '' ? installDebian(join(folder, 'disk.tar')) : null
     if (disk === '') disk = join(folder, 'disk.tar')
-    if (process.env['TEST_PACKAGES'] === undefined)
-      await pasteWell(`rm -rf dist/packages; npm run package -- ${FORMATS}`, ROOT)
+    if (process.env['TEST_PACKAGES'] === undefined) {
+      const steps = await pasteWell(
+        `rm -rf dist/packages; npm run package -- ${FORMATS} 2>&1`,
+        ROOT,
+      )
+      expect(steps).toMatch(/Compiling the program[^]*Building the deb[^]*Finished the deb/)
+    }
     await install
   })
 
@@ -124,33 +127,28 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     expect(await machine.type('ls /var/lib/raftway/admin.token')).toContain('admin.token')
   })
 
-  test.runIf(IS_LONG)(
-    'data outlives a purge, unless somebody says no (needs TEST_LONG=1)',
-    async () => {
-      const machine = await boot('purge', bringDeb)
-      await machine.type('apt-get install -y ./raftway_1.deb')
-      await machine.type('echo RAFTWAY_ANALYTICS=on >> /etc/raftway/server.env')
-      await machine.type(`${WITH_TOKEN} raftway consumer create alice`)
-      await machine.type('apt-get remove -y raftway; apt-get install -y ./raftway_1.deb')
-      await expectAlice(machine)
+  test('data outlives a purge, unless somebody says no', async () => {
+    const machine = await boot('purge', bringDeb)
+    await machine.type('apt-get install -y ./raftway_1.deb')
+    await machine.type('echo RAFTWAY_ANALYTICS=on >> /etc/raftway/server.env')
+    await machine.type(`${WITH_TOKEN} raftway consumer create alice`)
+    await machine.type('apt-get remove -y raftway; apt-get install -y ./raftway_1.deb')
+    await expectAlice(machine)
 
-      await machine.type('apt-get purge -y raftway')
-      expect(await machine.type('ls /etc/raftway /var/lib/raftway/admin.token')).toMatch(
-        /seal\.key/,
-      )
-      const again = await machine.type('apt-get install -y ./raftway_1.deb')
-      expect(again).not.toContain('first admin token')
-      expect(await machine.type(`${WITH_TOKEN} raftway get consumers`)).toContain('alice')
+    await machine.type('apt-get purge -y raftway')
+    expect(await machine.type('ls /etc/raftway /var/lib/raftway/admin.token')).toMatch(/seal\.key/)
+    const again = await machine.type('apt-get install -y ./raftway_1.deb')
+    expect(again).not.toContain('first admin token')
+    expect(await machine.type(`${WITH_TOKEN} raftway get consumers`)).toContain('alice')
 
-      await machine.type(
-        'echo raftway raftway/delete-data boolean true | debconf-set-selections; apt-get purge -y raftway',
-      )
-      const left = await machine.try(
-        'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway',
-      )
-      expect(left.text).not.toMatch(/^\/|uid=/m)
-    },
-  )
+    await machine.type(
+      'echo raftway raftway/delete-data boolean true | debconf-set-selections; apt-get purge -y raftway',
+    )
+    const left = await machine.try(
+      'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway',
+    )
+    expect(left.text).not.toMatch(/^\/|uid=/m)
+  })
 
   /** Whether each service starts at boot, and runs. */
   async function stateOf(machine: Machine): Promise<readonly string[]> {

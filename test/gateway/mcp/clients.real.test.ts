@@ -1,6 +1,6 @@
 /**
  * Goal: the official MCP clients work behind the gateway, also when servers fail, differ or refuse. Method: the SDKs for TypeScript,
- * Python and Go as clients and as servers, around one worker. `MCP_TABLE=all` adds all pairs of SDKs, and waits of real length.
+ * Python and Go as clients and as servers, around one worker.
  */
 import { request as httpRequest, type IncomingMessage, type ServerResponse } from 'node:http'
 import { describe, expect, test, type TestContext } from 'vitest'
@@ -22,7 +22,6 @@ import { startTarget } from '../support/target.ts'
 import { newSigner } from '../support/tokens.ts'
 import { until } from '../support/until.ts'
 
-const IS_WHOLE = process.env['MCP_TABLE'] === 'all'
 const VERSIONS = [OLD, NEW] as const
 const ERROR = expect.stringMatching(/^error: /) as string
 const SIGNER = newSigner('ES256', 'login')
@@ -79,15 +78,13 @@ function isListening({ method, headers }: IncomingMessage): boolean {
   return method === 'GET' || headers['mcp-method'] === 'subscriptions/listen'
 }
 
-const PAIRS = SDKS.flatMap((client, at) =>
-  SDKS.filter((_, other) => IS_WHOLE || other === (at + 1) % SDKS.length).flatMap((served) =>
-    VERSIONS.map((version) => [client, served, version] as const),
-  ),
+const PAIRS = SDKS.flatMap((client) =>
+  SDKS.flatMap((served) => VERSIONS.map((version) => [client, served, version] as const)),
 )
 
 test.for(PAIRS)(
   'a %s client uses its tools at two %s servers, in version %s',
-  { timeout: 120_000 },
+  { tags: 'smoke' },
   async ([sdk, served, version], context) => {
     const urls = await Promise.all(
       ['a', 'b'].map((name) => sdks.server(served, name, version, context)),
@@ -115,7 +112,7 @@ test.for(PAIRS)(
   },
 )
 
-describe.for(SDKS)('a %s client', { timeout: 120_000 }, (sdk) => {
+describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
   test.for(VERSIONS)(
     'connects in version %s although the first attempts fail',
     async (version, context) => {
@@ -270,50 +267,42 @@ describe.for(SDKS)('a %s client', { timeout: 120_000 }, (sdk) => {
   })
 })
 
-test.runIf(IS_WHOLE)(
-  'all clients hear of new tools after 65 s of silence',
-  { timeout: 300_000 },
-  async (context) => {
-    const pause = (): Promise<void> => new Promise((resolve) => void setTimeout(resolve, 65_000))
-    for (const version of VERSIONS) {
-      const { announce, requests, url } = await server(context, version)
-      const { mcpUrl } = await gateway(context, api('x', '/', mcp(url)))
-      const clients = SDKS.map((sdk) => sdks.client(sdk, context))
-      for (const ask of clients) {
-        await ask('connect', mcpUrl, version, '')
-        await ask('listen')
-      }
-      await pause()
-      announce()
-      for (const ask of clients) {
-        expect(await ask('news')).toBe('tools changed')
-        await ask('close')
-      }
-      expect(requests.filter(isListening)).toHaveLength(SDKS.length)
-    }
-  },
-)
-
-test.runIf(IS_WHOLE)(
-  'all clients get a result whose first byte comes after 35 s',
-  { timeout: 120_000 },
-  async (context) => {
-    const { url } = await server(context, NEW)
-    const slow = await startTarget((request, response) => {
-      const pass = (): void =>
-        void request.pipe(
-          httpRequest(`${url}/mcp`, { method: 'POST', headers: request.headers }, (answer) =>
-            answer.pipe(response.writeHead(answer.statusCode ?? 500, answer.headers)),
-          ),
-        )
-      setTimeout(pass, request.headers['mcp-method'] === 'tools/call' ? 35_000 : 0)
-    })
-    context.onTestFinished(() => slow.close())
-    const { mcpUrl } = await gateway(context, api('x', '/', mcp(slow.url)))
+test('all clients hear of new tools after 65 s of silence', async (context) => {
+  const pause = (): Promise<void> => new Promise((resolve) => void setTimeout(resolve, 65_000))
+  for (const version of VERSIONS) {
+    const { announce, requests, url } = await server(context, version)
+    const { mcpUrl } = await gateway(context, api('x', '/', mcp(url)))
     const clients = SDKS.map((sdk) => sdks.client(sdk, context))
-    for (const ask of clients) await ask('connect', mcpUrl, NEW, '')
-    expect(await Promise.all(clients.map((ask) => ask('call', 'search')))).toEqual(
-      SDKS.map(() => 's search'),
-    )
-  },
-)
+    for (const ask of clients) {
+      await ask('connect', mcpUrl, version, '')
+      await ask('listen')
+    }
+    await pause()
+    announce()
+    for (const ask of clients) {
+      expect(await ask('news')).toBe('tools changed')
+      await ask('close')
+    }
+    expect(requests.filter(isListening)).toHaveLength(SDKS.length)
+  }
+})
+
+test('all clients get a result whose first byte comes after 35 s', async (context) => {
+  const { url } = await server(context, NEW)
+  const slow = await startTarget((request, response) => {
+    const pass = (): void =>
+      void request.pipe(
+        httpRequest(`${url}/mcp`, { method: 'POST', headers: request.headers }, (answer) =>
+          answer.pipe(response.writeHead(answer.statusCode ?? 500, answer.headers)),
+        ),
+      )
+    setTimeout(pass, request.headers['mcp-method'] === 'tools/call' ? 35_000 : 0)
+  })
+  context.onTestFinished(() => slow.close())
+  const { mcpUrl } = await gateway(context, api('x', '/', mcp(slow.url)))
+  const clients = SDKS.map((sdk) => sdks.client(sdk, context))
+  for (const ask of clients) await ask('connect', mcpUrl, NEW, '')
+  expect(await Promise.all(clients.map((ask) => ask('call', 'search')))).toEqual(
+    SDKS.map(() => 's search'),
+  )
+})

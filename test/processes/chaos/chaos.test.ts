@@ -1,4 +1,3 @@
-// Goal: whatever happens to nodes, links, clocks and disks, nothing acknowledged is lost or reordered, reads are
 // Goal: whatever happens to nodes, links, clocks and disks, no acknowledged write is lost or reordered. Reads are
 // linearizable, watches have no gaps, and the cluster heals by itself.
 // Method: real nodes behind relays, clients, and watchers that record what they receive. A seed selects one fault after
@@ -15,7 +14,6 @@ import { CLOCK_NEMESES, diskNemeses, LONG_NEMESES, NEMESES, type Nemesis } from 
 import { runChaos, type ChaosOptions, type ChaosReport } from './run.ts'
 import { SmallDisk } from './small-disk.ts'
 
-const TIMEOUT_MS = 180_000
 const SEED = Number(process.env['RAFTWAY_CHAOS_SEED'] ?? randomInt(2 ** 31))
 const HISTORIES = process.env['RAFTWAY_CHAOS_HISTORY']
 /** Requires enough activity for a meaningful result. */
@@ -50,45 +48,37 @@ async function endure(
   throw new Error([...said, ...report.problems].join('\n'))
 }
 
-test('three nodes survive all faults of processes and links', { timeout: TIMEOUT_MS }, async () => {
+test('three nodes survive all faults of processes and links', { tags: 'smoke' }, async () => {
   expect(await endure('three', 3, 30, NEMESES)).toMatchObject(FINE)
 })
 
-test('five nodes survive all faults of processes and links', { timeout: TIMEOUT_MS }, async () => {
+test('five nodes survive all faults of processes and links', async () => {
   expect(await endure('five', 5, 30, NEMESES)).toMatchObject(FINE)
 })
 
-test('every node restarts in turn while clients write', { timeout: TIMEOUT_MS }, async () => {
+test('every node restarts in turn while clients write', async () => {
   const report = await endure('roll', 3, 1, { roll: LONG_NEMESES.roll })
   expect(report).toMatchObject(FINE)
   expect([...report.gapsMs.keys()]).toContain('roll of the leader')
 })
 
-test(
-  'a torn log tail is cut off; a node with a flipped bit, a lost tail or an empty disk is replaced',
-  { timeout: TIMEOUT_MS },
-  async () => {
-    const inTurn: Nemesis = async (field) => {
-      await LONG_NEMESES['tear-log'](field)
-      await LONG_NEMESES['flip-bit'](field)
-      await LONG_NEMESES['flip-bit-by-hand'](field)
-      await LONG_NEMESES['lose-tail'](field)
-      await LONG_NEMESES.wipe(field)
-    }
-    expect(await endure('damage', 3, 1, { damage: inTurn })).toMatchObject(FINE)
-  },
-)
+test('a torn log tail is cut off; a node with a flipped bit, a lost tail or an empty disk is replaced', async () => {
+  const inTurn: Nemesis = async (field) => {
+    await LONG_NEMESES['tear-log'](field)
+    await LONG_NEMESES['flip-bit'](field)
+    await LONG_NEMESES['flip-bit-by-hand'](field)
+    await LONG_NEMESES['lose-tail'](field)
+    await LONG_NEMESES.wipe(field)
+  }
+  expect(await endure('damage', 3, 1, { damage: inTurn })).toMatchObject(FINE)
+})
 
-test(
-  'wall clocks may jump by hours',
-  { ...needs('libfaketime'), timeout: TIMEOUT_MS },
-  async () => {
-    const nemeses = { ...CLOCK_NEMESES, 'kill-leader': NEMESES['kill-leader'] }
-    expect(await endure('clocks', 3, 12, nemeses)).toMatchObject(FINE)
-  },
-)
+test('wall clocks may jump by hours', needs('libfaketime'), async () => {
+  const nemeses = { ...CLOCK_NEMESES, 'kill-leader': NEMESES['kill-leader'] }
+  expect(await endure('clocks', 3, 12, nemeses)).toMatchObject(FINE)
+})
 
-test('a disk may be full for a while', { ...needs('root'), timeout: TIMEOUT_MS }, async () => {
+test('a disk may be full for a while', needs('root'), async () => {
   const disk = await SmallDisk.mount(join(tmpdir(), `raftway-small-${process.pid}`), 48)
   disks.push(disk)
   const report = await endure('full-disk', 3, 8, diskNemeses(disk, 'n1'), {

@@ -1,4 +1,5 @@
 // Goal: OpenSearch has each record once. Method: a real node, asked over HTTP.
+// @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'
 import { batchOf, manyRecords, openTestSink, type LineRecord, type TestSender } from './support.ts'

@@ -1,4 +1,5 @@
 // Goal: PostgreSQL has each record once. Method: a real server, asked with its own client.
+// @module-tag smoke
 import { Client } from 'pg'
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import type { PostgresPlace } from '../../../../shared/definitions/sinks/places.ts'

@@ -1,4 +1,5 @@
 // Goal: a bucket has Parquet files that others can read, by day and hour. Method: real stores, read by DuckDB.
+// @module-tag smoke
 import { mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

@@ -1,4 +1,5 @@
 // Goal: a syslog server gets each record whole, over TCP and UDP. Method: a real rsyslog.
+// @module-tag smoke
 import { readFile } from 'node:fs/promises'
 import { expect, test, type TestContext } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'

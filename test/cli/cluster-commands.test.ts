@@ -27,7 +27,7 @@ async function leader(): Promise<string> {
 
 test('leadership is transferred; a node that is down is shown so, and can be removed', async () => {
   await expect
-    .poll(async () => (await cluster('status')).out, { timeout: 25_000 })
+    .poll(async () => (await cluster('status')).out)
     .toContain('voters: 3 of 3 up; one more may fail')
 
   for (const name of ['n2', 'n3']) {
@@ -42,9 +42,7 @@ test('leadership is transferred; a node that is down is shown so, and can be rem
 
   const [stopped] = nodes.nodes.splice(2, 1)
   await stopped?.stop()
-  await expect
-    .poll(async () => (await cluster('status')).out, { timeout: 20_000 })
-    .toMatch(/^n3 +voter +- +down +/m)
+  await expect.poll(async () => (await cluster('status')).out).toMatch(/^n3 +voter +- +down +/m)
   const { exit, out } = await cluster('status')
   expect(exit).toBe(0)
   expect(out).toContain('voters: 2 of 3 up; none may fail')
@@ -52,4 +50,4 @@ test('leadership is transferred; a node that is down is shown so, and can be rem
   expect(await cluster('remove n3')).toEqual({ exit: 0, out: 'n3 removed\n', said: '' })
   expect((await cluster('members')).out).not.toContain('n3')
   expect((await cluster('remove n3')).exit).toBe(5)
-}, 60_000)
+})

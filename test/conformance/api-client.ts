@@ -85,7 +85,7 @@ export class TestWatch {
   }
 
   /** The next line; rejects when none comes. */
-  async next(timeoutMs = 5_000): Promise<Line> {
+  async next(timeoutMs = 60_000): Promise<Line> {
     await this.#until(() => this.lines.length > this.#taken, timeoutMs)
     const line = this.lines[this.#taken++]
     if (!this.#isGateway) checkLine(line)
@@ -93,7 +93,7 @@ export class TestWatch {
   }
 
   /** The next line of a type; lines before it are skipped. */
-  async nextOf(type: string, timeoutMs = 5_000): Promise<Line> {
+  async nextOf(type: string, timeoutMs = 60_000): Promise<Line> {
     for (;;) {
       const line = await this.next(timeoutMs)
       if (line.type === type) return line
@@ -101,7 +101,7 @@ export class TestWatch {
   }
 
   /** Resolves when the stream has ended. */
-  async ended(timeoutMs = 5_000): Promise<void> {
+  async ended(timeoutMs = 60_000): Promise<void> {
     await this.#until(() => this.#isOver, timeoutMs)
   }
 

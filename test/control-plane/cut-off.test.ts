@@ -24,12 +24,12 @@ test('a gateway leaves a partitioned node, and receives the changes of the major
   await until(() => replica.revision === 0)
   cluster.network.mayCampaign = () => true
   await cluster.network.isolate(0)
-  await until(() => follower.status.url !== urls[0], 10_000)
+  await until(() => follower.status.url !== urls[0])
   expect((await putUpstream(urls[1] ?? '', 'u', 1)).status).toBe(201)
   await until(() => replica.revision === 1)
   const statusBy = (control: readonly string[]) =>
     raftway(['cluster', 'status'], { env: { RAFTWAY_CONTROL: control.join(',') } })
-  await until(async () => (await statusBy(urls)).out.includes('up, but cut off'), 10_000)
+  await until(async () => (await statusBy(urls)).out.includes('up, but cut off'))
   for (const control of [urls, urls.toReversed()]) {
     const { out } = await statusBy(control)
     expect(out).toContain('voters: 2 of 3 up; none may fail')

@@ -48,7 +48,7 @@ async function healed(
   await until(async () => {
     const member = (await membersOf(other)).find(({ name }) => name === node.name)
     return member?.role === 'voter' && member.id !== idOf(before)
-  }, 20_000)
+  })
   const after = await membersOf(other)
   expect(after.map(({ name }) => name)).toEqual(before.map(({ name }) => name))
   expect(await configOf(back.apiUrl)).toEqual(await configOf(other.apiUrl))
@@ -94,7 +94,7 @@ test.concurrent.for([0.25, 0.5, 0.75])(
     const back = await node.start()
     await back.formed
     await ready(back)
-    await until(async () => (await configOf(back.apiUrl)).names.length === 31, 20_000)
+    await until(async () => (await configOf(back.apiUrl)).names.length === 31)
     expect(await configOf(back.apiUrl)).toEqual(await configOf(other.apiUrl))
   },
 )

@@ -49,7 +49,7 @@ test(
     const servers = await cluster.found(1, RESERVE)
     const [server] = servers
     if (server === undefined) throw new Error('no node')
-    await until(async () => (await readdir(disk)).includes('ballast'), 10_000)
+    await until(async () => (await readdir(disk)).includes('ballast'))
     for (let n = 0; n < 50; n++) await putUpstream(server.apiUrl, `u${n}`, n + 1)
     let ended: unknown = null
     void server.ended.then((reason) => (ended = reason))
@@ -60,7 +60,7 @@ test(
     )
     await fill(disk)
     const acknowledged = (await writing).filter(({ status }) => status < 300).length
-    await until(async () => (await putUpstream(server.apiUrl, 'late', 1)).status === 507, 10_000)
+    await until(async () => (await putUpstream(server.apiUrl, 'late', 1)).status === 507)
     const refused = await putUpstream(server.apiUrl, 'late', 1)
     expect(refused.body).toMatchObject({ code: 'STORAGE_FULL' })
     const during = await configOf(server.apiUrl)
@@ -68,7 +68,7 @@ test(
     const watch = await TestWatch.open(server.apiUrl)
     expect(await watch.nextOf('snapshot-end')).toMatchObject({ revision: during.revision })
     await rm(join(disk, 'filler'))
-    await until(async () => (await putUpstream(server.apiUrl, 'late', 1)).status < 300, 10_000)
+    await until(async () => (await putUpstream(server.apiUrl, 'late', 1)).status < 300)
     expect(await watch.nextOf('change')).toMatchObject({ revision: during.revision + 1 })
     watch.close()
     expect(ended).toBeNull()
@@ -95,17 +95,14 @@ test(
     await until(async () => {
       const { body } = await call(other.apiUrl, 'GET /v1/cluster')
       return body.leader !== null && body.leader !== leader
-    }, 20_000)
+    })
     for (let n = 0; n < 20; n++) {
-      await until(
-        async () => (await putUpstream(other.apiUrl, `b${n}`, n + 1)).status < 300,
-        20_000,
-      )
+      await until(async () => (await putUpstream(other.apiUrl, `b${n}`, n + 1)).status < 300)
     }
     await rm(join(node.dataDir, 'filler'))
     const full = servers[at]
     if (full === undefined) throw new Error('no node')
-    await until(async () => (await configOf(full.apiUrl)).names.length === 21, 20_000)
+    await until(async () => (await configOf(full.apiUrl)).names.length === 21)
     expect((await configOf(full.apiUrl)).hash).toBe((await configOf(other.apiUrl)).hash)
   },
 )
@@ -118,17 +115,16 @@ test('a node starts on a disk that other programs filled', needs('root'), async 
   const [server] = servers
   const [node] = nodes
   if (server === undefined || node === undefined) throw new Error('no node')
-  await until(async () => (await readdir(disk)).includes('ballast'), 10_000)
+  await until(async () => (await readdir(disk)).includes('ballast'))
   await putUpstream(server.apiUrl, 'a', 1)
   await server.stop()
   await fill(disk)
   const again = await node.start(RESERVE)
   await until(
     async () => (await call(again.apiUrl, 'GET /v1/config?consistency=stale')).status === 200,
-    10_000,
   )
   expect((await putUpstream(again.apiUrl, 'b', 1)).status).toBeGreaterThanOrEqual(500)
   await rm(join(disk, 'filler'))
-  await until(async () => (await putUpstream(again.apiUrl, 'b', 1)).status < 300, 20_000)
+  await until(async () => (await putUpstream(again.apiUrl, 'b', 1)).status < 300)
   await ready(again)
 })

@@ -92,7 +92,7 @@ test.concurrent('a restored cluster starts at a higher revision with its own id,
     const config = await configOf(server.apiUrl)
     expect(config).toMatchObject({ hash: savedConfig.hash, names: ['kept'] })
     expect(config.revision).toBe(restored.revision)
-    await until(() => replica.revision === restored.revision, 20_000)
+    await until(() => replica.revision === restored.revision)
     expect([...replica.texts.keys()]).toEqual(['Upstream/kept'])
     await putUpstream(server.apiUrl, 'later', 4)
     await until(() => replica.revision === restored.revision + 1)
@@ -135,7 +135,7 @@ test.concurrent('three founders restore the same backup, elect a leader, and acc
   const [first] = restored
   if (first === undefined) throw new Error('no node')
   // Each node sends its API address to the leader when it starts. Until then forwarded writes may fail.
-  await until(async () => (await putUpstream(first.apiUrl, 'later', 2)).status < 300, 20_000)
+  await until(async () => (await putUpstream(first.apiUrl, 'later', 2)).status < 300)
   for (const { apiUrl } of restored)
     expect((await configOf(apiUrl)).names).toEqual(['kept', 'later'])
   const extra = await (await cluster.prepare('d')).start({ join: [first.peer] })

@@ -36,7 +36,7 @@ test('after a rolling restart the gateways spread over all nodes again', async (
     await servers[at]?.stop()
     await ready(await node.start())
   }
-  await until(() => atEach().every((count) => count === GATEWAYS / urls.length), 60_000)
+  await until(() => atEach().every((count) => count === GATEWAYS / urls.length))
   const { body } = await putUpstream(urls[0] ?? '', 'u', 1)
   await until(() => gateways.every(({ replica }) => replica.revision === body.revision))
   expect(atEach()).toEqual([4, 4, 4])

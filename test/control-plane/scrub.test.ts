@@ -19,7 +19,7 @@ async function metric(server: Server, name: string): Promise<number> {
 /** Waits for the end of a pass that starts after now. */
 async function scrubbed(server: Server): Promise<void> {
   const passes = await metric(server, 'scrub_passes')
-  await until(async () => (await metric(server, 'scrub_passes')) > passes + 1, 20_000)
+  await until(async () => (await metric(server, 'scrub_passes')) > passes + 1)
 }
 
 async function flipInMiddle(file: string): Promise<void> {
@@ -57,7 +57,7 @@ test.concurrent('a damaged table under a running member: the member ends, and re
     const { body } = await call(first.apiUrl, 'GET /v1/cluster')
     const own = body.members.find(({ name }: { name: string }) => name === node.name)
     return own?.role === 'voter' && own.id !== before
-  }, 20_000)
+  })
   expect(await configOf(back.apiUrl)).toEqual(await configOf(second.apiUrl))
 })
 
@@ -73,8 +73,8 @@ test.concurrent('data that is still in memory is written again: the log, and the
   const segments = join(db, 'raft-log')
   const [segment = ''] = await filesOf(segments, /\.segment$/)
   await flipLogBit(db)
-  await until(async () => (await metric(server, 'scrub_damages')) === 1, 20_000)
-  await until(async () => (await metric(server, 'scrub_damaged')) === 0, 20_000)
+  await until(async () => (await metric(server, 'scrub_damages')) === 1)
+  await until(async () => (await metric(server, 'scrub_damaged')) === 0)
   expect(await filesOf(segments, /\.segment$/)).not.toContain(segment)
   // At the next start nothing is missing.
   await server.stop()
@@ -95,7 +95,7 @@ test.concurrent('a node without other members keeps running with a damaged table
   const server = await node.start(EAGER)
   await ready(server)
   for (const table of await filesOf(join(node.dataDir, 'db'), /\.ldb$/)) await flipInMiddle(table)
-  await until(async () => (await metric(server, 'scrub_damaged')) === 1, 20_000)
+  await until(async () => (await metric(server, 'scrub_damaged')) === 1)
   await scrubbed(server)
   expect((await putUpstream(server.apiUrl, 'after', 1)).status).toBe(201)
   expect((await configOf(server.apiUrl)).names).toHaveLength(21)

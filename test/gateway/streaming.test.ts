@@ -32,18 +32,14 @@ async function gatewayTo(answer: Parameters<typeof startTarget>[0]): Promise<num
 async function standstill(read: () => number): Promise<number> {
   let last = -1
   let since = performance.now()
-  return until(
-    'a standstill',
-    () => {
-      const now = read()
-      if (now !== last) {
-        last = now
-        since = performance.now()
-      }
-      return now > 0 && performance.now() - since > 300 ? now : null
-    },
-    20_000,
-  )
+  return until('a standstill', () => {
+    const now = read()
+    if (now !== last) {
+      last = now
+      since = performance.now()
+    }
+    return now > 0 && performance.now() - since > 300 ? now : null
+  })
 }
 
 test('a response of 200 MB waits for a client that does not read, and then arrives complete', async () => {
@@ -129,7 +125,6 @@ test.each(['chunked', 'sized'] as const)(
     expect(read).toBe(TOTAL)
     expect(text).toBe(sent.digest('hex'))
   },
-  60_000,
 )
 
 test('both directions flow at the same time', async () => {

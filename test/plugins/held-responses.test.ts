@@ -1,5 +1,5 @@
 // Goal: while a plugin holds a response back, a failure reaches the client as an error response, also behind the cache.
-import { describe, expect, test, vi } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type { PluginSet } from '../../plugins/schema.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 
@@ -27,7 +27,7 @@ describe.each<[string, PluginSet]>([
     const bench = await bodyBench(plugins, (response) => response.writeHead(200, HEAD).end(large))
     const { status, body } = await bench.ask('HTTP/2')
     expect(status).toBe(502)
-    await vi.waitFor(() => expect(bench.worker.records).toHaveLength(1), { timeout: 20_000 })
+    await expect.poll(() => bench.worker.records).toHaveLength(1)
     expect(JSON.parse(bench.worker.records[0] ?? '')).toMatchObject({
       status: 502,
       responseBytes: body.length,
@@ -49,6 +49,6 @@ test('a transform that fails behind the cache is recorded as 502', async () => {
     response.writeHead(200, HEAD).end('no JSON '.repeat(10_000)),
   )
   for (const protocol of PROTOCOLS) expect((await bench.ask(protocol, SAME_URL)).status).toBe(502)
-  await vi.waitFor(() => expect(bench.worker.records).toHaveLength(2), { timeout: 20_000 })
+  await expect.poll(() => bench.worker.records).toHaveLength(2)
   for (const line of bench.worker.records) expect(JSON.parse(line)).toMatchObject({ status: 502 })
 })

@@ -64,4 +64,4 @@ test('a script cannot flood the log, nor make others wait behind it', async () =
   expect(new Set(codes)).toEqual(new Set(['SCRIPT_FAILED']))
   const { logged } = bench.worker
   expect(JSON.stringify(logged).length).toBeLessThan(20 * 10 * 2_100)
-}, 30_000)
+})

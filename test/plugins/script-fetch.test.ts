@@ -128,13 +128,13 @@ test('a call that waits for a response survives the end of its thread', async ()
     }`
   const bench = await pluginBench({ script: { source } }, login.upstream)
   const waiting = bench.get()
-  await expect.poll(() => login.asked.length, { timeout: 10_000 }).toBe(1)
+  await expect.poll(() => login.asked.length).toBe(1)
   expect((await bench.ask('GET /stuck HTTP/1.1\r\n')).code).toBe('SCRIPT_FAILED')
   resolve()
   expect((await waiting).status).toBe(200)
   expect(bench.reached[0]).toContain('X-Said: ok\r\n')
   expect(login.asked).toHaveLength(1)
-}, 30_000)
+})
 
 test('no error tells a script what a Secret is', async () => {
   const login = await loginServer()

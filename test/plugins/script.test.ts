@@ -158,7 +158,7 @@ test('scripts that outgrow a bound get an error, and nobody else notices', async
   expect(statuses.length).toBeGreaterThan(2)
   expect(new Set(statuses)).toEqual(new Set([200]))
   expect(bench.reached.every((head) => !head.includes(' /bad/'))).toBe(true)
-}, 60_000)
+})
 
 test('many requests at once each get their own result', async () => {
   const source = `

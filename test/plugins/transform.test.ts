@@ -1,5 +1,5 @@
 import { gunzipSync, gzipSync } from 'node:zlib'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { declaration } from '../../plugins/transform/options.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
 
@@ -183,7 +183,7 @@ test('a response that cannot be read is 502, and the operator hears why', async 
     expect(body.toString()).toContain('TRANSFORM_FAILED')
   }
   // Access records have what the client got, not what the target sent.
-  await vi.waitFor(() => expect(bench.worker.records).toHaveLength(2))
+  await expect.poll(() => bench.worker.records).toHaveLength(2)
   for (const line of bench.worker.records)
     expect(JSON.parse(line)).toMatchObject({ status: 502, code: 'TRANSFORM_FAILED' })
   expect(bench.worker.warnings[0]).toMatchObject({

@@ -120,7 +120,7 @@ test('tokens work on every node, after a restart and after a snapshot, until the
     '--join-token',
     joinToken,
   ])
-  await fourth.ready(60_000)
+  await fourth.ready()
   for (const node of fleet.nodes) {
     for (const token of [admin, editor, viewer]) {
       const reply = await call(`${node.url}/v1/apis`, 'GET', undefined, bearer(token))
@@ -213,4 +213,4 @@ test('no process writes a secret or token anywhere, and a gateway can open the s
     .flatMap((node) => node.output.split('\n'))
     .filter((line) => line.includes('"audit":true'))
   expect(lines.some((line) => line.includes('"caller":"token:bootstrap"'))).toBe(true)
-}, 120_000)
+})

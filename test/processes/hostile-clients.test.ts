@@ -53,7 +53,6 @@ async function form(): Promise<{
   const admin = await until(
     'the first admin’s token',
     () => nodes.flatMap(({ output }) => TOKEN.exec(output)?.[1] ?? [])[0],
-    60_000,
   )
   const ca = await readFile(join(nodes[0]?.dataDir ?? '', 'tls/authority.crt'), 'utf8')
   const ask = (at: Process, line: string, body?: unknown): Promise<Answer> => {
@@ -69,15 +68,11 @@ test('two hundred hostile connections cost neither the leader its office nor oth
   if (first === undefined) throw new Error('there are nodes')
   const cluster = async (): Promise<Record<string, unknown>> =>
     (await ask(first, 'GET /v1/cluster')).body
-  const before = await until(
-    'three voters and a leader',
-    async () => {
-      const body = await cluster()
-      const voters = (body['members'] as { role: string }[]).filter(({ role }) => role === 'voter')
-      return voters.length === 3 && body['leader'] !== null ? body : null
-    },
-    60_000,
-  )
+  const before = await until('three voters and a leader', async () => {
+    const body = await cluster()
+    const voters = (body['members'] as { role: string }[]).filter(({ role }) => role === 'voter')
+    return voters.length === 3 && body['leader'] !== null ? body : null
+  })
   const leader = nodes.find(({ name }) => name === before['leader'])
   const other = nodes.find(({ name }) => name !== before['leader'])
   if (leader === undefined || other === undefined) throw new Error('one leads, and others do not')
@@ -92,7 +87,7 @@ test('two hundred hostile connections cost neither the leader its office nor oth
       said = String(text)
     })
     const haveAllBegun = () => (Object.keys(JSON.parse(said) as object).length === 4 ? true : null)
-    await until('each way was tried', haveAllBegun, 60_000)
+    await until('each way was tried', haveAllBegun)
     const statuses: number[] = []
     for (let at = 0; at < WRITES; at++) {
       const spec = {

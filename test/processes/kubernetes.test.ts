@@ -55,14 +55,10 @@ async function isReady(url: string): Promise<boolean> {
 }
 
 async function ready(pod: Process): Promise<void> {
-  await until(
-    `${pod.name} is ready`,
-    async () => {
-      if (!pod.isRunning) throw new Error(`${pod.name} ended:\n${pod.output.slice(-2_000)}`)
-      return (await isReady(pod.url)) || null
-    },
-    60_000,
-  )
+  await until(`${pod.name} is ready`, async () => {
+    if (!pod.isRunning) throw new Error(`${pod.name} ended:\n${pod.output.slice(-2_000)}`)
+    return (await isReady(pod.url)) || null
+  })
 }
 
 function start(pod: Process): Process {

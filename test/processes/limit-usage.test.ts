@@ -73,4 +73,4 @@ test('the rest of each limit is shown by gateway, or for all together, whichever
     (await usage(url)).includes('gw2 (not connected)') ? true : null,
   )
   expect(await usage(url)).toMatch(/^each +100 +1d +3 +97 +\d+[dhms] +gw1 +plan gold$/m)
-}, 60_000)
+})

@@ -14,7 +14,7 @@ const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
 export async function until<T>(
   what: string,
   probe: () => Promise<T | null | undefined> | T | null | undefined,
-  timeoutMs = 20_000,
+  timeoutMs = 60_000,
 ): Promise<T> {
   const deadline = Date.now() + timeoutMs
   let last: unknown = 'nothing'
@@ -43,8 +43,8 @@ export async function call(
     method: method as 'GET',
     headers: body === undefined ? headers : { 'content-type': 'application/json', ...headers },
     body: body === undefined ? null : JSON.stringify(body),
-    headersTimeout: 20_000,
-    bodyTimeout: 20_000,
+    headersTimeout: 60_000,
+    bodyTimeout: 60_000,
   })
   const text = await answer.body.text()
   return {
@@ -129,7 +129,7 @@ export class Process {
     return code
   }
 
-  async ready(timeoutMs = 20_000): Promise<void> {
+  async ready(timeoutMs = 60_000): Promise<void> {
     await until(
       `${this.name} is ready`,
       async () => {

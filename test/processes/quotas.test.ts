@@ -101,7 +101,7 @@ test('a killed gateway loses only the usage of its last moment', async () => {
   expect(used).toBeGreaterThan(answered * 0.94)
   // A request may be counted although its response did not arrive.
   expect(used).toBeLessThanOrEqual(answered + 4)
-}, 60_000)
+})
 
 test('gateways share a quota, and killing the leader loses none of it', async () => {
   await setUp(3)
@@ -142,7 +142,7 @@ test('gateways share a quota, and killing the leader loses none of it', async ()
     const statuses = [await ask(one), await ask(two)]
     return statuses.every((status) => status === 429) ? true : null
   })
-}, 90_000)
+})
 
 test('Consumers of one organisation share a quota across gateways and restarts, even after one of them is deleted', async () => {
   await setUp(1)

@@ -58,4 +58,4 @@ test('requests admitted by one gateway count for the others', async () => {
   await until('the third has heard of it', () => isRefused(2))
   expect(passed).toBeLessThanOrEqual(LIMIT)
   expect(passed).toBeGreaterThanOrEqual(LIMIT - before)
-}, 60_000)
+})

@@ -81,14 +81,13 @@ describe('three boxes with TLS', () => {
     const admin = await until(
       'the first admin’s token',
       () => boxes.flatMap(({ output }) => printed.exec(output)?.[1] ?? [])[0],
-      60_000,
     )
     env = {
       RAFTWAY_CONTROL: boxes.map(({ url }) => url).join(','),
       RAFTWAY_TOKEN: `@${await secretFile('admin.token', admin)}`,
     }
     const isWhole = async () => ((await names('voter')).length === 3 ? true : null)
-    await until('three voters', isWhole, 60_000)
+    await until('three voters', isWhole)
     expect((await raftway('cluster', 'status')).code).toBe(0)
   })
 
@@ -121,7 +120,7 @@ describe('three boxes with TLS', () => {
     const fourth = aBox('n4', await ports())
     start(fourth, ['--join', join, '--join-token', `@${token}`])
     const votes = async () => ((await names('voter')).includes('n4') ? true : null)
-    await until('it votes', votes, 60_000)
+    await until('it votes', votes)
     const fifth = aBox('n5', await ports())
     start(fifth, ['--join', join, '--join-token', `@${token}`])
     await until('it is refused', () => (fifth.isRunning ? null : true))
@@ -136,7 +135,7 @@ describe('three boxes with TLS', () => {
     }
     const args = ['--control', env['RAFTWAY_CONTROL'] ?? '', '--token', await gatewayToken('gw')]
     const gateway = await fleet.gateway(args)
-    await gateway.ready(60_000)
+    await gateway.ready()
     const answer = await fetch(`${gateway.traffic}/x`)
     expect(await answer.json()).toMatchObject({ target: 'a', path: '/x' })
     expect((await stat(join(gateway.dataDir, 'gateway.pem'))).mode & 0o777).toBe(0o600)
@@ -177,7 +176,7 @@ describe('three boxes with TLS', () => {
         const ran = await raftway('cluster', 'status', '--control', box.url)
         return ran.code === 0 ? true : null
       }
-      await until(`${box.name} is back`, isBack, 60_000)
+      await until(`${box.name} is back`, isBack)
     }
     expect((await raftway('get', 'apis')).out).toContain('pets')
     await rename(`${token}.elsewhere`, token)

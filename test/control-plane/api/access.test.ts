@@ -297,7 +297,7 @@ describe('an open stream', () => {
       if (what === 'deleted') await admin(`DELETE /v1/tokens/${name}`)
       if (what === 'rewritten')
         await admin(`PUT /v1/tokens/${name}`, { spec: makeToken(name, { role: 'gateway' }).spec })
-      const closed = await watch.nextOf('closed', 10_000)
+      const closed = await watch.nextOf('closed')
       expect(closed.code).toBe('UNAUTHENTICATED')
       expect(closed.reason).toContain(name)
       await watch.ended()

@@ -103,7 +103,7 @@ test('one join list gives one cluster with exactly the expected founders, under 
     for (const problem of problemsOf(nodes, plan.expect)) problems.push(`${context}: ${problem}`)
   }
   expect(problems).toEqual([])
-}, 120_000)
+})
 
 test('without faults three nodes form within a second, and a fourth node with the same options joins', async () => {
   const world = new World(7)
@@ -152,7 +152,7 @@ test('overlapping join lists give one cluster if more than half of all nodes are
     if (clusterIds(formed).length > 1) problems.push(`seed ${seed}: ${clusterIds(formed).join()}`)
   }
   expect(problems).toEqual([])
-}, 120_000)
+})
 
 test.each([
   ['one list of four', () => ['n1', 'n2', 'n3', 'n4']],

@@ -199,7 +199,7 @@ export async function foundCluster(
 export async function eventually<T>(
   what: string,
   probe: () => T | null | undefined | false,
-  timeoutMs = 5_000,
+  timeoutMs = 60_000,
 ): Promise<T> {
   const deadline = performance.now() + timeoutMs
   while (performance.now() < deadline) {

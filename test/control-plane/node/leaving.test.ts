@@ -70,7 +70,7 @@ test('a silent member is removed automatically if that is enabled, but never bel
   const [dead, next] = running.filter((one) => one !== leader)
   if (dead === undefined || next === undefined) throw new Error('two followers')
   await kill(dead)
-  await eventually('the dead one is out', () => !namesOf(leader).includes(dead.name), 15_000)
+  await eventually('the dead one is out', () => !namesOf(leader).includes(dead.name))
   expect(leader.node.deadMembersRemoved).toBe(1)
   await kill(next)
   const since = performance.now()

@@ -42,10 +42,8 @@ function peersOf(one: TestNode): string[] {
 /** The membership of every node has the current address of every node. */
 async function settled(): Promise<void> {
   const wanted = running.map(({ node }) => `${node.self.name} ${node.self.peer}`).toSorted()
-  await eventually(
-    'every node knows all addresses',
-    () => running.every((one) => peersOf(one).join() === wanted.join()),
-    15_000,
+  await eventually('every node knows all addresses', () =>
+    running.every((one) => peersOf(one).join() === wanted.join()),
   )
 }
 
@@ -131,7 +129,7 @@ test('a member that was removed while it was down learns that at its next start,
   await away.stop(0)
   await leader.node.membership.remove(away.name)
   const again = await restart(away)
-  const end = await eventually('it ends', () => again.fatal, 15_000)
+  const end = await eventually('it ends', () => again.fatal)
   expect(end).toMatchObject({ code: 'MEMBER_REMOVED', message: expect.stringContaining(away.name) })
   await expect(assertNotRemoved(again.store.notes)).rejects.toMatchObject({
     code: 'MEMBER_REMOVED',

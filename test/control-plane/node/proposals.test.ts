@@ -1,4 +1,4 @@
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { Proposals } from '../../../control-plane/node/proposals.ts'
 import type { WriteRequest } from '../../../control-plane/ports.ts'
 import { decodeCommand } from '../../../control-plane/state-machine/command.ts'
@@ -113,13 +113,14 @@ test('`unchanged` is reported only once it is certain', async () => {
   )
   const replace: WriteRequest = { ...putApi('a'), action: { type: 'replace', definitions: wanted } }
   const first = proposals.write(replace, null)
-  await vi.waitFor(() => {
+  const applied = (): number => {
     apply()
-    expect(state.revision).toBe(1)
-  })
+    return state.revision
+  }
+  await expect.poll(applied).toBe(1)
   expect((await first).revision).toBe(1)
   const again = proposals.write(replace, null)
-  await vi.waitFor(() => expect(asked).toHaveLength(1))
+  await expect.poll(() => asked).toHaveLength(1)
   expect(await isSettled(again)).toBe(false)
   asked[0]!.resolve()
   expect(await again).toMatchObject({ revision: 1, unchanged: true })

@@ -78,7 +78,6 @@ async function levelBecomes(level: number): Promise<void> {
   await eventually(
     `level ${level}`,
     () => running.find(({ node }) => node.isLeader)?.node.status().featureLevel === level,
-    15_000,
   )
 }
 
@@ -105,15 +104,11 @@ test('a new feature is enabled after the last member is upgraded, and disabled a
     )
     // Old and new nodes work together, and writes without new features succeed all the time.
     await write(putApi(`while-${name}`))
-    await eventually(
-      'its version is known',
-      () => {
-        const leader = running.find(({ node }) => node.isLeader)
-        const member = leader?.node.status().members.find((one) => one.name === name)
-        return member?.version === LATER.version
-      },
-      15_000,
-    )
+    await eventually('its version is known', () => {
+      const leader = running.find(({ node }) => node.isLeader)
+      const member = leader?.node.status().members.find((one) => one.name === name)
+      return member?.version === LATER.version
+    })
   }
   await levelBecomes(LATER.featureLevel)
 

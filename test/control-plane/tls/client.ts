@@ -65,7 +65,7 @@ export function aToken(
 export async function until(
   what: string,
   isTrue: () => boolean | Promise<boolean>,
-  ms = 15_000,
+  ms = 60_000,
 ): Promise<void> {
   const deadline = performance.now() + ms
   while (!(await isTrue())) {

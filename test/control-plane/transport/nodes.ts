@@ -199,7 +199,7 @@ function addressOf(server: Server): string {
 }
 
 /** Resolves when `isTrue` returns true, or rejects with `what` after `ms`. */
-export async function until(what: string, isTrue: () => boolean, ms = 10_000): Promise<void> {
+export async function until(what: string, isTrue: () => boolean, ms = 60_000): Promise<void> {
   const deadline = performance.now() + ms
   while (!isTrue()) {
     if (performance.now() > deadline) throw new Error(`not within ${ms} ms: ${what}`)

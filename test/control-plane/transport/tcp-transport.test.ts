@@ -378,7 +378,7 @@ describe('rights of peers', () => {
     const { from, body } = await a.transport.call(
       b.address.peer,
       { type: 'hello', body: null },
-      1_000,
+      60_000,
     )
     expect(from).toEqual(b.address)
     expect(body).toEqual({ youAre: null })

@@ -292,7 +292,7 @@ test('leaves a node that is frozen or behind a cut cable after the first unanswe
   node.hold()
   await other.put(B)
   follower.report({ revision: 1, hash: replica.hash, version: VERSION, quarantined: [] })
-  await until('the change that only the other node has', () => replica.revision === 2, 20_000)
+  await until('the change that only the other node has', () => replica.revision === 2)
   expect(follower.status.url).toBe(other.url)
 })
 

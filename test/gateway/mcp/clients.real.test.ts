@@ -232,7 +232,7 @@ describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
       announce()
       expect(await ask('news')).toBe('tools changed')
       await ask('close')
-      await until('the end of the stream', () => streams.every(({ closed }) => closed), 60_000)
+      await until('the end of the stream', () => streams.every(({ closed }) => closed))
     },
   )
 

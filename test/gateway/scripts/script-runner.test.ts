@@ -38,4 +38,4 @@ test('other scripts wait for one call of a slow script, not for all that came at
   const { type } = await call(runner, 2, '')
   expect([type, ended.length]).toEqual(['done', 1])
   await Promise.all(slow)
-}, 30_000)
+})

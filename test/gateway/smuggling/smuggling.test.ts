@@ -96,13 +96,13 @@ test('nothing is smuggled past a single gateway', async () => {
   const { port, seen } = await startCanary()
   const gateway = await gatewayTo(`http://127.0.0.1:${port}`)
   expect(await attack(gateway, seen)).toEqual([])
-}, 120_000)
+})
 
 describe.each([
   ['nginx', startNginx],
   ['haproxy', startHaproxy],
 ] as const)('behind a gateway, %s', (name, start) => {
-  test('is not smuggled to', { ...needs(name), timeout: 120_000 }, async () => {
+  test('is not smuggled to', needs(name), async () => {
     const { port, seen } = await startCanary()
     const front: Front = await start(pathOf(name), port)
     closing.push(() => front.close())

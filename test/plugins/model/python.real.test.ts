@@ -43,7 +43,7 @@ async function ask(call: string, { worker }: ModelBench, more: object = {}): Pro
   return JSON.parse(String((await python?.lines.next())?.value))
 }
 
-describe.each(['chat', 'responses', 'messages', ...STREAMS])('%s', { timeout: 120_000 }, (call) => {
+describe.each(['chat', 'responses', 'messages', ...STREAMS])('%s', (call) => {
   test('the second provider answers, the tokens use up the quota, and the refusal is not repeated', async () => {
     const bench = await modelBench({
       model: {
@@ -68,7 +68,7 @@ describe.each(['chat', 'responses', 'messages', ...STREAMS])('%s', { timeout: 12
   })
 })
 
-describe.each(STREAMS)('%s', { timeout: 120_000 }, (call) => {
+describe.each(STREAMS)('%s', (call) => {
   test('JSON in place of events, and a stream without its last event, are errors', async () => {
     const bench = await modelBench({})
     bench.first.respond = (response) => respondWell(response, answerTo('/chat/completions', {}))
@@ -89,7 +89,7 @@ describe.each(STREAMS)('%s', { timeout: 120_000 }, (call) => {
   })
 })
 
-test('embeddings', { timeout: 120_000 }, async () => {
+test('embeddings', async () => {
   const bench = await modelBench({})
   expect(await ask('embeddings', bench)).toEqual({ text: '[0.5, -1.0]' })
   expect(await bench.records(1)).toMatchObject([{ inputTokens: USED.input, outputTokens: 0 }])
@@ -97,7 +97,6 @@ test('embeddings', { timeout: 120_000 }, async () => {
 
 test.each(['chat', 'messages'])(
   '%s: a call whose response was cut is not repeated',
-  { timeout: 120_000 },
   async (call) => {
     const bench = await modelBench({})
     bench.first.respond = (response, { type, pieces }) => {

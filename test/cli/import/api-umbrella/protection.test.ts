@@ -182,4 +182,4 @@ test('no target gets a request that API Umbrella refuses', async () => {
   }))
   expect(shown).toEqual([])
   expect(new Set(calls.map(({ target }) => target === 'none'))).toEqual(new Set([true, false]))
-}, 120_000)
+})

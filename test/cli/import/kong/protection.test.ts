@@ -122,7 +122,7 @@ function named(services: readonly Omit<Service, 'url' | 'name'>[]): readonly Ser
 }
 
 // This test needs no gateway, so it can try many more routes.
-test('each request takes the route that it took in Kong', { timeout: 120_000 }, () => {
+test('each request takes the route that it took in Kong', () => {
   const anyServices = fc.array(fc.tuple(anyService, anyRoute), { minLength: 2, maxLength: 4 })
   fc.assert(
     fc.property(anyServices, fc.array(anyCall, { minLength: 40 }), (given, calls) => {
@@ -149,7 +149,7 @@ test('each request takes the route that it took in Kong', { timeout: 120_000 }, 
   )
 })
 
-test('nobody gets further than in Kong, and all others as far', { timeout: 120_000 }, async () => {
+test('nobody gets further than in Kong, and all others as far', async () => {
   const calls = fc.array(anyCall, { minLength: 20, maxLength: 30 })
   await fc.assert(
     fc.asyncProperty(anyConfig, calls, async (config, all) => {

@@ -224,7 +224,7 @@ async function compare(
   return { lost, differences }
 }
 
-test('requests go where nginx sends them', { ...needs('nginx'), timeout: 120_000 }, async () => {
+test('requests go where nginx sends them', needs('nginx'), async () => {
   // Raftway refuses what some targets would read as a protected path.
   const comparison = await compare(
     serverWith(check),
@@ -235,7 +235,7 @@ test('requests go where nginx sends them', { ...needs('nginx'), timeout: 120_000
 
 test(
   'where a check is lost, no target gets a request that nginx refuses',
-  { ...needs('nginx'), timeout: 120_000 },
+  needs('nginx'),
   async () => {
     const { lost, differences } = await compare(
       serverWith(fc.oneof(check, lostCheck)),

@@ -88,7 +88,7 @@ const anyAsked: fc.Arbitrary<Asked> = fc.record({
   hasKey: fc.boolean(),
 })
 
-test('what Tyk refuses, the gateway refuses', { timeout: 120_000 }, async () => {
+test('what Tyk refuses, the gateway refuses', async () => {
   let [passed, refused] = [0, 0]
   await fc.assert(
     fc.asyncProperty(

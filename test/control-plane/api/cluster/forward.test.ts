@@ -109,7 +109,7 @@ test.each([
     await until(() => lastIndexes().every((index) => index > before))
     network.mayCampaign = (from) => from === 2
     await network.isolate(0)
-    await until(() => running.node(2).isLeader, 20_000)
+    await until(() => running.node(2).isLeader)
     network.drops = () => false
     await network.reconnect(0)
     const reply = await pending

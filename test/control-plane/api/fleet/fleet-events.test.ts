@@ -61,15 +61,15 @@ test.concurrent('an event that the last leader could not deliver comes from the 
   await putUpstream(second.apiUrl, 'pets', 1)
   await third.stop()
   const refused = (event: string) => hook.refused.find((each) => each.event === event)
-  await until(() => refused('member-lost') !== undefined, 20_000)
-  await until(() => refused('definition-changed') !== undefined, 20_000)
+  await until(() => refused('member-lost') !== undefined)
+  await until(() => refused('definition-changed') !== undefined)
   // Two of three are needed for a leader.
   await ready(await nodes.find(({ name }) => name === third.name)!.start())
   await leader.stop()
   hook.state.isDown = false
   const taken = (event: string) => hook.taken.filter((each) => each.event === event)
-  await until(() => taken('leader-changed').length > 0, 30_000)
-  await until(() => taken('member-back').length > 0, 30_000)
+  await until(() => taken('leader-changed').length > 0)
+  await until(() => taken('member-back').length > 0)
   for (const event of ['member-lost', 'definition-changed']) {
     expect(taken(event)[0]).toEqual(refused(event))
   }
@@ -82,10 +82,10 @@ test.concurrent('an event that the last leader could not deliver comes from the 
   })
   expect(taken('leader-changed')[0]).toMatchObject({ previous: leader.name })
   // What was received is not sent again.
-  await until(() => taken('member-lost').some(({ member }) => member === leader.name), 30_000)
+  await until(() => taken('member-lost').some(({ member }) => member === leader.name))
   const ids = hook.taken.map(({ id }) => id)
   expect(new Set(ids).size).toBe(ids.length)
-}, 120_000)
+})
 
 test.concurrent('a gateway that disappears is reported, one that stops in order is not, and failed backups are', async (context) => {
   const cluster = clusterForTest(context)
@@ -109,13 +109,13 @@ test.concurrent('a gateway that disappears is reported, one that stops in order 
   stopped.watch.close()
   lost.watch.close()
   const taken = (event: string) => hook.taken.filter((each) => each.event === event)
-  await until(() => taken('gateway-gone').length > 0, 20_000)
+  await until(() => taken('gateway-gone').length > 0)
   const again = await begin('lost')
-  await until(() => taken('gateway-back').length > 0, 20_000)
+  await until(() => taken('gateway-back').length > 0)
   again.watch.close()
   expect(taken('gateway-gone').map(({ gateway }) => gateway)).toEqual(['lost'])
   expect(taken('gateway-back')).toMatchObject([{ gateway: 'lost', was: 'gone' }])
   expect(taken('backup-failed')).toMatchObject([
     { node: 'n1', to: '/dev/null/backups', reason: expect.stringContaining('ENOTDIR') },
   ])
-}, 60_000)
+})

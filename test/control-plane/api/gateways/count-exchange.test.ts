@@ -75,7 +75,7 @@ test('all gateways get the same hash seed once the cluster has a secret', async 
   const servers = await running.startFounders(2)
   expect((await tell(0, 'one')).seed).toBeNull()
   network.drops = () => false
-  await until(() => servers.every(({ plane }) => plane.state.access !== null), 20_000)
+  await until(() => servers.every(({ plane }) => plane.state.access !== null))
   const [one, far] = [await tell(0, 'one'), await tell(1, 'far')]
   expect(one.seed).toEqual([expect.any(Number), expect.any(Number)])
   expect(one.seed).toEqual(far.seed)

@@ -36,12 +36,12 @@ test('gateways that know another node leave a crowded node, and the others stay 
   const urls = [running.url(0), running.url(1)] as const
   const bound = Array.from({ length: 4 }, (_, at) => follow(`bound-${at}`, [urls[0]]))
   const free = Array.from({ length: 2 }, (_, at) => follow(`free-${at}`, urls))
-  await until(() => free.every(({ url }) => url === urls[1]), 20_000)
+  await until(() => free.every(({ url }) => url === urls[1]))
   // Older watches are asked to move first. So when the second probe is asked, all others have had their turn.
   for (const name of ['early', 'late']) {
     const probe = await TestWatch.open(urls[0], `?gateway=${name}`)
     onTestFinished(() => probe.close())
-    await probe.nextOf('crowded', 20_000)
+    await probe.nextOf('crowded')
   }
   for (const { connections } of bound) expect(connections).toEqual([urls[0]])
   for (const { connections } of free) {

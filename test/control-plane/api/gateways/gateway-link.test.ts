@@ -32,7 +32,7 @@ async function openLink(query: string, { protocol = LINK_PROTOCOL, bearer = toke
     `GET /v1/watch${query} HTTP/1.1\r\nHost: 127.0.0.1\r\nAuthorization: Bearer ${bearer}\r\n` +
       `Connection: Upgrade\r\nUpgrade: ${protocol}\r\n\r\n`,
   )
-  await until(() => text.includes('\r\n\r\n'), WAIT_MS)
+  await until(() => text.includes('\r\n\r\n'))
   const lines = (): Line[] =>
     text
       .split('\n')
@@ -45,7 +45,7 @@ async function openLink(query: string, { protocol = LINK_PROTOCOL, bearer = toke
     lines,
     send: (line: object) => socket.write(`${JSON.stringify(line)}\n`),
     async line(isWanted: (line: Line) => boolean): Promise<Line> {
-      await until(() => lines().some(isWanted), WAIT_MS)
+      await until(() => lines().some(isWanted))
       return lines().find(isWanted)
     },
   }
@@ -103,7 +103,7 @@ test('a gateway whose token is gone is not heard any more', async () => {
   link.send({ link: 'report', id: 1, body: reportOf(snapshot) })
   link.socket.end()
   await once(link.socket, 'close')
-  await until(async () => (await listed(1))[0].connected === false, WAIT_MS)
+  await until(async () => (await listed(1))[0].connected === false)
   expect(await listed(1)).toMatchObject([{ name: 'edge-1', revision: null }])
 })
 

@@ -419,15 +419,16 @@ function mirrorOf(lines: readonly Line[]): { hash: string; definitions: Line[] }
 }
 
 test('a node without a leader reports that in its watches, and reports when there is one again', async () => {
-  const network = await startWithRelays()
+  // No periodic bookmark arrives during the test.
+  const network = await startWithRelays({ bounds: { bookmarkMs: 600_000 } })
   const [early, late] = [await open('', 1), () => open('', 1)]
   await early.nextOf('snapshot-end')
   await network.isolate(0)
   const stale = { type: 'bookmark', revision: 0, stale: 'no leader is known' }
   expect(await early.nextOf('bookmark')).toEqual(stale)
-  expect(await (await late()).nextOf('bookmark', 1_000)).toEqual(stale)
+  expect(await (await late()).nextOf('bookmark')).toEqual(stale)
   await network.reconnect(0)
-  expect(await early.nextOf('bookmark', 9_000)).toEqual({ type: 'bookmark', revision: 0 })
+  expect(await early.nextOf('bookmark')).toEqual({ type: 'bookmark', revision: 0 })
 })
 
 test('a short election is not reported in watches', async () => {
@@ -450,8 +451,8 @@ test(
     onTestFinished(() => front.close())
     const watch = await TestWatch.open(front.url)
     watches.push(watch)
-    expect((await watch.nextOf('snapshot-end', 2_000)).revision).toBe(0)
+    expect((await watch.nextOf('snapshot-end')).revision).toBe(0)
     const revision = await put('a')
-    expect((await watch.nextOf('change', 2_000)).revision).toBe(revision)
+    expect((await watch.nextOf('change')).revision).toBe(revision)
   },
 )

@@ -60,11 +60,7 @@ test('a follower with another config copies the state of the leader, under load,
   let resets = 0
   back.node.onReset(() => resets++)
   for (let n = 0; n < 100; n++) await leader.node.write(putApi(`b-${n}`))
-  await eventually(
-    'it has the same config',
-    () => back.node.state.hash === leader.node.state.hash,
-    20_000,
-  )
+  await eventually('it has the same config', () => back.node.state.hash === leader.node.state.hash)
   expect(resets).toBeGreaterThan(0)
   expect(back.node.state.revision).toBe(105)
   expect(await back.node.state.configAt(100)).toEqual(await leader.node.state.configAt(100))
@@ -94,7 +90,6 @@ test('the majority decides which config is right, even if the leader has the oth
   await eventually(
     'all have the same config',
     () => new Set(nodes.map(({ node }) => node.state.hash)).size === 1,
-    20_000,
   )
   expect(JSON.stringify(lone.node.state.get('Api', 'a-0'))).toContain('127.0.0.1:6')
 })

@@ -139,7 +139,7 @@ describe('with a token to enrol', () => {
     await until('it watches', () => isWatching(gateway))
     const count = () =>
       gateway.log.lines.filter((line) => line.includes('has a new certificate')).length
-    await until('the third certificate', () => count() >= 3, 20_000)
+    await until('the third certificate', () => count() >= 3)
     await until('it watches', () => isWatching(gateway))
     expect(gateway.log.has('issues no certificate')).toBe(false)
   })

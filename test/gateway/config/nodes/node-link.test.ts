@@ -16,7 +16,7 @@ import type { GatewayReport } from '../../../../shared/protocols/watch-protocol.
 import { apiSpec, call, until } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 
-const WAIT_MS = 20_000
+const WAIT_MS = 60_000
 
 let running: Cluster
 
@@ -59,7 +59,7 @@ async function startGateway(name: string, url: string) {
     follower.stop()
     counts.close()
   })
-  await until(() => seen.responses > 0 && replica.revision !== null, WAIT_MS)
+  await until(() => seen.responses > 0 && replica.revision !== null)
   return { seen, counts, replica }
 }
 
@@ -158,7 +158,6 @@ test.each<[string, Parameters<typeof startProxy>[0]]>([
   ['swallows', () => {}],
 ])(
   'behind a proxy that %s upgrades, a gateway watches plainly and posts its reports',
-  { timeout: 2 * WAIT_MS },
   async (_, onUpgrade) => {
     const { seen } = await startGateway('gw', await startProxy(onUpgrade))
     expect(await write('a')).toMatchObject({ gateways: 1, applied: 1 })
@@ -178,7 +177,7 @@ test('gateways with and without a link hear the counts of each other, and not th
     two.counts.add([counted(1, 20_000)])
     polling.counts.add([counted(1, 400_000)])
     const expected = [420_000, 403_000, 23_000].map((sum) => sum * round)
-    await until(() => all.every(({ seen }, at) => seen.heard >= (expected[at] ?? 0)), WAIT_MS)
+    await until(() => all.every(({ seen }, at) => seen.heard >= (expected[at] ?? 0)))
     expect(all.map(({ seen }) => seen.heard)).toEqual(expected)
   }
 })

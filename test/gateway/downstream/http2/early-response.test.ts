@@ -13,8 +13,6 @@ import {
 import { startOneWorker } from '../../support/one-worker.ts'
 import { startTarget } from '../../support/target.ts'
 
-const PATIENT = { timeout: 20_000 }
-
 /** DATA frames of 16 KiB each. */
 function data(count: number): Buffer {
   const one = frame(FRAME.DATA, 0, 1, Buffer.alloc(16_384))
@@ -34,14 +32,14 @@ test('bytes that were on their way before the response do not reset the stream',
   await client.send(data(4))
   // The window of the stream has grown to megabytes now.
   const isOpened = () => client.ofType(FRAME.WINDOW_UPDATE).some(({ stream }) => stream === 1)
-  await expect.poll(isOpened, PATIENT).toBe(true)
+  await expect.poll(isOpened).toBe(true)
 
   const sentAtMs = performance.now()
   const end = [frame(FRAME.DATA, END_STREAM, 1), frame(FRAME.PING, 0, 0, Buffer.alloc(8))]
   await client.send(Buffer.concat([data(40), ...end]))
   const isRead = () => client.ofType(FRAME.PING).some(({ flags }) => flags === 1)
-  await expect.poll(isRead, PATIENT).toBe(true)
-  await expect.poll(() => client.ofType(FRAME.DATA).length, PATIENT).toBeGreaterThan(0)
+  await expect.poll(isRead).toBe(true)
+  await expect.poll(() => client.ofType(FRAME.DATA).length).toBeGreaterThan(0)
   expect(client.ofType(FRAME.DATA)[0]?.payload.toString()).toContain('BODY_TOO_LARGE')
   // On a machine that stalls, the time for lingering may end. Then a reset is right.
   const mayReset = performance.now() - sentAtMs > CLIENT_LINGER_MS / 2

@@ -42,24 +42,16 @@ async function h2spec(...args: string[]) {
   }
 }
 
-test(
-  'over TLS, every case of h2spec passes',
-  { ...needs('h2spec'), timeout: 120_000 },
-  async () => {
-    const { httpsPort } = await stage()
-    const { report, ...result } = await h2spec('--tls', '--insecure', '--port', String(httpsPort))
-    expect(result, `h2spec says: ${report}`).toEqual({ cases: CASES, failed: [] })
-  },
-)
+test('over TLS, every case of h2spec passes', needs('h2spec'), async () => {
+  const { httpsPort } = await stage()
+  const { report, ...result } = await h2spec('--tls', '--insecure', '--port', String(httpsPort))
+  expect(result, `h2spec says: ${report}`).toEqual({ cases: CASES, failed: [] })
+})
 
 // Case 3.5/2 sends an invalid preface. The port also speaks HTTP/1.1, so it responds with 400.
-test(
-  'without TLS, every case of h2spec passes but 3.5/2',
-  { ...needs('h2spec'), timeout: 120_000 },
-  async () => {
-    const { port } = await stage()
-    const { report, cases, failed } = await h2spec('--port', String(port))
-    const others = failed.filter((name) => name !== 'Sends invalid connection preface')
-    expect({ cases, others }, `h2spec says: ${report}`).toEqual({ cases: CASES, others: [] })
-  },
-)
+test('without TLS, every case of h2spec passes but 3.5/2', needs('h2spec'), async () => {
+  const { port } = await stage()
+  const { report, cases, failed } = await h2spec('--port', String(port))
+  const others = failed.filter((name) => name !== 'Sends invalid connection preface')
+  expect({ cases, others }, `h2spec says: ${report}`).toEqual({ cases: CASES, others: [] })
+})

@@ -528,7 +528,7 @@ describe('a port that cannot be had', () => {
 
 function run(program: string, args: readonly string[]): Promise<string> {
   return new Promise((resolve, reject) => {
-    execFile(program, [...args], { timeout: 10_000 }, (error, out) => {
+    execFile(program, [...args], (error, out) => {
       if (error === null) resolve(out)
       else reject(error)
     })

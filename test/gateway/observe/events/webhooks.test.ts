@@ -101,7 +101,7 @@ function eventsHeard(): Told['events'] {
 async function heardOf(count: number): Promise<void> {
   const sum = (): number =>
     eventsHeard().reduce((all, event) => all + Number(event['count'] ?? 1), 0)
-  await until(`${count} events`, () => sum() === count, 25_000)
+  await until(`${count} events`, () => sum() === count)
 }
 
 test('refused requests of the chosen Apis are reported in one call', async () => {

@@ -197,7 +197,6 @@ afterAll(async () => {
 
 test.for(Object.entries(PLACES))(
   '%s has the record of every request',
-  { timeout: 120_000 },
   async ([, { paths, server }], context) => {
     const info = server.of(context)
     const look = async () => [...new Set(await paths(info).catch(() => []))].toSorted()

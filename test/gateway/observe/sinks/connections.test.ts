@@ -95,33 +95,25 @@ function textOf(error: unknown): string {
   return [error.message, ...[error.cause, ...errors].map(textOf)].join('; ')
 }
 
-test.each(TYPES)(
-  '%s: nothing is sent to a denied address',
-  async (type) => {
-    const port = server.authority.split(':')[1] ?? ''
-    for (const host of ['127.0.0.1', 'localhost']) {
-      bytes = 0
-      const failure = await failureOf(sinksWith(`${host}:${port}`, undefined)[type], DENIED)
-      expect(failure).toContain('definitions may not name')
-      expect(bytes).toBe(0)
-    }
-  },
-  30_000,
-)
+test.each(TYPES)('%s: nothing is sent to a denied address', async (type) => {
+  const port = server.authority.split(':')[1] ?? ''
+  for (const host of ['127.0.0.1', 'localhost']) {
+    bytes = 0
+    const failure = await failureOf(sinksWith(`${host}:${port}`, undefined)[type], DENIED)
+    expect(failure).toContain('definitions may not name')
+    expect(bytes).toBe(0)
+  }
+})
 
-test.each(TYPES)(
-  '%s: the server must have a certificate for its name',
-  async (type) => {
-    const place = `localhost:${server.authority.split(':')[1] ?? ''}`
-    handshakes = []
-    const unknown = await failureOf(sinksWith(place, undefined)[type], OPEN_GUARD)
-    expect(unknown).toMatch(/unable to (verify|get)|self-signed/)
-    handshakes = []
-    await failureOf(sinksWith(place, { ca: authority.pem })[type], OPEN_GUARD)
-    expect(handshakes[0]).toBe('localhost')
-  },
-  30_000,
-)
+test.each(TYPES)('%s: the server must have a certificate for its name', async (type) => {
+  const place = `localhost:${server.authority.split(':')[1] ?? ''}`
+  handshakes = []
+  const unknown = await failureOf(sinksWith(place, undefined)[type], OPEN_GUARD)
+  expect(unknown).toMatch(/unable to (verify|get)|self-signed/)
+  handshakes = []
+  await failureOf(sinksWith(place, { ca: authority.pem })[type], OPEN_GUARD)
+  expect(handshakes[0]).toBe('localhost')
+})
 
 test('postgres: a password in the environment of the gateway is sent to no server', async () => {
   vi.stubEnv('PGPASSWORD', 'of-the-operator')
@@ -139,7 +131,7 @@ test('postgres: a password in the environment of the gateway is sent to no serve
   const failure = await failureOf({ postgres: { url, table: 't', tls: false } }, OPEN_GUARD)
   expect(received).not.toContain('of-the-operator')
   expect(failure).toContain('name a Secret in `password`')
-}, 30_000)
+})
 
 test('syslog: the connection is closed at once after an error of TLS', async () => {
   const listener = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1')

@@ -16,4 +16,4 @@ test('both parsers agree on every message, or ours is stricter for a stated reas
   expect({ seed, differences: tally.differences }).toEqual({ seed, differences: [] })
   // The streams must be varied enough to trigger most of the rules.
   expect(tally.stricter.size).toBeGreaterThan(15)
-}, 90_000)
+})

@@ -41,7 +41,7 @@ test.concurrent('each node keeps its newest backups in a folder, touches no othe
     const files = (await readdir(folder)).filter((file) => !foreign.includes(file))
     const counts = names.map((name) => files.filter((file) => file.includes(`-${name}-2`)).length)
     return !files.includes(saved[0] ?? '') && counts.every((count) => count === OFTEN.backupKeep)
-  }, 20_000)
+  })
   for (const server of servers) await server.stop()
   const files = await readdir(folder)
   for (const name of foreign) expect(files).toContain(name)
@@ -56,7 +56,7 @@ test.concurrent('a failed backup is reported and counted, deletes nothing, and i
   const servers = await cluster.found(1, { backupTo: folder, ...OFTEN })
   const [server] = servers
   if (!server) throw new Error('no node')
-  await until(async () => (await backupOf(server, 'n1'))?.failure !== null, 20_000)
+  await until(async () => (await backupOf(server, 'n1'))?.failure !== null)
   expect(await backupOf(server, 'n1')).toMatchObject({
     to: folder,
     last: null,

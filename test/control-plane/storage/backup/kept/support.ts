@@ -17,7 +17,7 @@ export async function backupOf(server: Server, name: string) {
 
 /** Waits for a backup that contains this revision. */
 export async function untilSaved(server: Server, name: string, revision: number): Promise<string> {
-  await until(async () => (await backupOf(server, name))?.last?.revision >= revision, 20_000)
+  await until(async () => (await backupOf(server, name))?.last?.revision >= revision)
   return (await backupOf(server, name)).last.name
 }
 

@@ -73,7 +73,9 @@ describe('password', () => {
       }
     })
     const [exit] = await once(child, 'close')
-    expect([exit, shown]).toEqual([0, 'Password: \r\nAgain: \r\npassword of alice set\r\n'])
+    // On a busy machine, a progress line appears and is erased.
+    const kept = shown.replaceAll('\r\u001B[K', '').replaceAll(/waiting for http:[\d/.:]+/g, '')
+    expect([exit, kept]).toEqual([0, 'Password: \r\nAgain: \r\npassword of alice set\r\n'])
     expect(await has('alice', 'correct horse')).toBe(true)
   })
 

@@ -48,12 +48,13 @@ export default defineConfig({
     globalSetup: 'test/conformance/openapi-setup.ts',
     reporters: ['default', new DurationReporter(), new SkipReporter()],
     projects: [
-      project('end-to-end', files['end-to-end']),
-      project('integration', files.integration),
-      // A new process for each file would take longer than most of these tests.
+      // Files share their processes: loading the modules again would take longer than most of the tests.
+      project('integration', files.integration, { isolate: false }),
+      project('isolated', files.isolated),
       project('unit', files.unit, { isolate: false }),
       slowProject('browser', 1, CORES),
       slowProject('machines', 1, CORES),
+      slowProject('processes', 1, CORES),
       slowProject('real', 1, CORES),
       slowProject('simulation', 1, CORES),
       // One file at a time: its nodes must suffer from the injected faults, not from other tests.

@@ -5,6 +5,10 @@ import { createServer, type Server } from 'node:net'
 const PORTS = { from: 20_000, to: 32_000 }
 const BLOCK_PORTS = 100
 
+/** Blocks that one process may hold. Then it starts again with its first, whose users have long ended. */
+const BLOCKS_MAX = 8
+
+const blocks: number[] = []
 let newest = Promise.resolve(PORTS.from - 1)
 
 /**
@@ -17,18 +21,27 @@ export function freePort(): Promise<number> {
   return newest
 }
 
-/** Tests run in several processes. The process that holds the first port of a block owns the others. */
 async function portAfter(before: number): Promise<number> {
-  for (let port = before + 1; port < PORTS.to; port++) {
+  for (let port = before + 1; ; port++) {
+    if (port % BLOCK_PORTS === 0) port = (await nextBlock()) + 1
     const server = await listen(port)
-    if (port % BLOCK_PORTS === 0) {
-      if (server === null) port += BLOCK_PORTS - 1
-      else server.unref()
-    } else if (server !== null) {
-      server.close()
-      await once(server, 'close')
-      return port
-    }
+    if (server === null) continue
+    server.close()
+    await once(server, 'close')
+    return port
+  }
+}
+
+/** Tests run in several processes. The process that holds the first port of a block owns the others. */
+async function nextBlock(): Promise<number> {
+  const block = blocks.length < BLOCKS_MAX ? await claimBlock() : (blocks.shift() ?? 0)
+  blocks.push(block)
+  return block
+}
+
+async function claimBlock(): Promise<number> {
+  for (let port = PORTS.from; port < PORTS.to; port += BLOCK_PORTS) {
+    if ((await listen(port))?.unref() !== undefined) return port
   }
   throw new Error(`no free port from ${PORTS.from} to ${PORTS.to}`)
 }

@@ -15,6 +15,11 @@ const SLOW_GROUPS = {
     'test/deploy/packages/packages.test.ts',
     'test/processes/{fresh-clone,package}.test.ts',
   ],
+  /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */
+  processes: [
+    'test/processes/{access,adopted-keys,changes-under-load,dev,gateways-alone,guides}.test.ts',
+    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,tls}.test.ts',
+  ],
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],
   simulation: ['test/simulation/storms-*.test.ts'],
@@ -23,42 +28,47 @@ const SLOW_GROUPS = {
 export type SlowGroup = keyof typeof SLOW_GROUPS
 
 /** The groups of `npm test`. */
-type Need = 'end-to-end' | 'integration' | 'unit'
+type Group = 'isolated' | 'integration' | 'unit'
 
-/** Imports that show what a test needs, the greatest need first. `node:os` stands for temporary files. */
-const SIGNS: readonly (readonly [Need, RegExp])[] = [
-  ['end-to-end', /'node:child_process'/],
-  ['integration', /'(node:(os|net|tls|dgram|https?|http2|worker_threads)|undici|ws|.*\/main\.ts)'/],
-]
+/** Code that uses child processes, sockets or threads. `node:os` stands for temporary files. */
+const USES_SYSTEM =
+  /^import (?!type )[^']*'(node:(child_process|os|net|tls|dgram|https?|http2|worker_threads)|undici|ws|.*\/main\.ts)'/m
+/** Code that changes or measures its whole process. */
+const USES_PROCESS =
+  /useFakeTimers|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(/
 
 /** Returns the files of a slow group, as paths from the root. */
 export function slowFiles(group: SlowGroup): string[] {
   return globSync(SLOW_GROUPS[group], { cwd: ROOT })
 }
 
-/** Returns the files of `npm test` by what they need: child processes; sockets, threads or files; or nothing. */
-export function filesByNeed(): Readonly<Record<Need, string[]>> {
+/** Returns the files of `npm test`, grouped by what they need. */
+export function filesByNeed(): Readonly<Record<Group, string[]>> {
   const exclude = globSync(Object.values(SLOW_GROUPS).flat(), { cwd: ROOT })
-  const groups: Record<Need, string[]> = { 'end-to-end': [], integration: [], unit: [] }
+  const groups: Record<Group, string[]> = { isolated: [], integration: [], unit: [] }
   for (const file of globSync('test/**/*.test.ts', { cwd: ROOT })) {
-    if (!exclude.includes(file)) groups[needOf(file)].push(file)
+    if (!exclude.includes(file)) groups[groupOf(file)].push(file)
   }
   return groups
 }
 
-/** Reads a test file and the helpers under test/ that it imports, directly or not. */
-function needOf(file: string): Need {
-  const files = new Set([file])
-  const imports: string[] = []
-  for (const path of files) {
+function groupOf(file: string): Group {
+  const [own = '', ...helpers] = textsOf(file)
+  if (![own, ...helpers].some((text) => USES_SYSTEM.test(text))) return 'unit'
+  return USES_PROCESS.test(own) ? 'isolated' : 'integration'
+}
+
+/** Reads a test file, and the helpers under test/ that it imports, directly or not. */
+function textsOf(file: string): readonly string[] {
+  const paths = new Set([file])
+  const texts: string[] = []
+  for (const path of paths) {
     const text = readFileSync(join(ROOT, path), 'utf8')
-    for (const [, from = ''] of text.matchAll(/^import (?!type )[^']*('[^']+')/gm)) {
-      imports.push(from)
-      const target = normalize(join(dirname(path), from.slice(1, -1)))
-      // Declaring a need starts nothing, although that helper can probe the machine.
-      if (target === 'test/skips/needs.ts') continue
-      if (from.startsWith("'.") && /^test\/.*\.ts$/.test(target)) files.add(target)
+    texts.push(text)
+    for (const [, from = ''] of text.matchAll(/^import (?!type )[^']*'(\.[^']+\.ts)'/gm)) {
+      const target = normalize(join(dirname(path), from))
+      if (target.startsWith('test/')) paths.add(target)
     }
   }
-  return SIGNS.find(([, sign]) => imports.some((from) => sign.test(from)))?.[0] ?? 'unit'
+  return texts
 }

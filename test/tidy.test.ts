@@ -319,6 +319,14 @@ test('no unfinished code, no disabled types or rules, and no machine paths', () 
   expect(broken).toEqual([])
 })
 
+test('no helper registers a hook on import, which would reach only the first file of its process', () => {
+  const broken = listed
+    .split('\n')
+    .filter((path) => path.startsWith('test/') && !path.endsWith('.test.ts'))
+    .filter((path) => /^(before|after)(All|Each)\(/m.test(readFileSync(join(ROOT, path), 'utf8')))
+  expect(broken).toEqual([])
+})
+
 test('no test sets an upper bound on elapsed time, which a busy machine would exceed', () => {
   const bound = /expect\(.*\b(performance|Date)\.now\(\) - .*\)\.toBeLessThan/
   const broken = listed

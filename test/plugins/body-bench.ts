@@ -1,17 +1,11 @@
 import { request, type IncomingMessage, type ServerResponse } from 'node:http'
 import type { OutgoingHttpHeaders } from 'node:http'
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import type { PluginSet } from '../../plugins/schema.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { connectHttp2, fetchHttp2 } from '../gateway/support/http2-client.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'
-
-const closing: (() => Promise<void> | void)[] = []
-
-afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close()
-})
 
 export type Protocol = 'HTTP/1.1' | 'HTTP/2'
 
@@ -53,12 +47,12 @@ export async function bodyBench(
       answer(response, incoming)
     })
   })
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const worker = await startImpatientWorker(
     { records: { format: 'json', query: 'none', sample: 1, gateway: 'gw' } },
     api('shop', '/', targets(target.url), { plugins }),
   )
-  closing.push(() => worker.stop())
+  onTestFinished(() => worker.stop())
   return {
     worker,
     requests: target.requests,

@@ -1,4 +1,4 @@
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { Networks } from '../../shared/addresses/networks.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
@@ -10,12 +10,6 @@ import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { sendRaw } from '../gateway/support/raw-client.ts'
 import { startRawTarget } from '../gateway/support/target.ts'
-
-const closing: (() => Promise<void>)[] = []
-
-afterEach(async () => {
-  for (const close of closing.splice(0).toReversed()) await close()
-})
 
 /** The clock for tests, in milliseconds since 1970. It only moves when a test moves it. */
 export const T0 = Date.parse('2026-01-01T00:00:00Z')
@@ -72,14 +66,14 @@ export async function benchOf(
     reached.push(data.toString('latin1'))
     socket.write(`HTTP/1.1 200 OK\r\nContent-Length: 2\r\n${answer.lines}\r\nok`)
   })
-  closing.push(() => target.close())
+  onTestFinished(() => target.close())
   const clock = { nowMs: T0 }
   const worker = await startImpatientWorker(
     { epochMs: () => clock.nowMs, ...options },
     api('shop', '/', targets(target.url), spec),
     ...definitions,
   )
-  closing.push(() => worker.stop())
+  onTestFinished(() => worker.stop())
   const ask = async (head: string, body: string | Buffer = ''): Promise<Answer> =>
     responseOf(
       await sendRaw(

@@ -46,6 +46,9 @@ function expectRefusal(reply: Reply, status: number, code: string): void {
 }
 
 describe('every call', () => {
+  // One of the calls transfers leadership, and the other tests need n1 to lead.
+  afterAll(() => running.lead(0))
+
   test('is in the table of rights', () => {
     expect(CALLS.length).toBeGreaterThan(30)
     expect(CALLS.toSorted()).toEqual(Object.keys(MAY).toSorted())

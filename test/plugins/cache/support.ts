@@ -7,7 +7,7 @@ import {
 } from 'node:http'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { afterEach } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { startGateway, type RunningGateway } from '../../../gateway/main.ts'
 import type { GatewayOptions } from '../../../gateway/process/options.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
@@ -21,10 +21,6 @@ import { T0 } from '../support.ts'
 import { SEAL_KEYS, WatchedNode } from '../../nodes/watched-node.ts'
 
 type Closing = (() => Promise<unknown>)[]
-
-const ofTest: Closing = []
-
-afterEach(() => closeAll(ofTest))
 
 export async function closeAll(closing: Closing): Promise<void> {
   for (const close of closing.splice(0).toReversed()) await close()
@@ -65,7 +61,9 @@ export async function cacheBench(
   spec: Partial<ApiSpec> = { plugins: { cache: {} } },
   ...more: readonly DefinitionInput[]
 ): Promise<CacheBench> {
-  const bench = await openBench(ofTest, options)
+  const closing: Closing = []
+  onTestFinished(() => closeAll(closing))
+  const bench = await openBench(closing, options)
   await bench.put(api('shop', '/', targets(bench.targetUrl), spec), ...more)
   return bench
 }
@@ -123,13 +121,13 @@ export async function clockBench(
     answer: (_request, response) => void response.end('ok'),
   } as Pick<ClockBench, 'nowMs' | 'answer'>
   const target = await startTarget((...exchange) => bench.answer(...exchange))
-  ofTest.push(() => target.close())
+  onTestFinished(() => target.close())
   const worker = await startImpatientWorker(
     { epochMs: () => bench.nowMs },
     api('shop', '/', targets(target.url), { plugins }),
     ...definitions,
   )
-  ofTest.push(() => worker.stop())
+  onTestFinished(() => worker.stop())
   const open: CacheBench['open'] = (path, headers = {}, method = 'GET') =>
     openAt(worker.port, path, { headers, method })
   const get: CacheBench['get'] = async (...given) => readAll(await open(...given))

@@ -7,6 +7,9 @@ import { SkipReporter } from './test/skips/reporter.ts'
 
 // Worker threads and child processes inherit this cache. Without it, each strips the types of every file again.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.vitest/compiled')
+// A gateway worker reserves megabytes of shared memory that tests hardly touch. Once glibc has raised this threshold by
+// itself, it writes zeros to all of it, and a process that has started hundreds of workers holds gigabytes.
+process.env['MALLOC_MMAP_THRESHOLD_'] = String(1024 * 1024)
 
 const CORES = Math.min(availableParallelism(), 6)
 
@@ -16,7 +19,7 @@ function project(name: string, include: string[], options: Options = {}) {
   const test: Options = {
     name,
     include,
-    setupFiles: 'test/seed.ts',
+    setupFiles: 'test/setup.ts',
     tags: [{ name: 'smoke', description: 'The part of a slow group that CI runs.' }],
     // Node runs the sources itself, as in production. Vite's module runner takes twice the processor time.
     experimental: { viteModuleRunner: false, nodeLoader: false },

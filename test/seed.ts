@@ -5,7 +5,7 @@ import { configureGlobal } from 'fast-check'
 
 const { SEED: given, CI } = process.env
 
-/** A whole number below 2^31. Vitest loads this file before each test file, so fast-check uses it too. */
+/** A whole number below 2^31. `setup.ts` loads this file before each test file, so fast-check uses it too. */
 export const SEED = Number(given ?? (CI === 'true' ? 1 : randomInt(2 ** 31)))
 
 configureGlobal({ seed: SEED })

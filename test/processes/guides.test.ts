@@ -3,6 +3,7 @@
 // ```yaml pets.yaml: saved as a file with this name.
 // ```sh dev: typed. A server that it starts runs until the end of the page.
 // ```text right after it: lines that must appear in the output, in this order. `…` matches any text.
+// @module-tag smoke
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'

@@ -30,6 +30,7 @@ async function run(policy: string, tests: string, ...args: readonly string[]) {
   )
   const env = {
     PATH: process.env['PATH'],
+    NODE_COMPILE_CACHE: process.env['NODE_COMPILE_CACHE'],
     TEST_SKIPS: policy,
     XDG_CACHE_HOME: root,
     RAFT_TRACES_DIR: join(root, 'none'),

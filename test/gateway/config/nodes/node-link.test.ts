@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { createServer, request, type Server } from 'node:http'
 import { connect, createServer as createRelay, type AddressInfo, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
-import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
+import { beforeEach, expect, onTestFinished, test } from 'vitest'
 import { SessionKeeper } from '../../../../gateway/callers/sessions/session-keeper.ts'
 import { ConfigReplica } from '../../../../gateway/config/config-replica.ts'
 import { CountReporter } from '../../../../gateway/config/count-reporter.ts'
@@ -22,9 +22,9 @@ let running: Cluster
 
 beforeEach(async () => {
   running = await startCluster(1)
+  // Registered first, so it runs after the gateways and proxies of the test have stopped.
+  onTestFinished(() => running.close())
 })
-
-afterEach(() => running.close())
 
 /** Starts what a gateway's supervisor runs. Resolves when the node has sent the seed of shared counts. */
 async function startGateway(name: string, url: string) {

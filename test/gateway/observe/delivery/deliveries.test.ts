@@ -2,7 +2,8 @@
  * Goal: the records of all requests reach the nodes, whatever stops in between. Method: `startGateway` with real worker
  * threads, and real nodes behind proxies that record the batches they accept.
  */
-import { access, mkdtemp, readdir, rm } from 'node:fs/promises'
+import { globSync } from 'node:fs'
+import { access, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -131,8 +132,8 @@ test('nodes without analytics get nothing, until one keeps them', async () => {
   await ask(gateway, 'late')
   await until('the gateway notices', async () => (await statusOf(gateway)).length === 0)
   await until(
-    'the folder is gone',
-    async () => (await readdir(join(directory, 'records'))).length === 0,
+    'no record is left on disk',
+    () => globSync('records/*', { cwd: directory }).length === 0,
   )
 })
 

@@ -21,17 +21,15 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
   let disk = process.env['TEST_DISK'] ?? ''
   const packages = process.env['TEST_PACKAGES'] ?? join(ROOT, 'dist/packages')
   const machines: Machine[] = []
+  /** What `npm run package` printed. Null if the packages were given. */
+  let steps: string | null = null
 
   beforeAll(async () => {
     folder = await mkdtemp(join(tmpdir(), 'raftway-packages-'))
     const install = disk === '' ? installDebian(join(folder, 'disk.tar')) : null
     if (disk === '') disk = join(folder, 'disk.tar')
     if (process.env['TEST_PACKAGES'] === undefined) {
-      const steps = await pasteWell(
-        `rm -rf dist/packages; npm run package -- ${FORMATS} 2>&1`,
-        ROOT,
-      )
-      expect(steps).toMatch(/Compiling the program[^]*Building the deb[^]*Finished the deb/)
+      steps = await pasteWell(`rm -rf dist/packages; npm run package -- ${FORMATS} 2>&1`, ROOT)
     }
     await install
   })
@@ -42,6 +40,11 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
 
   afterAll(async () => {
     await rm(folder, { recursive: true, force: true })
+  })
+
+  test('building shows its steps', ({ skip }) => {
+    if (steps === null) skip('TEST_PACKAGES is set')
+    expect(steps).toMatch(/Compiling the program[^]*Building the deb[^]*Finished the deb/)
   })
 
   function packageFile(pattern: string): string {

@@ -7,9 +7,10 @@ import { SkipReporter } from './test/skips/reporter.ts'
 
 // Worker threads and child processes inherit this cache. Without it, each strips the types of every file again.
 process.env['NODE_COMPILE_CACHE'] ??= join(import.meta.dirname, '.vitest/compiled')
-// A gateway worker reserves megabytes of shared memory that tests hardly touch. Once glibc has raised this threshold by
+// A gateway worker reserves megabytes of shared memory that tests hardly touch. Once glibc has raised its mmap threshold by
 // itself, it writes zeros to all of it, and a process that has started hundreds of workers holds gigabytes.
-process.env['MALLOC_MMAP_THRESHOLD_'] = String(1024 * 1024)
+process.env['GLIBC_TUNABLES'] =
+  `glibc.malloc.mmap_threshold=${2 ** 20}:glibc.malloc.trim_threshold=${2 ** 28}`
 
 const CORES = Math.min(availableParallelism(), 6)
 

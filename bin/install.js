@@ -5,6 +5,7 @@ import { once } from 'node:events'
 import { existsSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { delimiter, dirname, join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 
 const PROGRESS_INTERVAL_MS = 10_000
 const NODE_FILE = process.platform === 'win32' ? 'node.exe' : 'node'
@@ -28,19 +29,30 @@ function reasonToInstall() {
   // npm writes its own copy of the lockfile last, so an interrupted installation has none.
   if (!existsSync('node_modules/.package-lock.json') || !existsSync(pinnedNode))
     return 'they are missing'
-  for (const [path, { version, optional }] of Object.entries(
-    readJson('package-lock.json').packages,
-  )) {
-    if (path === '') continue
+  const { '': locked, ...packages } = readJson('package-lock.json').packages
+  // In this case `npm ci` fails before it deletes anything, and explains what to do.
+  if (!isDeepStrictEqual(dependenciesOf(locked), dependenciesOf(manifest)))
+    return 'package.json differs from the lockfile'
+  for (const [path, entry] of Object.entries(packages)) {
     const name = path.replace(/^.*node_modules\//, '')
     const file = join(path, 'package.json')
     if (existsSync(file)) {
-      if (readJson(file).version !== version) return `${name} is not at version ${version}`
-    } else if (optional !== true || name in manifest.optionalDependencies) {
-      return `${name} is missing`
-    }
+      if (readJson(file).version !== entry.version)
+        return `${name} is not at version ${entry.version}`
+    } else if (isNeeded(name, entry)) return `${name} is missing`
   }
   return null
+}
+
+function dependenciesOf({ dependencies, devDependencies, optionalDependencies }) {
+  return { ...dependencies, ...devDependencies, ...optionalDependencies }
+}
+
+/** Of the optional packages, those that package.json lists and the native ones for this machine are needed. */
+function isNeeded(name, { optional, os, cpu }) {
+  if (optional !== true || name in manifest.optionalDependencies) return true
+  // The pinned Node does not run on musl.
+  return os?.includes(process.platform) && cpu?.includes(process.arch) && !name.includes('musl')
 }
 
 /**
@@ -58,7 +70,12 @@ async function install(reason) {
       `${name}@${version}`,
     ])
     const node = join(folder, 'node_modules', name, 'bin', NODE_FILE)
-    await step('[2/2] Running npm ci', node, ['ci', '--include=dev', '--include=optional'])
+    await step('[2/2] Running npm ci', node, [
+      'ci',
+      '--include=dev',
+      '--include=optional',
+      '--loglevel=warn',
+    ])
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }

@@ -1,14 +1,14 @@
 // Builds the console into dist/console, unless the build there is current. npm runs this for `npm ci` and for
 // `npx raftway`, often while a node serves the files. Plain JavaScript, because it may run on an old Node.
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, readdirSync, readFileSync, statSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { brotliCompress, constants, gzip } from 'node:zlib'
 
-/** Everything that the console may import. The lockfile stands for the libraries. */
+/** Everything that the console may import. The lockfile covers the libraries. */
 const SOURCES = ['console', 'shared', 'plugins', 'package-lock.json']
 /** Holds the hash of the sources from which the other files were built. */
 const HASH_FILE = 'sources.sha256'
@@ -19,14 +19,21 @@ const outDir = join(root, 'dist/console')
 
 const hash = hashSources()
 const builtHash = await readFile(join(outDir, HASH_FILE), 'utf8').catch(() => null)
-if (builtHash !== hash) await build()
+if (builtHash !== hash || !existsSync(join(outDir, 'index.html'))) {
+  await build().catch((error) => {
+    // npx would hide the error, and the command that it runs works without a new console.
+    if (process.env.npm_command !== 'exec') throw error
+  })
+}
 
 function hashSources() {
   const sum = createHash('sha256')
+  // Editors keep locks and swap files beside the sources.
+  const isSource = (name) => !name.startsWith('.')
   const add = (path) => {
     const file = join(root, path)
     if (statSync(file).isFile()) sum.update(`${path}\0`).update(readFileSync(file))
-    else for (const name of readdirSync(file).sort()) add(`${path}/${name}`)
+    else for (const name of readdirSync(file).filter(isSource).sort()) add(`${path}/${name}`)
   }
   SOURCES.forEach(add)
   return sum.digest('hex')

@@ -31,12 +31,12 @@ export type SlowGroup = keyof typeof SLOW_GROUPS
 /** The groups of `npm test`. */
 type Group = 'isolated' | 'integration' | 'unit'
 
-/** Code that uses child processes, sockets or threads. `node:os` stands for temporary files. */
+/** Code that uses child processes, sockets or threads. Tests import `node:os` for temporary files. */
 const USES_SYSTEM =
   /^import (?!type )[^']*'(node:(child_process|os|net|tls|dgram|https?|http2|worker_threads)|undici|ws|.*\/main\.ts)'/m
 /** Code that changes or measures its whole process. */
 const USES_PROCESS =
-  /useFakeTimers|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(/
+  /useFakeTimers|stubEnv|stubGlobal|setDefaultCACertificates|umask|memoryUsage|getHeap|setFlagsFromString|\/proc\/self|getActiveResourcesInfo|longestTurnMs\(/
 
 /** Returns the files of a slow group, as paths from the root. */
 export function slowFiles(group: SlowGroup): string[] {
@@ -55,8 +55,8 @@ export function filesByNeed(): Readonly<Record<Group, string[]>> {
 
 function groupOf(file: string): Group {
   const [own = '', ...helpers] = textsOf(file)
-  if (![own, ...helpers].some((text) => USES_SYSTEM.test(text))) return 'unit'
-  return USES_PROCESS.test(own) ? 'isolated' : 'integration'
+  if (USES_PROCESS.test(own)) return 'isolated'
+  return [own, ...helpers].some((text) => USES_SYSTEM.test(text)) ? 'integration' : 'unit'
 }
 
 /** Reads a test file, and the helpers under test/ that it imports, directly or not. */

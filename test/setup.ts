@@ -2,4 +2,4 @@
 import './seed.ts'
 
 // vitest.config.ts sets this for the tests' own processes. Nodes and gateways must allocate as they do in production.
-delete process.env['MALLOC_MMAP_THRESHOLD_']
+delete process.env['GLIBC_TUNABLES']

@@ -327,6 +327,18 @@ test('no helper registers a hook on import, which would reach only the first fil
   expect(broken).toEqual([])
 })
 
+test('no test is skipped or singled out by hand', () => {
+  const broken = listed
+    .split('\n')
+    .filter((path) => path.endsWith('.test.ts') && !path.startsWith('test/skips/'))
+    .filter((path) =>
+      /\b(test|describe)\.(skip|skipIf|runIf|todo|only)\b/.test(
+        readFileSync(join(ROOT, path), 'utf8'),
+      ),
+    )
+  expect(broken).toEqual([])
+})
+
 test('no test sets an upper bound on elapsed time, which a busy machine would exceed', () => {
   const bound = /expect\(.*\b(performance|Date)\.now\(\) - .*\)\.toBeLessThan/
   const broken = listed

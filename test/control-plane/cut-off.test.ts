@@ -10,7 +10,7 @@ import { putUpstream } from '../nodes/support.ts'
 import { startRelayed } from '../nodes/network.ts'
 
 test('a gateway leaves a partitioned node, and receives the changes of the majority', async () => {
-  const cluster = await startRelayed(3, { electionMs: 300 })
+  const cluster = await startRelayed(3)
   onTestFinished(() => cluster.close())
   const urls = cluster.nodes.map(({ url }) => url)
   const replica = new ConfigReplica()

@@ -175,10 +175,10 @@ describe('time limits of a route', () => {
   test('a limit for the request does not apply to the response body', async () => {
     const slow = await target((_request, response) => {
       response.write('begun ')
-      setTimeout(() => response.end('and done'), 150)
+      setTimeout(() => response.end('and done'), 1_500)
     })
     const gateway = await worker(
-      api('x', '/', { ...targets(slow.url), timeouts: { requestMs: 100 } }),
+      api('x', '/', { ...targets(slow.url), timeouts: { requestMs: 1_000 } }),
     )
     expect(await (await fetch(gateway.url)).text()).toBe('begun and done')
   })

@@ -174,7 +174,7 @@ test('a response body that stalls longer than the idle timeout is cut off', asyn
     response.writeHead(200, { 'Content-Length': 10 })
     response.write('half')
   })
-  const upstream = { ...targets(behind.url), timeouts: { idleMs: 80 } }
+  const upstream = { ...targets(behind.url), timeouts: { idleMs: 700 } }
   const gateway = await worker(api('a', '/', upstream))
   const answer = await fetch(gateway.url)
   expect(answer.status).toBe(200)
@@ -508,12 +508,12 @@ test('a client that does not read its response is cut off', async () => {
   const behind = await target((_request, response) => {
     response.end(Buffer.alloc(64 * 1024 * 1024))
   })
-  const gateway = await startImpatientWorker({ idleMs: 60 }, api('a', '/', targets(behind.url)))
+  const gateway = await startImpatientWorker({ idleMs: 700 }, api('a', '/', targets(behind.url)))
   closing.push(() => gateway.stop())
   const socket = await openRaw(gateway.port)
   socket.pause()
   socket.write('GET / HTTP/1.1\r\nHost: x\r\n\r\n')
-  await until('the request', () => gateway.slots[SLOT.active] === 1)
+  await until('the request', () => behind.requests.length === 1)
   await until('the cut', () => gateway.slots[SLOT.active] === 0)
   expect(gateway.slots[SLOT.statusClass]).toBe(1)
   socket.destroy()

@@ -87,17 +87,14 @@ test('a killed gateway loses only the usage of its last moment', async () => {
   const [node] = fleet.nodes
   const gateway = await fleet.gateway()
   await gateway.ready()
-  const end = Date.now() + 5_000
-  const loading = load(gateway.traffic, () => Date.now() > end + 3_000)
-  await until('load', () => (Date.now() > end ? true : null))
+  const loading = load(gateway.traffic, () => false)
+  // Each new total is one report. The kill follows a report, so only the requests since then are lost.
+  const totals = new Set<number>()
+  await until('fifty reports', async () => (totals.add(await usedOn(node)).size > 50 ? true : null))
   await gateway.kill('SIGKILL')
   const answered = await loading
-  const used = await until('a steady count', async () => {
-    const before = await usedOn(node)
-    await new Promise((resolve) => setTimeout(resolve, 300))
-    return before === (await usedOn(node)) ? before : null
-  })
-  // At most the usage of 300 ms out of five seconds. The goal is 1 % of a billing period, which is at least a day.
+  const used = await usedOn(node)
+  // At most three reports out of fifty. The goal is 1 % of a billing period, which is at least a day.
   expect(used).toBeGreaterThan(answered * 0.94)
   // A request may be counted although its response did not arrive.
   expect(used).toBeLessThanOrEqual(answered + 4)

@@ -26,6 +26,7 @@ export function excuseFor(name: string, policy: Policy): string | null {
   const always = ALWAYS[name]
   if (always !== undefined) return always
   if (policy === 'ci') return IN_CI[name] ?? null
+  if (name === 'root') return 'this root may not mount or create namespaces'
   const recipe = recipeOf(name)
   return recipe === null ? null : obstacleOf(recipe)
 }

@@ -126,8 +126,8 @@ test('an HTTP/2 connection closes even if the client never closes its side', asy
   socket.on('error', () => {})
   socket.resume()
   socket.write('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\x04\0\0\0\0\0', 'latin1')
-  await until('the connection', () => gateway.slots[SLOT.clients] === 1)
-  await until('its end', () => gateway.slots[SLOT.clients] === 0)
+  await until('the first frame of the gateway', () => socket.bytesRead > 0)
+  await until('the end', () => gateway.slots[SLOT.clients] === 0)
   expect(socket.destroyed).toBe(false)
 })
 
@@ -305,7 +305,7 @@ test('a gRPC client that only receives may stay as long as data comes', async ()
   })
   closing.push(() => target.close())
   const upstream: UpstreamSpec = { ...targets(target.url), protocol: 'http2' }
-  const gateway = await startImpatientWorker({ idleMs: 200 }, api('a', '/', upstream))
+  const gateway = await startImpatientWorker({ idleMs: UNHURRIED_MS }, api('a', '/', upstream))
   closing.push(() => gateway.stop())
   const session = await connectHttp2(gateway.url)
   closing.push(async () => session.destroy())
@@ -315,7 +315,7 @@ test('a gRPC client that only receives may stay as long as data comes', async ()
   stream.write('a question')
   stream.resume()
   const startedAt = performance.now()
-  await until('a while', () => stream.closed || performance.now() - startedAt > 1_000)
+  await until('a while', () => stream.closed || performance.now() - startedAt > 3 * UNHURRIED_MS)
   expect(stream.closed).toBe(false)
 })
 
@@ -334,7 +334,7 @@ test('an HTTP/1.0 client that stops reading does not mistake half a response for
   const failed = new Promise((resolve) => socket.once('error', resolve))
   socket.pause()
   socket.write('GET / HTTP/1.0\r\n\r\n')
-  await until('the request', () => gateway.slots[SLOT.active] === 1)
+  await until('the request', () => behind.requests.length === 1)
   await until('its end', () => gateway.slots[SLOT.active] === 0)
   socket.resume()
   expect(await failed).toMatchObject({ code: 'ECONNRESET' })
@@ -359,7 +359,7 @@ test('a client that reads its response byte by byte is cut off, and costs no mor
   const socket = await openRaw(gateway.port)
   socket.write(GET)
   socket.pause()
-  await until('the request', () => gateway.slots[SLOT.active] === 1)
+  await until('the request', () => target.requests.length === 1)
   await drip(
     () => gateway.slots[SLOT.active] === 0,
     () => socket.read(1),

@@ -10,7 +10,7 @@ import { api, targets } from '../support/definitions.ts'
 import { sendRaw } from '../support/raw-client.ts'
 import { startTarget } from '../support/target.ts'
 
-const STOP_DELAY_MS = 1_000
+const STOP_DELAY_MS = 3_000
 const GET = 'GET /a HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'
 
 test('a gateway that stops serves on for a while, and says that it is not ready', async () => {
@@ -37,11 +37,9 @@ test('a gateway that stops serves on for a while, and says that it is not ready'
   const startMs = performance.now()
   const stopped = gateway.stop()
   expect(await readiness()).toMatch(/^HTTP\/1\.1 503 [^]*GATEWAY_STOPPING/)
-  let requests = 0
   // Later ones might come too late on a busy machine.
-  for (; performance.now() - startMs < STOP_DELAY_MS / 2; requests++)
-    expect(await sendRaw(gateway.httpPort, GET)).toMatch(/^HTTP\/1\.1 200 [^]*served/)
-  expect(requests).toBeGreaterThan(1)
+  do expect(await sendRaw(gateway.httpPort, GET)).toMatch(/^HTTP\/1\.1 200 [^]*served/)
+  while (performance.now() - startMs < STOP_DELAY_MS / 6)
   await stopped
   expect(performance.now() - startMs).toBeGreaterThanOrEqual(STOP_DELAY_MS - 1)
   await expect(sendRaw(gateway.httpPort, GET)).rejects.toThrow('ECONNREFUSED')

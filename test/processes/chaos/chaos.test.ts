@@ -2,19 +2,18 @@
 // linearizable, watches have no gaps, and the cluster heals by itself.
 // Method: real nodes behind relays, clients, and watchers that record what they receive. A seed selects one fault after
 // another. Then the checkers of test/checkers judge the result.
-// RAFTWAY_CHAOS_SEED repeats a schedule, but not its timing. RAFTWAY_CHAOS_HISTORY names a directory for the histories,
+// SEED repeats a schedule, but not its timing. RAFTWAY_CHAOS_HISTORY names a directory for the histories,
 // one file per test. `node test/checkers/check-history.ts FILE` and other tools can read them.
-import { randomInt } from 'node:crypto'
 import { mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeAll, expect, test } from 'vitest'
+import { SEED } from '../../seed.ts'
 import { needs } from '../../skips/needs.ts'
 import { CLOCK_NEMESES, diskNemeses, LONG_NEMESES, NEMESES, type Nemesis } from './nemeses.ts'
 import { runChaos, type ChaosOptions, type ChaosReport } from './run.ts'
 import { SmallDisk } from './small-disk.ts'
 
-const SEED = Number(process.env['RAFTWAY_CHAOS_SEED'] ?? randomInt(2 ** 31))
 const HISTORIES = process.env['RAFTWAY_CHAOS_HISTORY']
 /** Requires enough activity for a meaningful result. */
 const FINE = { problems: [], acknowledged: expect.toSatisfy((count: number) => count > 50) }

@@ -205,7 +205,7 @@ function accepting(
 
 let authority: Promise<TestAuthority> | null = null
 
-/** Issues a certificate for these hosts. This thread trusts it from now on. */
+/** Issues a certificate for these hosts. This thread trusts it from now on, beside the usual authorities. */
 async function pairFor(urls: readonly URL[]): Promise<Pair> {
   authority ??= TestAuthority.make('stand-ins').then((made) => {
     setDefaultCACertificates([...getCACertificates('default'), made.pem])

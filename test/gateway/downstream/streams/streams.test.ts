@@ -201,12 +201,14 @@ describe('a port without names', () => {
   test('limits connections and idle time', async () => {
     const streams = await start()
     const port = await freePort()
-    await streams.adopt(stream('db', port, [await echo('db')], { connectionsMax: 1, idleMs: 200 }))
+    await streams.adopt(
+      stream('db', port, [await echo('db')], { connectionsMax: 1, idleMs: 1_000 }),
+    )
     const first = await openRaw(port)
     await readUntil(first, (text) => text === 'db:')
     expect(await sendRaw(port)).toBe('')
     expect(errors(streams, 'db', 'OVERLOADED')).toBe(1)
-    // Silent for 200 ms.
+    // Silent for a second.
     expect(await readToEnd(first)).toBe('')
     expect(await talk(port, 'again')).toBe('db:again')
   })

@@ -37,7 +37,7 @@ async function resolver(server: TestDns, files: { hosts?: string; conf?: string 
 
 function client(...servers: readonly TestDns[]): DnsClient {
   const places = servers.map(({ port }) => ({ host: '127.0.0.1', port }))
-  return new DnsClient({ servers: places, timeoutMs: 150, attempts: 2 })
+  return new DnsClient({ servers: places, timeoutMs: 600, attempts: 2 })
 }
 
 describe('the client', () => {

@@ -1,5 +1,4 @@
 // Goal: people manage callers without a command line. Method: a real cluster with a gateway, and a real browser.
-// @module-tag smoke
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'

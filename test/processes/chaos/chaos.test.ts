@@ -47,7 +47,7 @@ async function endure(
   throw new Error([...said, ...report.problems].join('\n'))
 }
 
-test('three nodes survive all faults of processes and links', { tags: 'smoke' }, async () => {
+test('three nodes survive all faults of processes and links', async () => {
   expect(await endure('three', 3, 30, NEMESES)).toMatchObject(FINE)
 })
 
@@ -55,7 +55,7 @@ test('five nodes survive all faults of processes and links', async () => {
   expect(await endure('five', 5, 30, NEMESES)).toMatchObject(FINE)
 })
 
-test('every node restarts in turn while clients write', async () => {
+test('every node restarts in turn while clients write', { tags: 'smoke' }, async () => {
   const report = await endure('roll', 3, 1, { roll: LONG_NEMESES.roll })
   expect(report).toMatchObject(FINE)
   expect([...report.gapsMs.keys()]).toContain('roll of the leader')

@@ -5,8 +5,13 @@ import type { RawNode } from '../../raft/raw-node.ts'
 /** Turns per election timeout. One turn is long enough for a request, a vote and a sync. */
 const TURNS = 10
 
-/** One candidate's turn: its number, the number of candidates, and the term of the last leader. */
-type Turn = { readonly turn: number; readonly heirs: number; readonly term: number }
+/** One candidate's turn: its number, the number of candidates, and the term and last index when the turns began. */
+type Turn = {
+  readonly turn: number
+  readonly heirs: number
+  readonly term: number
+  readonly lastIndex: number
+}
 
 /**
  * Starts an election immediately if there is certainly no leader: its process has ended, which its connections show at
@@ -49,20 +54,22 @@ export class Succession {
   }
 
   #takeTurns(gone: NodeId): void {
-    const { id: own, term, confState } = this.#raw.status()
+    const { id: own, term, lastIndex, confState } = this.#raw.status()
     const heirs = confState.voters.filter((voter) => voter !== gone).toSorted((a, b) => a - b)
     const place = heirs.indexOf(own)
     if (place !== -1)
-      this.#await({ turn: place, ms: place * this.#turnMs, heirs: heirs.length, term })
+      this.#await({ turn: place, ms: place * this.#turnMs, heirs: heirs.length, term, lastIndex })
   }
 
   #await(next: Turn & { readonly ms: number }): void {
     this.#clock.after(next.ms, () => this.#campaign(next))
   }
 
-  #campaign({ turn, heirs, term }: Turn): void {
+  #campaign({ turn, heirs, term, lastIndex }: Turn): void {
     const { role, leader, term: now } = this.#raw
     if (leader !== NO_NODE || role === 'leader') return
+    // New entries show that a leader was elected meanwhile. Its loss starts new turns, and its transfer needs none.
+    if (this.#raw.lastIndex !== lastIndex) return
     // In a new term, another election is running. A candidate that has not won by now has a split vote, and tries
     // again.
     if (now === term || role === 'candidate') {
@@ -72,6 +79,7 @@ export class Succession {
     // Other voters may not have noticed the loss, or not have started yet. So each voter gets several turns, until the
     // election timeout takes over.
     const after = turn + heirs
-    if (after < TURNS) this.#await({ turn: after, ms: heirs * this.#turnMs, heirs, term })
+    if (after < TURNS)
+      this.#await({ turn: after, ms: heirs * this.#turnMs, heirs, term, lastIndex })
   }
 }

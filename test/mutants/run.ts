@@ -142,7 +142,8 @@ async function baselineFault(
   if (workspace === undefined) return 'no mutant was chosen'
   const suites = [...new Set(chosen.flatMap((mutant) => mutant.suites))]
   const outcome = await workspace.test(suites, suites.length * SUITE_MS_MAX)
-  if (outcome.type === 'failed') return `without any mutant fails: ${outcome.test}`
+  if (outcome.type === 'failed')
+    return `without any mutant fails: ${outcome.test}\n${outcome.message}`
   if (outcome.type === 'broken') return `without any mutant: ${outcome.why}`
   const empty = suites.filter((suite) => !outcome.files.has(suite))
   return empty.length === 0 ? null : `no test ran in ${empty.join(', ')}`

@@ -11,7 +11,7 @@ const exec = promisify(execFile)
 export type Outcome =
   | { readonly type: 'passed'; readonly files: ReadonlySet<string> }
   /** A test noticed. */
-  | { readonly type: 'failed'; readonly test: string }
+  | { readonly type: 'failed'; readonly test: string; readonly message: string }
   /** The run failed, and no test said so: nothing is proven. */
   | { readonly type: 'broken'; readonly why: string }
 
@@ -96,7 +96,7 @@ function judge({ success, testResults }: Report, root: string): Outcome {
       if (status !== 'failed') continue
       const message = failureMessages.join('\n')
       if (NONSENSE.test(message)) return { type: 'broken', why: `${fullName}: ${message}` }
-      return { type: 'failed', test: `${file} › ${fullName}` }
+      return { type: 'failed', test: `${file} › ${fullName}`, message }
     }
   }
   if (success) return { type: 'passed', files }

@@ -102,11 +102,9 @@ test.each([
   'a guarded write through %s that was replicated before leadership was lost happens once',
   async (_, at) => {
     await start()
-    const lastIndexes = () => running.nodes.map(({ server }) => server.store.log.lastIndex())
-    const before = Math.max(...lastIndexes())
     network.drops = ({ type }, to) => type === 'app-resp' && to === 0
     const pending = put(at, 'a', { 'if-none-match': '*' })
-    await until(() => lastIndexes().every((index) => index > before))
+    await until(() => running.nodes.every((node) => node.raftLogText().includes('a.example.com')))
     network.mayCampaign = (from) => from === 2
     await network.isolate(0)
     await until(() => running.node(2).isLeader)

@@ -103,8 +103,11 @@ test('watches that start together share one snapshot text', async () => {
     expect(watch.lines.filter(({ type }: Line) => type === 'definition')).toHaveLength(20)
     expect(watch.lines.at(-1).revision).toBe(revision)
   }
-  // The snapshot uses the text from the write.
-  expect(spy.mock.calls.filter(([value]) => value?.kind === 'Api')).toEqual([])
+  // The snapshot uses the text from the write. Meanwhile the node may write its definition files, which are indented.
+  const encoded = spy.mock.calls.filter(
+    ([value, , space]) => value?.kind === 'Api' && space === undefined,
+  )
+  expect(encoded).toEqual([])
 })
 
 test('bookmarks are sent periodically, and name a revision that was delivered', async () => {

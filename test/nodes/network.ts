@@ -19,6 +19,11 @@ export async function startRelayed(
   const network = new Network()
   await network.cluster.found(count, options)
   network.mayCampaign = (from) => from === 0
+  // Until a follower's first acknowledgement arrives, the leader only probes it. A test must not drop that one.
+  const { plane, store } = network.cluster.node(0).server
+  await until('all acknowledgements', () =>
+    plane.status().members.every(({ matchIndex }) => matchIndex === store.log.lastIndex()),
+  )
   return Object.assign(network.cluster, { network })
 }
 

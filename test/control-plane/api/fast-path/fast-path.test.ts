@@ -150,10 +150,10 @@ test('requests of one connection are answered in order, also when a request of a
       bytes('GET', '/v1/apis/a') +
       bytes('GET', '/healthz') +
       bytes('GET', '/v1/apis/a') +
-      bytes('DELETE', '/v1/apis/a'),
+      bytes('DELETE', '/v1/apis/none'),
   )
   const answers = await line.answers(5)
-  expect(answers.map((answer) => answer.slice(9, 12))).toEqual(['201', '200', '200', '200', '200'])
+  expect(answers.map((answer) => answer.slice(9, 12))).toEqual(['201', '200', '200', '200', '404'])
   line.socket.destroy()
 })
 

@@ -236,7 +236,12 @@ export class Authenticator {
     }
     const { enrolBearer } = this.#options
     if (enrolBearer === undefined || !claim().isNew) return letIn()
-    return enrolBearer(caller, gateway).then(letIn)
+    return enrolBearer(caller, gateway).then(() => {
+      if (!claim().isNew) return letIn()
+      // The leader refused because of another gateway's first use, which this node has not applied yet.
+      const detail = `another gateway has just used the token ${caller.name}: give ${gateway} a token of its own`
+      throw new RaftwayError('TOKEN_USED_UP', detail)
+    })
   }
 
   #note(request: RequestHead, admitted: Admitted): Admitted {

@@ -54,7 +54,7 @@ export async function enrolBearer(
     local: () => enrolHere(plane, caller, gateway),
   })
   await plane.waitForRevision(revision, bounds.catchUpMs)
-  // This node knows now which gateway was first.
+  // The caller checks again whether the token is now bound to this gateway.
   if (status < 300 || status === 403) return
   const detail = `The leader could not record the first use of a token by ${gateway}: it answered ${status}.`
   throw new RaftwayError('NO_LEADER', detail)

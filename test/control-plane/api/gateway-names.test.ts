@@ -63,13 +63,16 @@ describe.each(GATEWAY_CALLS)('%s', (line) => {
 })
 
 test('two gateways that use one new token at the same time get one name', async () => {
-  const text = await addToken(running, 'raced', { role: 'gateway' })
-  const names = ['gw1', 'gw2', 'gw3', 'gw4']
-  const outcomes = await Promise.all(
-    names.map((name, at) => outcome(text, 'POST /v1/gateways/{name}/report', name, at % 2)),
-  )
-  expect(outcomes.filter((each) => each === 'let in')).toHaveLength(1)
-  expect(await enrolledWith('raced')).toHaveLength(1)
+  // The requests overlap in about one round of five.
+  for (let round = 0; round < 30; round++) {
+    const text = await addToken(running, `raced-${round}`, { role: 'gateway' })
+    const names = ['gw1', 'gw2', 'gw3', 'gw4']
+    const outcomes = await Promise.all(
+      names.map((name, at) => outcome(text, 'POST /v1/gateways/{name}/report', name, at % 2)),
+    )
+    expect(outcomes.filter((each) => each === 'let in')).toHaveLength(1)
+    expect(await enrolledWith(`raced-${round}`)).toHaveLength(1)
+  }
 })
 
 test('without a leader a new gateway waits, and a known gateway is accepted', async () => {

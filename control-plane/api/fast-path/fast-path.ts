@@ -5,6 +5,7 @@ import {
   API_LINGER_MS_MAX,
   API_PIPELINE_MAX,
 } from '../../../shared/limits/limits.ts'
+import { isForwarded } from '../cluster/forward.ts'
 import { FastConnection } from './connection.ts'
 import type { FastRequest } from './request.ts'
 import type { FastResponse } from './response.ts'
@@ -34,8 +35,8 @@ export class FastPath {
   readonly #connections = new Set<FastConnection>()
   readonly #timer: NodeJS.Timeout
   readonly #own: (socket: Socket) => void
-  /** Number of unanswered requests that node:http has parsed, by connection. */
-  readonly #underWay = new WeakMap<Socket, number>()
+  /** Unfinished responses to requests that node:http has parsed, oldest first, by connection. */
+  readonly #underWay = new WeakMap<Socket, ServerResponse[]>()
 
   /** Takes over the connections of `server`. The caller still calls `listen` and `close` on it. */
   constructor(options: FastPathOptions) {
@@ -77,15 +78,21 @@ export class FastPath {
 
   #onRequest(request: IncomingMessage, response: ServerResponse): void {
     const { socket } = request
-    const count = (this.#underWay.get(socket) ?? 0) + 1
-    this.#underWay.set(socket, count)
+    const underWay = this.#underWay.get(socket) ?? []
+    this.#underWay.set(socket, underWay)
+    const previous = underWay.at(-1)
     // node:http parses and stores all pipelined requests without waiting for responses.
-    if (count > API_PIPELINE_MAX) return void socket.destroy()
+    if (underWay.push(response) > API_PIPELINE_MAX) return void socket.destroy()
     response.once('close', () => {
-      this.#underWay.set(socket, (this.#underWay.get(socket) ?? 1) - 1)
+      underWay.shift()
       if (!request.complete) discardBody(request)
     })
-    takeTurn(() => this.#options.serveOther(request, response))
+    const serve = (): void => takeTurn(() => this.#options.serveOther(request, response))
+    // A client's requests take effect in order (RFC 9112 9.3.2). Forwarded ones come from independent clients.
+    if (previous === undefined || isForwarded(request)) return serve()
+    previous.once('close', () => {
+      if (!socket.destroyed) serve()
+    })
   }
 
   #sweep(): void {

@@ -150,10 +150,24 @@ test('requests of one connection are answered in order, also when a request of a
       bytes('GET', '/v1/apis/a') +
       bytes('GET', '/healthz') +
       bytes('GET', '/v1/apis/a') +
-      bytes('DELETE', '/v1/apis/none'),
+      bytes('DELETE', '/v1/apis/a'),
   )
   const answers = await line.answers(5)
-  expect(answers.map((answer) => answer.slice(9, 12))).toEqual(['201', '200', '200', '200', '404'])
+  expect(answers.map((answer) => answer.slice(9, 12))).toEqual(['201', '200', '200', '200', '200'])
+  line.socket.destroy()
+})
+
+test('a pipelined request sees the effects of the earlier ones, and not those of the later ones', async () => {
+  const line = open()
+  const round = [
+    bytes('PUT', '/v1/apis/a', SPEC),
+    bytes('GET', '/v1/apis/a?consistency=stale'),
+    bytes('DELETE', '/v1/apis/a'),
+    bytes('GET', '/v1/apis/a?consistency=stale'),
+  ]
+  line.socket.write([bytes('GET', '/healthz'), ...round, ...round].join(''))
+  const statuses = (await line.answers(9)).map((answer) => answer.slice(9, 12))
+  expect(statuses.join(' ')).toBe('200 201 200 200 404 201 200 200 404')
   line.socket.destroy()
 })
 

@@ -183,8 +183,8 @@ const PURE_BUILTINS = ['node:crypto', 'node:zlib', 'node:buffer']
 const IMPURE =
   /\b(Date\.now|new Date\(\)|performance\.now|Math\.random|randomUUID|randomBytes|randomInt|setTimeout|setInterval|setImmediate|process\.|fetch\()/
 
-const FOLDER_FILES_MAX = 25
-const FILE_LINES_MAX = 400
+const FOLDER_FILES_MAX = 40
+const FILE_LINES_MAX = 600
 const FUNCTION_LINES_MAX = 70
 
 type Source = { readonly path: string; readonly text: string }

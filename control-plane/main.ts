@@ -19,6 +19,7 @@ import { expandJoin } from './cluster/join-list.ts'
 import { NO_PASS, openPass, type JoinPass } from './cluster/join-pass.ts'
 import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { storeOptions } from './analytics/store-options.ts'
+import { Alarms } from '../shared/alarms.ts'
 import { beginBackups } from './backups.ts'
 import { openOrReplace, type OpenedStore } from './damage.ts'
 import { deniedPlaces } from './denied-places.ts'
@@ -142,6 +143,7 @@ class ServerProcess {
   readonly #common: { readonly auth: Auth; readonly sealKeyIds: readonly string[] }
   readonly #lookup: Lookup
   readonly #logger: Logger
+  readonly #alarms: Alarms
   readonly #announceToken: (token: string) => void
   readonly #sealKeys: SealKeys
   readonly #bounds: ApiBounds
@@ -187,6 +189,7 @@ class ServerProcess {
     this.#sealKeys = sealKeys
     this.#bounds = { ...DEFAULT_BOUNDS, ...bounds }
     this.#logger = logger
+    this.#alarms = new Alarms(logger, () => SYSTEM_CLOCK.now())
     this.#store = store
     const release = OWN_RELEASE
     this.#self = { id: store.nodeId, name: options.name, api: '', peer: '', release }
@@ -233,6 +236,7 @@ class ServerProcess {
         plane: this.#proxy,
         clock: SYSTEM_CLOCK,
         logger: this.#logger,
+        alarms: this.#alarms,
         version: VERSION,
         bounds: this.#bounds,
         electionMs: this.#options.electionMs,
@@ -308,6 +312,7 @@ class ServerProcess {
       electionMs: this.#options.electionMs,
       auth: this.#common.auth,
       backup: () => this.#backups?.report ?? null,
+      alarms: this.#alarms,
       admission: new Admission({
         plane: this.#proxy,
         ...this.#common,

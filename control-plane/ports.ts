@@ -1,3 +1,4 @@
+import type { Alarm } from '../shared/alarms.ts'
 import type { Counted } from '../shared/protocols/count-sum.ts'
 import type { Definition, DefinitionInput, Kind } from '../shared/definitions/kinds.ts'
 import type { TokenScope } from '../shared/definitions/token-scope.ts'
@@ -99,6 +100,7 @@ export type MemberStatus = {
   readonly sameConfig: boolean | null
   /** The backups that it makes by itself; null if it makes none. */
   readonly backup: BackupReport | null
+  readonly alarms: readonly Alarm[]
   /** The version that it runs; null if unknown. */
   readonly version: string | null
   /** Its feature level: see `shared/features.ts`. */

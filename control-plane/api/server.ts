@@ -3,6 +3,7 @@ import { createServer, type Server, type ServerOptions as HttpOptions } from 'no
 import type { AddressInfo } from 'node:net'
 import { TargetGuard } from '../../shared/net/target-guard.ts'
 import { DENIED_NETWORKS, type DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
+import type { Alarms } from '../../shared/alarms.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import {
   API_CLOSE_MS_MAX,
@@ -59,6 +60,7 @@ export type ApiOptions = {
   readonly plane: ControlPlane
   readonly clock: Clock
   readonly logger: Logger
+  readonly alarms: Alarms
   readonly version: string
   /**
    * Shortest election timeout of the cluster. A call searches for a leader for twice this time, but at least a second.

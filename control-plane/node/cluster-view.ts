@@ -106,6 +106,7 @@ export class ClusterView {
       disk: this.#options.digests.roomOf(member.id),
       sameConfig: this.#options.digests.isSame(member.id),
       backup: this.#options.digests.backupOf(member.id),
+      alarms: this.#options.digests.alarmsOf(member.id),
       version: release?.version ?? null,
       featureLevel: levelOf({ release }),
     }

@@ -1,5 +1,7 @@
 import { z } from 'zod'
+import type { Alarm, Alarms } from '../../shared/alarms.ts'
 import { RECENT_HASHES_MAX } from '../../shared/limits/limits.ts'
+import { alarmsSchema } from '../../shared/protocols/watch-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { AppliedChange, Auth, BackupReport, DiskRoom, NodeId, Transport } from '../ports.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
@@ -25,6 +27,7 @@ const digestNoteSchema = z.object({
   auth: z.enum(['on', 'off']).optional(),
   /** Omitted by members that make no backups by themselves. */
   backup: backupReportSchema.optional(),
+  alarms: alarmsSchema.optional(),
 })
 
 /** A member's status note: its revision and config hash, its disk space, and whether its API requires tokens. */
@@ -43,6 +46,7 @@ export type ConfigDigestGossipOptions = {
   readonly auth?: Auth
   /** The backups that this node makes by itself. */
   readonly backup?: () => BackupReport | null
+  readonly alarms?: Alarms
   /** This node's current state. A snapshot replaces the whole object. */
   readonly state: () => Pick<ReplicatedState, 'revision' | 'hash' | 'members'>
   readonly space: DiskRoom
@@ -95,6 +99,7 @@ export class ConfigDigestGossip {
   tell(): void {
     const { self, auth, space, transport } = this.#options
     const backup = this.#options.backup?.() ?? null
+    const alarms = this.#options.alarms?.list ?? []
     const { revision, hash, members } = this.#options.state()
     const body: DigestNote = {
       revision,
@@ -102,6 +107,7 @@ export class ConfigDigestGossip {
       room: space.look(),
       ...(auth && { auth }),
       ...(backup && { backup }),
+      ...(alarms.length > 0 && { alarms }),
     }
     for (const id of members.keys()) {
       if (id !== self.id) transport.sendNote(id, { type: 'standing', body })
@@ -159,6 +165,12 @@ export class ConfigDigestGossip {
   backupOf(id: NodeId): BackupReport | null {
     if (id === this.#options.self.id) return this.#options.backup?.() ?? null
     return this.#received.get(id)?.note.backup ?? null
+  }
+
+  /** The alarms of a member. Empty if its latest note is old or missing. */
+  alarmsOf(id: NodeId): readonly Alarm[] {
+    if (id === this.#options.self.id) return this.#options.alarms?.list ?? []
+    return this.#fresh(id)?.note.alarms ?? []
   }
 
   /** Whether a member has the same config as this node; null if no recent comparison exists. */

@@ -1,3 +1,4 @@
+import type { Alarms } from '../../shared/alarms.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { Admission } from '../cluster/admission.ts'
@@ -45,6 +46,8 @@ export type NodeOptions = {
   readonly auth?: Auth
   /** The backups that this node makes by itself. */
   readonly backup?: () => BackupReport | null
+  /** The alarms of this node, which it reports to the other members. */
+  readonly alarms?: Alarms
   /** Decides which nodes may join. Omitted if any node may. */
   readonly admission?: Admission
   /** Creates the first admin's token. Omitted if callers need none. */

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promi
 import { TargetGuard, type Denial } from '../../shared/net/target-guard.ts'
 import type { OwnPort } from '../../shared/addresses/denied-targets.ts'
 import { OwnHosts } from '../../shared/addresses/own-hosts.ts'
+import { Alarms } from '../../shared/alarms.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { makeOwnDirectory } from '../../shared/process/own-directory.ts'
 import { QUARANTINED_MAX, USAGE_FLUSH_MS_MAX } from '../../shared/limits/limits.ts'
@@ -61,6 +62,7 @@ type ConfigSource = NonNullable<GatewayReport['source']>
 export class Supervisor {
   readonly #settings: GatewaySettings
   readonly #logger: Logger
+  readonly #alarms: Alarms
   readonly #served: ServedConfig
   readonly #pool: WorkerPool
   readonly #status: StatusServer
@@ -75,7 +77,7 @@ export class Supervisor {
   readonly #webhooks: Webhooks
   readonly #failing = new FailingTargetWatch(
     () => this.#pool.askTargets(),
-    () => this.#applied !== null && this.#follower?.report(this.#report(this.#applied)),
+    () => this.#reportAgain(),
   )
   readonly #ownPorts: OwnPort[] = []
   #fullCounters: FullCounters | null = null
@@ -100,6 +102,8 @@ export class Supervisor {
   constructor(settings: GatewaySettings, logger: Logger) {
     this.#settings = settings
     this.#logger = logger
+    this.#alarms = new Alarms(logger, Date.now)
+    this.#alarms.onChange(() => this.#reportAgain())
     this.#served = new ServedConfig(settings.sealKeys)
     this.#source = settings.definitionsDir === null ? 'control-plane' : 'definitions'
     const { name, records, sealKeys } = settings
@@ -383,6 +387,10 @@ export class Supervisor {
     this.#follower?.report(this.#report(applied))
   }
 
+  #reportAgain(): void {
+    if (this.#applied !== null) this.#follower?.report(this.#report(this.#applied))
+  }
+
   #report(applied: Applied): GatewayReport {
     const { labels, http } = this.#settings
     return {
@@ -396,6 +404,7 @@ export class Supervisor {
       ...(Object.keys(labels).length === 0 ? {} : { labels: { ...labels } }),
       http: `${http.host.includes(':') ? `[${http.host}]` : http.host}:${http.port}`,
       failing: [...this.#failing.latest],
+      alarms: this.#alarms.list,
       quarantined: this.#served.quarantined.slice(0, QUARANTINED_MAX),
     }
   }
@@ -424,6 +433,7 @@ export class Supervisor {
       workers: this.#pool.listening,
       routes: this.#pool.details.routes,
       quarantined: this.#served.quarantined.slice(0, QUARANTINED_MAX),
+      alarms: this.#alarms.list,
       targets: summarize(upstreams),
       labels: this.#settings.labels,
       records: this.#deliveries.status,

@@ -28,6 +28,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
     before.http === report.http &&
     isSame(before.labels, report.labels) &&
     isSame(before.failing, report.failing) &&
+    isSame(before.alarms, report.alarms) &&
     isSame(before.quarantined, report.quarantined)
   )
 }

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
 import type { DefinitionChange } from '../changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
 import { FAILING_TARGETS_MAX } from '../limits/gateway-limits.ts'
@@ -39,6 +40,13 @@ export type WatchLine =
   | { readonly type: 'crowded' }
   | ReadingRequest
 
+const alarmText = z.string().max(ALARM_CHARS_MAX)
+
+/** The alarms of a node or gateway. */
+export const alarmsSchema = z
+  .array(z.strictObject({ name: alarmText, reason: alarmText, since: alarmText }))
+  .max(ALARMS_MAX)
+
 /** The report of a gateway to the node that it watches: `POST /v1/gateways/{name}/report`. */
 export const gatewayReportSchema = z.strictObject({
   /** The highest revision that every worker serves. */
@@ -64,6 +72,7 @@ export const gatewayReportSchema = z.strictObject({
     )
     .max(FAILING_TARGETS_MAX)
     .optional(),
+  alarms: alarmsSchema.optional(),
   quarantined: z
     .array(
       z.strictObject({

@@ -1,4 +1,5 @@
 import type { Request, Response } from 'express'
+import { kindOf } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { FLEET_SIZE_HEADER } from '../../../shared/protocols/watch-format.ts'
 import { gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
@@ -36,6 +37,11 @@ function listGateways(api: ApiContext, request: Request, response: Response): vo
     failing: (status.report?.failing ?? []).filter(({ upstream }) => {
       const [kind, name = ''] = upstream.split('/')
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
+    }),
+    alarms: (status.report?.alarms ?? []).filter((alarm) => {
+      const [prefix = '', name] = alarm.name.split('/')
+      const kind = kindOf(prefix)
+      return name === undefined || kind === null || sees(kind, name)
     }),
     labels,
   }))

@@ -3,7 +3,7 @@ import { adoptionSchema } from '../../../shared/protocols/adoption-protocol.ts'
 import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
 import { readingsResponseSchema } from '../../../shared/protocols/reading-protocol.ts'
 import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
-import { gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
+import { alarmsSchema, gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
 import { usageBatchSchema } from '../gateways/usage-relay.ts'
 import type { Operations } from './operation.ts'
 import { anyDefinitionSchema, kindSchema, revisionSchema } from './schemas.ts'
@@ -30,6 +30,7 @@ const gatewaysSchema = z.strictObject({
       failing: gatewayReportSchema.shape.failing
         .unwrap()
         .describe('Targets that get no requests from it because they failed.'),
+      alarms: alarmsSchema.describe('Its lasting faults, such as a full disk or a failing Sink.'),
       labels: z.record(z.string(), z.string()),
       http: z
         .string()

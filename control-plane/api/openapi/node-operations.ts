@@ -2,6 +2,7 @@ import { z } from 'zod'
 import { releaseSchema } from '../../../shared/features.ts'
 import { tokenSpecSchema } from '../../../shared/definitions/consumers/access.ts'
 import { MATCHES } from '../../../shared/definitions/api.ts'
+import { alarmsSchema } from '../../../shared/protocols/watch-protocol.ts'
 import type { Operations } from './operation.ts'
 import { READ_QUERY, revisionSchema, rollout, WRITE_HEADERS, WRITE_QUERY } from './schemas.ts'
 
@@ -41,6 +42,7 @@ const clusterSchema = z.strictObject({
         })
         .nullable()
         .describe('The backups that the member makes by itself (--backup-to).'),
+      alarms: alarmsSchema.describe('Its lasting faults, such as a failed analytics store.'),
       version: z.string().nullable(),
       featureLevel: z.int(),
     }),

@@ -93,7 +93,7 @@ function markIn(text: unknown): TokenMark | null {
  */
 export function identityOf(certificate: X509Certificate): CertificateIdentity | null {
   if (certificate.ca) return null
-  const subject: Readonly<Record<string, unknown>> = { ...certificate.toLegacyObject().subject }
+  const subject = subjectOf(certificate)
   const { CN: name, OU: role, O: clusterId = null, serialNumber: number = null } = subject
   const token = markIn(subject['dnQualifier'])
   const nodeId = number === null ? null : Number(number)
@@ -111,6 +111,24 @@ export function identityOf(certificate: X509Certificate): CertificateIdentity | 
     fingerprint: certificate.fingerprint256.replaceAll(':', '').toLowerCase(),
     validToMs: certificate.validToDate.getTime(),
   }
+}
+
+/**
+ * The attributes of the subject. One that repeats is a list. `toLegacyObject` would do the same, but breaks node:tls if
+ * that is not loaded yet (findings/node-legacy-certificate.sh).
+ */
+function subjectOf({
+  subject = '',
+}: {
+  readonly subject?: string
+}): Readonly<Record<string, unknown>> {
+  const attributes = new Map<string, unknown>()
+  // OpenSSL escapes line breaks within values, and puts a backslash before special characters (RFC 2253 2.4).
+  for (const [, name = '', text = ''] of subject.matchAll(/([^=\n]+)=([^\n]*)/g)) {
+    const value = text.replaceAll(/\\([ "#+,;<=>\\])/g, '$1')
+    attributes.set(name, attributes.has(name) ? [attributes.get(name), value] : value)
+  }
+  return Object.fromEntries(attributes)
 }
 
 function refuse(reason: string): Judgement {

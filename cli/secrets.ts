@@ -6,7 +6,7 @@ import {
   mapSecrets,
   type SecretPath,
 } from '../shared/definitions/secrets/secret-values.ts'
-import { withCredentialsOf } from '../shared/definitions/consumers/consumer-access.ts'
+import { withStoredAccess } from '../shared/definitions/consumers/consumer-access.ts'
 import { definitionKey } from '../shared/changes.ts'
 import type { Comparable } from '../shared/text/comparable.ts'
 
@@ -37,7 +37,7 @@ export function withoutSecrets(
     const before = byKey.get(definitionKey(definition.kind, definition.name))
     const given =
       kind === 'Consumer'
-        ? withCredentialsOf(membersOf(definition.spec), membersOf(before?.spec))
+        ? withStoredAccess(membersOf(definition.spec), before && membersOf(before.spec))
         : definition.spec
     const stored = valuesAt(before, [...secrets, ...hashes])
     const withSecrets = mapSecrets(given, secrets, (value, path) => {

@@ -53,7 +53,8 @@ export const APPLY_COMMANDS = [
       ...PRUNE_OPTIONS,
       access: {
         type: 'boolean',
-        describe: 'also write Tokens and Revocations, which say who may administer the cluster',
+        describe:
+          'also write Tokens and Revocations, which control access to the cluster, and restore revoked credentials of Consumers',
       },
       'dry-run': { type: 'boolean', describe: 'check everything and print what would change' },
       'if-revision': {
@@ -241,6 +242,7 @@ async function write(
   for (const [at, batch] of batches.entries()) {
     const body = {
       operations: batch,
+      refuseRevoked: args.access !== true,
       ...(args.message === undefined ? {} : { message: args.message }),
       ...(guard === undefined ? {} : { ifConfigRevision: guard }),
     }

@@ -111,8 +111,7 @@ function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
   const { kind, name, labels, spec = {}, revision } = consumer
   const isEnabled = spec.enabled !== false
   const change = async (): Promise<void> => {
-    const { enabled: _, ...rest } = spec
-    const next = isEnabled ? { ...rest, enabled: false } : rest
+    const next = { ...spec, enabled: !isEnabled }
     const definition = { kind, name, ...(labels && { labels }), spec: next }
     toast(savedText(await saveDefinition(definition, { ifRevision: revision })))
   }

@@ -2,7 +2,7 @@ import { assert, unreachable } from '../../shared/assert.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import {
   withAccessOf,
-  withCredentialsOf,
+  withStoredAccess,
 } from '../../shared/definitions/consumers/consumer-access.ts'
 import {
   isLeftAlone,
@@ -110,12 +110,12 @@ function* storedOperations(
   )
 }
 
-/** Keeps data that the cluster adds itself if the new definition omits it: the users of a token, and credentials. */
+/** Keeps data that the cluster adds itself if the new definition omits it: the users of a token, and a Consumer's access. */
 function asStored(config: ConfigView, definition: DefinitionInput): DefinitionInput {
   if (definition.kind === 'Consumer') {
     const current = config.get('Consumer', definition.name)
     const before = current?.kind === 'Consumer' ? current.spec : undefined
-    const spec = withCredentialsOf(definition.spec, before)
+    const spec = withStoredAccess(definition.spec, before)
     return spec === definition.spec ? definition : { ...definition, spec }
   }
   if (definition.kind !== 'Token') return definition

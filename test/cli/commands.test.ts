@@ -393,7 +393,7 @@ test('apply lists credentials that an old file restores or removes, in the dry r
   const old = (await raftway('export')).out
   await raftway('key revoke alice phone')
   await raftway('key create alice --name late')
-  for (const line of ['apply -f - --dry-run', 'apply -f -']) {
+  for (const line of ['apply -f - --access --dry-run', 'apply -f - --access']) {
     const { said } = await raftway(line, { stdin: old })
     expect(said).toContain('lets in key phone of Consumer/alice\n')
     expect(said).toContain('shuts out key late of Consumer/alice\n')

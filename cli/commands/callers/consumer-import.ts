@@ -52,6 +52,10 @@ export const IMPORT = defineCommand({
       type: 'string',
       describe: 'file for new keys; an existing one is continued',
     },
+    access: {
+      type: 'boolean',
+      describe: 'also restore credentials that were revoked since an earlier import',
+    },
     'dry-run': { type: 'boolean', describe: 'check everything, change nothing' },
     message: {
       type: 'string',
@@ -85,6 +89,7 @@ type ImportArguments = WaitArguments & {
   readonly file: string
   readonly leftOut: readonly RowIssue[]
   readonly message: string
+  readonly access: boolean | undefined
   readonly 'dry-run': boolean | undefined
   readonly output: 'text' | 'json'
 }
@@ -112,6 +117,7 @@ async function importRows(
     () =>
       sendRows(context, writes, {
         isDry,
+        refuseRevoked: args.access !== true,
         message: args.message,
         args,
         onDone: (count) => void (done += count),

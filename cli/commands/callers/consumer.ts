@@ -160,8 +160,7 @@ function switching(word: 'enable' | 'disable', summary: string): Command {
     positionals: NAME,
     options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
-      const change = ({ enabled: _enabled, ...spec }: ConsumerSpec): ConsumerSpec =>
-        word === 'enable' ? spec : { ...spec, enabled: false }
+      const change = (spec: ConsumerSpec): ConsumerSpec => ({ ...spec, enabled: word === 'enable' })
       const written = await withClient(args, terminal, (client) =>
         editConsumer({ client, terminal }, args.name, { change, args }),
       )

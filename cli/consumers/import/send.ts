@@ -27,6 +27,7 @@ export type Sent = {
 /** `onDone` reports how many more rows are done. */
 type SendOptions = {
   readonly isDry: boolean
+  readonly refuseRevoked: boolean
   readonly message: string
   readonly args: WaitArguments
   readonly onDone: (rows: number) => void
@@ -114,7 +115,7 @@ async function sendBatch(
           method: 'POST',
           path: '/v1/transactions',
           query: options.isDry ? { dryRun: true } : {},
-          body: { operations, message: options.message },
+          body: { operations, message: options.message, refuseRevoked: options.refuseRevoked },
           schema: writeResponse,
         },
         options.args,

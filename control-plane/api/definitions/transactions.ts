@@ -9,9 +9,12 @@ import type { ResponseContent } from '../response.ts'
 import { runInSlices, sliced } from '../../../shared/process/slices.ts'
 import type { FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
+import type { ApiRequest } from '../gateways/exchange.ts'
 import { Envelope, isRevision } from './envelope.ts'
 import type { WritePlan } from './carry-out-write.ts'
+import { findRevoked } from './revoked-credentials.ts'
 import { sealAll } from './sealing.ts'
+import { seenBy } from './shown.ts'
 import { writing } from './writes.ts'
 
 /** `POST /v1/transactions`: several writes in one revision, all or nothing. */
@@ -40,12 +43,22 @@ export async function takeDefinition(
   return null
 }
 
-async function planTransaction(api: ApiContext, body: unknown): Promise<WritePlan> {
-  const envelope = new Envelope(body, ['operations', 'message', 'ifConfigRevision'])
+async function planTransaction(
+  api: ApiContext,
+  body: unknown,
+  request: ApiRequest,
+): Promise<WritePlan> {
+  const envelope = new Envelope(body, [
+    'operations',
+    'message',
+    'ifConfigRevision',
+    'refuseRevoked',
+  ])
   const range = { min: 1, max: OPERATIONS_PER_TRANSACTION_MAX }
   const given = envelope.array('operations', range)
   const message = envelope.message()
   const ifConfigRevision = envelope.revision('ifConfigRevision')
+  const refusesRevoked = envelope.flag('refuseRevoked')
   const operations: AskedOperation[] = []
   for await (const [at, input] of sliced(given.entries())) {
     const operation = await takeOperation(envelope, input, `operations.${at}`)
@@ -53,8 +66,13 @@ async function planTransaction(api: ApiContext, body: unknown): Promise<WritePla
     if (envelope.isFull) break
   }
   envelope.finish('INVALID_DEFINITION')
+  // Sealing also restores redacted hashes, so it comes first.
+  const sealed = await withSealed(api, operations)
+  const revoked = refusesRevoked ? await findRevoked(api, sealed, seenBy(api, request)) : []
+  for (const issue of revoked) envelope.issue(issue.path, issue.message)
+  envelope.finish('INVALID_DEFINITION')
   return {
-    action: { type: 'operations', operations: await withSealed(api, operations) },
+    action: { type: 'operations', operations: sealed },
     message,
     ifConfigRevision,
     answer: manyWritten,

@@ -163,6 +163,12 @@ const transactionSchema = z.strictObject({
     .array(z.union([...putSchemas, deleteSchema]))
     .min(1)
     .max(OPERATIONS_PER_TRANSACTION_MAX),
+  refuseRevoked: z
+    .boolean()
+    .optional()
+    .describe(
+      'Refuse the write if it would restore a credential that was revoked from a Consumer. Default false.',
+    ),
   message: messageSchema,
   ifConfigRevision: ifConfigRevisionSchema,
 })

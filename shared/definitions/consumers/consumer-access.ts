@@ -14,22 +14,57 @@ export function withAccessOf(spec: ConsumerSpec, other: ConsumerSpec): ConsumerS
   return canonical({ ...spec, ...access }) as ConsumerSpec
 }
 
+/** The fields of a Consumer that commands change in the cluster. */
+type ClusterOwned = { readonly enabled?: unknown; readonly credentials?: unknown }
+
 /**
- * Returns a Consumer's spec as it will be stored. Credentials that the new spec leaves out stay, because keys are made
- * and revoked in the cluster, not in files.
+ * Returns a Consumer's spec as it will be stored. `enabled` and credentials stay if the new spec omits them, because
+ * Consumers are disabled, and keys are created and revoked, in the cluster and not in files.
  *
- * This holds for each type: a file that lists only `subjects` keeps the `keys`. An empty list removes one type,
- * `credentials: {}` removes all. Canonical if both are.
+ * This holds for each type of credential: a file that lists only `subjects` keeps the `keys`. An empty list removes one
+ * type, `credentials: {}` removes all. Canonical if both are.
  */
-export function withCredentialsOf<T extends { readonly credentials?: unknown }>(
+export function withStoredAccess<T extends ClusterOwned>(
   spec: T,
-  standing: { readonly credentials?: unknown } | undefined,
+  stored: ClusterOwned | undefined,
 ): T {
-  if (standing?.credentials === undefined) return spec
+  if (stored === undefined) return spec
+  // Enabling removes the field. Otherwise an export would contain it, and undo the next disable when it is applied.
+  const isEnabling = spec.enabled === true && stored.enabled !== true
+  const enabled = isEnabling ? undefined : (spec.enabled ?? stored.enabled)
   const given = spec.credentials === undefined ? null : Object.entries(spec.credentials ?? {})
-  if (given?.length === 0) return spec
-  const credentials = { ...standing.credentials, ...Object.fromEntries(given ?? []) }
-  return canonical({ ...spec, credentials }) as T
+  const credentials =
+    stored.credentials === undefined || given?.length === 0
+      ? spec.credentials
+      : { ...stored.credentials, ...Object.fromEntries(given ?? []) }
+  return canonical({ ...spec, enabled, credentials }) as T
+}
+
+/** How long a credential works, regardless of the state of its Consumer. */
+export type CredentialTerm = {
+  /** Its path in the definition. */
+  readonly path: string
+  /** The same for all versions of the credential, even under another name. */
+  readonly secret: string
+  /** Milliseconds since 1970. 0 for a disabled key, Infinity without an expiry. */
+  readonly endMs: number
+}
+
+/** Lists all credentials of a Consumer. HMAC secrets are identified by their `keyId`, because they are sealed. */
+export function credentialTerms({ credentials = {} }: ConsumerSpec): readonly CredentialTerm[] {
+  const { keys = [], basic = [], hmac = [], certificates = [], subjects = [] } = credentials
+  const term = (type: string, at: number, secret: unknown, endMs = Infinity): CredentialTerm => ({
+    path: `spec.credentials.${type}.${at}`,
+    secret: JSON.stringify([type, secret]),
+    endMs,
+  })
+  return [
+    ...keys.map((key, at) => term('keys', at, key.hash, key.enabled === false ? 0 : endOf(key))),
+    ...basic.map(({ hash }, at) => term('basic', at, hash)),
+    ...hmac.map(({ keyId }, at) => term('hmac', at, keyId)),
+    ...certificates.map(({ fingerprint }, at) => term('certificates', at, fingerprint)),
+    ...subjects.map(({ subject, issuer }, at) => term('subjects', at, [subject, issuer])),
+  ]
 }
 
 /** Names a credential of a Consumer. An empty object stands for the Consumer itself, which a token may name. */

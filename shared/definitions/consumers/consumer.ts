@@ -101,7 +101,9 @@ export const consumerSpecSchema = z.strictObject({
   enabled: z
     .boolean()
     .optional()
-    .describe('false refuses all requests of the Consumer. Default true.'),
+    .describe(
+      'false refuses all requests of the Consumer. Omitted: unchanged, or true for a new Consumer.',
+    ),
   expiresAt: momentSchema.optional().describe('When the Consumer expires. Omitted: never.'),
   emailVerified: z
     .boolean()

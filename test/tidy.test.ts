@@ -177,7 +177,12 @@ const PURE = [
   'gateway/upstream/target-state.ts',
 ]
 /** Rooms within pure ones that may use I/O. */
-const REACHING = ['shared/documents/', 'shared/net/', 'shared/process/']
+const REACHING = [
+  'shared/definitions/certificate-checks.ts',
+  'shared/documents/',
+  'shared/net/',
+  'shared/process/',
+]
 /** Node modules allowed in pure rooms: they compute on bytes, without I/O. */
 const PURE_BUILTINS = ['node:crypto', 'node:zlib', 'node:buffer']
 const IMPURE =

@@ -1,16 +1,19 @@
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { Issue } from '../../shared/errors.ts'
+import { certificateWarnings } from '../../shared/definitions/certificate-checks.ts'
 
 /** Names of environment variables. Web pages and scripts use `${name}` for their own purposes. */
 const VARIABLE = /\$\{([A-Z][A-Z0-9_]*)\}/
 
 /**
- * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, and paths in the syntax of other
- * gateways.
+ * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, paths in the syntax of other
+ * gateways, and certificates that clients would reject.
  */
 export function doubtsOf(definition: DefinitionInput): readonly Issue[] {
   const doubts: Issue[] = []
   findVariables(definition.spec, 'spec', doubts)
+  if (definition.kind === 'Certificate')
+    doubts.push(...certificateWarnings(definition.spec, Date.now()))
   if (definition.kind !== 'Api') return doubts
   for (const [at, { path, match = 'prefix' }] of definition.spec.routes.entries()) {
     const message = match === 'regex' ? null : pathDoubt(path, match)

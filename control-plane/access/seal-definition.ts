@@ -196,7 +196,10 @@ export function resealDefinition(definition: Definition, keys: SealKeys): Sealed
 /**
  * Returns the definition with every secret in plain text that these keys can open. For comparison only: never show it.
  */
-export function withOpenSecrets<T extends Definition>(definition: T, keys: SealKeys): T {
+export function withOpenSecrets<T extends Definition | DefinitionInput>(
+  definition: T,
+  keys: SealKeys,
+): T {
   const { kind, name } = definition
   const spec = mapSecrets(definition.spec, secretPathsOf(kind), (value, path) => {
     const opened = isSealed(value) ? openSecret(keys, { kind, name, path }, value.sealed) : null

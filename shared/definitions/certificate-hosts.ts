@@ -1,5 +1,4 @@
 import { X509Certificate } from 'node:crypto'
-import type { CertificateSpec } from './certificate.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -10,7 +9,10 @@ import type { CertificateSpec } from './certificate.ts'
 export function hostsOfCertificate({
   hosts,
   certificate,
-}: Pick<CertificateSpec, 'hosts' | 'certificate'>): readonly string[] {
+}: {
+  readonly hosts?: readonly string[] | undefined
+  readonly certificate: string
+}): readonly string[] {
   return (hosts ?? namesIn(new X509Certificate(certificate))).map((host) => host.toLowerCase())
 }
 

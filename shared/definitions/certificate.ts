@@ -1,4 +1,3 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { z } from 'zod'
 import {
   CERTIFICATE_CHARS_MAX,
@@ -6,6 +5,7 @@ import {
   HOST_CHARS_MAX,
   OCSP_CHARS_MAX,
 } from '../limits/limits.ts'
+import { pairFault, pemFault } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
 
 const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'
@@ -60,33 +60,12 @@ export const certificateSpecSchema = z
       .describe('Omitted: clients are not asked for certificates.'),
   })
   .superRefine(({ certificate, key, clients }, context) => {
-    const leaf = readLeaf(certificate)
-    if (leaf === null) {
-      context.addIssue({ code: 'custom', path: ['certificate'], message: 'cannot be read' })
-    } else if (typeof key === 'string' && !belongsTo(leaf, key)) {
-      const message = 'must be the private key of the certificate, as PEM without a password'
-      context.addIssue({ code: 'custom', path: ['key'], message })
-    }
-    if (clients !== undefined && readLeaf(clients.authorities) === null) {
-      const path = ['clients', 'authorities']
-      context.addIssue({ code: 'custom', path, message: 'cannot be read' })
-    }
+    const fault = pairFault(certificate, typeof key === 'string' ? key : null)
+    if (fault !== null)
+      context.addIssue({ code: 'custom', path: [fault.path], message: fault.message })
+    const message = clients === undefined ? null : pemFault(clients.authorities)
+    if (message !== null)
+      context.addIssue({ code: 'custom', path: ['clients', 'authorities'], message })
   })
 
 export type CertificateSpec = z.infer<typeof certificateSpecSchema>
-
-function readLeaf(pem: string): X509Certificate | null {
-  try {
-    return new X509Certificate(pem)
-  } catch {
-    return null
-  }
-}
-
-function belongsTo(leaf: X509Certificate, key: string): boolean {
-  try {
-    return leaf.checkPrivateKey(createPrivateKey(key))
-  } catch {
-    return false
-  }
-}

@@ -1,8 +1,9 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto'
+import { X509Certificate } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
 import { API_PAIR_POLL_MS } from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import type { Clock } from '../../clock.ts'
 import type { PairSource } from '../../ports.ts'
 
@@ -82,6 +83,8 @@ export class GivenPair implements PairSource {
 
 async function readPair({ certFile, keyFile }: GivenPairOptions): Promise<Pair> {
   const [cert, key] = await Promise.all([readFile(certFile, 'utf8'), readFile(keyFile, 'utf8')])
-  if (new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))) return { cert, key }
+  const fault = pairFault(cert, key)
+  if (fault === null) return { cert, key }
+  if (fault.path !== 'key') throw new Error(`${certFile}: ${fault.message}`)
   throw new Error(`the key in ${keyFile} is not that of the certificate in ${certFile}`)
 }

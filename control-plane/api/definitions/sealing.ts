@@ -1,10 +1,12 @@
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError, type Issue } from '../../../shared/errors.ts'
 import { ISSUES_MAX } from '../../../shared/limits/limits.ts'
+import { certificateWarnings, pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import {
   holdsRedacted,
   mayHoldSecrets,
   sealDefinition,
+  withOpenSecrets,
   type SealedDefinition,
 } from '../../access/seal-definition.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
@@ -15,7 +17,7 @@ import type { ApiContext } from '../context.ts'
  * unchanged. Throws INVALID_DEFINITION or SEAL_KEY_MISSING with all issues, at the paths from `placeOf`.
  */
 export async function sealAll(
-  api: Pick<ApiContext, 'plane' | 'bounds' | 'sealKeys'>,
+  api: Pick<ApiContext, 'plane' | 'bounds' | 'sealKeys' | 'logger' | 'clock'>,
   definitions: readonly DefinitionInput[],
   placeOf: (at: number) => string,
 ): Promise<DefinitionInput[]> {
@@ -29,13 +31,28 @@ export async function sealAll(
   const sealed = definitions.map((definition, at) => {
     if (!mayHoldSecrets(definition)) return definition
     const current = api.plane.state.get(definition.kind, definition.name)
-    const result = sealDefinition(definition, { keys: api.sealKeys, current, mark })
+    const result = checked(api, sealDefinition(definition, { keys: api.sealKeys, current, mark }))
     if (result.ok) return result.definition
     isKeyMissing ||= result.isKeyMissing
     issues.push(...placed(result, placeOf(at)))
     return definition
   })
   if (issues.length > 0) throw sealingFailed(issues, isKeyMissing)
+  return sealed
+}
+
+/** Checks a Certificate with its key, which the schema cannot do if the key arrived sealed or redacted. Logs warnings. */
+function checked(
+  { sealKeys, logger, clock }: Pick<ApiContext, 'sealKeys' | 'logger' | 'clock'>,
+  sealed: SealedDefinition,
+): SealedDefinition {
+  if (!sealed.ok || sealed.definition.kind !== 'Certificate') return sealed
+  const { name, spec } = withOpenSecrets(sealed.definition, sealKeys)
+  const fault = typeof spec.key === 'string' ? pairFault(spec.certificate, spec.key) : null
+  if (fault !== null)
+    return { ok: false, isKeyMissing: false, issues: [{ ...fault, path: `spec.${fault.path}` }] }
+  for (const { message } of certificateWarnings(spec, clock.now()))
+    logger.warn({ certificate: name }, `the certificate ${message}`)
   return sealed
 }
 

@@ -1,10 +1,11 @@
-import { createHash, createPrivateKey, X509Certificate } from 'node:crypto'
+import { createHash, X509Certificate } from 'node:crypto'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
 import { hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { TLS_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
+import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '../../../shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../request/exchange.ts'
 import { nameOfText, type DefinitionName } from '../../config/definition-text.ts'
@@ -133,10 +134,10 @@ export class Certificates {
   #entryOf(name: string, spec: CertificateSpec): Entry {
     const place = { kind: 'Certificate', name, path: 'spec.key' }
     const key = openedText(this.#keys, place, spec.key)
+    // Servers are created at the first handshake, which is too late to keep the previous version.
+    const fault = pairFault(spec.certificate, key)
+    if (fault !== null) throw new Error(`spec.${fault.path}: ${fault.message}`)
     const leaf = new X509Certificate(spec.certificate)
-    if (!leaf.checkPrivateKey(createPrivateKey(key))) {
-      throw new Error('the key does not belong to the certificate')
-    }
     const servers = new Map<Buffer, Server>()
     const serverFor = (ticket: Uint8Array | null): Server => {
       const ticketKey = this.#ticketKeys.keyFor(ticket)

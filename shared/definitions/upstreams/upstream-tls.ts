@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { CERTIFICATES_CHARS_MAX, FILE_PATH_CHARS_MAX, HOST_CHARS_MAX } from '../../limits/limits.ts'
+import { pemFault } from '../certificate-checks.ts'
 
 const fileSchema = z
   .string()
@@ -14,6 +15,10 @@ export const upstreamTlsSchema = z.strictObject({
     .string()
     .max(CERTIFICATES_CHARS_MAX)
     .regex(/-----BEGIN CERTIFICATE-----/, 'must be certificates in PEM')
+    .superRefine((pem, context) => {
+      const message = pemFault(pem)
+      if (message !== null) context.addIssue({ code: 'custom', message })
+    })
     .optional()
     .describe(
       'Authorities that may sign the certificates of targets, as PEM. Default: those of the gateway’s system.',

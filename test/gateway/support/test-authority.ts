@@ -6,6 +6,7 @@ import * as x509 from '@peculiar/x509'
 export type Pair = { readonly certificate: string; readonly key: string }
 
 const CURVE = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
+const RSA = { name: 'RSASSA-PKCS1-v1_5', hash: 'SHA-256', publicExponent: Uint8Array.of(1, 0, 1) }
 const DAY_MS = 86_400_000
 
 /** A CA for host names and clients, with keys that every TLS library accepts. */
@@ -36,9 +37,9 @@ export class TestAuthority {
     return new TestAuthority(certificate, keys)
   }
 
-  /** A certificate for these names and addresses. The first one is its subject. */
-  async issue(names: readonly string[], days = 1): Promise<Pair> {
-    const keys = await newKeys()
+  /** A certificate for these names and addresses. The first one is its subject. Its key is ECDSA, unless `rsaBits` is given. */
+  async issue(names: readonly string[], days = 1, rsaBits?: number): Promise<Pair> {
+    const keys = await newKeys(rsaBits)
     this.#serial += 1
     const certificate = await x509.X509CertificateGenerator.create({
       subject: `CN=${names[0] ?? ''}`,
@@ -64,6 +65,7 @@ export class TestAuthority {
   }
 }
 
-function newKeys(): Promise<webcrypto.CryptoKeyPair> {
-  return webcrypto.subtle.generateKey(CURVE, true, ['sign', 'verify'])
+function newKeys(modulusLength?: number): Promise<webcrypto.CryptoKeyPair> {
+  const algorithm = modulusLength === undefined ? CURVE : { ...RSA, modulusLength }
+  return webcrypto.subtle.generateKey(algorithm, true, ['sign', 'verify'])
 }

@@ -1,0 +1,85 @@
+// Goal: a Certificate that would break handshakes is refused when it is written, and a doubtful one gets a warning.
+// Method: commands and API calls against a real node.
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { call } from '../conformance/api-client.ts'
+import { TestAuthority, type Pair } from '../gateway/support/test-authority.ts'
+import { SEAL_KEYS } from '../nodes/watched-node.ts'
+import { CommandBench } from './command-bench.ts'
+import type { Ran } from './terminal.ts'
+
+let node: CommandBench
+let authority: TestAuthority
+let pair: Pair
+
+beforeAll(async () => {
+  node = await CommandBench.open(SEAL_KEYS)
+  authority = await TestAuthority.make('shop')
+  pair = await authority.issue(['shop.example'])
+})
+afterAll(() => node.close())
+
+function apply(spec: object, kind = 'Certificate'): Promise<Ran> {
+  return node.run('apply -f -', { stdin: JSON.stringify({ kind, name: 'shop', spec }) })
+}
+
+/** The PEM text without its third line. */
+function damaged(pem: string): string {
+  return pem.split('\n').toSpliced(2, 1).join('\n')
+}
+
+async function issuesOf(spec: object): Promise<unknown> {
+  const { status, body } = await call(node.url, 'PUT /v1/certificates/shop', { json: { spec } })
+  expect(status).toBeGreaterThanOrEqual(400)
+  return body.issues
+}
+
+test('a chain with a damaged or truncated certificate is refused', async () => {
+  for (const rest of [damaged(authority.pem), authority.pem.slice(0, 200)]) {
+    expect(await issuesOf({ ...pair, certificate: pair.certificate + rest })).toEqual([
+      { path: 'spec.certificate', message: expect.stringContaining('certificate 2 of 2') },
+    ])
+  }
+})
+
+test('a key that TLS does not accept is refused', async () => {
+  expect(await issuesOf(await authority.issue(['shop.example'], 1, 1_024))).toEqual([
+    { path: 'spec.certificate', message: expect.stringContaining('key too small') },
+  ])
+})
+
+test('a damaged certificate among the authorities of clients or targets is refused', async () => {
+  const authorities = authority.pem + damaged(authority.pem)
+  expect(await issuesOf({ ...pair, clients: { mode: 'require', authorities } })).toEqual([
+    { path: 'spec.clients.authorities', message: expect.stringContaining('certificate 2 of 2') },
+  ])
+  const upstream = { targets: [{ url: 'https://shop.example' }], tls: { ca: authorities } }
+  const { exit, said } = await apply(upstream, 'Upstream')
+  expect([exit, said]).toEqual([8, expect.stringMatching(/tls\.ca: .*certificate 2 of 2/)])
+})
+
+test('a new certificate that does not match the stored key is refused', async () => {
+  expect((await apply(pair)).exit).toBe(0)
+  const { spec } = (await call(node.url, 'GET /v1/certificates/shop')).body
+  const { certificate } = await authority.issue(['shop.example'])
+  expect(await issuesOf({ ...spec, certificate })).toEqual([
+    { path: 'spec.key', message: expect.stringContaining('private key of the certificate') },
+  ])
+})
+
+test('a certificate that clients would reject is accepted with a warning', async () => {
+  const stranger = await TestAuthority.make('shop')
+  const cases = [
+    [await authority.issue(['shop.example'], -0.5), 'expired'],
+    [await authority.issue(['192.0.2.1']), 'covers no host'],
+    [{ ...pair, hosts: ['shop.example', 'bank.example'] }, 'does not cover bank.example'],
+    [{ ...pair, certificate: pair.certificate + stranger.pem }, 'not signed by'],
+  ] as const
+  for (const [spec, warning] of cases) {
+    const { exit, said } = await apply(spec)
+    expect([exit, said]).toEqual([0, expect.stringContaining(warning)])
+  }
+  const wildcard = await authority.issue(['*.shop.example'])
+  const certificate = wildcard.certificate + authority.pem
+  const hosts = ['*.shop.example', 'WWW.shop.example']
+  expect((await apply({ ...wildcard, certificate, hosts })).said).not.toContain('note:')
+})

@@ -245,6 +245,8 @@ export class FileWriter {
     const end = (): void => {
       if (isDone) return
       isDone = true
+      // A failed stream calls back before it emits its error.
+      this.#isGood &&= this.#stream.bytesWritten === this.#bytes
       if (this.#isGood) this.#files.keep(this.number, this.#bytes)
       else this.discard()
       done(this.#isGood)

@@ -1,10 +1,6 @@
 import type { Transform } from 'node:stream'
-import type {
-  CutOff,
-  Exchange,
-  ExchangeHandler,
-  ResponseWriter,
-} from '../../gateway/request/exchange.ts'
+import type { RequestContext } from '../../gateway/request/context.ts'
+import type { CutOff, ExchangeHandler, ResponseWriter } from '../../gateway/request/exchange.ts'
 import { errorReply, type ResponseHandler } from '../../gateway/request/reply.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import {
@@ -29,6 +25,7 @@ export type ResponseParts = {
  * object receives the events of the exchange, and passes on those that the owner of the response needs.
  */
 export class CodedBody implements BodyWriter, ExchangeHandler {
+  readonly #context: RequestContext
   readonly #out: ResponseWriter
   readonly #owner: ResponseHandler
   readonly #codec: Transform
@@ -41,7 +38,8 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
   #ended: 'none' | 'response' | 'exchange' = 'none'
   #isSent = false
 
-  constructor(exchange: Exchange, { out, owner }: ResponseParts, codec: Transform) {
+  constructor(context: RequestContext, { out, owner }: ResponseParts, codec: Transform) {
+    this.#context = context
     this.#out = out
     this.#owner = owner
     this.#codec = codec
@@ -49,7 +47,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     codec.on('drain', () => this.#onTaken())
     codec.on('end', () => this.#onCoded())
     codec.on('error', () => this.#fail())
-    exchange.attach(this)
+    context.exchange.attach(this)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
@@ -100,12 +98,15 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
 
   onAbort(): void {
     this.#codec.destroy()
-    this.#owner.onAbort()
+    if (this.#ended !== 'exchange') return this.#owner.onAbort()
+    this.#context.status = 0
+    this.#out.abort()
   }
 
   onCutOff(code: CutOff): void {
-    if (this.#ended === 'exchange') this.abort()
-    else this.#owner.onCutOff(code)
+    if (this.#ended !== 'exchange') return this.#owner.onCutOff(code)
+    this.#context.code = code
+    this.abort()
   }
 
   #takeBlock(): Buffer {

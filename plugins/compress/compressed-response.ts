@@ -50,7 +50,7 @@ export class CompressedResponse implements ResponseWriter {
     out.start(status, plan.lines, plan.type === 'keep' ? length : null)
     this.#body =
       plan.type === 'decompress' && exchange.method !== 'HEAD'
-        ? new CodedBody(exchange, this.#parts, decompressor(plan.coding))
+        ? new CodedBody(this.#context, this.#parts, decompressor(plan.coding))
         : out
   }
 
@@ -88,7 +88,7 @@ export class CompressedResponse implements ResponseWriter {
     this.#isChanged = true
     out.start(this.#status, plan.lines, null)
     out.flush()
-    const body = new CodedBody(this.#context.exchange, this.#parts, compressor(plan.coding))
+    const body = new CodedBody(this.#context, this.#parts, compressor(plan.coding))
     for (const piece of this.#pieces) body.write(piece, 0, piece.length)
     this.#pieces = []
     this.#body = body

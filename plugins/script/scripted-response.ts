@@ -136,6 +136,8 @@ export class ScriptedResponse implements ResponseWriter {
       this.#owner.onRefused(reply, false)
       return
     }
+    this.#context.status = reply.status
+    this.#context.code = reply.code
     this.#pieces = [reply.body]
     const lines = replyLines(reply, this.#context.requestId ?? '')
     this.#open({ status: reply.status, lines, length: reply.body.length })

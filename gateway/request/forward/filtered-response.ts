@@ -20,29 +20,90 @@ type Parts = {
   readonly owner: ResponseHandler
 }
 
+/** The last writer behind each first one. */
+const LAST_WRITERS = new WeakMap<ResponseWriter, LastWriter>()
+
 /**
- * Runs `record` when the status for the client is certain. That is at once, unless a plugin still reads the whole body, and may
- * refuse it. Call it before `end`.
+ * Runs `record` when the outcome for the client is certain. That is at once, unless plugins still work on the response,
+ * and may refuse it or break it off. Call it before `end`.
  */
 export function whenDecided(response: ResponseWriter | null, record: () => void): void {
-  if (response instanceof WholeResponse) response.whenDecided(record)
-  else record()
+  const last = response === null ? undefined : LAST_WRITERS.get(response)
+  if (last === undefined) record()
+  else last.beforeEnd(record)
 }
 
 /** Returns the exchange, or what plugins put in front of it: body filters, and behind them a writer. */
 export function responseWriter(context: RequestContext, owner: ResponseHandler): ResponseWriter {
-  let out: ResponseWriter = context.exchange
+  const last = new LastWriter(context)
+  let out: ResponseWriter = last
   // The writer of the last plugin is next to the client.
   for (const writerOf of context.plugins?.responseWriter?.toReversed() ?? []) {
     out = writerOf(context, owner, out)
   }
   const filters = responseFilters(context)
-  if (filters === null) return out
-  const parts = { context, out, owner }
-  const streamed = filters.filter(isStreamed)
-  return streamed.length === filters.length
-    ? new StreamedResponse(streamed, parts)
-    : new WholeResponse(filters, parts)
+  if (filters !== null) {
+    const parts = { context, out, owner }
+    const streamed = filters.filter(isStreamed)
+    out =
+      streamed.length === filters.length
+        ? new StreamedResponse(streamed, parts)
+        : new WholeResponse(filters, parts)
+  }
+  if (out === last) return context.exchange
+  LAST_WRITERS.set(out, last)
+  return out
+}
+
+/** Passes the output of plugins to the client. Whichever plugin breaks the response off, its record gets a code. */
+class LastWriter implements ResponseWriter {
+  readonly #context: RequestContext
+  #record: (() => void) | null = null
+  #isOver = false
+
+  constructor(context: RequestContext) {
+    this.#context = context
+  }
+
+  /** Calls `record` once, before the response ends or breaks off. */
+  beforeEnd(record: () => void): void {
+    if (this.#isOver) record()
+    else this.#record = record
+  }
+
+  start(status: number, lines: string, length: number | null): void {
+    this.#context.exchange.start(status, lines, length)
+  }
+
+  write(bytes: Buffer, from: number, to: number): boolean {
+    return this.#context.exchange.write(bytes, from, to)
+  }
+
+  flush(): void {
+    this.#context.exchange.flush()
+  }
+
+  endResponse(trailers: string): void {
+    this.#context.exchange.endResponse(trailers)
+  }
+
+  end(trailers?: string): void {
+    this.#finish()
+    this.#context.exchange.end(trailers)
+  }
+
+  abort(): void {
+    // Status 0 means that the client has disconnected.
+    if (this.#context.status !== 0) this.#context.code ??= 'UPSTREAM_BAD_RESPONSE'
+    this.#finish()
+    this.#context.exchange.abort()
+  }
+
+  #finish(): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#record?.()
+  }
 }
 
 class StreamedResponse implements ResponseWriter {
@@ -75,15 +136,16 @@ class StreamedResponse implements ResponseWriter {
   endResponse(trailers: string): void {
     this.#isEnded = true
     if (this.#chain.end()) this.#parts.out.endResponse(trailers)
-    else this.#parts.out.abort()
+    else this.abort()
   }
 
   end(trailers?: string): void {
     if (this.#isEnded || this.#chain.end()) this.#parts.out.end(trailers)
-    else this.#parts.out.abort()
+    else this.abort()
   }
 
   abort(): void {
+    this.#parts.context.code ??= this.#chain.refusal?.code ?? null
     this.#parts.out.abort()
   }
 
@@ -101,17 +163,10 @@ class WholeResponse implements ResponseWriter {
   #sending: Promise<void> | null = null
   /** The client may still send the request body. */
   #isUploading = false
-  #isDecided = false
-  #onDecided: () => void = () => {}
 
   constructor(filters: readonly BodyFilter[], parts: Parts) {
     this.#parts = parts
     this.#body = new GatheredBody(filters)
-  }
-
-  whenDecided(run: () => void): void {
-    if (this.#isDecided) run()
-    else this.#onDecided = run
   }
 
   start(status: number, lines: string): void {
@@ -151,8 +206,6 @@ class WholeResponse implements ResponseWriter {
     const { context, out } = this.#parts
     const body = await this.#body.filtered().catch(() => FAILED)
     const sent = Buffer.isBuffer(body) ? { ...this.#head, body } : refused(context, body)
-    this.#isDecided = true
-    this.#onDecided()
     out.start(sent.status, sent.lines, sent.body.length)
     if (sent.body.length > 0) out.write(sent.body, 0, sent.body.length)
     if (this.#isUploading) out.endResponse(trailers)

@@ -51,7 +51,9 @@ export function guarded(
     ...(responseHead !== undefined && {
       responseHead: (status, head, context) => {
         // The plugin may have to remove a header, so the response must not reach the client.
-        if (attempt(() => responseHead(status, head, context)) === FAILED) context.exchange.abort()
+        if (attempt(() => responseHead(status, head, context)) !== FAILED) return
+        context.code = FAILED.code
+        context.exchange.abort()
       },
     }),
     ...(responseBody !== undefined && { responseBody: filtered(responseBody) }),

@@ -1,4 +1,4 @@
-import { createReadStream, type ReadStream } from 'node:fs'
+import { createReadStream, fstat, type ReadStream } from 'node:fs'
 import type { RequestContext } from '../../../gateway/request/context.ts'
 import type { CutOff, ResponseWriter } from '../../../gateway/request/exchange.ts'
 import type { Reply, ResponseHandler } from '../../../gateway/request/reply.ts'
@@ -11,12 +11,14 @@ const READ_BYTES = 131_072
 
 type FileParts = {
   readonly path: string
+  /** The size that the file had when it was stored, in bytes. */
+  readonly length: number
   /** The bytes from `from` up to, but without, `to`. */
   readonly from: number
   readonly to: number
   /** Begins the response. */
   readonly begin: (owner: ResponseHandler) => ResponseWriter
-  /** The file is gone. Nothing was sent. */
+  /** The file is gone or has another size. Nothing was sent. */
   readonly onGone: () => void
 }
 
@@ -38,10 +40,9 @@ export class FileSender implements ResponseHandler {
     forwarder.routeDrain.hold(this, context)
     const { from: start, to, path } = parts
     this.#file = createReadStream(path, { start, end: to - 1, highWaterMark: READ_BYTES })
-    this.#file.on('open', () => {
-      if (!this.#isOver) this.#response = parts.begin(this)
-    })
-    this.#file.on('data', (bytes) => this.#onData(bytes as Buffer))
+    this.#file.on('open', (file) =>
+      fstat(file, (error, found) => this.#onSize(error === null ? found.size : null)),
+    )
     this.#file.on('end', () => this.#onEnd())
     this.#file.on('error', () => this.#onError())
   }
@@ -74,7 +75,7 @@ export class FileSender implements ResponseHandler {
 
   onRefused(reply: Reply, isStarted: boolean): void {
     if (!this.#end()) return
-    if (isStarted) this.#breakOff()
+    if (isStarted) this.#breakOff(reply.code)
     else this.#asked.forwarder.reply(this.#context, reply)
   }
 
@@ -88,6 +89,13 @@ export class FileSender implements ResponseHandler {
 
   onBodyPause(): void {
     // Nor here.
+  }
+
+  #onSize(bytes: number | null): void {
+    if (this.#isOver) return
+    if (bytes !== this.#parts.length) return this.#onError()
+    this.#response = this.#parts.begin(this)
+    this.#file.on('data', (piece) => this.#onData(piece as Buffer))
   }
 
   #onData(bytes: Buffer): void {
@@ -113,7 +121,8 @@ export class FileSender implements ResponseHandler {
     else this.#breakOff()
   }
 
-  #breakOff(): void {
+  #breakOff(code: Reply['code'] = 'INTERNAL'): void {
+    this.#context.code ??= code
     this.#asked.forwarder.ended(this.#context)
     this.#context.exchange.abort()
   }

@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../../gateway/request/context.ts'
 import { storedHead } from '../../../gateway/request/forward/response-head.ts'
-import type { Exchange, ResponseWriter } from '../../../gateway/request/exchange.ts'
+import type { CutOff, ResponseWriter } from '../../../gateway/request/exchange.ts'
 import type { Reply, ResponseHandler } from '../../../gateway/request/reply.ts'
 import { responseWriter, whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
 import { without } from '../../../gateway/request/forward/hop-by-hop.ts'
@@ -50,15 +50,17 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
   if (hasBody && 'file' in body) {
     how.release()
     const onGone = (): void => how.onGone(body.file)
-    FileSender.send(asked, { path: body.path, from, to, begin, onGone })
+    FileSender.send(asked, { path: body.path, length: body.length, from, to, begin, onGone })
     return
   }
   if (hasBody) context.responseBytes += to - from
-  const owner = new ServedResponse(context.exchange)
+  const owner = new ServedResponse(context)
   const writer = begin(owner)
+  owner.writer = writer
   if (hasBody && 'bytes' in body) writer.write(body.bytes, body.from + from, body.from + to)
   how.release()
   if (owner.refusal !== null) return forwarder.reply(context, owner.refusal)
+  if (owner.isBroken) return forwarder.ended(context)
   // Count first: a client that has the response must find it in the metrics.
   whenDecided(writer, () => forwarder.ended(context))
   writer.end()
@@ -101,23 +103,31 @@ export function writerOf(context: RequestContext, owner: ResponseHandler): Respo
   return responseWriter(context, owner)
 }
 
-/** Owns a stored response while plugins still send it. The request was recorded before. */
+/** Owns a stored response while plugins still send it. */
 class ServedResponse implements ResponseHandler {
-  /** The reply of a plugin that refused the body while it was written. */
+  /** The reply of a plugin that refused the body before anything was sent. */
   refusal: Reply | null = null
-  readonly #exchange: Exchange
+  isBroken = false
+  writer: ResponseWriter | null = null
+  readonly #context: RequestContext
 
-  constructor(exchange: Exchange) {
-    this.#exchange = exchange
+  constructor(context: RequestContext) {
+    this.#context = context
   }
 
   onRefused(reply: Reply, isStarted: boolean): void {
-    if (isStarted) this.#exchange.abort()
+    if (isStarted) this.#breakOff(reply.code)
     else this.refusal = reply
   }
 
-  onCutOff(): void {
-    this.#exchange.abort()
+  onCutOff(code: CutOff): void {
+    this.#breakOff(code)
+  }
+
+  #breakOff(code: Reply['code']): void {
+    this.isBroken = true
+    this.#context.code ??= code
+    ;(this.writer ?? this.#context.exchange).abort()
   }
 
   onBodyData(): boolean {

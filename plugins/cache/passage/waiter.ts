@@ -134,6 +134,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onBreak(reply = BROKEN_OFF): void {
     if (this.#response?.withdraw?.() === true) return this.onReply(reply)
     this.#end()
+    this.#asked.context.code ??= reply.code
     this.#asked.forwarder.ended(this.#asked.context)
     const { exchange } = this.#asked.context
     ;(this.#response ?? exchange).abort()

@@ -1,11 +1,14 @@
 /** Goal: bodies above 64 KiB are stored in files, and come to clients as they were. Method: whole gateways, and a real target. */
 import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
-import { rm, writeFile } from 'node:fs/promises'
+import { rm, truncate, writeFile } from 'node:fs/promises'
 import type { ServerResponse } from 'node:http'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { until } from '../../gateway/support/until.ts'
+import { SmallDisk } from '../../processes/chaos/small-disk.ts'
+import { needs } from '../../skips/needs.ts'
 import { cacheBench, readAll } from './support.ts'
 
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
@@ -72,6 +75,31 @@ test('a file that somebody removed is asked for again', async () => {
   }
   expect(states).toEqual(['raftway; fwd=miss', 'raftway; fwd=miss; stored', 'raftway; hit'])
   expect(bench.reached).toHaveLength(3)
+})
+
+test.each([0, 1_000])('a file that was cut to %d bytes is not sent', async (bytes) => {
+  const bench = await cacheBench({ workers: 1 })
+  bench.answer = (_request, response) => void response.writeHead(200, PUBLIC).end(BODY)
+  await expect.poll(async () => (await bench.get('/a')).headers['cache-status']).toContain('hit')
+  const directory = join(bench.dataDir, 'cache')
+  for (const name of readdirSync(directory)) await truncate(join(directory, name), bytes)
+  const { body, headers } = await bench.get('/a')
+  expect([headers['cache-status'], body === BODY.toString()]).toEqual(['raftway; fwd=miss', true])
+})
+
+test('a response is not stored while the disk is full', needs('root'), async () => {
+  const disk = await SmallDisk.mount(join(tmpdir(), `raftway-cache-disk-${process.pid}`), 4)
+  onTestFinished(() => disk.unmount())
+  const bench = await cacheBench({ workers: 1, dataDir: disk.path })
+  const sent = BODY.toString('latin1', 0, 100_000)
+  bench.answer = (_request, response) => void response.writeHead(200, PUBLIC).end(sent)
+  await disk.fill(0)
+  for (let count = 1; count <= 3; count++) {
+    expect((await bench.get('/a')).body === sent).toBe(true)
+    expect(bench.reached).toHaveLength(count)
+  }
+  await disk.empty()
+  await expect.poll(async () => (await bench.get('/b')).headers['cache-status']).toContain('hit')
 })
 
 test('without room on disk large responses pass, and small ones are stored', async () => {

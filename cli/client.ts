@@ -302,7 +302,8 @@ export class ControlClient {
  * another URL can help.
  */
 function mayRetry({ code }: ApiProblem, isLastUrl: boolean): boolean {
-  return RETRIED.has(code) || (!isLastUrl && (code === 'TIMEOUT' || code.startsWith('HTTP_')))
+  const isOfOneNode = code === 'TIMEOUT' || code === 'STORAGE_FULL' || code.startsWith('HTTP_')
+  return RETRIED.has(code) || (!isLastUrl && isOfOneNode)
 }
 
 function courseText({ last }: Course, what: string): string {

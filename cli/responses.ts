@@ -55,6 +55,8 @@ export const writeResponse = z.looseObject({
   rollout: rolloutResponse.optional(),
 })
 
+const alarms = z.array(z.looseObject({ name: z.string(), reason: z.string(), since: z.string() }))
+
 const regained = z.looseObject({
   consumer: z.string().optional(),
   secret: z.string().optional(),
@@ -110,6 +112,7 @@ export const clusterResponse = z.looseObject({
       auth: z.string().nullish(),
       disk: z.string().nullish(),
       sameConfig: z.boolean().nullish(),
+      alarms: alarms.optional(),
       /** The backups that it makes by itself. */
       backup: z
         .looseObject({
@@ -145,6 +148,7 @@ export const gatewaysResponse = z.looseObject({
       quarantined: z
         .array(z.looseObject({ kind: z.string(), name: z.string(), reason: z.string() }))
         .nullish(),
+      alarms: alarms.optional(),
       labels: z.record(z.string(), z.string()).nullish(),
     }),
   ),

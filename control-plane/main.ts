@@ -193,7 +193,9 @@ class ServerProcess {
     this.#store = store
     const release = OWN_RELEASE
     this.#self = { id: store.nodeId, name: options.name, api: '', peer: '', release }
-    this.#files = new DefinitionFiles(join(options.dataDir, 'definitions'), logger, space)
+    this.#files = new DefinitionFiles(join(options.dataDir, 'definitions'), logger, space, {
+      alarms: this.#alarms,
+    })
     this.#proxy = new ControlPlaneProxy(() => this.#self)
     this.#responder = new FormingResponder({
       self: () => this.#self,
@@ -231,7 +233,7 @@ class ServerProcess {
     this.#transport = transport
     this.#self = { ...this.#self, peer: advertisePeer ?? transport.address }
     try {
-      const started = await startApi({
+      this.#api = await startApi({
         ...api,
         plane: this.#proxy,
         clock: SYSTEM_CLOCK,
@@ -254,8 +256,7 @@ class ServerProcess {
           ? {}
           : { tls: security.apiTls, certificateService: security.certificateService }),
       })
-      this.#api = started
-      this.#self = { ...this.#self, api: advertiseApi ?? started.url }
+      this.#self = { ...this.#self, api: advertiseApi ?? this.#api.url }
     } catch (error) {
       await transport.close()
       await security?.close()

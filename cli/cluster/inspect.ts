@@ -1,5 +1,6 @@
 import { clusterResponse, type ClusterResponse, type GatewaysResponse } from '../responses.ts'
 import type { ControlClient } from '../client.ts'
+import { alarmsOf, type SourcedAlarm } from '../render/alarms.ts'
 
 /** How long to wait for a member's own response before it counts as silent. */
 const ASK_MS = 1_000
@@ -11,8 +12,17 @@ const SILENT_MS = 3_000
 export type InspectedCluster = {
   readonly cluster: ClusterResponse
   readonly members: readonly InspectedMember[]
-  /** Connected gateways, and those of them without the newest revision. Null if unknown. */
-  readonly gateways: { readonly connected: number; readonly behind: number } | null
+  /** Null if unknown. */
+  readonly gateways: GatewaySummary | null
+}
+
+type GatewaySummary = {
+  readonly connected: number
+  /** Connected gateways without the newest revision. */
+  readonly behind: number
+  /** Gateways that disconnected without stopping. */
+  readonly lost: number
+  readonly alarms: readonly SourcedAlarm[]
 }
 
 export type InspectedMember = ClusterResponse['members'][number] & {
@@ -53,7 +63,9 @@ export async function inspectCluster(
     const state = own.members.find(({ name }) => name === member.name)?.state ?? member.state
     const lag = Math.max(0, commitIndex - own.appliedIndex)
     const cutOffFrom = cutOff(own, { name: member.name, leader: cluster.leader, isThere })
-    return { ...member, state, condition: 'up', lag, revision: own.revision, cutOffFrom }
+    // A member that is cut off cannot report its alarms to the others.
+    const alarms = own.members.find(({ name }) => name === member.name)?.alarms ?? []
+    return { ...member, state, alarms, condition: 'up', lag, revision: own.revision, cutOffFrom }
   })
   return { cluster, members, gateways: gateways === null ? null : countGateways(gateways) }
 }
@@ -98,10 +110,12 @@ async function askMember(client: ControlClient): Promise<ClusterResponse | null>
   }
 }
 
-function countGateways({ items }: GatewaysResponse): { connected: number; behind: number } {
+function countGateways({ items }: GatewaysResponse): GatewaySummary {
   const connected = items.filter((gateway) => gateway.connected)
   return {
     connected: connected.length,
     behind: connected.filter((gateway) => (gateway.behind ?? 0) > 0).length,
+    lost: items.filter((gateway) => !gateway.connected && gateway.status !== 'stopped').length,
+    alarms: alarmsOf(items),
   }
 }

@@ -1,4 +1,5 @@
 import type { ClusterResponse } from '../responses.ts'
+import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import type { Colours } from '../render/colour.ts'
 import { renderTable } from '../render/table.ts'
 import type { InspectedCluster, InspectedMember } from './inspect.ts'
@@ -16,7 +17,7 @@ export function renderStatus(inspected: InspectedCluster, colours: Colours): str
       ? red(bold('no leader: nothing can be written'))
       : `${bold(cluster.leader)} leads in term ${cluster.term}, at revision ${cluster.revision}`,
     `voters: ${up} of ${voters.length} up${spareText(lost, mayLose, { red, yellow })}`,
-    gatewaysText(gateways, yellow),
+    gatewaysText(gateways, colours),
   ]
   const versions = versionsText(members)
   if (versions !== null) lines.push(yellow(versions))
@@ -34,7 +35,10 @@ export function renderStatus(inspected: InspectedCluster, colours: Colours): str
     member.peer,
   ])
   const head = ['NAME', 'ROLE', 'STATE', 'CONDITION', 'LAG', 'REVISION', 'API', 'PEER']
-  return `${lines.join('\n')}\n\n${renderTable(head, rows)}`
+  const alarms =
+    renderAlarms('NODE', alarmsOf(members), colours) +
+    renderAlarms('GATEWAY', gateways?.alarms ?? [], colours)
+  return `${lines.join('\n')}\n\n${renderTable(head, rows)}${alarms}`
 }
 
 /** Prints names, roles and addresses. */
@@ -108,10 +112,10 @@ function spareText(
   return spare === 1 ? '; one more may fail' : `; ${spare} more may fail`
 }
 
-function gatewaysText(gateways: InspectedCluster['gateways'], yellow: Colours['yellow']): string {
+function gatewaysText(gateways: InspectedCluster['gateways'], { yellow, red }: Colours): string {
   if (gateways === null) return 'gateways: unknown'
-  const { connected, behind } = gateways
-  return `gateways: ${connected} connected${behind > 0 ? yellow(`, ${behind} behind`) : ''}`
+  const { connected, behind, lost } = gateways
+  return `gateways: ${connected} connected${behind > 0 ? yellow(`, ${behind} behind`) : ''}${lost > 0 ? red(`, ${lost} lost`) : ''}`
 }
 
 function stateText(
@@ -137,6 +141,7 @@ function conditionText(member: InspectedMember, { green, yellow, red }: Colours)
   if (condition === 'up' && sameConfig === false) return red('up, but its config differs')
   if (condition === 'up' && disk === 'low') return yellow('up, but its disk is almost full')
   if (condition === 'up' && disk === 'none') return red('up, but its disk is full')
+  if (condition === 'up' && (member.alarms ?? []).length > 0) return yellow('up, with alarms')
   if (condition === 'up') return green('up')
   if (condition === 'unreachable') return yellow('up, but unreachable from here')
   return red(member.lastHeardMs == null ? 'down' : `down for ${spanText(member.lastHeardMs)}`)

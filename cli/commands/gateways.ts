@@ -3,6 +3,7 @@ import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { printJson } from '../output.ts'
+import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { renderTable } from '../render/table.ts'
 
@@ -30,8 +31,10 @@ export const GATEWAYS_COMMANDS = [
   }),
   defineCommand({
     usage: 'gateways',
-    summary: 'List gateways with their revision and quarantined definitions',
-    examples: [['raftway gateways', 'One row a gateway, then what is quarantined']],
+    summary: 'List gateways with their revision, alarms and quarantined definitions',
+    examples: [
+      ['raftway gateways', 'One row per gateway, then alarms and quarantined definitions'],
+    ],
     positionals: {},
     options: OPTIONS,
     run: async (args, terminal) => {
@@ -76,7 +79,7 @@ function render({ items }: GatewaysResponse, colours: Colours): string {
     'VERSION',
     'LABELS',
   ]
-  const table = renderTable(head, rows)
+  const table = renderTable(head, rows) + renderAlarms('GATEWAY', alarmsOf(items), colours)
   const reasons = items.flatMap((gateway) =>
     (gateway.quarantined ?? []).map(({ kind, name, reason }) => [
       gateway.name,

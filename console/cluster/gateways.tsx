@@ -8,6 +8,7 @@ import { GatewayState } from '../overview/fleet.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import type { Gateway, Page } from '../shell/types.ts'
+import { Alarms } from './alarms.tsx'
 
 /** The gateways, and what each serves. */
 export function Gateways() {
@@ -44,6 +45,7 @@ export function Gateways() {
           </>
         }
       />
+      <Alarms sources={data.items} />
       <Refused gateways={data.items} />
       {forgotten === null ? null : (
         <Confirm

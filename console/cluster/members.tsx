@@ -9,6 +9,7 @@ import { MemberState } from '../overview/fleet.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import type { Cluster, Member } from '../shell/types.ts'
+import { Alarms } from './alarms.tsx'
 
 type Asked = { readonly what: 'lead' | 'remove'; readonly name: string } | { readonly what: 'add' }
 
@@ -27,6 +28,7 @@ export function Members() {
   return (
     <>
       <Health voters={voters.length} lost={lost} />
+      <Alarms sources={data.members} />
       <Table
         label="Nodes"
         rows={data.members}

@@ -51,8 +51,14 @@ function leaderText({ leader, revision }: Cluster): string {
 
 /** A badge with the state of a node. */
 export function MemberState({ member }: { readonly member: Member }) {
-  const { state, healthy, role } = member
+  const { state, healthy, role, alarms } = member
   if (!healthy) return <span class="badge bad">does not respond</span>
+  if (alarms.length > 0)
+    return (
+      <span class="badge bad">
+        {state}, {formatCounted(alarms.length, 'alarm')}
+      </span>
+    )
   if (role === 'learner') return <span class="badge warning">learns</span>
   return <span class={state === 'leader' ? 'badge good' : 'badge'}>{state}</span>
 }
@@ -79,7 +85,7 @@ function Gateways({ gateways }: { readonly gateways: readonly Gateway[] }) {
 
 /** A badge with the revision that a gateway serves, or why it serves none. */
 export function GatewayState({ gateway }: { readonly gateway: Gateway }) {
-  const { connected, revision, behind, status, quarantined } = gateway
+  const { connected, revision, behind, status, quarantined, alarms } = gateway
   if (!connected) {
     const text = status === 'stopped' ? 'stopped' : 'not connected'
     return <span class={status === 'stopped' ? 'badge' : 'badge bad'}>{text}</span>
@@ -87,6 +93,8 @@ export function GatewayState({ gateway }: { readonly gateway: Gateway }) {
   if (revision === null) return <span class="badge warning">starting</span>
   if (quarantined.length > 0)
     return <span class="badge bad">{formatCounted(quarantined.length, 'definition')} refused</span>
+  if (alarms.length > 0)
+    return <span class="badge bad">{formatCounted(alarms.length, 'alarm')}</span>
   const isCurrent = behind === 0
   return (
     <span class={isCurrent ? 'badge good' : 'badge warning'}>

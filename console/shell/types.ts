@@ -8,6 +8,9 @@ export type Cluster = {
   readonly members: readonly Member[]
 }
 
+/** A lasting fault of a node or gateway. */
+type Alarm = { readonly name: string; readonly reason: string }
+
 export type Member = {
   readonly name: string
   readonly role: 'voter' | 'learner'
@@ -18,6 +21,7 @@ export type Member = {
   readonly matchIndex: number
   readonly lastHeardMs: number | null
   readonly disk: string | null
+  readonly alarms: readonly Alarm[]
   readonly version: string | null
   /** The backups that the node makes by itself. */
   readonly backup?: {
@@ -42,6 +46,7 @@ export type Gateway = {
   readonly workers: number | null
   readonly routes: number | null
   readonly status: string | null
+  readonly alarms: readonly Alarm[]
   /** Definitions that it does not serve, and why. */
   readonly quarantined: readonly {
     readonly kind: string

@@ -47,6 +47,8 @@ export type ApiContext = {
   readonly metrics: Metrics
   /** Null: people log in with tokens only. */
   readonly openId: OpenIdClient | null
+  /** Whether the disk is so full that this node applies no writes. */
+  readonly isDiskFull: () => boolean
   scrub(): ScrubReport
   /** How many of the backups that the node makes by itself have failed. */
   backupFailures(): number

@@ -35,6 +35,7 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     gatewaysBehind: connected.filter((status) => (status.report?.revision ?? 0) < revision).length,
     rolloutsWaiting: rollouts.count,
     deadMembersRemoved: plane.deadMembersRemoved,
+    alarms: members.find(({ name }) => name === node)?.alarms.length ?? 0,
     scrub: api.scrub(),
     backup: members.find(({ name }) => name === node)?.backup ?? null,
     backupFailures: api.backupFailures(),

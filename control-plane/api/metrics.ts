@@ -19,6 +19,7 @@ export type MetricsSource = {
   readonly gatewaysBehind: number
   readonly rolloutsWaiting: number
   readonly deadMembersRemoved: number
+  readonly alarms: number
   readonly scrub: ScrubReport
   /** The backups that this node makes by itself. */
   readonly backup: BackupReport | null
@@ -132,6 +133,7 @@ const GAUGES: Readonly<
   gateways_connected: ['Connected gateways of the cluster.', (source) => source.gatewaysConnected],
   gateways_behind: ['Connected gateways behind this node.', (source) => source.gatewaysBehind],
   rollouts_waiting: ['Writes that wait for gateways.', (source) => source.rolloutsWaiting],
+  alarms: ['Alarms that this node has raised.', (source) => source.alarms],
   members: ['Members of the cluster.', (source) => source.members.length],
   members_full: [
     'Members whose disk is below its reserve.',

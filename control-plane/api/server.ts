@@ -18,7 +18,7 @@ import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { StoreOptions } from '../analytics/protocol.ts'
 import type { Clock } from '../clock.ts'
-import type { ControlPlane, OpenIdOptions, ScrubReport } from '../ports.ts'
+import type { ControlPlane, DiskRoom, OpenIdOptions, ScrubReport } from '../ports.ts'
 import { Traffic } from './analytics/traffic.ts'
 import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
@@ -88,7 +88,7 @@ export type ApiOptions = {
   /** How many of the backups that the node makes by itself have failed. */
   readonly backupFailures?: () => number
   /** The disk of the node's data. Without it, its metrics are missing. */
-  readonly disk?: DiskSource
+  readonly disk?: DiskSource & { readonly space: DiskRoom }
   /** Where people log in to the console. Omitted: with tokens only. */
   readonly openId?: OpenIdOptions | null
 }
@@ -236,6 +236,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
     readings: new ReadingService({ plane, clock, gateways }),
     traffic: new Traffic({ analytics: null, ...options, tls: tls ?? null }),
     metrics,
+    isDiskFull: () => options.disk?.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
     backupFailures: () => options.backupFailures?.() ?? 0,
     openId: openIdClient(options),

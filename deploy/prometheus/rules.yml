@@ -108,6 +108,14 @@ groups:
           summary: '{{ $labels.instance }} reaches no node, and serves its last config'
           runbook: docs/operate/monitoring.md#raftwaygatewayalone
 
+      - alert: RaftwayAlarm
+        expr: raftway_alarms > 0 or raftway_gateway_alarms > 0
+        for: 5m
+        labels: { severity: warning }
+        annotations:
+          summary: '{{ $labels.instance }} has {{ $value }} alarms'
+          runbook: docs/operate/monitoring.md#raftwayalarm
+
       - alert: RaftwayQuarantine
         expr: raftway_gateway_quarantined > 0
         for: 5m

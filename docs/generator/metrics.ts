@@ -83,6 +83,7 @@ function gatewayText(): string {
     workerRestarts: 0,
     routes: 1,
     quarantined: 0,
+    alarms: 0,
     isConnected: true,
     recordsLost: 0,
   }
@@ -141,6 +142,7 @@ const NODE: MetricsSource = {
   gatewaysBehind: 0,
   rolloutsWaiting: 0,
   deadMembersRemoved: 0,
+  alarms: 0,
   scrub: { bytes: 0, passes: 0, damages: 0, isDamaged: false },
   backup: { to: '/var/backups', everyMs: 0, last: null, failure: null },
   backupFailures: 0,

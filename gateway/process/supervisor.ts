@@ -24,6 +24,7 @@ import type { CheckText } from '../config/served-consumers.ts'
 import { processLines } from '../observe/metrics/process-lines.ts'
 import { prometheusText } from '../observe/metrics/prometheus.ts'
 import { targetSeries } from '../observe/metrics/target-series.ts'
+import { watchDisk } from './disk-alarm.ts'
 import type { GatewaySettings } from './options.ts'
 import { clearFiles, filePlaceOf } from '../cache/cache-files.ts'
 import { CountReporter } from '../config/count-reporter.ts'
@@ -80,6 +81,7 @@ export class Supervisor {
     () => this.#reportAgain(),
   )
   readonly #ownPorts: OwnPort[] = []
+  #stopDiskWatch: (() => void) | null = null
   #fullCounters: FullCounters | null = null
   #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
@@ -139,6 +141,7 @@ export class Supervisor {
       deliveries: this.#deliveries,
       addresses: { http: settings.http, https: settings.https },
       logger,
+      alarms: this.#alarms,
       metricsLevel: settings.metrics,
       cacheBytes: settings.cache.memoryBytes,
       cacheFiles: filePlaceOf(settings.dataDir, settings.cache.diskBytes),
@@ -163,7 +166,7 @@ export class Supervisor {
     this.#status = new StatusServer(this.#statusSource())
     this.#lastGood =
       settings.definitionsDir === null
-        ? new LastGoodFile(settings.dataDir, logger, () => this.#served.saved())
+        ? new LastGoodFile(settings.dataDir, logger, () => this.#served.saved(), this.#alarms)
         : null
   }
 
@@ -180,6 +183,7 @@ export class Supervisor {
       const statusPort = await this.#status.listen(status)
       // Before the workers start, because they get this list then.
       this.#ownPorts.push({ ...status, port: statusPort, name: 'the status port of this gateway' })
+      this.#stopDiskWatch = watchDisk(this.#settings.dataDir, this.#alarms)
       await clearFiles(this.#settings.dataDir)
       await this.#records?.open()
       await this.#sessions.open()
@@ -223,6 +227,7 @@ export class Supervisor {
 
   async stop(): Promise<void> {
     this.#failing.close()
+    this.#stopDiskWatch?.()
     this.#isStopping = true
     this.#begun.resolve()
     this.#fullCounters?.stop()
@@ -451,6 +456,7 @@ export class Supervisor {
       workerRestarts: this.#pool.restarts,
       routes: this.#pool.details.routes,
       quarantined: this.#served.quarantined.length,
+      alarms: this.#alarms.list.length,
       isConnected: this.#follower?.status.isConnected ?? false,
       recordsLost: this.#records?.dropped ?? 0,
     })

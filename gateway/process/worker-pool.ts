@@ -14,6 +14,7 @@ import {
   WORKER_RESTART_MS_MAX,
   WORKER_RESTART_MS_MIN,
 } from '../../shared/limits/limits.ts'
+import type { Alarms } from '../../shared/alarms.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { makeCacheMemory, type CacheMemory, type FilePlace } from '../cache/cache-memory.ts'
 import { releaseCache } from '../cache/release-cache.ts'
@@ -58,6 +59,7 @@ export type PoolParts = {
   /** Another gateway may use the port, and this one takes over from it. */
   readonly sharesPort: boolean
   readonly logger: Logger
+  readonly alarms: Alarms
   readonly metricsLevel: MetricsLevel
   /** Number of rate limit counters. */
   readonly limitCounters: number
@@ -136,7 +138,7 @@ export class WorkerPool implements LinkHandler {
     this.#parts = parts
     this.#workers = parts.workers
     this.#ticketKeys = parts.addresses.https === null ? null : new TicketKeyMaker(TICKET_KEY_MS)
-    this.#redisTroubles = new RedisTroubles(parts.logger)
+    this.#redisTroubles = new RedisTroubles(parts.alarms)
     this.#warnings = new Warnings(parts.logger)
     this.metrics = makeMetrics(parts.workers, parts.metricsLevel)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const

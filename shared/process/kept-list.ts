@@ -3,7 +3,12 @@ import { mkdir, readFile, rm } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { describeError } from '../errors.ts'
 import type { Logger } from '../logger.ts'
-import { replaceFile } from './files.ts'
+import { hasCode, replaceFile } from './files.ts'
+
+const RETRY_MS = 5_000
+
+type Attempt = 'first' | 'retry'
+type Work = (attempt: Attempt) => Promise<void>
 
 /**
  * A list on disk that outlives the process. The first line is the SHA-256 of the second, which holds the list as JSON.
@@ -16,6 +21,8 @@ export class KeptList<T> {
   /** Writes happen in order. */
   #tail: Promise<void> = Promise.resolve()
   #isThere = true
+  #isFailing = false
+  #retry: NodeJS.Timeout | undefined
 
   /** `what` names the content in log lines. */
   constructor(path: string, what: string, logger: Logger) {
@@ -40,12 +47,13 @@ export class KeptList<T> {
     return []
   }
 
-  /** Replaces the list. Never rejects: failures are logged. */
+  /** Replaces the list. Never rejects: a failure is logged once, and retried until a write succeeds. */
   write(items: readonly T[]): Promise<void> {
     if (items.length === 0) return this.clear()
     const json = JSON.stringify(items)
-    return this.#after(async () => {
-      await mkdir(dirname(this.#path), { recursive: true })
+    return this.#after(async (attempt) => {
+      // A retry must not recreate a directory that was removed after the process stopped using it.
+      if (attempt === 'first') await mkdir(dirname(this.#path), { recursive: true })
       await replaceFile(this.#path, `${hash('sha256', json)}\n${json}\n`)
       this.#isThere = true
     })
@@ -60,13 +68,25 @@ export class KeptList<T> {
     })
   }
 
-  #after(work: () => Promise<void>): Promise<void> {
-    this.#tail = this.#tail.then(work).catch((error: unknown) => {
-      this.#logger.error(
-        { path: this.#path, reason: describeError(error) },
-        `${this.#what}: not kept`,
-      )
-    })
+  #after(work: Work, attempt: Attempt = 'first'): Promise<void> {
+    this.#tail = this.#tail.then(() => this.#try(work, attempt))
     return this.#tail
+  }
+
+  async #try(work: Work, attempt: Attempt): Promise<void> {
+    const path = this.#path
+    clearTimeout(this.#retry)
+    try {
+      await work(attempt)
+      if (this.#isFailing) this.#logger.info({ path }, `${this.#what}: saved again`)
+      this.#isFailing = false
+    } catch (error) {
+      if (!this.#isFailing)
+        this.#logger.error({ path, reason: describeError(error) }, `${this.#what}: not saved`)
+      this.#isFailing = true
+      if (hasCode(error, 'ENOENT')) return
+      // `#after` never rejects. A newer write cancels the retry.
+      this.#retry = setTimeout(() => void this.#after(work, 'retry'), RETRY_MS).unref()
+    }
   }
 }

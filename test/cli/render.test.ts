@@ -109,7 +109,7 @@ describe('the status of a cluster', () => {
       members: [...members],
     },
     members,
-    gateways: { connected: 4, behind: 1 },
+    gateways: { connected: 4, behind: 1, lost: 0, alarms: [] },
   })
 
   test('names the leader, lagging members and members that are down', () => {

@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
+import { raftway } from '../cli/terminal.ts'
 import { call, TestWatch, until } from '../conformance/api-client.ts'
 import { ready } from '../nodes/node.ts'
 import { clusterForTest, configOf, putUpstream } from '../nodes/support.ts'
@@ -104,6 +105,32 @@ test(
     if (full === undefined) throw new Error('no node')
     await until(async () => (await configOf(full.apiUrl)).names.length === 21)
     expect((await configOf(full.apiUrl)).hash).toBe((await configOf(other.apiUrl)).hash)
+  },
+)
+
+test(
+  'a follower with a full disk refuses a write instead of forwarding it',
+  needs('root'),
+  async (context) => {
+    const cluster = clusterForTest(context)
+    const disk = await smallDisk(cluster.dir, 'n2')
+    await cluster.found(3, RESERVE)
+    const [leader, follower] = [cluster.url(0), cluster.url(1)]
+    await call(leader, 'PUT /v1/consumers/eve', { json: { spec: {} } })
+    await fill(disk)
+    await until(() =>
+      cluster
+        .node(1)
+        .plane.status()
+        .members.some((one) => one.disk === 'none'),
+    )
+    const refused = await call(follower, 'POST /v1/consumers/eve/keys', { json: {} })
+    expect([refused.status, refused.body.code]).toEqual([507, 'STORAGE_FULL'])
+    expect((await configOf(leader)).revision).toBe(1)
+    const created = await raftway(['key', 'create', 'eve', '--control', `${follower},${leader}`])
+    expect([created.exit, created.out.length > 20]).toEqual([0, true])
+    await rm(join(disk, 'filler'))
+    await until(async () => (await putUpstream(follower, 'a', 1)).status < 300)
   },
 )
 

@@ -57,6 +57,8 @@ export type LeaderCall = {
    * one is unknown.
    */
   readonly isRepeatable: boolean
+  /** Called before the call is sent to another node. Throws to refuse it. */
+  beforeForwarding?(): void
   /** Runs the call on this node, which must lead. */
   local(): Promise<ResponseContent>
 }
@@ -197,6 +199,7 @@ export class Forwarder {
 
   async #send(call: LeaderCall, leader: NodeAddress): Promise<Attempt> {
     const { metrics, plane, logger, port } = this.#options
+    call.beforeForwarding?.()
     const { isRepeatable } = call
     const under = isRepeatable ? this.#under(leader) : null
     if (under !== null) under.calls++

@@ -57,6 +57,7 @@ export async function carryOutWrite(
     isForwarded,
     caller,
     isRepeatable: true,
+    beforeForwarding: () => write.beforeForwarding?.(),
     async local() {
       planned ??= write.plan()
       return writeHere(api, await planned, write)

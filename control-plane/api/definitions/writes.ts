@@ -1,4 +1,5 @@
 import { definitionKey } from '../../../shared/changes.ts'
+import { RaftwayError } from '../../../shared/errors.ts'
 import { GATEWAYS_ASK_MS_MAX } from '../../../shared/limits/limits.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import { noteWritten } from '../audit.ts'
@@ -60,6 +61,9 @@ export async function runWrite(
       isForwarded: isForwarded(request),
       caller: api.authenticator.admitted(request).caller,
       options,
+      beforeForwarding() {
+        if (!options.dryRun) assertCanApply(api)
+      },
       plan: () => (bytes.length > LARGE_BODY_BYTES ? api.plane.whileBusy(parse) : parse()),
     })
     return { answer: written, everyGateway: asked }
@@ -68,6 +72,13 @@ export async function runWrite(
   if (answer.status < 300) noteWritten(request, answer.body)
   if (!isOver) await everyGateway
   sendResponse(response, isOver ? answer : await withRollout(api, answer, options))
+}
+
+/** Throws STORAGE_FULL if this node could not apply a write. It would commit, but the client would never get its result. */
+function assertCanApply({ plane, isDiskFull }: ApiContext): void {
+  if (!isDiskFull()) return
+  const detail = `The disk of ${plane.self.name} is full, so nothing was written. Use another node, or free some space.`
+  throw new RaftwayError('STORAGE_FULL', detail)
 }
 
 /** Runs a call on the leader that does not write definitions. */

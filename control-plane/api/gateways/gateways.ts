@@ -1,4 +1,5 @@
 import type { Request, Response } from 'express'
+import type { Alarm } from '../../../shared/alarms.ts'
 import { kindOf } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { FLEET_SIZE_HEADER } from '../../../shared/protocols/watch-format.ts'
@@ -38,7 +39,7 @@ function listGateways(api: ApiContext, request: Request, response: Response): vo
       const [kind, name = ''] = upstream.split('/')
       return kind === 'Upstream' || kind === 'Api' ? sees(kind, name) : false
     }),
-    alarms: (status.report?.alarms ?? []).filter((alarm) => {
+    alarms: alarmsOf(status, api.clock.now()).filter((alarm) => {
       const [prefix = '', name] = alarm.name.split('/')
       const kind = kindOf(prefix)
       return name === undefined || kind === null || sees(kind, name)
@@ -46,6 +47,17 @@ function listGateways(api: ApiContext, request: Request, response: Response): vo
     labels,
   }))
   sendResponse(response, { status: 200, revision, body: { items } })
+}
+
+/** The alarms that a gateway has reported. Those of a disconnected one are out of date; being lost is its only alarm. */
+function alarmsOf(
+  { name, connected, gone, lastReportMs, report }: GatewayStatus,
+  nowMs: number,
+): readonly Alarm[] {
+  if (connected) return report?.alarms ?? []
+  if (gone !== undefined) return []
+  const reason = `disconnected without stopping, and may still serve an old config. If it is gone: raftway gateways forget ${name}`
+  return [{ name: 'connection', reason, since: new Date(nowMs - lastReportMs).toISOString() }]
 }
 
 /** Removes a gateway that is gone permanently, so that `--wait` no longer lists it. */

@@ -12,6 +12,8 @@ import {
   DEFINITION_FILES_RETRY_MS_MAX,
   DEFINITION_FILES_RETRY_MS_MIN,
 } from '../../../shared/limits/limits.ts'
+import { Alarms } from '../../../shared/alarms.ts'
+import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { ControlPlane, SnapshotView, DiskRoom } from '../../ports.ts'
 import {
@@ -47,6 +49,7 @@ type Waiting = { readonly revision: number; readonly resolve: () => void }
 export class DefinitionFiles {
   readonly #dir: string
   readonly #logger: Logger
+  readonly #alarms: Alarms
   readonly #space: DiskRoom
   /** The changes from `#shown` to `#wanted`: the latest per definition. */
   #pending = new Map<string, DefinitionChange<StoredDefinition>>()
@@ -74,9 +77,15 @@ export class DefinitionFiles {
   /** Functions that end a pause early. */
   readonly #pauses = new Set<() => void>()
 
-  constructor(dir: string, logger: Logger, space: DiskRoom, bounds: FilesBounds = {}) {
-    this.#ownFilesMax = bounds.ownFilesMax ?? DEFINITION_FILES_OF_A_KIND_MAX
-    this.#closeMs = bounds.closeMs ?? DEFINITION_FILES_CLOSE_MS
+  constructor(
+    dir: string,
+    logger: Logger,
+    space: DiskRoom,
+    options: FilesBounds & { readonly alarms?: Alarms } = {},
+  ) {
+    this.#alarms = options.alarms ?? new Alarms(logger, Date.now)
+    this.#ownFilesMax = options.ownFilesMax ?? DEFINITION_FILES_OF_A_KIND_MAX
+    this.#closeMs = options.closeMs ?? DEFINITION_FILES_CLOSE_MS
     this.#dir = dir
     this.#logger = logger
     this.#space = space
@@ -149,6 +158,7 @@ export class DefinitionFiles {
       try {
         assertRoom(this.#space)
         const syncedMs = await this.#writeOnce(this.#state)
+        this.#alarms.clear('definition-files')
         delayMs = DEFINITION_FILES_RETRY_MS_MIN
         await this.#rest(syncedMs, DEFINITION_FILES_PAUSE_MS, DEFINITION_FILES_REST_MS_MAX)
       } catch (error) {
@@ -160,7 +170,10 @@ export class DefinitionFiles {
           )
           break
         }
-        this.#logger.warn({ err: error, dir: this.#dir }, 'definition files could not be written')
+        this.#alarms.raise(
+          'definition-files',
+          `${this.#dir} is out of date: ${describeError(error)}`,
+        )
         if (this.#isClosed) break
         await this.#pause(delayMs)
         delayMs = Math.min(delayMs * 2, DEFINITION_FILES_RETRY_MS_MAX)

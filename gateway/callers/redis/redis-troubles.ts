@@ -1,31 +1,26 @@
-import type { Logger } from '../../../shared/logger.ts'
+import type { Alarms } from '../../../shared/alarms.ts'
 
-/** Logs once for all workers of a gateway that its Redis is unavailable, and once that it works again. */
+/** Raises the alarm `redis` while any worker of a gateway cannot use its Redis. */
 export class RedisTroubles {
-  readonly #logger: Logger
+  readonly #alarms: Alarms
   readonly #workers = new Set<number>()
 
-  constructor(logger: Logger) {
-    this.#logger = logger
+  constructor(alarms: Alarms) {
+    this.#alarms = alarms
   }
 
   /** Takes a worker's report. Null: its Redis works again. */
   heard(worker: number, trouble: string | null): void {
-    if (trouble === null) {
-      const isLast = this.#workers.delete(worker) && this.#workers.size === 0
-      if (isLast) this.#logger.info({}, 'limits of all gateways are counted again')
-      return
-    }
-    if (this.#workers.size === 0) {
-      const text =
-        'limits of all gateways are not counted: open ones let requests pass, closed ones refuse'
-      this.#logger.error({ reason: trouble }, text)
-    }
+    if (trouble === null) return this.forget(worker)
     this.#workers.add(worker)
+    const effect =
+      'limits of all gateways are not counted: open ones let requests pass, closed ones refuse'
+    this.#alarms.raise('redis', `${effect} (${trouble})`)
   }
 
   /** Forgets a dead worker. Its successor sends its own reports. */
   forget(worker: number): void {
     this.#workers.delete(worker)
+    if (this.#workers.size === 0) this.#alarms.clear('redis')
   }
 }

@@ -18,6 +18,7 @@ import {
   LAST_GOOD_SAVE_MS,
   LAST_GOOD_SMALL_BYTES,
 } from '../../../shared/limits/limits.ts'
+import { Alarms } from '../../../shared/alarms.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { VERSION } from '../../../shared/version.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
@@ -56,6 +57,8 @@ export type LoadedConfig = Omit<SavedConfig, 'texts' | 'consumerStore'> & {
   readTexts(): ReadonlyMap<string, string>
 }
 
+const ALARM = 'last-good-file'
+const RETRY_MS = 2_000
 const WRITE_BYTES = 256 * 1024
 /** A step with more definitions counts as a new config. */
 const PUTS_PER_CHANGE_MAX = 1_000
@@ -71,6 +74,7 @@ const PUTS_PER_CHANGE_MAX = 1_000
 export class LastGoodFile {
   readonly #directory: string
   readonly #logger: Logger
+  readonly #alarms: Alarms
   /** Returns the current config. Called when a save begins. */
   readonly #current: () => SavedConfig | null
   readonly #notices: string[] = []
@@ -84,8 +88,15 @@ export class LastGoodFile {
   /** When the last save began. */
   #beganMs = -LAST_GOOD_SAVE_MS
   #saving: Promise<void> | null = null
+  #retry: NodeJS.Timeout | undefined
 
-  constructor(directory: string, logger: Logger, current: () => SavedConfig | null) {
+  constructor(
+    directory: string,
+    logger: Logger,
+    current: () => SavedConfig | null,
+    alarms = new Alarms(logger, Date.now),
+  ) {
+    this.#alarms = alarms
     this.#directory = directory
     this.#logger = logger
     this.#current = current
@@ -119,12 +130,13 @@ export class LastGoodFile {
     this.#timer ??= setTimeout(() => this.#save(), Math.max(0, LAST_GOOD_SAVE_MS - sinceMs))
   }
 
-  /** Saves all pending changes. */
+  /** Saves all pending changes, and ends the retries of a failed save. */
   async flush(): Promise<void> {
     while (this.#timer !== null || this.#saving !== null) {
       if (this.#saving === null) this.#save()
       await this.#saving
     }
+    clearTimeout(this.#retry)
   }
 
   #save(): void {
@@ -144,12 +156,12 @@ export class LastGoodFile {
 
   #saved(error: unknown): void {
     this.#saving = null
-    if (error === null) return
-    // The gateway keeps serving. The next change saves the whole config again.
+    clearTimeout(this.#retry)
+    if (error === null) return this.#alarms.clear(ALARM)
     this.#mustRewrite = true
-    const notice = `cannot be saved: ${describeError(error)}`
-    this.#note(notice)
-    this.#logger.error({ directory: this.#directory, error: describeError(error) }, notice)
+    this.#retry = setTimeout(() => this.changed(null), RETRY_MS).unref()
+    const effect = 'the config cannot be saved, so a restart without nodes would serve an older one'
+    this.#alarms.raise(ALARM, `${effect}: ${describeError(error)}`)
   }
 
   async #write(): Promise<void> {

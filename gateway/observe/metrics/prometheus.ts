@@ -15,6 +15,7 @@ export type GatewayGauges = {
   readonly workerRestarts: number
   readonly routes: number
   readonly quarantined: number
+  readonly alarms: number
   readonly isConnected: boolean
   /** Access records that could not be written. */
   readonly recordsLost: number
@@ -85,6 +86,7 @@ function levelLines(
     ['workers', 'Workers that accept connections.', gauges.workers],
     ['routes', 'Routes in force.', gauges.routes],
     ['quarantined', 'Definitions that cannot be used here.', gauges.quarantined],
+    ['alarms', 'Alarms that this gateway has raised.', gauges.alarms],
     ['control_plane_connected', 'Whether a node is being watched.', gauges.isConnected ? 1 : 0],
   ] as const
   for (const [name, help, value] of levels) lines.single(name, 'gauge', help, value)

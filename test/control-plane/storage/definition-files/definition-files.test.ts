@@ -215,7 +215,7 @@ test('two nodes with the same state have the same files, whatever their history'
 
 test('a disk error is reported and retried, and nothing is lost', async () => {
   const warned = Promise.withResolvers<string>()
-  const logger: Logger = { ...SILENT, warn: (_, message) => warned.resolve(message) }
+  const logger: Logger = { ...SILENT, warn: (fields) => warned.resolve(JSON.stringify(fields)) }
   const files = follow(logger)
   plane.apply(put(api('a')))
   await files.flushed(1)
@@ -223,7 +223,7 @@ test('a disk error is reported and retried, and nothing is lost', async () => {
   await rm(join(dir, 'api'), { recursive: true })
   await writeFile(join(dir, 'api'), '')
   plane.apply(put(api('b')))
-  expect(await warned.promise).toMatch(/could not be written/)
+  expect(await warned.promise).toMatch(/definition-files.*is out of date/)
   plane.apply(del('Api', 'b'), put(api('c')))
   await rm(join(dir, 'api'))
   await files.flushed(3)

@@ -65,8 +65,9 @@ test(
     await mkdir(join(directory, 'definitions'))
     await writeFile(join(directory, 'definitions', 'shop.json'), JSON.stringify(shop))
     const lines: string[] = []
-    const say = (_fields: object, text: string): void => void lines.push(text)
-    const logger: Logger = { ...SILENT, info: say, error: say }
+    const say = (fields: object, text: string): void =>
+      void lines.push('alarm' in fields ? `${text} ${String(fields.alarm)}` : text)
+    const logger: Logger = { ...SILENT, info: say, warn: say }
     const gateways: RunningGateway[] = []
     for (const name of ['gw1', 'gw2']) {
       const gateway = await startGateway(options(name, directory, redis.url), logger)
@@ -79,12 +80,12 @@ test(
     expect(statuses.filter((status) => status === 200)).toHaveLength(30)
     await redis.kill()
     for (let at = 0; at < 20; at++) expect(await ask(at)).toBe(200)
-    const uncounted = 'limits of all gateways are not counted'
+    const uncounted = 'alarm raised redis'
     const metrics = await request(`http://127.0.0.1:${gateways[0]?.statusPort}/metrics`)
     expect(await metrics.body.text()).toMatch(/^raftway_gateway_limits_uncounted_total 10$/m)
     expect(lines.filter((line) => line.startsWith(uncounted))).toHaveLength(2)
     await redis.start()
-    const again = 'limits of all gateways are counted again'
+    const again = 'alarm cleared redis'
     await until('both say so', () => lines.filter((line) => line === again).length === 2)
     expect(lines.filter((line) => line.startsWith(uncounted))).toHaveLength(2)
   },

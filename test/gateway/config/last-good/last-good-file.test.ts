@@ -10,6 +10,7 @@ import { LastGoodDecoder } from '../../../../gateway/config/last-good/last-good-
 import { ConsumerStore } from '../../../../gateway/callers/consumers/consumer-store.ts'
 import { ConfigHash } from '../../../../shared/config-hash.ts'
 import { LAST_GOOD_SMALL_BYTES } from '../../../../shared/limits/limits.ts'
+import { Alarms } from '../../../../shared/alarms.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { consumerText } from '../../callers/consumers/consumer-texts.ts'
 
@@ -245,10 +246,11 @@ test('many changes in a row need few writes', async () => {
 
 test('a directory that cannot be written is reported, and the gateway keeps running', async () => {
   await writeFile(join(directory, 'file'), '')
-  const file = new LastGoodFile(join(directory, 'file', 'below'), SILENT, () => FIRST)
+  const alarms = new Alarms(SILENT, Date.now)
+  const file = new LastGoodFile(join(directory, 'file', 'below'), SILENT, () => FIRST, alarms)
   file.changed(null)
   await file.flush()
-  expect(file.notices[0]).toMatch(/^cannot be saved: /)
+  expect(alarms.list[0]?.reason).toMatch(/cannot be saved.*ENOTDIR/)
 })
 
 test('Consumers return to the store, with their later changes', async () => {

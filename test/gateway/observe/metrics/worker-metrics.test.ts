@@ -12,6 +12,7 @@ const GAUGES = {
   workerRestarts: 0,
   routes: 3,
   quarantined: 0,
+  alarms: 0,
   isConnected: true,
   recordsLost: 4,
 }

@@ -1,0 +1,20 @@
+import { Notice } from '../components/notice.tsx'
+import type { Gateway, Member } from '../shell/types.ts'
+
+/** Lists the alarms of nodes or gateways. Shows nothing if there are none. */
+export function Alarms({ sources }: { readonly sources: readonly (Member | Gateway)[] }) {
+  const lines = sources.flatMap(({ name, alarms }) =>
+    alarms.map((alarm) => `${name}, ${alarm.name}: ${alarm.reason}`),
+  )
+  if (lines.length === 0) return null
+  return (
+    <Notice type="error">
+      <p>Alarms:</p>
+      <ul>
+        {lines.map((line) => (
+          <li key={line}>{line}</li>
+        ))}
+      </ul>
+    </Notice>
+  )
+}

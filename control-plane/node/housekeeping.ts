@@ -5,6 +5,7 @@ import type { DiskRoom } from '../ports.ts'
 import { compactionPoint } from '../storage/history/retention.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
+import { CONFIRM_MS, ConfirmedTime } from './confirmed-time.ts'
 import type { UsageService } from './usage-service.ts'
 
 /**
@@ -15,7 +16,7 @@ export class Housekeeping {
   readonly #store: NodeStore
   readonly #space: DiskRoom
   readonly #applier: Applier
-  readonly #clock: Clock
+  readonly #historyTime: ConfirmedTime
   readonly #logger: Logger
   readonly #stops: (() => void)[]
   /** The applied index at the previous check for idleness. */
@@ -33,7 +34,9 @@ export class Housekeeping {
     this.#store = options.store
     this.#space = options.space
     this.#applier = options.applier
-    this.#clock = options.clock
+    const { historyMs } = options.store.retention
+    this.#historyTime = new ConfirmedTime(options.clock, Math.min(CONFIRM_MS, historyMs))
+    const usageTime = new ConfirmedTime(options.clock, CONFIRM_MS)
     this.#logger = options.logger
     this.#stops = [
       options.clock.every(options.store.retention.logCheckMs, () =>
@@ -43,7 +46,8 @@ export class Housekeeping {
         this.#run('history compaction', () => this.#compactHistory()),
       ),
       options.clock.every(USAGE_CHECK_MS, () => {
-        if (options.space.look() !== 'none') options.usage.dropUnused()
+        const nowMs = usageTime.read()
+        if (nowMs !== null && options.space.look() !== 'none') options.usage.dropUnused(nowMs)
       }),
       options.clock.every(STORE_REST_MS, () => this.#run('giving memory back', () => this.#rest())),
     ]
@@ -92,7 +96,7 @@ export class Housekeeping {
     const { state } = this.#applier
     const upTo = await compactionPoint(this.#store.past, {
       revision: state.revision,
-      nowMs: this.#clock.now(),
+      nowMs: this.#historyTime.read() ?? -Infinity,
       keep: this.#store.retention,
       compactedRevision: state.compactedRevision,
     })

@@ -62,7 +62,7 @@ export class UsageService implements UsagePort {
     if (report.counts.some(({ used }) => used > 0)) {
       await this.#take(report.counts.length, ({ reports }) => reports.push(report))
     }
-    return { totals: this.#usage.totalsOf(report.counts) }
+    return { totals: this.#usage.totalsFor(report.counts, this.#options.clock.now()) }
   }
 
   async adjust(adjustment: UsageAdjustment): Promise<UsageResponse> {
@@ -72,18 +72,17 @@ export class UsageService implements UsagePort {
   }
 
   /** Drops usage counts that nobody needs any more, if this node leads. Each call checks the next group of holders. */
-  dropUnused(): void {
+  dropUnused(nowMs: number): void {
     if (this.#options.raw.role !== 'leader') return
-    const found = this.#findUnused()
+    const found = this.#findUnused(nowMs)
     if (found.length === 0) return
     // If the proposal fails, a later check finds the same counts.
     this.#take(found.length, ({ unused }) => unused.push(...found)).catch(() => {})
   }
 
-  #findUnused(): readonly CountName[] {
-    const { applier, clock } = this.#options
-    const { state } = applier
-    const unused = new UnusedCounts(state, clock.now())
+  #findUnused(nowMs: number): readonly CountName[] {
+    const { state } = this.#options.applier
+    const unused = new UnusedCounts(state, nowMs)
     const found: CountName[] = []
     this.#unchecked ??= state.usage.holders()
     for (let at = 0; at < USAGE_HOLDERS_CHECKED_MAX && found.length < USAGE_COUNTS_MAX; at++) {

@@ -4,13 +4,18 @@ import type {
   UsageTotal,
 } from '../../shared/protocols/usage-protocol.ts'
 
+/** The usage of one quota in the period that began at `startMs`. */
+export type PeriodUsage = { readonly startMs: number; readonly used: number }
+
 /** The usage of one quota in the current and in the previous period. */
 export type QuotaUsage = {
   /** Start of the current period, in milliseconds since 1970. */
   readonly startMs: number
   /** Negative if more was credited than used. */
   readonly used: number
-  readonly previous: { readonly startMs: number; readonly used: number } | null
+  readonly previous: PeriodUsage | null
+  /** A few more periods, earlier or later, so that a count survives a wrong clock. */
+  readonly others?: readonly PeriodUsage[]
   /** End of the period, in milliseconds since 1970. */
   readonly endMs: number
 }

@@ -1,5 +1,6 @@
 import { QUOTA_PERIOD_MS_MAX, USAGE_SOURCES_MAX } from '../../shared/limits/limits.ts'
 import { holderOf } from '../../shared/callers/quota-count.ts'
+import { isFuture } from '../../shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '../../shared/protocols/usage-protocol.ts'
 import type {
   ConsumerUsage,
@@ -12,6 +13,13 @@ import type {
   UsageSource,
   UsageStep,
 } from '../ports.ts'
+import {
+  periodFor,
+  periodToAdjust,
+  withCurrent,
+  withEarlier,
+  withoutFuture,
+} from './usage-periods.ts'
 
 /** The effect of a usage command. */
 export type UsageApplied = {
@@ -49,7 +57,24 @@ export class Usage {
     return quotas === undefined ? null : { consumer, quotas }
   }
 
-  /** The totals of the counts in a report. Omits unknown ones. */
+  /**
+   * The totals of the counts in a report at the leader's time `atMs`. Omits unknown ones. A gateway gets each total
+   * under the period that it asked for, so it enforces the quota even while its clock is ahead.
+   */
+  totalsFor(counts: readonly UsageCount[], atMs: number): UsageTotal[] {
+    return counts.flatMap((count) => {
+      const { consumer, quota } = count
+      const usage = this.#usageOf(consumer, quota)
+      if (usage === undefined) return []
+      const { startMs, periodMs, used } = periodFor(count, usage, atMs)
+      // A period outside the calendar begins with its first use. Until then, gateways get one that is over.
+      const hasBegun = startMs !== atMs || startMs === usage.startMs
+      const beganMs = hasBegun ? startMs : Math.max(0, atMs - periodMs)
+      return [{ consumer, quota, startMs: count.startMs ?? beganMs, used }]
+    })
+  }
+
+  /** The totals of the current periods. Omits unknown counts. */
   totalsOf(counts: readonly Pick<UsageCount, 'consumer' | 'quota'>[]): UsageTotal[] {
     return counts.flatMap(({ consumer, quota }) => {
       const usage = this.#usageOf(consumer, quota)
@@ -81,7 +106,7 @@ export class Usage {
     }
     for (const adjustment of command.adjustments) {
       const { consumer, quota } = adjustment
-      if (this.#adjust(adjustment)) changed.add(holderOf(consumer, quota), quota)
+      if (this.#adjust(adjustment, command.atMs)) changed.add(holderOf(consumer, quota), quota)
     }
     for (const name of command.unused ?? []) {
       if (this.#release(name, command.atMs)) changed.add(name.holder, name.quota)
@@ -89,8 +114,9 @@ export class Usage {
     for (const [holder, quotas] of changed.byHolder)
       records.push(...this.#recordsOf(holder, quotas))
     records.push(...this.#forgetSources())
-    const named = [...command.reports.flatMap(({ counts }) => counts), ...command.adjustments]
-    return { totals: this.totalsOf(named), grown, records }
+    const counts = command.reports.flatMap((report) => report.counts)
+    const totals = [...this.totalsFor(counts, command.atMs), ...this.totalsOf(command.adjustments)]
+    return { totals, grown, records }
   }
 
   /** One record per changed count. */
@@ -138,36 +164,29 @@ export class Usage {
 
   /** Returns null if the count belongs to an earlier period. */
   #count(count: UsageCount, atMs: number): UsageStep | null {
-    const { consumer, quota, used } = count
+    const { consumer, quota } = count
     const current = this.#usageOf(consumer, quota)
-    const previous = current?.previous ?? null
-    if (current !== undefined && isLate(count, current)) {
+    const before = periodFor(count, current, atMs)
+    const period = { ...before, used: before.used + count.used }
+    if (current !== undefined && isLate(count, current, atMs)) {
       // The period ended between the requests and their report.
-      if (previous !== null && previous.startMs === count.startMs) {
-        const later = { ...previous, used: previous.used + used }
-        this.#set(consumer, quota, { ...current, previous: later })
-      }
+      this.#set(consumer, quota, withEarlier(current, period))
       return null
     }
-    const isSame = current !== undefined && isSamePeriod(count, current, atMs)
-    const startMs = isSame ? current.startMs : (count.startMs ?? atMs)
-    const before = current === undefined ? null : { startMs: current.startMs, used: current.used }
-    const next: QuotaUsage = {
-      startMs,
-      used: isSame ? current.used + used : used,
-      previous: isSame ? current.previous : before,
-      endMs: startMs + count.periodMs,
-    }
-    this.#set(consumer, quota, next)
-    return { consumer, quota, startMs: next.startMs, used: next.used, before: next.used - used }
+    this.#set(consumer, quota, withCurrent(current, period))
+    return { consumer, quota, startMs: period.startMs, used: period.used, before: before.used }
   }
 
   /** Returns whether the count exists. */
-  #adjust({ consumer, quota, amount }: UsageAdjustment): boolean {
+  #adjust({ consumer, quota, amount }: UsageAdjustment, atMs: number): boolean {
     const current = this.#usageOf(consumer, quota)
     if (current === undefined) return false
-    const used = amount === null ? 0 : current.used - amount
-    this.#set(consumer, quota, { ...current, used })
+    const period = periodToAdjust(current, atMs)
+    const next = withCurrent(current, {
+      ...period,
+      used: amount === null ? 0 : period.used - amount,
+    })
+    this.#set(consumer, quota, amount === null ? withoutFuture(next, atMs) : next)
     return true
   }
 
@@ -207,16 +226,9 @@ class ChangedCounts {
 
 /**
  * Whether the count's period ended before the current one began. A longer period that contains the current one is new:
- * the quota has changed.
+ * the quota has changed. A current period from the future gives way to any other.
  */
-function isLate({ startMs, periodMs }: UsageCount, current: QuotaUsage): boolean {
-  return startMs !== null && startMs + periodMs <= current.startMs
-}
-
-function isSamePeriod(
-  { startMs, periodMs }: UsageCount,
-  current: QuotaUsage,
-  atMs: number,
-): boolean {
-  return startMs === null ? atMs < current.startMs + periodMs : startMs === current.startMs
+function isLate({ startMs, periodMs }: UsageCount, current: QuotaUsage, atMs: number): boolean {
+  if (startMs === null || isFuture(current.startMs, atMs)) return false
+  return startMs + periodMs <= current.startMs
 }

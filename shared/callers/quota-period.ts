@@ -1,5 +1,8 @@
 import { unreachable } from '../assert.ts'
 import type { CalendarPeriod, QuotaSpec } from '../definitions/consumers/quota.ts'
+import { CLOCK_SKEW_MS_MAX } from '../limits/limits.ts'
+
+type Span = { readonly startMs: number; readonly periodMs: number }
 
 const MINUTE_MS = 60_000
 const HOUR_MS = 60 * MINUTE_MS
@@ -48,6 +51,23 @@ export function periodEnd(
     default:
       return unreachable(period)
   }
+}
+
+/** Whether a period starts so long after `nowMs` that one of the two clocks must be wrong. */
+export function isFuture(startMs: number, nowMs: number): boolean {
+  return startMs > nowMs + CLOCK_SKEW_MS_MAX
+}
+
+/** Returns the calendar period of the same kind and time zone that contains `atMs`. */
+export function samePeriodAt({ startMs, periodMs }: Span, atMs: number): Span {
+  const local = new Date(startMs + DAY_MS)
+  const shiftMs = Date.UTC(local.getUTCFullYear(), local.getUTCMonth()) - startMs
+  const isMonthOrYear = periodMs >= 28 * DAY_MS && Math.abs(shiftMs) <= DAY_MS
+  if (!isMonthOrYear) return { startMs: atMs - mod(atMs - startMs, periodMs), periodMs }
+  const period = periodMs > 31 * DAY_MS ? 'year' : 'month'
+  const beganMs = startOf(period, atMs + shiftMs) - shiftMs
+  const endMs = periodEnd({ period, utcOffsetMinutes: shiftMs / MINUTE_MS }, beganMs)
+  return { startMs: beganMs, periodMs: endMs - beganMs }
 }
 
 function startOf(period: CalendarPeriod, localMs: number): number {

@@ -89,6 +89,8 @@ export const LIMIT_KEY_PARTS_MAX = 4
 export const EXEMPT_CONSUMERS_MAX = 1_000
 export const QUOTA_PERIOD_MS_MIN = 1_000
 export const QUOTA_PERIOD_MS_MAX = 366 * 24 * 3_600_000
+/** A quota period or a backup that starts later than this after a node's own time comes from a wrong clock. */
+export const CLOCK_SKEW_MS_MAX = 60_000
 export const QUOTA_ALERTS_MAX = 16
 /** Longest name of a quota, with its Api and a credential. User names are the longest credentials. */
 export const USAGE_ID_CHARS_MAX = 2 * NAME_CHARS_MAX + 2 + USERNAME_CHARS_MAX

@@ -36,5 +36,5 @@ export type UsageTotal = {
   readonly used: number
 }
 
-/** The response to a report: a total for each count in it. */
+/** The response to a report: a total for each count in it, for the calendar period that the count names. */
 export type UsageResponse = { readonly totals: readonly UsageTotal[] }

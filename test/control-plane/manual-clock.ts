@@ -4,10 +4,12 @@ import type { Clock } from '../../control-plane/clock.ts'
 export class ManualClock implements Clock {
   #nowMs = 0
   #sequence = 0
+  /** How far the wall clock is ahead. Timers and monotonic time ignore it. */
+  aheadMs = 0
   readonly #timers = new Map<number, { at: number; everyMs: number | null; action: () => void }>()
 
   now(): number {
-    return 1_700_000_000_000 + this.#nowMs
+    return 1_700_000_000_000 + this.#nowMs + this.aheadMs
   }
 
   monotonic(): number {

@@ -5,9 +5,9 @@ import { entitledOf } from '../../../shared/callers/entitlements.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { LIMIT_MAX } from '../../../shared/limits/limits.ts'
 import { holderOf, readCounted, sharedName } from '../../../shared/callers/quota-count.ts'
-import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
+import { calendarStart, isFuture, periodEnd } from '../../../shared/callers/quota-period.ts'
 import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
-import type { QuotaUsage } from '../../ports.ts'
+import type { PeriodUsage, QuotaUsage } from '../../ports.ts'
 import { sendResponse } from '../response.ts'
 import { limitUsage } from './limit-usage.ts'
 import { pathName, type Call, type FastCall } from '../calls.ts'
@@ -90,18 +90,22 @@ export function planSpec(definition: Definition | undefined) {
   return definition?.kind === 'Plan' ? [[definition.name, definition.spec] as const] : []
 }
 
-/** The current usage of a quota, or of one key's part of it. Usage of an earlier period does not count. */
+/** The current usage of a quota, or of one key's part of it. Usage of other periods does not count. */
 function usageItem(quota: QuotaSpec, name: string, current: QuotaUsage | undefined): object {
   const nowMs = Date.now()
   const startMs = calendarStart(quota, nowMs)
-  const isOver =
-    current === undefined ||
-    (startMs === null ? periodEnd(quota, current.startMs) <= nowMs : current.startMs < startMs)
-  const beganMs = isOver ? startMs : current.startMs
-  const used = isOver ? 0 : current.used
+  const periods = [current, current?.previous, ...(current?.others ?? [])].filter(
+    (each): each is PeriodUsage =>
+      each !== undefined && each !== null && !isFuture(each.startMs, nowMs),
+  )
+  const running = periods.find((each) =>
+    startMs === null ? periodEnd(quota, each.startMs) > nowMs : each.startMs >= startMs,
+  )
+  const beganMs = running?.startMs ?? startMs
+  const used = running?.used ?? 0
   const { key, group } = readCounted(name)
   const endMs = beganMs === null ? null : periodEnd(quota, beganMs)
-  const before = isOver ? current : current.previous
+  const before = periods.find((each) => each !== running)
   return {
     ...(key === null ? {} : { key }),
     ...(group === null ? {} : { group }),
@@ -110,9 +114,7 @@ function usageItem(quota: QuotaSpec, name: string, current: QuotaUsage | undefin
     startedAt: endMs === Infinity ? null : timeText(beganMs),
     endsAt: endMs === Infinity ? null : timeText(endMs),
     previous:
-      before === undefined || before === null
-        ? null
-        : { startedAt: timeText(before.startMs), used: before.used },
+      before === undefined ? null : { startedAt: timeText(before.startMs), used: before.used },
   }
 }
 

@@ -182,7 +182,7 @@ export class UsageBook {
       if (at < 0) {
         this.#hashOf(consumer, quota, -1)
         at = table.find(this.#hash)
-        if (at < 0 || startMs < table.get(at, START)) continue
+        if (at < 0) continue
         table.set(at, START, startMs)
       }
       table.set(at, KNOWN, used)
@@ -217,8 +217,10 @@ export class UsageBook {
 
   /** Separate from its loop, which runs too rarely for V8 to optimise it well. */
   #isDue({ at, askedAtMs }: Watched, place: number, nowMs: number): boolean {
-    if (nowMs - askedAtMs < USAGE_ASK_MS || this.#table.watchedAt(at) !== place + 1) return false
-    return nowMs - this.#table.get(at, USED_AT) < USAGE_KEPT_MS
+    // Both times lie in the future if the clock was set back.
+    if (Math.abs(nowMs - askedAtMs) < USAGE_ASK_MS) return false
+    if (this.#table.watchedAt(at) !== place + 1) return false
+    return Math.abs(nowMs - this.#table.get(at, USED_AT)) < USAGE_KEPT_MS
   }
 
   #countOf(at: number, { consumer, name }: QuotaOwner, used: number): UsageCount {

@@ -119,14 +119,15 @@ export class UsageTable {
   /** Of the next few entries, returns the one unused for longest. -1: all are needed. */
   #dispensable(nowMs: number): number {
     let found = -1
-    let foundMs = nowMs
+    let foundMs = 0
     for (let looks = 0; looks < LOOKS; looks++) {
       this.#hand = this.#hand + 1 < this.#count ? this.#hand + 1 : 0
-      const usedAtMs = this.get(this.#hand, USED_AT)
-      if (usedAtMs >= foundMs) continue
+      // The time lies in the future if the clock was set back.
+      const unusedMs = Math.abs(nowMs - this.get(this.#hand, USED_AT))
+      if (unusedMs <= foundMs) continue
       if (this.get(this.#hand, PENDING) + this.get(this.#hand, HANDED) > 0) continue
       found = this.#hand
-      foundMs = usedAtMs
+      foundMs = unusedMs
     }
     return found
   }

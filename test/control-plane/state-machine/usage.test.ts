@@ -1,5 +1,5 @@
 import * as fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
 import type {
   CountName,
   KeptCount,
@@ -8,6 +8,7 @@ import type {
   UsageSource,
 } from '../../../control-plane/ports.ts'
 import { Usage } from '../../../control-plane/state-machine/usage.ts'
+import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
 import { QUOTA_PERIOD_MS_MAX, USAGE_SOURCES_MAX } from '../../../shared/limits/limits.ts'
 import type { UsageCount, UsageReport } from '../../../shared/protocols/usage-protocol.ts'
 
@@ -267,4 +268,90 @@ test('an endless count is dropped after a year without use', () => {
   expect(usedOf(usage)).toBe(6)
   drop(1_000 + 2 * QUOTA_PERIOD_MS_MAX)
   expect(usage.of('ada')).toBeNull()
+})
+
+describe('with a wrong clock', () => {
+  const DAY_MS = 86_400_000
+  const TODAY = Date.UTC(2030, 1, 10)
+  const NOON = TODAY + DAY_MS / 2
+  const dayIn = (days: number) => ({ startMs: TODAY + days * DAY_MS, periodMs: DAY_MS })
+  const ROLLING = { startMs: null, periodMs: DAY_MS }
+
+  /** Applies commands on a leader whose clock is `days` ahead, and restarts after each. */
+  function cluster() {
+    const kept = new Kept()
+    let sequence = 0
+    const apply = (days: number, next: UsageCommand) => {
+      const applied = kept.restore().apply({ ...next, atMs: NOON + days * DAY_MS })
+      kept.write(applied.records)
+      return applied
+    }
+    return {
+      use: (days: number, used: number, period: Partial<UsageCount>) =>
+        apply(days, command(report(++sequence, count(used, period)))),
+      adjust: (amount: number | null) =>
+        apply(0, { ...command(), adjustments: [{ consumer: 'ada', quota: 'calls', amount }] }),
+    }
+  }
+
+  test('use on a gateway that is ahead counts in the current period', () => {
+    const { use } = cluster()
+    use(0, 3, dayIn(0))
+    const ahead = use(0, 1, dayIn(2))
+    expect(ahead.grown).toMatchObject([{ startMs: TODAY, used: 4 }])
+    expect(ahead.totals).toMatchObject([{ startMs: dayIn(2).startMs, used: 4 }])
+    expect(use(0, 1, dayIn(0)).totals).toMatchObject([{ startMs: TODAY, used: 5 }])
+    expect(use(2, 0, dayIn(2)).totals).toMatchObject([{ startMs: dayIn(2).startMs, used: 0 }])
+  })
+
+  test.each([
+    { period: 'hour' },
+    { period: 'week', utcOffsetMinutes: -300 },
+    { period: 'month', utcOffsetMinutes: 840 },
+    { period: 'year', utcOffsetMinutes: -720 },
+  ] as const)('a first use from the future counts in the current $period', (quota) => {
+    const periodAt = (atMs: number) => {
+      const startMs = calendarStart(quota, atMs) ?? 0
+      return { startMs, periodMs: periodEnd(quota, startMs) - startMs }
+    }
+    const { use } = cluster()
+    use(0, 1, periodAt(NOON + 800 * DAY_MS))
+    expect(use(0, 1, periodAt(NOON)).totals).toMatchObject([{ used: 2 }])
+  })
+
+  test.each([[[2]], [[2, 40]], [[-2]], [[2, -400]]])(
+    'the count continues after leader and gateway were off by %j days',
+    (jumps) => {
+      for (const periodIn of [dayIn, () => ROLLING]) {
+        const { use } = cluster()
+        use(0, 5, periodIn(0))
+        for (const days of jumps) use(days, 1, periodIn(days))
+        expect(use(0, 0, periodIn(0)).totals).toMatchObject([{ used: 5 }])
+        // Alerts fire between `before` and `used`, so none is repeated.
+        expect(use(0, 1, periodIn(0)).grown).toMatchObject([{ before: 5, used: 6 }])
+      }
+    },
+  )
+
+  test.each([2, -2])('a leader that is off by %i days keeps counting calendar periods', (days) => {
+    const { use } = cluster()
+    use(0, 5, dayIn(0))
+    expect(use(days, 1, dayIn(0)).totals).toMatchObject([{ startMs: TODAY, used: 6 }])
+    expect(use(0, 1, dayIn(0)).totals).toMatchObject([{ used: 7 }])
+  })
+
+  test('a used-up period from the future refuses nobody', () => {
+    const { use } = cluster()
+    use(2, 100, ROLLING)
+    expect(use(0, 0, ROLLING).totals).toMatchObject([{ used: 0 }])
+  })
+
+  test('top-up and reset apply to the current period, and reset clears future ones', () => {
+    const { use, adjust } = cluster()
+    use(0, 5, dayIn(0))
+    use(2, 1, dayIn(2))
+    expect(adjust(2).totals).toMatchObject([{ startMs: TODAY, used: 3 }])
+    expect(adjust(null).totals).toMatchObject([{ startMs: TODAY, used: 0 }])
+    expect(use(2, 1, dayIn(2)).totals).toMatchObject([{ used: 1 }])
+  })
 })

@@ -146,3 +146,20 @@ test('a request for totals is answered only after the cluster has responded to i
   book.learn([], 2)
   expect(heard).toEqual(['first'])
 })
+
+test('totals are requested again after the clock was ahead', () => {
+  const book = new UsageBook(SEED)
+  use(book, HOURLY, HOUR_MS / 2)
+  book.take(HOUR_MS / 2)
+  left(book, HOURLY, 0)
+  expect(book.take(0)?.counts).toMatchObject([{ used: 0 }])
+})
+
+test('a period from the future gives way to the one that the cluster reports next', () => {
+  const book = new UsageBook(SEED)
+  use(book, ROLLING, 5)
+  book.take(5)
+  book.learn([{ consumer: 'ada', quota: 'calls', startMs: HOUR_MS, used: 10 }], 1)
+  book.learn([{ consumer: 'ada', quota: 'calls', startMs: 0, used: 4 }], 1)
+  expect(left(book, ROLLING, 6)).toBe(6)
+})

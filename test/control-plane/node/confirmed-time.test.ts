@@ -1,0 +1,15 @@
+import { expect, test } from 'vitest'
+import { ConfirmedTime } from '../../../control-plane/node/confirmed-time.ts'
+import { ManualClock } from '../manual-clock.ts'
+
+test('a clock is trusted after the start, and after a jump forwards, only when it has lasted', () => {
+  const clock = new ManualClock()
+  const time = new ConfirmedTime(clock, 20)
+  const seen = [500, 500, 0, 0, 0, 900, 900, 0, 900, 900, 900].map((aheadMs) => {
+    clock.pass(10)
+    clock.aheadMs = aheadMs
+    const readMs = time.read()
+    return readMs === null ? null : readMs - (clock.now() - aheadMs)
+  })
+  expect(seen).toEqual([null, null, 0, 0, 0, 0, 0, 0, 0, 0, 900])
+})

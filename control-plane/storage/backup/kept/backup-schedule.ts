@@ -1,4 +1,5 @@
 import { describeError } from '../../../../shared/errors.ts'
+import { CLOCK_SKEW_MS_MAX } from '../../../../shared/limits/limits.ts'
 import type { Logger } from '../../../../shared/logger.ts'
 import { otherWork } from '../../../../shared/process/turns.ts'
 import type { Clock } from '../../../clock.ts'
@@ -14,7 +15,7 @@ const RETRY_MS = 60_000
 export type BackupScheduleOptions = {
   readonly plane: Pick<
     ControlPlane,
-    'identity' | 'self' | 'isLeader' | 'notReadyReason' | 'openBackup'
+    'identity' | 'self' | 'isLeader' | 'notReadyReason' | 'openBackup' | 'status'
   >
   readonly place: BackupPlace
   readonly everyMs: number
@@ -27,6 +28,7 @@ export type BackupScheduleOptions = {
 /**
  * Makes backups regularly, and deletes the oldest after a good new one. The names in the place tell when the last one
  * was made, so a restart or a new leader continues the schedule. A node that does not follow its cluster makes none.
+ * From then on the interval is measured by monotonic time, so a clock that jumps causes no backup.
  */
 export class BackupSchedule {
   readonly #options: BackupScheduleOptions
@@ -38,7 +40,14 @@ export class BackupSchedule {
   #kept: readonly KeptBackup[] | null = null
   #failure: BackupReport['failure'] = null
   #failures = 0
+  /** Monotonic time before which nothing is tried. */
   #retryAtMs = -Infinity
+  /** Monotonic time of the last backup that this process has made, or seen a leader make. */
+  #madeAtMs = -Infinity
+  /** Monotonic time at which the next backup is due. */
+  #dueAtMs = -Infinity
+  /** The last backup that another leader has reported. */
+  #reported: string | null = null
 
   constructor(options: BackupScheduleOptions) {
     this.#options = options
@@ -50,12 +59,17 @@ export class BackupSchedule {
   get report(): BackupReport | null {
     if (!this.#isInCharge) return null
     const { place, everyMs } = this.#options
-    return { to: place.name, everyMs, last: this.#kept?.at(-1) ?? null, failure: this.#failure }
+    return { to: place.name, everyMs, last: this.#last, failure: this.#failure }
   }
 
   /** Number of failed attempts since the start. */
   get failures(): number {
     return this.#failures
+  }
+
+  /** Resolves when the current listing or backup has ended. */
+  get idle(): Promise<void> {
+    return this.#running
   }
 
   /** Resolves when no backup is being written. Gives up an unfinished one. */
@@ -70,23 +84,49 @@ export class BackupSchedule {
     return plane.identity !== null && (!place.isOfCluster || plane.isLeader)
   }
 
+  get #last(): KeptBackup | null {
+    return this.#kept?.findLast((backup) => !this.#isFuture(backup)) ?? null
+  }
+
+  #isFuture({ atMs }: KeptBackup): boolean {
+    const { clock, everyMs } = this.#options
+    return atMs > clock.now() + Math.min(CLOCK_SKEW_MS_MAX, everyMs)
+  }
+
   #check(): void {
-    const { plane, clock, everyMs } = this.#options
+    const { plane, clock } = this.#options
     if (this.#isRunning) return
     if (!this.#isInCharge) {
       // Another leader may write until this node leads again.
       this.#kept = null
       this.#failure = null
+      this.#watchLeader()
       return
     }
     if (plane.notReadyReason() !== null || clock.monotonic() < this.#retryAtMs) return
-    const last = this.#kept?.at(-1)
-    // Also if the clock was set back.
-    if (last !== undefined && Math.abs(clock.now() - last.atMs) < everyMs) return
+    if (this.#kept !== null && clock.monotonic() < this.#dueAtMs) return
     this.#isRunning = true
     this.#running = this.#run().finally(() => {
       this.#isRunning = false
     })
+  }
+
+  /** Notes when the leader makes a backup, so that this node can take over without relying on its wall clock. */
+  #watchLeader(): void {
+    const { plane, clock } = this.#options
+    const { members, leader } = plane.status()
+    const name = members.find((member) => member.name === leader)?.backup?.last?.name
+    if (name === undefined) return
+    if (this.#reported !== null && name !== this.#reported) this.#madeAtMs = clock.monotonic()
+    this.#reported = name
+  }
+
+  /** Continues the schedule of an earlier process or leader. The wall clock can only postpone what this one knows. */
+  async #resume(): Promise<void> {
+    const { clock, everyMs } = this.#options
+    this.#kept = await this.#list()
+    const ageMs = Math.max(0, clock.now() - (this.#last?.atMs ?? -Infinity))
+    this.#dueAtMs = Math.max(this.#madeAtMs, clock.monotonic() - ageMs) + everyMs
   }
 
   /** Never rejects. */
@@ -94,7 +134,7 @@ export class BackupSchedule {
     const { clock, logger, everyMs, place } = this.#options
     try {
       // The next check decides whether a backup is due.
-      if (this.#kept === null) this.#kept = await this.#list()
+      if (this.#kept === null) await this.#resume()
       else await this.#make()
       this.#failure = null
     } catch (error) {
@@ -108,9 +148,9 @@ export class BackupSchedule {
   }
 
   async #make(): Promise<void> {
-    const { plane, place, clock, logger } = this.#options
+    const { plane, place, clock, everyMs, logger } = this.#options
     const backup = await plane.openBackup()
-    const atMs = clock.now()
+    const [atMs, beganMs] = [clock.now(), clock.monotonic()]
     const name = backupName(this.#owner, atMs, backup.revision)
     try {
       const { signal } = this.#aborted
@@ -119,17 +159,25 @@ export class BackupSchedule {
     } finally {
       await backup.close()
     }
+    this.#madeAtMs = beganMs
+    this.#dueAtMs = beganMs + everyMs
+    this.#reported = name
     this.#kept = [...(this.#kept ?? []), { name, atMs, revision: backup.revision }]
     await this.#removeOld()
   }
 
-  /** Deletes the oldest. What cannot be deleted now is tried again after the next backup. */
+  /**
+   * Deletes the oldest. Backups from the future are counted apart: they must not displace the others, and they are the
+   * good ones if this clock is behind. What cannot be deleted now is tried again after the next backup.
+   */
   async #removeOld(): Promise<void> {
     const { place, keep, logger } = this.#options
     try {
       const kept = await this.#list()
-      for (const { name } of kept.slice(0, -keep)) await place.remove(name, this.#aborted.signal)
-      this.#kept = kept.slice(-keep)
+      const past = kept.filter((backup) => !this.#isFuture(backup))
+      const surplus = [...past.slice(0, -keep), ...kept.slice(past.length + keep)]
+      for (const { name } of surplus) await place.remove(name, this.#aborted.signal)
+      this.#kept = kept.filter((backup) => !surplus.includes(backup))
     } catch (error) {
       const reason = describeError(error)
       logger.warn({ to: place.name, reason }, 'old backups could not be deleted')

@@ -390,6 +390,7 @@ class ServerProcess {
       identity: this.#store.identity,
       clock: SYSTEM_CLOCK,
       logger: this.#logger,
+      alarms: this.#alarms,
       sealKeys: this.#sealKeys,
       lookup: this.#lookup,
     })

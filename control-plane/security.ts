@@ -1,5 +1,6 @@
 import type { CertificateService } from './api/context.ts'
 import { hostname } from 'node:os'
+import type { Alarms } from '../shared/alarms.ts'
 import { check } from '../shared/definitions/issues.ts'
 import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../shared/errors.ts'
@@ -46,6 +47,7 @@ export type SecurityContext = {
   readonly identity: Identity | null
   readonly clock: Clock
   readonly logger: Logger
+  readonly alarms: Alarms
   /** Keys that encrypt the authority's seed. Without keys, it is stored in plain text. */
   readonly sealKeys: SealKeys
   /** Resolves host names of peers. */
@@ -81,6 +83,7 @@ export class Security {
           files: new CredentialFiles(options.dataDir, seedSeal(context.sealKeys)),
           clock,
           logger,
+          alarms: context.alarms,
           lifetimeMs: options.certLifetimeMs,
         },
         subject,
@@ -131,6 +134,7 @@ export class Security {
     this.#enrolment = service
     this.certificateService = {
       authority: credentials.authority,
+      fault: () => credentials.fault(),
       enrol: (body, by) => {
         const checked = check(enrolmentSchema, body)
         if (checked.ok) return service.enrol(checked.value, rightOf(by))

@@ -63,6 +63,8 @@ export type ApiContext = {
 /** Issues certificates through the API. */
 export type CertificateService = {
   readonly authority: X509Certificate
+  /** Why others refuse this node's own certificate now; null if it is valid. */
+  fault(): string | null
   /**
    * Issues the certificate that the body requests, if the caller may have it. With a token, only the leader can do
    * this, because it records the use. Any node can renew a certificate. Throws INVALID_REQUEST, FORBIDDEN or

@@ -67,7 +67,8 @@ function reasonNotReady(api: ApiContext): string | null {
   const { plane } = api
   if (api.isStopping()) return 'the node is stopping'
   if (plane.identity === null) return 'the node belongs to no cluster yet'
-  return plane.notReadyReason()
+  const fault = api.certificateService?.fault() ?? null
+  return fault === null ? plane.notReadyReason() : `the node is unreachable: ${fault}`
 }
 
 async function metrics(api: ApiContext, _request: Request, response: Response): Promise<void> {

@@ -6,11 +6,13 @@ import {
   type X509Certificate,
 } from 'node:crypto'
 import { isIP } from 'node:net'
+import { Alarms } from '../../shared/alarms.ts'
 import { assert } from '../../shared/assert.ts'
 import {
   fingerprintOf,
   judgeCertificate,
   readCertificate,
+  validityFault,
   type CertificateIdentity,
 } from '../../shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
@@ -35,6 +37,8 @@ export type CredentialsOptions = {
   readonly files: CredentialFiles
   readonly clock: Clock
   readonly logger: Logger
+  /** Default: alarms that are only logged. */
+  readonly alarms?: Alarms
   /** Lifetime of the certificates that this node issues, in milliseconds. */
   readonly lifetimeMs: number
 }
@@ -53,7 +57,7 @@ type Held = {
 
 /**
  * Keeps a valid certificate for this node. Renews it after two thirds of its lifetime, without a restart and with a new
- * key. A node with the authority's seed issues its own certificate. A new pair is on disk before it is used.
+ * key. Also renews one that is not valid yet, because it was issued by a clock that was ahead. A node with the authority's seed issues its own certificate. A new pair is on disk before it is used.
  */
 export class Credentials implements NodeCredentials {
   readonly authority: X509Certificate
@@ -64,7 +68,9 @@ export class Credentials implements NodeCredentials {
   #issuer: Authority | null
   #subject: Subject
   #held: Held
-  #cancel: () => void = () => {}
+  readonly #alarms: Alarms
+  readonly #cancel: () => void
+  #isChecking = false
   /** Renewals run one after another. */
   #turn: Promise<void> = Promise.resolve()
   /** Resolves when the seed arrives, or when this object is closed. */
@@ -84,7 +90,7 @@ export class Credentials implements NodeCredentials {
     await files.writeSeed(authority.seed)
     await files.writeAuthority(authority.certificate.toString())
     const known = readHeld(await files.readPair(), authority.certificate, clock.now())
-    const isGood = known !== null && isFor(known, subject) && dueMs(known) > clock.now()
+    const isGood = known !== null && isFor(known, subject) && !isDue(known, clock.now())
     const held = isGood ? known : await issuePair(authority, subject, options)
     return new Credentials(
       { authority: authority.certificate, issuer: authority, held },
@@ -123,7 +129,10 @@ export class Credentials implements NodeCredentials {
     this.#held = kept.held
     this.#subject = subject
     this.#options = options
-    this.#schedule()
+    const { clock, logger } = options
+    this.#alarms = options.alarms ?? new Alarms(logger, () => clock.now())
+    // Checks regularly instead of once, because the clock may be changed and the machine may sleep.
+    this.#cancel = clock.every(CERTIFICATE_CHECK_MS, () => this.#check())
   }
 
   get pair(): { readonly key: string; readonly cert: string } {
@@ -139,6 +148,11 @@ export class Credentials implements NodeCredentials {
   /** The authority's seed; null until a member hands it over. */
   get seed(): Uint8Array | null {
     return this.#issuer?.seed ?? null
+  }
+
+  /** Why others refuse the current certificate now; null if it is valid. */
+  fault(): string | null {
+    return validityFault(this.#held.certificate, this.#options.clock.now())
   }
 
   onRenewal(listener: () => void): () => void {
@@ -158,7 +172,6 @@ export class Credentials implements NodeCredentials {
     await this.#options.files.writeSeed(seed)
     this.#issuer = issuer
     this.#seeded.resolve()
-    this.#schedule()
   }
 
   /**
@@ -193,25 +206,27 @@ export class Credentials implements NodeCredentials {
     return this.#turn
   }
 
-  #schedule(): void {
-    this.#cancel()
-    if (this.#isClosed) return
-    const { clock, logger } = this.#options
-    const waitMs = Math.max(0, dueMs(this.#held) - clock.now())
-    // Checks regularly instead of once, because the clock may be changed and the machine may sleep.
-    const check = (): void => {
-      void this.#inTurn(() => this.#renewIfDue())
-        .catch((error: unknown) => {
-          const detail = `the certificate of this node is not renewed: ${describeError(error)}`
-          logger.error({ validTo: new Date(this.identity.validToMs).toISOString() }, detail)
-        })
-        .finally(() => this.#schedule())
+  #check(): void {
+    if (this.#isChecking) return
+    if (!isDue(this.#held, this.#options.clock.now())) {
+      this.#alarms.clear('certificate')
+      return
     }
-    this.#cancel = clock.after(Math.min(CERTIFICATE_CHECK_MS, Math.max(waitMs, RETRY_MS)), check)
-  }
-
-  async #renewIfDue(): Promise<void> {
-    if (!this.#isClosed && this.#options.clock.now() >= dueMs(this.#held)) await this.#renew()
+    this.#isChecking = true
+    // The next check tries again.
+    void this.#inTurn(async () => {
+      try {
+        if (!this.#isClosed && isDue(this.#held, this.#options.clock.now())) await this.#renew()
+      } catch (error) {
+        const state =
+          this.fault() ?? `it expires at ${this.#held.certificate.validToDate.toISOString()}`
+        this.#alarms.raise(
+          'certificate',
+          `the certificate of this node is not renewed: ${describeError(error)}; ${state}`,
+        )
+      }
+      this.#isChecking = false
+    })
   }
 
   async #renew(): Promise<void> {
@@ -233,13 +248,11 @@ export class Credentials implements NodeCredentials {
   }
 }
 
-/** Delay before a failed renewal is tried again. */
-const RETRY_MS = 1_000
-
-/** After two thirds of the lifetime. */
-function dueMs({ certificate, identity }: Held): number {
-  const issuedMs = certificate.validFromDate.getTime() + CERTIFICATE_BACKDATE_MS
-  return issuedMs + ((identity.validToMs - issuedMs) * 2) / 3
+/** After two thirds of the lifetime, and before its start. */
+function isDue({ certificate, identity }: Held, nowMs: number): boolean {
+  const validFromMs = certificate.validFromDate.getTime()
+  const issuedMs = validFromMs + CERTIFICATE_BACKDATE_MS
+  return nowMs < validFromMs || nowMs >= issuedMs + ((identity.validToMs - issuedMs) * 2) / 3
 }
 
 async function issuePair(
@@ -249,11 +262,12 @@ async function issuePair(
 ): Promise<Held> {
   const { publicKey, privateKey } = generateKeyPairSync('ed25519')
   const grant = { ...subject, role: 'node' as const, publicKey, lifetimeMs }
-  const certificate = await issueFor(authority, grant, clock.now())
+  const nowMs = clock.now()
+  const certificate = await issueFor(authority, grant, nowMs)
   const key = privateKey.export({ type: 'pkcs8', format: 'pem' })
   const pair = { key, cert: certificate.toString() }
   await files.writePair(pair)
-  const held = readHeld(pair, authority.certificate, clock.now())
+  const held = readHeld(pair, authority.certificate, nowMs)
   assert(held !== null, 'a certificate that the authority has just issued is valid')
   return held
 }

@@ -1,6 +1,6 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync, randomBytes } from 'node:crypto'
 import type { KeyObject } from 'node:crypto'
-import { fingerprintOf, readCertificate } from '../../shared/callers/certificate.ts'
+import { fingerprintOf, readCertificate, validityFault } from '../../shared/callers/certificate.ts'
 import { signEnrolment } from '../../shared/protocols/enrolment.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ENROL_CALL_MS_MAX, ENROL_MS_MAX, ENROL_RETRY_MS } from '../../shared/limits/limits.ts'
@@ -131,7 +131,9 @@ async function enrol(token: TokenText, options: EnrolmentClientOptions): Promise
       const { peers, failed } = await expandJoin(join, options.lookup)
       const places = [...peers.values()].flat()
       const outcome =
-        places.length > 0 ? await requestFromMembers(calls, places, body) : noMemberError(failed)
+        places.length > 0
+          ? ifValid(await requestFromMembers(calls, places, body), clock.now())
+          : noMemberError(failed)
       if (!(outcome instanceof RaftwayError)) {
         return await keep(outcome, key.export({ type: 'pkcs8', format: 'pem' }), options)
       }
@@ -144,6 +146,18 @@ async function enrol(token: TokenText, options: EnrolmentClientOptions): Promise
   } finally {
     calls.close()
   }
+}
+
+/** A member with a wrong clock issues a certificate that is not valid now. Another request may get a better one. */
+function ifValid(
+  outcome: EnrolmentResponse | RaftwayError,
+  nowMs: number,
+): EnrolmentResponse | RaftwayError {
+  const certificate = outcome instanceof RaftwayError ? null : readCertificate(outcome.certificate)
+  const fault = certificate === null ? null : validityFault(certificate, nowMs)
+  if (fault === null) return outcome
+  const detail = `this node was enrolled, but ${fault}: compare its clock with that of the leader`
+  return new RaftwayError('PEER_REFUSED', detail)
 }
 
 function noMemberError(failed: ReadonlyMap<string, string>): RaftwayError {

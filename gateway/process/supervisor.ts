@@ -261,7 +261,7 @@ export class Supervisor {
     const loaded = (await this.#lastGood?.load(this.#served.replica.consumerStore)) ?? null
     if (loaded !== null) await this.#restore(loaded)
     const logger = this.#logger
-    const access = new ControlAccess({ name, dataDir, token, ca, logger })
+    const access = new ControlAccess({ name, dataDir, token, ca, logger, alarms: this.#alarms })
     this.#access = access
     await this.#usage.open()
     await this.#deliveries.open(access)

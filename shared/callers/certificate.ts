@@ -57,14 +57,21 @@ export function judgeCertificate(
   if (!certificate.checkIssued(authority) || !certificate.verify(authority.publicKey)) {
     return refuse('its certificate is not from this cluster’s authority')
   }
-  if (nowMs > certificate.validToDate.getTime()) {
-    return refuse(`its certificate expired at ${certificate.validToDate.toISOString()}`)
-  }
-  if (nowMs < certificate.validFromDate.getTime()) {
-    return refuse(`its certificate is valid from ${certificate.validFromDate.toISOString()} on`)
-  }
+  const fault = validityFault(certificate, nowMs)
+  if (fault !== null) return refuse(fault)
   const identity = identityOf(certificate)
   return identity === null ? refuse('its certificate has no known role') : { ok: true, identity }
+}
+
+/** Why a certificate is not valid at `nowMs`; null if it is. */
+export function validityFault(
+  { validFromDate, validToDate }: X509Certificate,
+  nowMs: number,
+): string | null {
+  if (nowMs > validToDate.getTime())
+    return `its certificate expired at ${validToDate.toISOString()}`
+  if (nowMs >= validFromDate.getTime()) return null
+  return `its certificate is valid from ${validFromDate.toISOString()} on`
 }
 
 /** Parses PEM or DER. Returns null for anything else. */

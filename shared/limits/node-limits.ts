@@ -119,8 +119,8 @@ export const REFUSAL_LOG_MS = 1_000
 
 /** How far certificates are backdated, because the clocks of machines differ. */
 export const CERTIFICATE_BACKDATE_MS = 3_600_000
-/** How often a certificate is checked for renewal, at least. */
-export const CERTIFICATE_CHECK_MS = 60_000
+/** How often a certificate is checked for renewal. */
+export const CERTIFICATE_CHECK_MS = 1_000
 export const CERTIFICATE_LIFETIME_MS_DEFAULT = 30 * 24 * 3_600_000
 export const GATEWAY_CERTIFICATE_LIFETIME_MS_DEFAULT = 24 * 3_600_000
 /** Names and addresses in one certificate. */

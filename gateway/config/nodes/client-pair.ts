@@ -14,6 +14,7 @@ export type ClientPair = {
   /** The token that the certificate was issued for. Null if the certificate does not say. */
   readonly token: TokenMark | null
   /** Milliseconds since 1970. */
+  readonly validFromMs: number
   readonly validToMs: number
   /** When two thirds of its lifetime are over. */
   readonly renewAtMs: number
@@ -36,32 +37,38 @@ export function pairOf(key: string, cert: string): ClientPair | null {
   } catch {
     return null
   }
-  const issuedMs = certificate.validFromDate.getTime() + CERTIFICATE_BACKDATE_MS
+  const validFromMs = certificate.validFromDate.getTime()
+  const issuedMs = validFromMs + CERTIFICATE_BACKDATE_MS
   const { name, token, validToMs } = identity
   return {
     key,
     cert,
     name,
     token,
+    validFromMs,
     validToMs,
     renewAtMs: issuedMs + ((validToMs - issuedMs) * 2) / 3,
   }
 }
 
-/** Reads `<data-dir>/gateway.pem`. Null if it is missing, invalid or for another gateway. */
-export async function readPair(dataDir: string, name: string): Promise<ClientPair | null> {
-  try {
-    const text = await readFile(join(dataDir, 'gateway.pem'), 'utf8')
-    const end = text.indexOf(KEY_END) + KEY_END.length
-    const pair = pairOf(text.slice(0, end), text.slice(end))
-    return pair?.name === name ? pair : null
-  } catch {
-    return null // Then the gateway enrols again.
-  }
+/** Whether the certificate is valid at `nowMs`. */
+export function isValid({ validFromMs, validToMs }: ClientPair, nowMs: number): boolean {
+  return validFromMs <= nowMs && nowMs < validToMs
 }
 
-/** Saves the pair for the next start. Only the owner can read the file. */
-export async function writePair(dataDir: string, { key, cert }: ClientPair): Promise<void> {
+/** Reads `<data-dir>/gateway.pem`, newest pair first. Omits pairs that are damaged or for another gateway. */
+export async function readPairs(dataDir: string, name: string): Promise<readonly ClientPair[]> {
+  // Without the file, the gateway enrols again.
+  const text = await readFile(join(dataDir, 'gateway.pem'), 'utf8').catch(() => '')
+  return text.split(/(?=-----BEGIN PRIVATE KEY-----)/).flatMap((both) => {
+    const end = both.indexOf(KEY_END) + KEY_END.length
+    const pair = pairOf(both.slice(0, end), both.slice(end))
+    return pair?.name === name ? [pair] : []
+  })
+}
+
+/** Saves the pairs for the next start. Only the owner can read the file. */
+export async function writePairs(dataDir: string, pairs: readonly ClientPair[]): Promise<void> {
   await mkdir(dataDir, { recursive: true })
-  await replaceFile(join(dataDir, 'gateway.pem'), key + cert)
+  await replaceFile(join(dataDir, 'gateway.pem'), pairs.map(({ key, cert }) => key + cert).join(''))
 }

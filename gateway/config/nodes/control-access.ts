@@ -1,4 +1,5 @@
 import type { Agent, AgentOptions } from 'node:http'
+import { Alarms } from '../../../shared/alarms.ts'
 import { fetchAuthority } from '../../../shared/net/pinned-authority.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
@@ -6,7 +7,7 @@ import { CERTIFICATE_CHECK_MS, REPORT_RESPONSE_MS_MAX } from '../../../shared/li
 import type { Logger } from '../../../shared/logger.ts'
 import { hashOfSecret, parseToken, type TokenText } from '../../../shared/callers/token-text.ts'
 import { http } from '../../process/node-http.ts'
-import { newKey, pairOf, readPair, writePair, type ClientPair } from './client-pair.ts'
+import { isValid, newKey, pairOf, readPairs, writePairs, type ClientPair } from './client-pair.ts'
 import { postJson } from './post-json.ts'
 
 export type AccessParts = {
@@ -17,16 +18,22 @@ export type AccessParts = {
   /** CA for https, in PEM. Null: the CA named by the token, or else the system's CAs. */
   readonly ca: string | null
   readonly logger: Logger
+  /** Default: alarms that are only logged. */
+  readonly alarms?: Alarms
 }
 
 /** Limit for responses. */
 const RESPONSE_BYTES_MAX = 64 * 1_024
-const RETRY_MS = 1_000
+/** Pause after a renewal that did not help, which happens as long as a clock is wrong. */
+const RETRY_MS = 3_000
 
 /**
  * The gateway's credentials for nodes, and the CA that nodes must prove. An API token is sent with every request. A
  * join token (`rwj_`) is sent once, over https, to get a certificate, which the gateway then renews by itself. It is
  * sent again if the token was replaced, or if a node refuses the certificate.
+ *
+ * The previous certificate is kept. One that was issued while the clocks were wrong is useless once they are corrected,
+ * and by then the token may have expired.
  */
 export class ControlAccess {
   readonly #parts: AccessParts
@@ -34,7 +41,9 @@ export class ControlAccess {
   /** The join token. Null for none. */
   readonly #joinToken: TokenText | null
   #ca: string | null
-  #pair: ClientPair | null = null
+  readonly #alarms: Alarms
+  /** The newest pair, and the one that was in use before it. */
+  #pairs: readonly ClientPair[] = []
   #origin: string | null = null
   #timer: NodeJS.Timeout | null = null
   #isReady = false
@@ -47,6 +56,7 @@ export class ControlAccess {
   constructor(parts: AccessParts) {
     const token = parts.token === null ? null : parseToken(parts.token)
     this.#parts = parts
+    this.#alarms = parts.alarms ?? new Alarms(parts.logger, Date.now)
     this.#ca = parts.ca
     this.#fingerprint = token?.fingerprint ?? ''
     this.#joinToken = token?.letter === 'j' && this.#fingerprint !== '' ? token : null
@@ -57,9 +67,9 @@ export class ControlAccess {
     return this.#joinToken !== null && this.#isReady ? null : this.#parts.token
   }
 
-  /** Returns an agent for connections to a node. The caller must destroy it. */
+  /** Returns an agent for connections to a node. Each new one uses the current certificate. The caller must destroy it. */
   agent(origin: string, options: AgentOptions): Agent {
-    return this.#agentOf(this.#pair, origin, options)
+    return this.#agentOf(() => this.#pair, origin, options)
   }
 
   /** Whether `prepare` is necessary before calling this node. */
@@ -75,10 +85,10 @@ export class ControlAccess {
       this.#ca = await fetchAuthority(origin, this.#fingerprint)
     }
     if (this.#joinToken === null) return
-    this.#pair ??= await readPair(this.#parts.dataDir, this.#parts.name)
+    if (this.#pair === null) this.#pairs = await readPairs(this.#parts.dataDir, this.#parts.name)
     if (!this.#isEnrolled()) await this.#showToken(origin)
     this.#isReady = true
-    this.#schedule()
+    this.#schedule(CERTIFICATE_CHECK_MS)
   }
 
   /** Sets the node for renewals. */
@@ -96,11 +106,21 @@ export class ControlAccess {
     if (this.#timer !== null) clearTimeout(this.#timer)
   }
 
-  #agentOf(pair: ClientPair | null, origin: string, options: AgentOptions): Agent {
+  /** If no pair is valid by this clock, the node decides about the newest. */
+  get #pair(): ClientPair | null {
+    return this.#pairs.find((pair) => isValid(pair, Date.now())) ?? this.#pairs[0] ?? null
+  }
+
+  #agentOf(pair: () => ClientPair | null, origin: string, options: AgentOptions): Agent {
     if (!isSecure(origin)) return new http.Agent(options)
     const { Agent: SecureAgent } = process.getBuiltinModule('node:https')
-    const shown = pair === null ? {} : { key: pair.key, cert: pair.cert }
-    return new SecureAgent({ ...options, ...(this.#ca === null ? {} : { ca: this.#ca }), ...shown })
+    const agent = new SecureAgent({ ...options, ...(this.#ca === null ? {} : { ca: this.#ca }) })
+    // The agent reads its options for each request.
+    Object.defineProperties(agent.options, {
+      key: { enumerable: true, get: () => pair()?.key },
+      cert: { enumerable: true, get: () => pair()?.cert },
+    })
+    return agent
   }
 
   #isEnrolled(): boolean {
@@ -132,28 +152,36 @@ export class ControlAccess {
     }
   }
 
-  #schedule(): void {
+  #schedule(waitMs: number): void {
     if (this.#timer !== null) clearTimeout(this.#timer)
     if (this.#pair === null || this.#isClosed) return
-    const waitMs = Math.max(RETRY_MS, this.#pair.renewAtMs - Date.now())
-    // `#renew` logs its outcome.
-    this.#timer = setTimeout(() => void this.#renew(), Math.min(waitMs, CERTIFICATE_CHECK_MS))
+    // `#renew` reports its outcome.
+    this.#timer = setTimeout(() => void this.#renew(), waitMs)
     this.#timer.unref()
   }
 
+  #isDue(): boolean {
+    const [pair, nowMs] = [this.#pair, Date.now()]
+    return pair !== null && (nowMs >= pair.renewAtMs || nowMs < pair.validFromMs)
+  }
+
   async #renew(): Promise<void> {
-    const { logger } = this.#parts
+    const pair = this.#pair
     try {
-      const isDue = this.#pair !== null && Date.now() >= this.#pair.renewAtMs
-      // A valid certificate is enough for a renewal. The token may have expired.
-      if (isDue && this.#origin !== null) await this.#enrol(this.#origin, this.#pair)
+      if (pair !== null && this.#origin !== null && this.#isDue()) {
+        // A valid certificate is enough for a renewal. The token may have expired.
+        await this.#enrol(this.#origin, isValid(pair, Date.now()) ? pair : null)
+      }
+      if (this.#isDue())
+        throw new Error(
+          'the new one does not fit this clock: compare the clocks of gateway and nodes',
+        )
+      this.#alarms.clear('certificate')
     } catch (error) {
-      logger.warn(
-        { reason: describeError(error) },
-        'the certificate of this gateway is not renewed',
-      )
+      const reason = `the certificate of this gateway is not renewed: ${describeError(error)}`
+      this.#alarms.raise('certificate', reason)
     }
-    this.#schedule()
+    this.#schedule(this.#isDue() ? RETRY_MS : CERTIFICATE_CHECK_MS)
   }
 
   /** Requests a certificate, with a valid one or else with the token. */
@@ -161,7 +189,7 @@ export class ControlAccess {
     const { name, dataDir, token, logger } = this.#parts
     const keys = newKey()
     const asked = { role: 'gateway' as const, name, nodeId: null, hosts: [] }
-    const agent = this.#agentOf(by, origin, { keepAlive: false })
+    const agent = this.#agentOf(() => by, origin, { keepAlive: false })
     const response = await postJson(
       { origin, agent, token: by === null ? token : null },
       {
@@ -175,8 +203,8 @@ export class ControlAccess {
     const pair = pairOf(key, certificateIn(response))
     if (pair === null)
       throw new RaftwayError('PEER_REFUSED', 'the node responded with no certificate')
-    this.#pair = pair
-    await writePair(dataDir, pair)
+    this.#pairs = this.#pair === null ? [pair] : [pair, this.#pair]
+    await writePairs(dataDir, this.#pairs)
     const validTo = new Date(pair.validToMs).toISOString()
     logger.info({ validTo }, 'this gateway has a new certificate')
   }

@@ -151,6 +151,19 @@ describe('a certificate', () => {
     expect((await open()).identity.serial).not.toBe(first.serial)
   })
 
+  test('that was issued while the clock was ahead is replaced, and is a fault until then', async () => {
+    clock.aheadMs = 2 * 3_600_000
+    const credentials = await open()
+    const before = credentials.identity
+    clock.aheadMs = 0
+    expect(credentials.fault()).toMatch(/is valid from .* on/)
+    const done = renewed(credentials)
+    clock.pass(1_000)
+    await done
+    expect(credentials.identity.validToMs).toBeLessThan(before.validToMs)
+    expect(credentials.fault()).toBeNull()
+  })
+
   test('that is being created is on disk once the node has closed', async () => {
     const credentials = await open()
     const old = await files().readPair()

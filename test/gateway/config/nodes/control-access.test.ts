@@ -1,8 +1,9 @@
 // Goal: with a token alone a gateway connects over TLS and gets a certificate, which it keeps renewing. It loses its
 // watch when the certificate is revoked. Method: real nodes with TLS and tokens, and followers without workers.
 import { readFile, stat } from 'node:fs/promises'
+import { get } from 'node:https'
 import { join } from 'node:path'
-import { afterEach, describe, expect, test } from 'vitest'
+import { afterEach, describe, expect, test, vi } from 'vitest'
 import { ControlAccess } from '../../../../gateway/config/nodes/control-access.ts'
 import { ConfigFollower } from '../../../../gateway/config/follower.ts'
 import { ConfigReplica } from '../../../../gateway/config/config-replica.ts'
@@ -14,6 +15,7 @@ import type { TestNode } from '../../../nodes/node.ts'
 const nodes = tlsCluster()
 const followers: ConfigFollower[] = []
 afterEach(async () => {
+  vi.useRealTimers()
   for (const follower of followers.splice(0)) follower.stop()
   await nodes.close()
 })
@@ -62,6 +64,7 @@ async function aGatewayToken(
 
 type Gateway = {
   readonly follower: ConfigFollower
+  readonly access: ControlAccess
   readonly log: LineLogger
   readonly dataDir: string
   /** How often a watch opened. */
@@ -97,7 +100,7 @@ async function aGateway(
       else gateway.ended++
     },
   })
-  const gateway: Gateway = { follower, log, dataDir, opened: 0, ended: 0 }
+  const gateway: Gateway = { follower, access, log, dataDir, opened: 0, ended: 0 }
   followers.push(follower)
   follower.start()
   return gateway
@@ -213,6 +216,52 @@ test('a valid certificate is used if the new token is invalid', async () => {
   const second = await aGateway(cluster, { token, dataDir })
   await until('it watches', () => isWatching(second))
   expect(second.log.has('The token has expired')).toBe(true)
+})
+
+describe('after all clocks were ahead', () => {
+  const HOUR_MS = 3_600_000
+  const jump = (ms: number): void => {
+    vi.useRealTimers()
+    vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + ms, shouldAdvanceTime: true })
+  }
+  const certificates = ({ log }: Gateway) =>
+    log.lines.filter((line) => line.includes('has a new certificate')).length
+
+  test('a gateway returns to its previous certificate, also after a restart and with an expired token', async () => {
+    const cluster = await aCluster()
+    jump(-HOUR_MS / 2)
+    const expiresAt = new Date(Date.now() + HOUR_MS / 4).toISOString()
+    const token = await aGatewayToken(cluster, 'j', { expiresAt })
+    const first = await aGateway(cluster, { token })
+    await until('it watches', () => isWatching(first))
+    jump(20 * HOUR_MS)
+    await until('it renews', () => certificates(first) === 2)
+    vi.useRealTimers()
+    first.follower.stop()
+    const again = await aGateway(cluster, { token, dataDir: first.dataDir })
+    await until('it watches again', () => isWatching(again))
+    expect(certificates(again)).toBe(0)
+  })
+
+  test('a gateway that enrolled then replaces its certificate in all its connections', async () => {
+    const cluster = await aCluster()
+    const token = await aGatewayToken(cluster, 'j')
+    jump(2 * HOUR_MS)
+    const gateway = await aGateway(cluster, { token })
+    await until('it watches', () => isWatching(gateway))
+    const origin = cluster.node.server.apiUrl
+    const agent = gateway.access.agent(origin, {})
+    vi.useRealTimers()
+    await until('it renews', () => certificates(gateway) === 2)
+    const status = await new Promise((resolve, reject) => {
+      get(`${origin}/v1/watch?gateway=gw1`, { agent }, ({ statusCode }) => resolve(statusCode)).on(
+        'error',
+        reject,
+      )
+    })
+    agent.destroy()
+    expect(status).toBe(200)
+  })
 })
 
 test('a renamed gateway gets a certificate for its new name', async () => {

@@ -3,6 +3,7 @@ import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import { parentPort, workerData } from 'node:worker_threads'
 import { TargetGuard } from '../../shared/net/target-guard.ts'
+import { steadyMs } from '../../shared/process/steady-clock.ts'
 import { assert, unreachable } from '../../shared/assert.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
@@ -111,7 +112,7 @@ function makeWorker(tell: Tell, optional: Optional) {
   const scripts = new Scripts({ upstreams, current, secrets, after, now, warn, log })
   const tls = optional.acceptor(metrics)
   const shared = { after, current, metrics, random, shedding: sheddingOf(), tls }
-  const own = { consumers, secrets, scripts, guard, cache, epochMs, warn }
+  const own = { consumers, secrets, scripts, guard, cache, epochMs, steadyMs, warn }
   const services = { ...shared, ...own, ...keys, ...counting }
   const plugins = new Plugins(services, optional.pluginCode)
   const held = heldRequests({ consumers, plugins, current, deadlines })
@@ -237,7 +238,7 @@ async function tellReadings(
 ): Promise<void> {
   const workers = workersOf(start.counters)
   const { seed: sharedSeed } = parts.sharedCounts
-  const readings = await readCounters(counters, { ...parts, workers, sharedSeed, epochMs })
+  const readings = await readCounters(counters, { ...parts, workers, sharedSeed, steadyMs })
   tell({ type: 'readings', ask, readings })
 }
 
@@ -249,7 +250,7 @@ function learnCounts(
   if (seed !== null && sharedCounts.setSeed(seed)) plugins.reset()
   for (const counted of counts) {
     const [a, b, , , , , cost] = counted
-    counters.countElsewhere(ruleOf(counted), cost, { a, b }, epochMs())
+    counters.countElsewhere(ruleOf(counted), cost, { a, b }, steadyMs())
   }
 }
 

@@ -148,12 +148,12 @@ type Admission = {
 
 function admission({ attempts, headers }: AuthenticationOptions, parts: PluginServices): Admission {
   const fields = identityFields(headers)
-  const { attemptCounters: counters, epochMs, metrics } = parts
+  const { attemptCounters: counters, steadyMs, metrics } = parts
   const onFull = (): void => metrics.noRoom('attempts', 1)
   const guard =
     attempts === false
       ? null
-      : new Attempts(attempts ?? USUAL_ATTEMPTS, { counters, epochMs, onFull })
+      : new Attempts(attempts ?? USUAL_ATTEMPTS, { counters, steadyMs, onFull })
   return {
     lockout: ({ exchange: { clientAddress } }) => {
       const waitMs = guard?.lockoutMs(clientAddress) ?? 0

@@ -26,7 +26,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
  */
 function concurrencyLimit(
   { limit, by = 'upstream', queue: waitingMax = 0, waitMs = 1_000 }: ConcurrencyLimitOptions,
-  { after, counters, epochMs, metrics }: PluginServices,
+  { after, counters, steadyMs, metrics }: PluginServices,
 ): Check {
   const rule: Rule = { algorithm: 'concurrency', limit, windowMs: 1, burst: 0 }
   const queues = new Map<string, Queue>()
@@ -41,7 +41,7 @@ function concurrencyLimit(
         rule,
         key,
         counters,
-        epochMs,
+        steadyMs,
         after,
         onUncounted: () => {
           metrics.count('limitsUncounted')
@@ -79,7 +79,7 @@ type QueueParts = {
   readonly rule: Rule
   readonly key: { readonly a: number; readonly b: number }
   readonly counters: Counters
-  readonly epochMs: () => number
+  readonly steadyMs: () => number
   readonly after: PluginServices['after']
   readonly onUncounted: () => void
 }
@@ -105,10 +105,10 @@ class Queue {
 
   /** Takes a slot until the request is over. Returns false if none is free. */
   take(context: RequestContext): boolean {
-    const { rule, key, counters, epochMs, onUncounted } = this.#parts
+    const { rule, key, counters, steadyMs, onUncounted } = this.#parts
     counters.clear()
     counters.charge(rule, 1, key, true)
-    if (counters.decide(epochMs()) >= 0) return false
+    if (counters.decide(steadyMs()) >= 0) return false
     if (counters.uncounted > 0) onUncounted()
     const { hold } = counters.at(0)
     if (hold < 0) return true

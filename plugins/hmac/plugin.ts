@@ -115,13 +115,12 @@ function judgement(options: HmacOptions, parts: PluginServices, digests: Digests
 
   /** Returns the refusal if a valid signature is too old, too new or already used. */
   function freshness({ created, expires, keyId, nonce }: GivenSignature): Reply | null {
-    const nowMs = parts.epochMs()
-    const now = nowMs / 1_000
+    const now = parts.epochMs() / 1_000
     if (created === null) return UNDATED
     if (created > now + skewSeconds || created < now - maxAgeSeconds) return STALE
     if (expires !== null && expires <= now) return STALE
     if (nonce === null) return options.nonce === 'required' ? NO_NONCE : null
-    const taken = parts.nonces.take(keyId, nonce, { forMs, nowMs })
+    const taken = parts.nonces.take(keyId, nonce, { forMs, nowMs: parts.steadyMs() })
     if (taken === 'full') return NO_ROOM
     return taken === 'used' ? REPLAYED : null
   }

@@ -39,6 +39,9 @@ function oauth2Introspection(
   }
 }
 
+/** Smaller corrections of the clock keep the cache. */
+const SET_BACK_MS_MAX = 1_000
+
 type Lookup = { readonly token: string; readonly hashed: string; readonly secret: string }
 
 class Introspection {
@@ -54,6 +57,7 @@ class Introspection {
   readonly #inactive = new Map<string, number>()
   readonly #underWay = new Map<string, Promise<TokenClaims>>()
   #version = -1
+  #lastMs = 0
 
   constructor(options: Oauth2IntrospectionOptions, parts: TokenParts) {
     this.#options = options
@@ -70,12 +74,15 @@ class Introspection {
     if (token === null) return null
     if (token === '') return TOKEN_REPLIES.invalid
     const { secrets, epochMs } = this.#parts
-    if (this.#version !== secrets.version) {
+    const nowMs = epochMs()
+    // What was cached while the clock was ahead would stay for too long.
+    const isSetBack = nowMs < this.#lastMs - SET_BACK_MS_MAX
+    this.#lastMs = nowMs
+    if (this.#version !== secrets.version || isSetBack) {
       for (const memory of [this.#known, this.#stale, this.#inactive]) memory.clear()
       this.#version = secrets.version
     }
     const hashed = tokenHash(token)
-    const nowMs = epochMs()
     const found = this.#known.find(hashed, nowMs)
     if (found !== null) return this.#admitted(context, found)
     if ((this.#inactive.get(hashed) ?? 0) > nowMs) return TOKEN_REPLIES.invalid

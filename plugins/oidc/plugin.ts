@@ -49,7 +49,7 @@ type Renewal = {
   untilMs: number
 }
 
-type OidcParts = TokenParts & Pick<PluginServices, 'endedSessions'>
+type OidcParts = TokenParts & Pick<PluginServices, 'endedSessions' | 'steadyMs'>
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
   const { require, anonymous } = plugins.authentication ?? {}
@@ -203,13 +203,13 @@ class RelyingParty {
   }
 
   #renewal(session: Session, hashed: string): Renewal {
-    const nowMs = this.#parts.epochMs()
+    const nowMs = this.#parts.steadyMs()
     const before = this.#renewals.get(hashed)
     if (before !== undefined && before.untilMs > nowMs) return before
     const renewal: Renewal = {
       outcome: refreshed(session, this.#client, this.#parts.epochMs).then((outcome) => {
         const shortly = outcome === 'unavailable' ? REMOTE_RETRY_MS_MIN : SESSION_OVERLAP_MS
-        renewal.untilMs = this.#parts.epochMs() + shortly
+        renewal.untilMs = this.#parts.steadyMs() + shortly
         return outcome
       }),
       untilMs: Infinity,
@@ -306,7 +306,7 @@ class RelyingParty {
     const session = text === null ? null : (seal.open('session', text) as Session | null)
     if (session !== null) {
       const ended = { ...sessionKey(session, this.#context), untilMs: session.endsAtMs }
-      this.#parts.endedSessions.end(ended, this.#parts.epochMs())
+      this.#parts.endedSessions.end(ended, Math.min(this.#parts.epochMs(), this.#parts.steadyMs()))
     }
     const { afterLogout = '/', clientId } = this.#options
     const after = afterLogout.startsWith('/') ? this.#base(exchange) + afterLogout : afterLogout

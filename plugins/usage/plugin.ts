@@ -60,7 +60,7 @@ type LimitStandings = (
 
 /** Returns the state of all limits that apply to a request. */
 function limitStandings(set: PluginSet, bucket: string, parts: PluginServices): LimitStandings {
-  const { counters, epochMs, limitStore: store } = parts
+  const { counters, steadyMs, limitStore: store } = parts
   const limits = new MergedLimits(set['rate-limit']?.limits ?? [], placeOf(bucket, parts))
   const hash = new KeyHash()
   const storeKey = new StoreKey()
@@ -85,10 +85,10 @@ function limitStandings(set: PluginSet, bucket: string, parts: PluginServices): 
         charges.push({ key: storeKey.of(limit.name), rule: limit.rule, cost: 0 })
       }
     }
-    if (here.length > 0 && counters.peek(epochMs()) === PAGE_FULL) {
+    if (here.length > 0 && counters.peek(steadyMs()) === PAGE_FULL) {
       const limitsHere = here.map(({ limit }) => limit)
       countByGroups(counters, limitsHere, context)
-      counters.peek(epochMs())
+      counters.peek(steadyMs())
     }
     for (const [at, each] of here.entries()) {
       const { remaining, resetMs, place } = counters.at(at)

@@ -70,7 +70,7 @@ export class TargetGuard {
 
   #refusal(target: string, reason: string): RaftwayError {
     const before = this.#denials.get(target)
-    const nowMs = Date.now()
+    const nowMs = performance.now()
     const isNews = before === undefined || nowMs - before.toldAtMs >= TELL_AGAIN_MS
     if (isNews && this.#denials.size >= DENIALS_KEPT_MAX) this.#denials.clear()
     this.#denials.set(target, { reason, toldAtMs: isNews ? nowMs : before.toldAtMs })

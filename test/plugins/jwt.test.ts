@@ -648,6 +648,17 @@ describe('keys at a URL', () => {
     expect(await codeOf(bench, first)).toBe('TOKEN_INVALID')
   })
 
+  test('keys that were loaded while the clock was ahead are loaded again', async () => {
+    let keys = [rsa]
+    const issuer = await startIssuerOf(() => keys)
+    const bench = await withKeys({ keys: [{ jwks: issuer.url, cacheSeconds: 60 }] })
+    bench.nowMs += 7_200_000
+    await codeOf(bench, token(rsa, CLAIMS))
+    bench.nowMs -= 7_200_000
+    keys = [ec]
+    expect(await codeOf(bench, token(ec, CLAIMS))).toBeNull()
+  })
+
   test('a failing issuer is asked less and less often, and its keys stay valid for a while', async () => {
     let status = 200
     const issuer = await startIssuerOf(

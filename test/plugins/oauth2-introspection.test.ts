@@ -129,6 +129,16 @@ describe('for how long a response is believed', () => {
     expect(await codeOf(bench)).toBe('IDENTITY_UNAVAILABLE')
   })
 
+  test('a result from a time when the clock was ahead is not used', async () => {
+    const server = await startServer({})
+    const bench = await benchFor(server)
+    bench.nowMs += 600_000
+    expect(await codeOf(bench)).toBeNull()
+    bench.nowMs -= 600_000
+    server.told = { active: false }
+    expect(await codeOf(bench)).toBe('TOKEN_INVALID')
+  })
+
   test('an inactive token is cached for 5 s', async () => {
     const server = await startServer({ active: false })
     const bench = await benchFor(server)

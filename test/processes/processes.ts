@@ -215,6 +215,7 @@ export class Fleet {
   async gateway(
     options: readonly string[] = [],
     nodes: readonly Process[] = this.nodes,
+    env: NodeJS.ProcessEnv = {},
   ): Promise<Process & { traffic: string }> {
     const http = await freePort()
     const status = await freePort()
@@ -239,9 +240,12 @@ export class Fleet {
       ...(control === '' ? [] : ['--control', control]),
       ...options,
     )
-    const gateway = Object.assign(new Process(name, `http://127.0.0.1:${status}`, dataDir, args), {
-      traffic: `http://127.0.0.1:${http}`,
-    })
+    const gateway = Object.assign(
+      new Process(name, `http://127.0.0.1:${status}`, dataDir, args, env),
+      {
+        traffic: `http://127.0.0.1:${http}`,
+      },
+    )
     this.gateways.push(gateway)
     gateway.start()
     return gateway

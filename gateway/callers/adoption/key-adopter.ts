@@ -97,7 +97,7 @@ export class KeyAdopter {
 
   async #adopt(key: string, request: AdoptionRequest): Promise<AdoptionOutcome> {
     const known = this.#verdicts.get(key)
-    const isKnown = known !== undefined && known.untilMs > Date.now()
+    const isKnown = known !== undefined && known.untilMs > performance.now()
     const isGood = isKnown ? known.isGood : await this.#ask(request)
     if (!isKnown) this.#remember(key, isGood)
     if (!isGood) return 'refused'
@@ -111,7 +111,7 @@ export class KeyAdopter {
 
   #remember(key: string, isGood: boolean): void {
     this.#verdicts.delete(key)
-    this.#verdicts.set(key, { isGood, untilMs: Date.now() + ADOPTION_VERDICT_MS })
+    this.#verdicts.set(key, { isGood, untilMs: performance.now() + ADOPTION_VERDICT_MS })
     const [oldest] = this.#verdicts.keys()
     if (this.#verdicts.size > ADOPTION_VERDICTS_MAX && oldest !== undefined) {
       this.#verdicts.delete(oldest)

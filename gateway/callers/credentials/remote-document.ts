@@ -70,23 +70,23 @@ export class RemoteDocument<T> {
    * KEY_ROTATION_MS. Null if nothing newer than `loads` is available: then the missing part may still exist.
    */
   async getNewer(loads: number): Promise<T | null> {
-    const sinceMs = this.#parts.epochMs() - this.#triedAtMs
-    const mayLoad = sinceMs >= KEY_ROTATION_MS || this.#loading !== null
+    const mayLoad = this.#sinceMs(this.#triedAtMs) >= KEY_ROTATION_MS || this.#loading !== null
     if (this.#loads === loads && mayLoad) await this.#refresh()
     return this.#loads === loads ? null : this.#usable()
   }
 
-  #ageMs(): number {
-    return this.#parts.epochMs() - this.#loadedAtMs
+  /** A time from the future counts as old, or a clock that was ahead would prevent reloading. */
+  #sinceMs(atMs: number): number {
+    return Math.abs(this.#parts.epochMs() - atMs)
   }
 
   #isFresh(): boolean {
-    return this.#ageMs() < this.#parts.options.cacheMs
+    return this.#sinceMs(this.#loadedAtMs) < this.#parts.options.cacheMs
   }
 
   #usable(): T | null {
     const { cacheMs, staleMs } = this.#parts.options
-    if (this.#value !== null && this.#ageMs() >= cacheMs + staleMs) {
+    if (this.#value !== null && this.#sinceMs(this.#loadedAtMs) >= cacheMs + staleMs) {
       this.#value = null
       this.#version += 1
     }
@@ -97,7 +97,7 @@ export class RemoteDocument<T> {
   async #refresh(): Promise<void> {
     if (this.#loading !== null) return this.#loading
     const waitMs = Math.min(REMOTE_RETRY_MS_MAX, REMOTE_RETRY_MS_MIN * 2 ** (this.#failures - 1))
-    if (this.#failures > 0 && this.#parts.epochMs() - this.#triedAtMs < waitMs) return undefined
+    if (this.#failures > 0 && this.#sinceMs(this.#triedAtMs) < waitMs) return undefined
     this.#loading = this.#load().finally(() => {
       this.#loading = null
     })

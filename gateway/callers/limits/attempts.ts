@@ -19,7 +19,7 @@ export class Attempts {
   readonly #rule: Rule
   readonly #counters: Counters
   readonly #onFull: () => void
-  readonly #epochMs: () => number
+  readonly #steadyMs: () => number
   readonly #hash = new KeyHash()
   /** Hash prefix for addresses, and for credentials that were valid from an address. */
   readonly #begin: readonly [number, number]
@@ -34,7 +34,7 @@ export class Attempts {
     parts: {
       /** Counters used only for attempts, so that rate limits cannot fill them. */
       readonly counters: Counters
-      readonly epochMs: () => number
+      readonly steadyMs: () => number
       /** Called when an attempt was counted in a shared counter, because there was no room for its own. */
       readonly onFull: () => void
     },
@@ -42,7 +42,7 @@ export class Attempts {
     this.#rule = { algorithm: 'token-bucket', limit, windowMs, burst: limit }
     this.#counters = parts.counters
     this.#onFull = parts.onFull
-    this.#epochMs = parts.epochMs
+    this.#steadyMs = parts.steadyMs
     const hash = new KeyHash()
     hash.start(...parts.counters.seed)
     // The same counters for all routes: failures on one route count everywhere.
@@ -55,7 +55,7 @@ export class Attempts {
   /** Returns how many milliseconds an address is blocked, whatever it sends. 0: not blocked. */
   lockoutMs(address: string): number {
     const counters = this.#counters
-    const nowMs = this.#epochMs()
+    const nowMs = this.#steadyMs()
     this.#charge(address)
     // Nearly all addresses have no failures.
     if (!counters.mayCount(0)) {
@@ -68,7 +68,7 @@ export class Attempts {
   /** Counts a failed attempt. Returns how many milliseconds the address is blocked, or 0. */
   failed(address: string): number {
     const counters = this.#counters
-    const nowMs = this.#epochMs()
+    const nowMs = this.#steadyMs()
     this.#charge(address)
     let refusing = counters.decide(nowMs)
     if (refusing === PAGE_FULL) {

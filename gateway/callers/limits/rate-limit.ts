@@ -26,7 +26,7 @@ type RateLimitOptions = {
 
 /** Limits the rate of requests: 429 OVER_RATE_LIMIT. */
 export function rateLimit(options: RateLimitOptions, parts: PluginServices): Check {
-  const { counters, epochMs, limitStore: store, metrics, sharedCounts } = parts
+  const { counters, steadyMs, limitStore: store, metrics, sharedCounts } = parts
   const limits = new MergedLimits(options.limits ?? [], placeOf(options.bucket, parts))
   const fields = limitFields(options.headers)
   const isOldForm = options.headers === 'x-ratelimit' || options.headers === 'both'
@@ -53,10 +53,10 @@ export function rateLimit(options: RateLimitOptions, parts: PluginServices): Che
   }
 
   function decide(context: RequestContext): number {
-    let refusing = counters.decide(epochMs())
+    let refusing = counters.decide(steadyMs())
     if (refusing === PAGE_FULL) {
       metrics.noRoom('limits', countByGroups(counters, charged, context))
-      refusing = counters.decide(epochMs())
+      refusing = counters.decide(steadyMs())
     }
     const { uncounted } = counters
     if (uncounted > 0) {
@@ -90,7 +90,7 @@ export function rateLimit(options: RateLimitOptions, parts: PluginServices): Che
     // If a local limit refuses, the store need not be asked.
     if (store !== null && stored !== null && refusing < 0) {
       const here = states.map(({ limit }) => limit)
-      return askStore(context, here, stored, { store, counters, metrics, fields, epochMs })
+      return askStore(context, here, stored, { store, counters, metrics, fields, steadyMs })
     }
     // V8 is slow when an array is read out of bounds.
     context.responseLines += fields(states, refusing < 0 ? null : (states[refusing] ?? null))

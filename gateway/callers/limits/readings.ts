@@ -13,7 +13,7 @@ type ReadingParts = {
   readonly sharedSeed: readonly [number, number]
   readonly limitStore: LimitStore | null
   /** Milliseconds since 1970. */
-  readonly epochMs: () => number
+  readonly steadyMs: () => number
 }
 
 /** Reads counters by name, for status requests. Counts nothing, and never rejects. */
@@ -32,7 +32,7 @@ export async function readCounters(
 }
 
 function readHere(name: CounterName, parts: ReadingParts): Readings {
-  const { counters, workers, sharedSeed, epochMs } = parts
+  const { counters, workers, sharedSeed, steadyMs } = parts
   const hash = new KeyHash()
   const readings: Readings = []
   for (let worker = 0; worker < (name.limit.scope === 'worker' ? workers : 1); worker++) {
@@ -40,7 +40,7 @@ function readHere(name: CounterName, parts: ReadingParts): Readings {
     hashKey(hash)
     counters.clear()
     counters.charge(rule, 1, hash, true)
-    counters.peek(epochMs())
+    counters.peek(steadyMs())
     const { place, remaining, resetMs } = counters.at(0)
     // Return nothing if one worker's counter is unknown: the others would look like the total.
     if (place < 0) return []

@@ -31,6 +31,9 @@ const C = 3
 /** Tolerance for rounding errors when counting fractions of tokens. */
 const ALMOST = 1e-6
 
+/** A counter survives if the clock is set back by one window and this much. */
+export const SET_BACK_MS_MAX = 5_000
+
 /**
  * Milliseconds until the charge may pass, if nothing else is counted. 0: now. Infinity: never, because it exceeds the
  * limit by itself. Moves the counter into the current window.
@@ -174,8 +177,17 @@ function overlapping(counter: Float64Array, at: number, windowMs: number, nowMs:
   return Math.floor((before * restMs) / windowMs)
 }
 
-/** Moves a counter to the current window. If the clock was set back, the last window stays. */
+/**
+ * Empties a counter that was written while the clock was far ahead, because it would not refill until then. The clock of
+ * a Redis can jump, and the script there has the same rule.
+ */
+function dropIfFuture(counter: Float64Array, at: number, aheadMs: number, windowMs: number): void {
+  if (aheadMs > windowMs + SET_BACK_MS_MAX) counter.fill(0, at + A, at + NUMBERS_PER_COUNTER)
+}
+
+/** Moves a counter to the current window. If the clock was set back a little, the last window stays. */
 function roll(counter: Float64Array, at: number, windowMs: number, nowMs: number): void {
+  dropIfFuture(counter, at, get(counter, at + A) * windowMs - nowMs, windowMs)
   const window = Math.floor(nowMs / windowMs)
   const last = get(counter, at + A)
   if (window <= last) return
@@ -190,6 +202,7 @@ function elapsedMs(counter: Float64Array, at: number, windowMs: number, nowMs: n
 
 /** Refills a token bucket for the time since the last call. */
 function drip({ limit, windowMs }: Rule, counter: Float64Array, at: number, nowMs: number): void {
+  dropIfFuture(counter, at, get(counter, at + B) - nowMs, windowMs)
   const sinceMs = nowMs - get(counter, at + B)
   if (sinceMs <= 0) return
   counter[at + A] = Math.max(0, get(counter, at + A) - (sinceMs * limit) / windowMs)

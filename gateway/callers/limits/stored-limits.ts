@@ -15,7 +15,7 @@ type StoredParts = {
   readonly counters: Counters
   readonly metrics: WorkerMetrics
   readonly fields: LimitFields
-  readonly epochMs: () => number
+  readonly steadyMs: () => number
 }
 
 /**
@@ -27,14 +27,14 @@ export async function askStore(
   context: RequestContext,
   limitsHere: readonly CompiledLimit[],
   stored: readonly StoredLimit[],
-  { store, counters, metrics, fields, epochMs }: StoredParts,
+  { store, counters, metrics, fields, steadyMs }: StoredParts,
 ): Promise<Reply | undefined> {
   const here = limitsHere.length === 0 ? [] : counters.counted()
-  const countedAtMs = epochMs()
+  const countedAtMs = steadyMs()
   const decision = await store.decide(stored)
   if (decision === null) metrics.count('limitsUncounted', stored.length)
   const refusing = decision?.refusing ?? stored.findIndex(({ limit }) => !limit.isOpen)
-  if (refusing >= 0 && here.length > 0) counters.takeBack(here, countedAtMs, epochMs())
+  if (refusing >= 0 && here.length > 0) counters.takeBack(here, countedAtMs, steadyMs())
   const states = decision?.states ?? []
   const all = [...limitsHere, ...stored.map(({ limit }) => limit)].flatMap(
     (limit, at): LimitState[] => {

@@ -13,7 +13,7 @@ export function countTokensLater(
   context: RequestContext,
   here: readonly { readonly limit: CompiledLimit }[],
   stored: readonly StoredLimit[] | null,
-  { counters, epochMs, limitStore, metrics, sharedCounts }: PluginServices,
+  { counters, steadyMs, limitStore, metrics, sharedCounts }: PluginServices,
 ): void {
   const spent = ({ ofModels }: CompiledLimit): number =>
     ofModels !== null && countsTokens(ofModels) && context.model !== null
@@ -29,7 +29,7 @@ export function countTokensLater(
       const { a, b, limit } = key
       const cost = spent(limit)
       if (cost === 0) continue
-      counters.countElsewhere(limit.rule, cost, key, epochMs())
+      counters.countElsewhere(limit.rule, cost, key, steadyMs())
       if (limit.scope === 'cluster') sharedCounts.add(a, b, limit.rule, cost)
     }
     const charges = (stored ?? [])

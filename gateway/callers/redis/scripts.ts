@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { SET_BACK_MS_MAX } from '../limits/rules.ts'
 
 /** A Lua script for a Redis, with the hash that names it. */
 export type Script = { readonly text: string; readonly sha: string }
@@ -39,7 +40,12 @@ local function overlapsAtMost(most, before, windowMs)
   return floor(windowMs * (before - most - 1) / before) + 1
 end
 
+local function dropIfFuture(c, atMs)
+  if atMs - now > c.windowMs + ${SET_BACK_MS_MAX} then c.a, c.b, c.c = 0, 0, 0 end
+end
+
 local function roll(c)
+  dropIfFuture(c, c.a * c.windowMs)
   local window = floor(now / c.windowMs)
   if window > c.a then
     c.c = window == c.a + 1 and c.b or 0
@@ -93,6 +99,7 @@ end
 local BUCKET = {}
 
 function BUCKET.load(c)
+  dropIfFuture(c, c.b)
   local sinceMs = now - c.b
   if sinceMs > 0 then
     c.a, c.b = max(0, c.a - sinceMs * c.limit / c.windowMs), now

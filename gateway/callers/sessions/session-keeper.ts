@@ -7,6 +7,7 @@ import {
 } from '../../../shared/callers/ended-sessions.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { KeptList } from '../../../shared/process/kept-list.ts'
+import { steadyMs } from '../../../shared/process/steady-clock.ts'
 import { AffinityKey } from '../../config/affinity-key.ts'
 import { EndedTable, makeEndedMemory, type EndedMemory } from './ended-table.ts'
 
@@ -47,7 +48,7 @@ export class SessionKeeper {
     for (const { isOwn, ...session } of await this.#file.read()) {
       if (isOwn) this.#own.add(session)
       else this.#heard.add(session)
-      this.#table.end(session, Date.now())
+      this.#table.end(session, earliestMs())
     }
   }
 
@@ -58,14 +59,15 @@ export class SessionKeeper {
 
   /** As `EndedSessions.tell`, for sessions that ended here. */
   tell(position: number, sum: CountSum): number {
-    return this.#own.tell(position, sum, Date.now())
+    return this.#own.tell(position, sum, earliestMs())
   }
 
   /** Takes the ended sessions out of a node's message, and returns the other counts. */
   hear(counts: readonly Counted[]): readonly Counted[] {
-    const nowMs = Date.now()
+    const nowMs = earliestMs()
+    const latestMs = Math.max(Date.now(), steadyMs())
     return counts.filter((counted) => {
-      const session = endedSessionIn(counted, nowMs)
+      const session = endedSessionIn(counted, latestMs)
       if (session === null) return true
       if (!this.#table.has(session) && this.#heard.add(session)) {
         this.#table.end(session, nowMs)
@@ -89,10 +91,15 @@ export class SessionKeeper {
 
   #write(): Promise<void> {
     this.#timer = null
-    const nowMs = Date.now()
+    const nowMs = earliestMs()
     return this.#file.write([
       ...this.#own.left(nowMs).map((session) => ({ ...session, isOwn: true })),
       ...this.#heard.left(nowMs).map((session) => ({ ...session, isOwn: false })),
     ])
   }
+}
+
+/** After a jump, either clock may be the right one. A logout is kept until both say that its session has expired. */
+function earliestMs(): number {
+  return Math.min(Date.now(), steadyMs())
 }

@@ -73,6 +73,8 @@ export type PluginServices = SharedServices & {
   readonly cache: WorkerCache
   /** Milliseconds since 1970. */
   readonly epochMs: () => number
+  /** Like `epochMs`, but never jumps. For counters and other times that stay in the gateway. */
+  readonly steadyMs: () => number
   /** Logs a warning, once for the same fields. */
   readonly warn: (fields: object, message: string) => void
 }

@@ -228,6 +228,7 @@ export async function startImpatientWorker(
       tls,
       cache,
       epochMs,
+      steadyMs: epochMs,
       warn,
     },
     await loadPluginCode(),
@@ -305,7 +306,12 @@ export async function startImpatientWorker(
     upstreams,
     usage,
     readCounters: (names) =>
-      readCounters(names, { ...counting, workers: 1, sharedSeed: sharedCounts.seed, epochMs }),
+      readCounters(names, {
+        ...counting,
+        workers: 1,
+        sharedSeed: sharedCounts.seed,
+        steadyMs: epochMs,
+      }),
     events,
     adopt,
     remove: (kind, name) => {

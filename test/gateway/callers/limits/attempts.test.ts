@@ -15,7 +15,7 @@ test('an attacker who fills the table blocks only his own network, and hardly an
     {
       counters: new Counters(makeCounterMemory(COUNTERS_PER_PAGE, 1, [1, 2]), 0),
       // A lookup reserves its place for one millisecond.
-      epochMs: () => (nowMs += 2),
+      steadyMs: () => (nowMs += 2),
       onFull: () => (full += 1),
     },
   )

@@ -96,7 +96,7 @@ test('limits per worker are read from each worker', async () => {
   const hash = new KeyHash()
   hashKey(hash)
   counters.countElsewhere(rule, 7, hash, T0)
-  const parts = { ...place, counters, workers: 3, limitStore: null, epochMs: () => T0 }
+  const parts = { ...place, counters, workers: 3, limitStore: null, steadyMs: () => T0 }
   const [readings] = await readCounters([name], parts)
   expect(readings?.map(({ left }) => left)).toEqual([100, 93, 100])
 })

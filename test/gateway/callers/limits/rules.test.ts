@@ -168,6 +168,14 @@ test('setting the clock back admits no extra requests', () => {
   expect(counter.ask(10_900)).toBeGreaterThan(0)
 })
 
+test('a counter from the far future does not block its client', () => {
+  for (const algorithm of ['sliding-window', 'fixed-window', 'token-bucket'] as const) {
+    const counter = new Counter(algorithm, 1, 1_000, 1)
+    expect([counter.ask(7_200_000), counter.ask(5_000)]).toEqual([0, 0])
+    expect(counter.ask(5_000)).toBeGreaterThan(0)
+  }
+})
+
 test('a limit of 0 admits nothing', () => {
   for (const algorithm of ['sliding-window', 'fixed-window', 'token-bucket'] as const) {
     expect(new Counter(algorithm, 0, 1_000, 0).ask(5_000)).toBe(Infinity)

@@ -32,7 +32,7 @@ const requests = fc.record({
   keys: fc.uniqueArray(fc.integer({ min: 0, max: KEYS - 1 }), { minLength: 1 }),
   cost: fc.oneof(fc.constant(1), fc.integer({ min: 1, max: 14 })),
   /** In thousandths of the first limit's window. Sometimes the clock goes back. */
-  after: fc.oneof(fc.integer({ min: 0, max: 200 }), fc.integer({ min: -300, max: 2_500 })),
+  after: fc.oneof(fc.integer({ min: 0, max: 200 }), fc.integer({ min: -2_500, max: 2_500 })),
   /** How many concurrent requests end before it. */
   ended: fc.integer({ min: 0, max: 2 }),
 })

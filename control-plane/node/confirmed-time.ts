@@ -1,8 +1,5 @@
 import type { Clock } from '../clock.ts'
 
-/** How long a clock must agree with itself before data is deleted because of its age. */
-export const CONFIRM_MS = 3_600_000
-
 /**
  * The time for decisions that cannot be undone. It follows a jump of the clock backwards at once, but a jump forwards
  * only after the jump has lasted for `confirmMs`. Read it regularly.

@@ -5,7 +5,7 @@ import type { DiskRoom } from '../ports.ts'
 import { compactionPoint } from '../storage/history/retention.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
-import { CONFIRM_MS, ConfirmedTime } from './confirmed-time.ts'
+import { ConfirmedTime } from './confirmed-time.ts'
 import type { UsageService } from './usage-service.ts'
 
 /**
@@ -34,9 +34,9 @@ export class Housekeeping {
     this.#store = options.store
     this.#space = options.space
     this.#applier = options.applier
-    const { historyMs } = options.store.retention
-    this.#historyTime = new ConfirmedTime(options.clock, Math.min(CONFIRM_MS, historyMs))
-    const usageTime = new ConfirmedTime(options.clock, CONFIRM_MS)
+    const { confirmMs, historyMs } = options.store.retention
+    this.#historyTime = new ConfirmedTime(options.clock, Math.min(confirmMs, historyMs))
+    const usageTime = new ConfirmedTime(options.clock, confirmMs)
     this.#logger = options.logger
     this.#stops = [
       options.clock.every(options.store.retention.logCheckMs, () =>

@@ -71,6 +71,7 @@ export const SHORT: Retention = {
   historyMs: 700,
   historyBytes: 8 * 1024,
   historyCheckMs: 200,
+  confirmMs: 10_000,
   snapshotChunkBytes: 700,
 }
 

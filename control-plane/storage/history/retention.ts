@@ -31,6 +31,8 @@ export type Retention = {
   readonly historyMs: number
   readonly historyBytes: number
   readonly historyCheckMs: number
+  /** How long the clock must have shown an age before history or usage counts are deleted because of it. */
+  readonly confirmMs: number
   /** Size of the chunks in which a snapshot is sent. */
   readonly snapshotChunkBytes: number
 }
@@ -47,6 +49,7 @@ export const DEFAULT_RETENTION: Retention = {
   historyMs: HISTORY_HOURS_MIN * 3_600_000,
   historyBytes: HISTORY_BYTES_MAX,
   historyCheckMs: 60_000,
+  confirmMs: 3_600_000,
   snapshotChunkBytes: SNAPSHOT_CHUNK_BYTES,
 }
 

@@ -24,7 +24,6 @@ const RECENT_MAX = 1_024
 export class BatchWriter {
   readonly #connection: DuckDBConnection
   readonly #archive: Archive
-  readonly #options: StoreOptions
   readonly #filter: RecordFilter
   #waiting: Waiting[] = []
   /** Ids of the latest batches, the oldest first. */
@@ -33,7 +32,6 @@ export class BatchWriter {
   constructor(connection: DuckDBConnection, archive: Archive, options: StoreOptions) {
     this.#connection = connection
     this.#archive = archive
-    this.#options = options
     this.#filter = new RecordFilter(options)
   }
 
@@ -71,11 +69,8 @@ export class BatchWriter {
   }
 
   async #store(batches: readonly Waiting[], nowMs: number): Promise<void> {
-    const free = await this.#archive.freeBytes()
-    if (free < this.#options.freeBytesMin) {
-      const detail = `The disk has ${free} bytes left, which are not for access records.`
-      throw new RaftwayError('OVERLOADED', detail)
-    }
+    const { fault } = await this.#archive.checkDisk()
+    if (fault !== null) throw new RaftwayError('OVERLOADED', fault)
     const stored = new Set<string>()
     let count = 0
     await inTransaction(this.#connection, async () => {
@@ -89,9 +84,10 @@ export class BatchWriter {
         await this.#append(records, batch)
       }
       const ids = JSON.stringify([...stored])
-      const sql = 'INSERT INTO batches SELECT unnest($1::JSON::VARCHAR[]), $2::DOUBLE::BIGINT'
+      const sql =
+        'INSERT INTO batches (id, "time") SELECT unnest($1::JSON::VARCHAR[]), $2::DOUBLE::BIGINT'
       if (stored.size > 0) await this.#connection.run(sql, [ids, nowMs])
-      await this.#archive.dropForgotten()
+      await this.#archive.dropForgotten(nowMs)
     })
     this.#archive.added(count, nowMs)
     for (const id of stored) this.#recent.add(id)
@@ -118,7 +114,7 @@ export class BatchWriter {
   async claim(id: string, nowMs: number): Promise<boolean> {
     if (await this.#isKnown({ id, isRepeat: true })) return !(await this.#isIn('absent', id))
     await inTransaction(this.#connection, async () => {
-      const sql = 'INSERT INTO batches VALUES ($1, $2::DOUBLE::BIGINT)'
+      const sql = 'INSERT INTO batches (id, "time") VALUES ($1, $2::DOUBLE::BIGINT)'
       await this.#connection.run(sql, [id, nowMs])
       await this.noteAbsent(id, nowMs)
     })
@@ -129,7 +125,7 @@ export class BatchWriter {
 
   /** From now on, other nodes hear that this one lacks the batch, each time they ask. */
   async noteAbsent(id: string, nowMs: number): Promise<void> {
-    const sql = 'INSERT INTO absent VALUES ($1, $2::DOUBLE::BIGINT)'
+    const sql = 'INSERT INTO absent (id, "time") VALUES ($1, $2::DOUBLE::BIGINT)'
     await this.#connection.run(sql, [id, nowMs])
   }
 
@@ -146,7 +142,8 @@ export class BatchWriter {
   async #append(records: StoredColumns, { id, doubt }: IncomingBatch): Promise<void> {
     if (records.count === 0) return
     const values = [id, doubt?.gateway ?? '', JSON.stringify(doubt?.nodes ?? [])]
-    if (doubt !== null) await this.#connection.run('INSERT INTO doubts VALUES ($1, $2, $3)', values)
+    const sql = 'INSERT INTO doubts (id, gateway, nodes) VALUES ($1, $2, $3)'
+    if (doubt !== null) await this.#connection.run(sql, values)
     const appender = await this.#connection.createAppender(doubt === null ? 'live' : 'doubtful')
     try {
       for (const chunk of chunksOf(records, doubt === null ? null : id)) {

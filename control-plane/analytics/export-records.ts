@@ -1,10 +1,11 @@
 import { chmod } from 'node:fs/promises'
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { PARQUET_SQL, quoted } from './archive.ts'
+import { PARQUET_SQL } from './archive.ts'
 import { conditionOf, type SqlValues } from './conditions.ts'
 import type { ExportQuery } from './traffic-query.ts'
-import { STORED_FIELDS } from './record-table.ts'
-import { filesOf, recordsSql } from './sources.ts'
+import { STORED_FIELDS, withAllColumns } from './record-table.ts'
+import { filesOf, parquetSql, quoted, type Sources } from './sources.ts'
+import { columnsOf } from './tables.ts'
 
 const FORMATS: Readonly<Record<ExportQuery['format'], string>> = {
   csv: 'FORMAT csv, HEADER true',
@@ -28,16 +29,21 @@ const TIMES: Readonly<Record<ExportQuery['format'], string>> = {
  */
 export async function exportRecords(
   connection: DuckDBConnection,
-  dir: string,
+  closed: Sources,
   query: ExportQuery,
 ): Promise<void> {
   const { format, path, parts } = query
   const { time, rest, values } = conditionOf(query)
   const fields = STORED_FIELDS.map((field) => `"${field}"`).join(', ')
   const files = await filesOf(connection, query)
-  const sources = ['recent', ...files.map((file) => recordsSql(dir, [file]))]
+  const sources = ['recent']
+  for (const file of files) sources.push(await closed.sql([file]))
   const own = sources.map((source) => `SELECT ${fields} FROM ${source} WHERE ${time} AND ${rest}`)
-  const others = parts.map((part) => `SELECT ${fields} FROM read_parquet(${quoted(part)})`)
+  const others: string[] = []
+  for (const part of parts.map((each) => parquetSql([each]))) {
+    // During an upgrade, the other node may have other columns.
+    others.push(`SELECT ${fields} FROM ${withAllColumns(part, await columnsOf(connection, part))}`)
+  }
   const shown = STORED_FIELDS.map((field) =>
     field === 'time' ? `${TIMES[format]} AS "time"` : `"${field}"`,
   )

@@ -8,6 +8,9 @@ import type {
   TotalsQuery,
 } from './traffic-query.ts'
 
+/** How far the clocks of nodes may differ. A stored time that is further ahead came from a wrong clock. */
+export const CLOCK_SKEW_MS = 5 * 60_000
+
 /** What the process of the store starts with. */
 export type StoreOptions = {
   readonly dir: string
@@ -15,7 +18,7 @@ export type StoreOptions = {
   readonly keepMs: number
   /** Size of all closed files. The oldest are deleted first. */
   readonly bytesMax: number
-  /** With less free space on the disk, no records are taken, and the oldest are deleted. */
+  /** With less free space on the disk, no records are accepted. See `Retention` for what is deleted. */
   readonly freeBytesMin: number
   /** Stores only the network of each client: /24 of IPv4, /48 of IPv6. */
   readonly shortensAddresses: boolean
@@ -85,6 +88,10 @@ export type StoreReport = {
   readonly stored: number
   /** Records that went before their time: for lack of room, or because their file was damaged. */
   readonly deletedEarly: number
+  /** What currently fails, with the remedy. Null if the store works. */
+  readonly fault: string | null
+  /** Number of damaged files that were set aside and still exist. */
+  readonly damagedFiles: number
 }
 
 /** A message to the process of the store. */
@@ -98,12 +105,14 @@ export type ToStore = {
 
 /** A message of the process of the store. */
 export type FromStore =
-  /** The store is open. It comes again when something has changed. */
+  /** The store is still opening. Sent every second. */
+  | { readonly type: 'opening' }
+  /** The store is open. Sent every second, and after each batch. */
   | { readonly type: 'report'; readonly report: StoreReport }
   /** The store cannot be opened. */
   | { readonly type: 'failed'; readonly reason: string }
-  /** Something failed that nobody waits for. */
-  | { readonly type: 'trouble'; readonly reason: string }
+  /** Records were lost, or are about to be. */
+  | { readonly type: 'warning'; readonly reason: string }
   | { readonly type: 'result'; readonly id: number; readonly result: unknown }
   | {
       readonly type: 'error'

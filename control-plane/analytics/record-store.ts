@@ -8,8 +8,8 @@ import {
   type DuckDBConnection,
 } from '@duckdb/node-api'
 import { Networks } from '../../shared/addresses/networks.ts'
-import { describeError } from '../../shared/errors.ts'
-import { Archive, inTransaction, isDamage } from './archive.ts'
+import { describeError, isRaftwayError } from '../../shared/errors.ts'
+import { Archive, inTransaction } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
 import { exportRecords } from './export-records.ts'
 import type {
@@ -38,6 +38,18 @@ const EXPORT_MEMORY_MIB = 240
  * 16 MB, a record costs twice as much.
  */
 const CHECKPOINT_MIB = 1_024
+/** How long a failed batch counts as a fault if no other one arrives. Gateways retry sooner, or use another node. */
+const BATCH_FAULT_MS = 60_000
+
+/** What can fail for a long time, with the beginning of its description. */
+const FAULTS = {
+  batch: 'Records cannot be stored',
+  close: 'The current hour cannot be written to a Parquet file',
+  retention: 'Old records cannot be deleted',
+  scrub: 'A Parquet file cannot be verified',
+  countries: 'The file of --analytics-countries cannot be read',
+  database: 'live.duckdb is damaged. Stop the node, and move it and live.duckdb.wal away',
+} as const
 
 /**
  * The access records of one node, in DuckDB. Only one process can open its file. All writes go one after another; queries
@@ -47,34 +59,34 @@ export class RecordStore {
   readonly #instance: DuckDBInstance
   readonly #writer: DuckDBConnection
   readonly #reader: DuckDBConnection
-  readonly #options: StoreOptions
   readonly #archive: Archive
   readonly #batches: BatchWriter
   #writing: Promise<unknown> = Promise.resolve()
   #reading: Promise<unknown> = Promise.resolve()
   #memoryMib = MEMORY_MIB
+  readonly #faults = new Map<keyof typeof FAULTS, string>()
+  #batchFailedMs = 0
 
   private constructor(
     instance: DuckDBInstance,
     connections: { readonly writer: DuckDBConnection; readonly reader: DuckDBConnection },
     options: StoreOptions,
-    onTrouble: (reason: string) => void,
+    warn: (reason: string) => void,
   ) {
     this.#instance = instance
     this.#writer = connections.writer
     this.#reader = connections.reader
-    this.#options = options
-    this.#archive = new Archive(this.#writer, options, onTrouble)
+    this.#archive = new Archive(this.#writer, options, warn)
     this.#batches = new BatchWriter(this.#writer, this.#archive, options)
   }
 
   /**
-   * Opens the store in a directory, which it creates if needed. Throws the errors of DuckDB. `onTrouble` hears of damaged
-   * files.
+   * Opens the store in a directory, which it creates if needed. Throws the errors of DuckDB. `warn` is called when
+   * records are lost before they expire.
    */
   static async open(
     options: StoreOptions,
-    onTrouble: (reason: string) => void = () => {},
+    warn: (reason: string) => void = () => {},
   ): Promise<RecordStore> {
     const { dir } = options
     await mkdir(dir, { recursive: true, mode: 0o700 })
@@ -89,7 +101,7 @@ export class RecordStore {
     })
     const connections = { writer: await instance.connect(), reader: await instance.connect() }
     connections.writer.registerScalarFunction(inNetwork())
-    const store = new RecordStore(instance, connections, options, onTrouble)
+    const store = new RecordStore(instance, connections, options, warn)
     await store.#archive.open()
     await store.#batches.refresh()
     return store
@@ -101,24 +113,51 @@ export class RecordStore {
    */
   add(batch: IncomingBatch): Promise<null> {
     const added = this.#batches.add(batch)
+    added.then(
+      () => this.#faults.delete('batch'),
+      (error: unknown) => {
+        if (isRaftwayError(error)) return
+        this.#faults.set('batch', describeError(error))
+        this.#batchFailedMs = performance.now()
+      },
+    )
+    // Never rejects: the batches have their errors.
     void this.#write(async () => {
       await this.#batches.writeAll(Date.now())
-      await this.#archive.closeIfDue(Date.now())
-    }).catch(() => {}) // The batches have their errors. `maintain` closes the table again.
+      // After a failure only `maintain` retries, because each attempt writes the whole hour.
+      if (!this.#faults.has('close')) await this.#try('close', this.#archive.closeIfDue(Date.now()))
+    })
     return added
   }
 
-  /** Closes hours that are over, and deletes old records. Call it every few seconds. */
-  async maintain(nowMs: number): Promise<void> {
+  /**
+   * Closes hours that are over, deletes old records and verifies a file. A step that fails becomes a fault in the report,
+   * and the others still run. Call it every few seconds.
+   */
+  async maintain(wallMs: number, monotonicMs = performance.now()): Promise<void> {
+    if (monotonicMs - this.#batchFailedMs > BATCH_FAULT_MS) this.#faults.delete('batch')
     await this.#write(async () => {
-      await this.#archive.closeIfDue(nowMs)
-      await this.#archive.deleteOld(nowMs)
-      await this.#batches.refresh()
+      await this.#try('close', this.#archive.closeIfDue(wallMs))
+      await this.#try('retention', this.#archive.deleteOld({ wallMs, monotonicMs }))
+      await this.#try('scrub', this.#archive.scrub())
+      await this.#try('countries', this.#batches.refresh())
     })
   }
 
+  async #try(step: keyof typeof FAULTS, work: Promise<void>): Promise<void> {
+    try {
+      await work
+      this.#faults.delete(step)
+    } catch (error) {
+      this.#faults.set(step, describeError(error))
+    }
+  }
+
   get report(): StoreReport {
-    return this.#archive.report
+    const { report } = this.#archive
+    const faults = [...this.#faults].map(([step, reason]) => `${FAULTS[step]}: ${reason}`)
+    if (report.fault !== null) faults.unshift(report.fault)
+    return { ...report, fault: faults.length === 0 ? null : faults.join(' ') }
   }
 
   /** Deletes the records of a consumer until a time, also those that arrive later. */
@@ -146,7 +185,8 @@ export class RecordStore {
   async settle({ id, keeps }: StoreCalls['settle']['ask']): Promise<null> {
     await this.#write(() =>
       inTransaction(this.#writer, async () => {
-        const kept = 'INSERT INTO live SELECT * EXCLUDE (batch) FROM doubtful WHERE batch = $1'
+        const kept =
+          'INSERT INTO live BY NAME SELECT * EXCLUDE (batch) FROM doubtful WHERE batch = $1'
         if (keeps) await this.#writer.run(kept, [id])
         else await this.#batches.noteAbsent(id, Date.now())
         await this.#writer.run('DELETE FROM doubtful WHERE batch = $1', [id])
@@ -157,16 +197,16 @@ export class RecordStore {
   }
 
   totals(query: TotalsQuery): Promise<PartialTotals> {
-    return this.#read(() => selectTotals(this.#reader, this.#options.dir, query))
+    return this.#read(() => selectTotals(this.#reader, this.#archive.sources, query))
   }
 
   records(query: RecordsQuery): Promise<readonly ShownRecord[]> {
-    return this.#read(() => selectRecords(this.#reader, this.#options.dir, query))
+    return this.#read(() => selectRecords(this.#reader, this.#archive.sources, query))
   }
 
   async export(query: ExportQuery): Promise<null> {
-    const { dir } = this.#options
-    await this.#read(() => exportRecords(this.#reader, dir, query), EXPORT_MEMORY_MIB)
+    const { sources } = this.#archive
+    await this.#read(() => exportRecords(this.#reader, sources, query), EXPORT_MEMORY_MIB)
     await this.#read(async () => {}) // Gives the memory back.
     return null
   }
@@ -204,8 +244,10 @@ export class RecordStore {
         return await work()
       } catch (error) {
         const reason = describeError(error)
+        if (reason.includes('Corrupt database file')) this.#faults.set('database', reason)
         const [, id] = /records-(\d+)\.parquet/.exec(reason) ?? []
-        if (id === undefined && !isDamage(reason)) throw error
+        // Errors of DuckDB's Parquet decoder do not always name the file.
+        if (id === undefined && !reason.includes('Invalid Error:')) throw error
         const isGone = await this.#write(() =>
           id === undefined ? this.#archive.isAnyGone() : this.#archive.isGone(Number(id)),
         )

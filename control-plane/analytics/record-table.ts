@@ -43,10 +43,27 @@ const COLUMNS: readonly (readonly [name: StoredField | 'bucket', type: DuckDBTyp
   ['bucket', INTEGER],
 ]
 
-/** The columns of a table of records, as SQL. */
-export const RECORD_COLUMNS_SQL = COLUMNS.map(
-  ([name, type]) => `"${name}" ${type.toString()}`,
-).join(', ')
+/** The SQL types of the columns of records, by name. */
+export const RECORD_COLUMNS: Readonly<Record<string, string>> = Object.fromEntries(
+  COLUMNS.map(([name, type]) => [name, type.toString()]),
+)
+
+/** The SQL value of a column in rows that were stored before it existed. It matches records from an older gateway. */
+export function defaultOf(column: string): string {
+  const kinds: Readonly<Record<string, FieldKind>> = RECORD_FIELDS
+  const kind = kinds[column]
+  if (kind === undefined || kind.endsWith('?')) return 'NULL'
+  return kind === 'text' ? "''" : '0'
+}
+
+/** Gives a source of records in SQL, which has the columns `found`, exactly the columns of this release. */
+export function withAllColumns(source: string, found: readonly string[]): string {
+  if (found.join() === Object.keys(RECORD_COLUMNS).join()) return source
+  const values = Object.entries(RECORD_COLUMNS).map(([name, type]) =>
+    found.includes(name) ? `"${name}"` : `${defaultOf(name)}::${type} AS "${name}"`,
+  )
+  return `(SELECT ${values.join(', ')} FROM ${source})`
+}
 
 /** Fields of stored records, in the order in which they are shown. */
 export const STORED_FIELDS: readonly StoredField[] = COLUMNS.flatMap(([name]) =>

@@ -35,16 +35,25 @@ export function rollupName(cube: number): string {
  * The tables of all cubes. `buckets` and `counts` are the histogram of durations. Where `counts` is null, there is a bucket
  * for each request.
  */
-export const ROLLUP_TABLES: readonly { readonly name: string; readonly createSql: string }[] =
-  CUBES.map(({ fields }, cube) => {
-    const name = rollupName(cube)
-    const columns = fields.map(
-      (field) => `"${field}" ${field === 'status' ? 'INTEGER' : 'VARCHAR'}`,
-    )
-    const createSql = `CREATE TABLE IF NOT EXISTS ${name} (file INTEGER, "time" BIGINT, ${columns.join(', ')},
-      requests BIGINT, "requestBytes" BIGINT, "responseBytes" BIGINT, buckets SMALLINT[], counts INTEGER[])`
-    return { name, createSql }
-  })
+export const ROLLUP_TABLES = CUBES.map((cube, at) => ({
+  name: rollupName(at),
+  columns: columnsOf(cube),
+}))
+
+function columnsOf({ fields }: Cube): Readonly<Record<string, string>> {
+  return {
+    file: 'INTEGER',
+    time: 'BIGINT',
+    ...Object.fromEntries(
+      fields.map((field) => [field, field === 'status' ? 'INTEGER' : 'VARCHAR']),
+    ),
+    requests: 'BIGINT',
+    requestBytes: 'BIGINT',
+    responseBytes: 'BIGINT',
+    buckets: 'SMALLINT[]',
+    counts: 'INTEGER[]',
+  }
+}
 
 /** Files with fewer records always have rollups: there may be many of them. */
 const SMALL_FILE_RECORDS = 10_000
@@ -68,8 +77,9 @@ export async function rollUp(
   let rows = 0
   for (const [at, cube] of CUBES.entries()) {
     const name = rollupName(at)
+    const columns = Object.keys(columnsOf(cube)).map((column) => `"${column}"`)
     const { rowsChanged } = await connection.run(
-      `INSERT INTO ${name} ${selectSql(cube, file, source)}`,
+      `INSERT INTO ${name} (${columns.join(', ')}) ${selectSql(cube, file, source)}`,
     )
     const isTooLarge = records > SMALL_FILE_RECORDS && rowsChanged > ROWS_SHARE_MAX * records
     if (isTooLarge) await connection.run(`DELETE FROM ${name} WHERE file = ${file}`)

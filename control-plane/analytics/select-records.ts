@@ -2,7 +2,7 @@ import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { conditionOf } from './conditions.ts'
 import { mergeRecords } from './merge-records.ts'
 import { STORED_FIELDS } from './record-table.ts'
-import { filesOf, recordsSql } from './sources.ts'
+import { filesOf, type Sources } from './sources.ts'
 import type { RecordsQuery, ShownRecord } from './traffic-query.ts'
 
 /**
@@ -11,7 +11,7 @@ import type { RecordsQuery, ShownRecord } from './traffic-query.ts'
  */
 export async function selectRecords(
   connection: DuckDBConnection,
-  dir: string,
+  closed: Sources,
   query: RecordsQuery,
 ): Promise<readonly ShownRecord[]> {
   const { before, limit } = query
@@ -31,7 +31,7 @@ export async function selectRecords(
   for (const file of files) {
     const last = found[limit - 1]
     if (last !== undefined && Number(last.time) > file.toMs) break
-    found = mergeRecords([found, await read(recordsSql(dir, [file]))], limit)
+    found = mergeRecords([found, await read(await closed.sql([file]))], limit)
   }
   return found
 }

@@ -2,7 +2,7 @@ import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { conditionOf, IS_ERROR_SQL, type SqlValues } from './conditions.ts'
 import { bucketSql } from './histogram.ts'
 import { cubeFor, rollupName } from './rollup.ts'
-import { filesOf, recordsSql, type ClosedFile } from './sources.ts'
+import { filesOf, type ClosedFile, type Sources } from './sources.ts'
 import type { GroupValue, PartialRow, PartialTotals, TotalsQuery } from './traffic-query.ts'
 
 /** Records, or counts of records, and the condition for them. */
@@ -14,11 +14,11 @@ type Source = { readonly from: string; readonly where: string; readonly isRolled
  */
 export async function selectTotals(
   connection: DuckDBConnection,
-  dir: string,
+  closed: Sources,
   query: TotalsQuery,
 ): Promise<PartialTotals> {
   const { by, groupsMax } = query
-  const { sources, models, values } = await sourcesOf(connection, dir, query)
+  const { sources, models, values } = await sourcesOf(connection, closed, query)
   const groups = by.map((field) => `"${field}"`)
   const totals = groups.length === 0 ? totalSql(sources, query) : groupsSql(sources, groups, query)
   const sql = withModelsSql(totals, models, groups, query)
@@ -31,7 +31,7 @@ export async function selectTotals(
 
 async function sourcesOf(
   connection: DuckDBConnection,
-  dir: string,
+  closed: Sources,
   query: TotalsQuery,
 ): Promise<{
   readonly sources: readonly Source[]
@@ -50,17 +50,17 @@ async function sourcesOf(
   const { time, rest, values } = conditionOf(query)
   const where = `${time} AND ${rest}`
   const sources: Source[] = [{ from: 'recent', where, isRolledUp: false }]
-  if (partly.length > 0) sources.push({ from: recordsSql(dir, partly), where, isRolledUp: false })
+  if (partly.length > 0) sources.push({ from: await closed.sql(partly), where, isRolledUp: false })
   if (whole.length > 0) {
     // A condition for the time would make this five times as slow, although all records meet it.
-    sources.push({ from: recordsSql(dir, whole), where: rest, isRolledUp: false })
+    sources.push({ from: await closed.sql(whole), where: rest, isRolledUp: false })
   }
   if (inRollup.length > 0 && cube !== null) {
     const isIn = `file IN (${inRollup.map(({ id }) => id).join(', ')})`
     sources.push({ from: rollupName(cube), where: `${isIn} AND ${rest}`, isRolledUp: true })
   }
   const withModels = files.filter(({ hasModels }) => hasModels)
-  const models = ['recent', ...(withModels.length === 0 ? [] : [recordsSql(dir, withModels)])]
+  const models = ['recent', ...(withModels.length === 0 ? [] : [await closed.sql(withModels)])]
     .map((from) => `SELECT * FROM ${from} AS records WHERE model IS NOT NULL AND ${where}`)
     .join(' UNION ALL BY NAME ')
   return { sources, models, values }

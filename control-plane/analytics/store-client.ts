@@ -1,6 +1,8 @@
 import { fork, type ChildProcess } from 'node:child_process'
 import { createRequire } from 'node:module'
+import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import type { Alarms } from '../../shared/alarms.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { FromStore, StoreCall, StoreCalls, StoreOptions, StoreReport } from './protocol.ts'
@@ -15,20 +17,37 @@ const YOUNG_MIB = 8
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
 /** Queries that may wait for the store. */
 const QUERIES_WAITING_MAX = 64
-/** After a crash, calls are refused for this long. After a failed start, for longer. */
+/** After a crash, the process restarts after this pause. After a failed start, the pause is longer. */
 const REST_MS = 1_000
-const FAILURE_REST_MS = 30_000
+const FAILURE_REST_MS = 10_000
 /** How long the process may take to close its files. */
 const CLOSE_MS_MAX = 5_000
+/**
+ * The process sends a message every second. After this many seconds without one, its calls fail. That is less than the
+ * 10 s that other nodes and gateways wait for this node.
+ */
+const SILENT_SECONDS_MAX = 8
+/** After this many, it is killed and restarted. */
+const SILENT_SECONDS_KILL = 30
+const ALARM = 'analytics'
+const DAMAGE_ALARM = 'analytics-files'
 
-/** Returns null if the package of DuckDB is not installed: it is optional. Then says so in the log. */
-export function openStoreClient(options: StoreOptions, logger: Logger): StoreClient | null {
+type StoreObservers = { readonly logger: Logger; readonly alarms: Alarms }
+
+/** Returns null, and raises an alarm, if the package of DuckDB is not installed: it is optional. */
+export function openStoreClient(
+  options: StoreOptions,
+  observers: StoreObservers,
+): StoreClient | null {
   try {
     createRequire(import.meta.url).resolve('@duckdb/node-api')
-    return new StoreClient(options, logger)
+    return new StoreClient(options, observers)
   } catch {
-    const cure = 'install the package @duckdb/node-api, or start the node with --analytics off'
-    logger.error({ cure }, 'this node keeps no access records: DuckDB is missing')
+    observers.alarms.raise(
+      ALARM,
+      'DuckDB is missing, so this node stores no access records. ' +
+        'Install the package @duckdb/node-api, or start the node with --analytics off.',
+    )
     return null
   }
 }
@@ -41,22 +60,30 @@ type Pending = {
 
 /**
  * The store of access records, in a process of its own. So neither its memory, nor its processor time, nor a crash of the
- * native library can hold up consensus. The process starts with the first call.
+ * native library can hold up consensus. The process starts with the first call, and is restarted if it crashes or
+ * freezes.
  */
 export class StoreClient {
   readonly #options: StoreOptions
   readonly #logger: Logger
+  readonly #alarms: Alarms
   readonly #pending = new Map<number, Pending>()
   #process: ChildProcess | null = null
   #lastId = 0
   #waitingBytes = 0
-  #restUntilMs = 0
+  /** Why calls are refused at the moment. */
+  #refusal: string | null = null
+  /** Counted by a timer, so that a pause of the node itself does not count. */
+  #silentSeconds = 0
+  /** Watches the process while it runs, and restarts it otherwise. */
+  #timer: NodeJS.Timeout | undefined
   #hasFailed = false
   #isClosed = false
   #isUp = true
   #report: StoreReport | null = null
 
-  constructor(options: StoreOptions, logger: Logger) {
+  constructor(options: StoreOptions, { logger, alarms }: StoreObservers) {
+    this.#alarms = alarms
     this.#options = options
     this.#logger = logger
   }
@@ -71,9 +98,14 @@ export class StoreClient {
     return this.#process !== null
   }
 
-  /** False from a crash or a failed start until a start succeeds. */
+  /** False from a crash, a freeze or a failed start until the store responds again. */
   get isUp(): boolean {
     return this.#isUp
+  }
+
+  /** Whether the alarm is raised. */
+  get hasFault(): boolean {
+    return !this.#isUp || (this.#report?.fault ?? null) !== null
   }
 
   /** What the store last told. Null: its process has not started yet. */
@@ -87,8 +119,8 @@ export class StoreClient {
   }
 
   /**
-   * Asks the store. Rejects with its error, or with OVERLOADED if too much waits or the process has crashed. Then the
-   * call may be repeated. If the process ends while it has a batch, rejects with INTERNAL: the batch may be stored.
+   * Asks the store. Rejects with its error, or with OVERLOADED if too much waits or the process is down. Then the
+   * call may be repeated. If the process ends or freezes while it has a batch, rejects with INTERNAL: the batch may be stored.
    */
   async ask<C extends StoreCall>(
     call: C,
@@ -109,6 +141,7 @@ export class StoreClient {
   async close(): Promise<void> {
     const running = this.#process
     this.#isClosed = true
+    clearTimeout(this.#timer)
     if (running === null) return
     const ended = new Promise<void>((resolve) => running.once('exit', () => resolve()))
     const timer = setTimeout(() => running.kill('SIGKILL'), CLOSE_MS_MAX)
@@ -119,11 +152,7 @@ export class StoreClient {
 
   #checkRoom(bytes: number): void {
     if (this.#isClosed) throw new RaftwayError('STOPPING', 'This node is stopping.')
-    if (performance.now() < this.#restUntilMs)
-      throw new RaftwayError(
-        'OVERLOADED',
-        'The store of access records has failed. It starts again soon.',
-      )
+    if (this.#refusal !== null) throw new RaftwayError('OVERLOADED', this.#refusal)
     const isFull =
       bytes > 0
         ? this.#waitingBytes + bytes > WAITING_BYTES_MAX
@@ -142,24 +171,41 @@ export class StoreClient {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
     started.on('message', (message: FromStore) => this.#hear(message))
-    started.on('error', () => {}) // `exit` follows, or a message was not sent because of it.
-    started.once('exit', (code, signal) => this.#ended(code, signal))
+    started.on('error', () => {}) // The end follows, or a message was not sent because of it.
+    // A process that could not be spawned emits no `exit`.
+    started.once(
+      started.pid === undefined ? 'close' : 'exit',
+      (code: number | null, signal: string | null) => this.#ended(signal ?? `exit code ${code}`),
+    )
+    this.#refusal = null
+    this.#silentSeconds = 0
+    this.#timer = setInterval(() => this.#watch(), 1_000).unref()
     return started
   }
 
+  #watch(): void {
+    this.#silentSeconds++
+    if (this.#silentSeconds === SILENT_SECONDS_KILL) this.#process?.kill('SIGKILL')
+    if (this.#silentSeconds !== SILENT_SECONDS_MAX) return
+    this.#down(
+      `The analytics process (pid ${this.pid}) does not respond. It is restarted after ${SILENT_SECONDS_KILL} s.`,
+    )
+  }
+
   #hear(message: FromStore): void {
-    if (message.type === 'report') {
-      this.#isUp = true
-      this.#report = message.report
-      return
+    // Messages may still arrive after the process has ended.
+    if (this.#process !== null && !this.#hasFailed) {
+      this.#silentSeconds = 0
+      this.#refusal = null
+      if (message.type === 'report') this.#adopt(message.report)
     }
-    if (message.type === 'trouble') {
-      this.#logger.warn({ reason: message.reason }, 'the store of access records has trouble')
+    if (message.type === 'opening' || message.type === 'report') return
+    if (message.type === 'warning') {
+      this.#logger.warn({ reason: message.reason }, 'access records are lost or at risk')
       return
     }
     if (message.type === 'failed') {
-      const fields = { dir: this.#options.dir, reason: message.reason }
-      this.#logger.error(fields, 'the store of access records cannot be opened')
+      this.#down(`The analytics store in ${this.#options.dir} cannot be opened: ${message.reason}`)
       this.#hasFailed = true
       this.#process?.kill('SIGKILL')
       return
@@ -172,24 +218,45 @@ export class StoreClient {
     else pending.reject(new RaftwayError(message.code, message.detail))
   }
 
-  #ended(code: number | null, signal: string | null): void {
+  #adopt(report: StoreReport): void {
+    const { fault, damagedFiles } = report
+    this.#isUp = true
+    this.#report = report
+    if (fault === null) this.#alarms.clear(ALARM)
+    else this.#alarms.raise(ALARM, fault)
+    if (damagedFiles === 0) return this.#alarms.clear(DAMAGE_ALARM)
+    this.#alarms.raise(
+      DAMAGE_ALARM,
+      `Queries lack the records of damaged Parquet files (${damagedFiles}), which were set aside. ` +
+        `Check the disk, then delete ${join(this.#options.dir, '*.damaged')}.`,
+    )
+  }
+
+  #ended(cause: string): void {
     this.#process = null
-    this.#waitingBytes = 0
-    const isExpected = this.#isClosed
-    if (!isExpected) {
-      this.#isUp = false
-      this.#restUntilMs = performance.now() + (this.#hasFailed ? FAILURE_REST_MS : REST_MS)
-      if (!this.#hasFailed)
-        this.#logger.error({ code, signal }, 'the store of access records has crashed')
-    }
+    clearTimeout(this.#timer)
+    if (this.#isClosed)
+      return this.#rejectAll(new RaftwayError('STOPPING', 'This node is stopping.'))
+    if (!this.#hasFailed)
+      this.#down(`The analytics process has ended (${cause}), and is being restarted.`)
+    const restMs = this.#hasFailed ? FAILURE_REST_MS : REST_MS
+    this.#timer = setTimeout(() => (this.#process = this.#start()), restMs).unref()
     this.#hasFailed = false
-    const error = isExpected
-      ? new RaftwayError('STOPPING', 'This node is stopping.')
-      : new RaftwayError('OVERLOADED', 'The store of access records has ended.')
+  }
+
+  #down(reason: string): void {
+    this.#isUp = false
+    this.#refusal = 'The analytics store of this node is down. `raftway cluster status` shows why.'
+    this.#alarms.raise(ALARM, reason)
+    this.#rejectAll(new RaftwayError('OVERLOADED', this.#refusal))
+  }
+
+  #rejectAll(error: RaftwayError): void {
     // The batch may be on the disk. With another code, its gateway would take it to be nowhere, and it would count twice.
-    const uncertain = new RaftwayError('INTERNAL', 'The store of access records has ended.')
+    const uncertain = new RaftwayError('INTERNAL', 'The analytics store did not confirm the batch.')
     for (const { bytes, reject } of this.#pending.values()) reject(bytes > 0 ? uncertain : error)
     this.#pending.clear()
+    this.#waitingBytes = 0
   }
 }
 

@@ -13,6 +13,12 @@ const LOCK_MS_MAX = 10_000
 const LOCK_RETRY_MS = 100
 /** How often hours are closed and old records deleted. */
 const MAINTENANCE_MS = 10_000
+/** How often the node hears that this process is alive. */
+const HEARTBEAT_MS = 1_000
+/** Maintenance waits for other writes. If it takes longer than this, the disk has probably stalled. */
+const STALL_MS = 120_000
+/** After such an error, DuckDB refuses everything. The node starts a new process. */
+const FATAL = /FATAL|invalidated/
 /** How long it may take to close the store after its node has ended. */
 const CLOSE_MS_MAX = 5_000
 
@@ -23,11 +29,17 @@ setPriority(NICENESS)
 
 const options = JSON.parse(process.argv[2] ?? '{}') as StoreOptions // Written by the node.
 const opening = openStore(options)
+let opened: RecordStore | null = null
+let maintainingSinceMs: number | null = null
 opening.then(
-  ({ report }) => send({ type: 'report', report }),
+  (store) => {
+    opened = store
+    return sendReport()
+  },
   (error: unknown) => send({ type: 'failed', reason: describeError(error) }),
 )
 setInterval(() => void maintain(), MAINTENANCE_MS)
+setInterval(sendReport, HEARTBEAT_MS)
 process.on('message', (message: ToStore) => void respond(message))
 process.on('disconnect', () => void end())
 
@@ -37,7 +49,7 @@ async function openStore(given: StoreOptions): Promise<RecordStore> {
   const deadline = performance.now() + LOCK_MS_MAX
   for (;;) {
     try {
-      return await Opened.open(given, (reason) => send({ type: 'trouble', reason }))
+      return await Opened.open(given, (reason) => send({ type: 'warning', reason }))
     } catch (error) {
       const isLocked = /set lock on file/.test(describeError(error))
       if (!isLocked || performance.now() > deadline) throw error
@@ -47,13 +59,19 @@ async function openStore(given: StoreOptions): Promise<RecordStore> {
 }
 
 async function maintain(): Promise<void> {
-  try {
-    const store = await opening
-    await store.maintain(Date.now())
-    send({ type: 'report', report: store.report })
-  } catch (error) {
-    send({ type: 'trouble', reason: describeError(error) })
-  }
+  if (opened === null || maintainingSinceMs !== null) return
+  maintainingSinceMs = performance.now()
+  await opened.maintain(Date.now())
+  maintainingSinceMs = null
+}
+
+function sendReport(): void {
+  if (opened === null) return send({ type: 'opening' })
+  const { report } = opened
+  const isStalled = maintainingSinceMs !== null && performance.now() - maintainingSinceMs > STALL_MS
+  const fault = isStalled ? 'A write has been running for minutes. Check the disk.' : report.fault
+  send({ type: 'report', report: { ...report, fault } })
+  if (FATAL.test(report.fault ?? '')) process.exit(1)
 }
 
 async function respond(message: ToStore): Promise<void> {
@@ -61,11 +79,11 @@ async function respond(message: ToStore): Promise<void> {
   try {
     const store = await opening
     send({ type: 'result', id, result: await carryOut(store, message) })
-    if (message.call === 'add') send({ type: 'report', report: store.report })
+    if (message.call === 'add') sendReport()
   } catch (error) {
+    if (message.call === 'add') sendReport()
     send({ type: 'error', id, code: codeOf(error), detail: describeError(error) })
-    // After such an error, DuckDB refuses everything. The node starts a new process.
-    if (/FATAL|invalidated/.test(describeError(error))) process.exit(1)
+    if (FATAL.test(describeError(error))) process.exit(1)
   }
 }
 

@@ -1,5 +1,6 @@
 import { KeptList } from '../../../shared/process/kept-list.ts'
 import type { Logger } from '../../../shared/logger.ts'
+import { CLOCK_SKEW_MS } from '../../analytics/protocol.ts'
 import type { Clock } from '../../clock.ts'
 import type { ControlPlane } from '../../ports.ts'
 
@@ -29,15 +30,23 @@ export class ApiBeginnings {
   #floorMs = 0
   /** After the first state, a reset means that a snapshot replaced it. The changes in between are unknown. */
   #hasState = false
+  /** The floor before the last reset. Null once a revision has been applied since. */
+  #floorBeforeMs: number | null = null
 
   constructor({ plane, clock, file, logger }: ApiBeginningsOptions) {
     this.#kept = new KeptList(file, 'ends of Apis', logger)
     this.#stops = [
-      plane.onApplied(({ changes, atMs }) => {
-        for (const change of changes)
+      plane.onApplied(({ revision, changes, atMs }) => {
+        this.#correctFloor(atMs)
+        for (const change of changes) {
           if (change.op === 'delete' && change.kind === 'Api') this.#end(change.name, atMs)
+          if (change.op !== 'put' || change.definition.kind !== 'Api') continue
+          const { name, createdRevision } = change.definition
+          if (createdRevision === revision && this.#correctEnd(name, atMs)) this.#save()
+        }
       }),
       plane.onReset(() => {
+        if (this.#hasState) this.#floorBeforeMs ??= this.#floorMs
         if (this.#hasState) this.#end('', clock.now())
         else void this.#readHistory(plane)
         this.#hasState = true
@@ -60,6 +69,26 @@ export class ApiBeginnings {
 
   #end(name: string, atMs: number): void {
     this.#note(name, atMs)
+    this.#save()
+  }
+
+  /** An Api ended before its successor was created. A later time came from a clock that was ahead. */
+  #correctEnd(name: string, createdMs: number): boolean {
+    if ((this.#ends.get(name) ?? 0) <= createdMs + CLOCK_SKEW_MS) return false
+    this.#ends.set(name, createdMs)
+    return true
+  }
+
+  /** Likewise, the unknown changes in a snapshot happened before the revision that follows it. */
+  #correctFloor(nextMs: number): void {
+    const beforeMs = this.#floorBeforeMs
+    this.#floorBeforeMs = null
+    if (beforeMs === null || this.#floorMs <= nextMs + CLOCK_SKEW_MS) return
+    this.#floorMs = Math.max(beforeMs, nextMs)
+    this.#save()
+  }
+
+  #save(): void {
     const items = [...this.#ends].map(([each, endMs]) => ({ name: each, atMs: endMs }))
     void this.#kept.write([{ name: '', atMs: this.#floorMs }, ...items])
   }
@@ -67,9 +96,10 @@ export class ApiBeginnings {
   /** A crash may have lost the last ends. They are in the history. */
   async #readHistory({ state }: ControlPlane): Promise<void> {
     const records = await state.historyOf({ kind: 'Api', limit: HISTORY_READ })
-    for (const { atMs, changes } of records) {
-      for (const { op, kind, name } of changes) {
+    for (const { atMs, changes } of records.toReversed()) {
+      for (const { op, kind, name, before } of changes) {
         if (op === 'delete' && kind === 'Api') this.#note(name, atMs)
+        if (before === null && kind === 'Api') this.#correctEnd(name, atMs)
       }
     }
   }

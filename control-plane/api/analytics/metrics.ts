@@ -6,7 +6,7 @@ export type AnalyticsSource = { readonly isUp: boolean; readonly report: StoreRe
 
 const GAUGES: Readonly<Record<string, readonly [string, (source: AnalyticsSource) => number]>> = {
   store_up: [
-    '0 while the store of access records cannot be opened, or after it has crashed.',
+    '0 while the store of access records cannot be opened, has crashed or does not respond.',
     ({ isUp }) => Number(isUp),
   ],
   records: ['Access records that this node keeps.', ({ report }) => report?.records ?? 0],

@@ -6,6 +6,7 @@ import { withBytes } from '../bodies/body.ts'
 import { pathName, type Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { checkReporter, reporting } from '../gateways/gateway-report.ts'
+import { sendProblem } from '../problem.ts'
 import { sendResponse } from '../response.ts'
 
 /** Gateways send access records. Nodes ask each other whether they have a batch. */
@@ -42,8 +43,14 @@ async function takeBatch(api: ApiContext, request: Request, response: Response):
       others.length === 0 || doubts === null
         ? null
         : await doubts.ask(id, { gateway, nodes: others }, caller)
-    if (doubt !== 'known') await store.ask('add', { id, gateway, bytes, isRepeat, doubt })
+    if (doubt === 'known') return
+    await store.ask('add', { id, gateway, bytes, isRepeat, doubt }).catch((error: unknown) => {
+      if (!store.hasFault) throw error
+      // The alarm has the reason. A thrown error would be logged for every batch.
+      sendProblem(response, error)
+    })
   })
+  if (response.headersSent) return
   response.statusCode = 204
   response.end()
 }

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import type { Alarms } from '../../../shared/alarms.ts'
 import { describeError, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Caller } from '../../access/caller.ts'
@@ -17,6 +18,7 @@ export type Gathered<T> = { readonly parts: readonly T[]; readonly missing: read
 
 export type TrafficOptions = NodeCallsOptions & {
   readonly logger: Logger
+  readonly alarms: Alarms
   /** Null: this node keeps no records. */
   readonly analytics: StoreOptions | null
 }
@@ -38,7 +40,7 @@ export class Traffic {
     const dir = analytics?.dir ?? null
     this.#logger = logger
     this.#self = options.plane.self.name
-    this.#store = analytics === null ? null : openStoreClient(analytics, logger)
+    this.#store = analytics === null ? null : openStoreClient(analytics, options)
     this.nodes = new NodeCalls(options)
     const store = this.#store
     this.doubts = store === null ? null : new Doubts({ store, nodes: this.nodes, clock })
@@ -82,7 +84,7 @@ export class Traffic {
         return (await nodes.json(node, call)) as T // The same code has written it.
       } catch (error) {
         if (isRaftwayError(error, 'ANALYTICS_OFF')) return null
-        this.#logger.info(
+        this.#logger.debug(
           { node: node.name, reason: describeError(error) },
           'a node is missing in a query',
         )

@@ -8,6 +8,7 @@ import { StoreClient } from '../../../control-plane/analytics/store-client.ts'
 import { RecordStore } from '../../../control-plane/analytics/record-store.ts'
 import { rollUp } from '../../../control-plane/analytics/rollup.ts'
 import type { TotalsQuery } from '../../../control-plane/analytics/traffic-query.ts'
+import { Alarms } from '../../../shared/alarms.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { encodeRecords } from '../../../shared/records/codec.ts'
 import { storeOptions } from '../../control-plane/analytics/store-options.ts'
@@ -36,8 +37,10 @@ export async function benchNode(): Promise<void> {
   }
 }
 
+const OBSERVERS = { logger: SILENT, alarms: new Alarms(SILENT, Date.now) }
+
 async function benchIngestion(dir: string): Promise<void> {
-  const store = new StoreClient(storeOptions(dir), SILENT)
+  const store = new StoreClient(storeOptions(dir), OBSERVERS)
   const batches = Array.from({ length: 10 }, (_, at) => madeBatch(at))
   const add = (at: number): Promise<null> =>
     store.ask('add', {
@@ -106,7 +109,7 @@ const QUERIES: Readonly<Record<string, Partial<TotalsQuery>>> = {
 async function benchQueries(dir: string): Promise<void> {
   const endMs = Math.floor(Date.now() / DAY_MS) * DAY_MS
   await fill(dir, endMs - DAY_MS)
-  const store = new StoreClient(storeOptions(dir), SILENT)
+  const store = new StoreClient(storeOptions(dir), OBSERVERS)
   const day = { fromMs: endMs - DAY_MS + 1, toMs: endMs, filters: [], apis: null }
   for (const [name, query] of Object.entries(QUERIES)) {
     const asked: TotalsQuery = { ...day, by: [], everyMs: null, groupsMax: 5_000, ...query }
@@ -173,7 +176,7 @@ async function fillFile(
     FROM range(${count}) AS rows(i) LEFT JOIN live ON FALSE
   ) TO '${path}' (${CLOSED_FILE_SQL})`)
   const records = `read_parquet('${path}')`
-  await connection.run(`INSERT INTO files
+  await connection.run(`INSERT INTO files (id, from_ms, to_ms, records, bytes, has_models)
     SELECT nextval('file_ids'), min("time"), max("time"), count(*), 1, FALSE FROM ${records}`)
   await rollUp(connection, { file, records: count, source: records })
 }

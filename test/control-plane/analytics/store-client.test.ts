@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { StoreClient } from '../../../control-plane/analytics/store-client.ts'
+import { Alarms } from '../../../shared/alarms.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { encodeRecords } from '../../../shared/records/codec.ts'
 import { accessRecord } from '../../shared/records/access-record.ts'
@@ -10,17 +11,19 @@ import { storeOptions } from './store-options.ts'
 
 let dir: string
 let store: StoreClient
+let alarms: Alarms
 
 beforeEach(async () => {
   dir = await mkdtemp(join(tmpdir(), 'raftway-store-'))
-  store = new StoreClient(storeOptions(dir), SILENT)
+  alarms = new Alarms(SILENT, Date.now)
+  store = new StoreClient(storeOptions(dir), { logger: SILENT, alarms })
 })
 afterEach(async () => {
   await store.close()
   await rm(dir, { recursive: true })
 })
 
-test('a batch that a crashed store may have written is not called refused', async () => {
+test('a batch that a crashed store may have written is not called refused, and the store restarts by itself', async () => {
   await store.ask('doubts', null)
   const pid = store.pid ?? 0
   process.kill(pid, 'SIGSTOP')
@@ -33,4 +36,8 @@ test('a batch that a crashed store may have written is not called refused', asyn
     expect(added).rejects.toMatchObject({ code: 'INTERNAL' }),
     expect(asked).rejects.toMatchObject({ code: 'OVERLOADED' }),
   ])
+  expect(alarms.list).toMatchObject([
+    { name: 'analytics', reason: expect.stringContaining('SIGKILL') },
+  ])
+  await expect.poll(() => alarms.list).toEqual([])
 })

@@ -5,7 +5,7 @@ import { readdir } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { request } from 'undici'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, beforeAll, expect, test, vi } from 'vitest'
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { call, type Reply } from '../../../conformance/api-client.ts'
@@ -225,7 +225,7 @@ test('the records of a consumer are deleted on all nodes, and later on those tha
   }
 })
 
-test('a new Api does not show the records of a deleted one to its owner', async () => {
+test('a new Api does not show the records of a deleted one to its owner, but its own, whatever the clock said', async () => {
   const secured = await startCluster(1, { auth: 'on', analytics: ANALYTICS })
   const url = secured.url(0)
   const api = {
@@ -254,13 +254,18 @@ test('a new Api does not show the records of a deleted one to its owner', async 
     const rows = async (): Promise<unknown> =>
       (await callAs(limited, url, 'GET /v1/analytics')).body.rows
     expect(await rows()).toMatchObject([{ requests: 1 }])
-    await callAs(secured.adminToken, url, 'DELETE /v1/apis/shop')
-    expect(await rows()).toEqual([])
-    await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', api)
-    expect(await rows()).toEqual([])
-    await record()
-    expect(await rows()).toMatchObject([{ requests: 1 }])
+    for (const aheadMs of [0, 7_200_000]) {
+      vi.useFakeTimers({ toFake: ['Date'], now: Date.now() + aheadMs })
+      await callAs(secured.adminToken, url, 'DELETE /v1/apis/shop')
+      vi.useRealTimers()
+      expect(await rows()).toEqual([])
+      await callAs(secured.adminToken, url, 'PUT /v1/apis/shop', api)
+      expect(await rows()).toEqual([])
+      await record()
+      expect(await rows()).toMatchObject([{ requests: 1 }])
+    }
   } finally {
+    vi.useRealTimers()
     await secured.close()
   }
 })
@@ -297,6 +302,10 @@ test('a node whose own store fails answers for the others, and names itself', as
     expect(totals.body).toMatchObject({ rows: [{ requests: 1 }], missing: ['n1'] })
     const single = await call(two.url(0), 'GET /v1/analytics/requests')
     expect(single.body).toMatchObject({ items: [{}], missing: ['n1'] })
+    const alarms = async () => (await call(two.url(0), 'GET /v1/cluster')).body.members[0].alarms
+    await expect
+      .poll(alarms)
+      .toMatchObject([{ name: 'analytics', reason: expect.stringContaining('cannot be opened') }])
   } finally {
     await two.close()
   }

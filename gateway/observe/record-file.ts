@@ -1,18 +1,20 @@
 import { open, rename, type FileHandle } from 'node:fs/promises'
 import { write as writeFd } from 'node:fs'
 import { promisify } from 'node:util'
+import type { Alarms } from '../../shared/alarms.ts'
 import { hasCode } from '../../shared/process/files.ts'
 import { describeError } from '../../shared/errors.ts'
-import {
-  RECORD_CLOSE_MS_MAX,
-  RECORD_FAILURE_LOG_MS,
-  RECORD_RETRY_MS,
-} from '../../shared/limits/limits.ts'
+import { RECORD_CLOSE_MS_MAX, RECORD_RETRY_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { RecordDestination } from './records/settings.ts'
 
 type Batch = { readonly lines: Uint8Array; readonly records: number; readonly onTaken: () => void }
 
+const ALARM = 'access-log'
+/** A write that takes longer raises the alarm. */
+const BLOCKED_MS = 10_000
+const BLOCKED =
+  'The access log is blocked, so records are lost. Check its disk, or the program that reads it.'
 const STDOUT = 1
 const NEWLINE = 10
 const LINE_END = Uint8Array.of(NEWLINE)
@@ -29,6 +31,7 @@ const write = promisify(writeFd)
 export class RecordFile {
   readonly #destination: RecordDestination
   readonly #logger: Logger
+  readonly #alarms: Alarms
   readonly #waiting: Batch[] = []
   #file: FileHandle | null = null
   #bytes = 0
@@ -39,9 +42,9 @@ export class RecordFile {
   /** The last write ended within a line. */
   #isTorn = false
   #isClosing = false
-  #loggedAtMs = Number.NEGATIVE_INFINITY
 
-  constructor(destination: RecordDestination, logger: Logger) {
+  constructor(destination: RecordDestination, logger: Logger, alarms: Alarms) {
+    this.#alarms = alarms
     this.#destination = destination
     this.#logger = logger
   }
@@ -90,17 +93,22 @@ export class RecordFile {
     this.#running ??= this.#drain()
   }
 
-  /** Never rejects. Failures are counted and logged. */
+  /** Never rejects. Failures are counted, and raise the alarm. */
   async #drain(): Promise<void> {
     while (!this.#isClosing && (this.#mustReopen || this.#waiting.length > 0)) {
       const batch = this.#waiting.shift() ?? NO_BATCH
+      const timer = setTimeout(() => this.#alarms.raise(ALARM, BLOCKED), BLOCKED_MS).unref()
       try {
         await this.#makeReady(batch.lines.length)
         await this.#writeAll(batch.lines)
+        if (batch !== NO_BATCH) this.#alarms.clear(ALARM)
       } catch (error) {
         this.#dropped += batch.records
-        this.#complain(error)
+        const place = this.#destination.path ?? 'standard output'
+        const reason = `The access log (${place}) cannot be written, so records are lost: ${describeError(error)}`
+        this.#alarms.raise(ALARM, reason)
       }
+      clearTimeout(timer)
       batch.onTaken()
     }
     this.#running = null
@@ -165,14 +173,6 @@ export class RecordFile {
       if (hasCode(error, 'EAGAIN')) return 0
       throw error
     }
-  }
-
-  #complain(error: unknown): void {
-    const now = performance.now()
-    if (now - this.#loggedAtMs < RECORD_FAILURE_LOG_MS) return
-    this.#loggedAtMs = now
-    const fields = { error: describeError(error), dropped: this.#dropped }
-    this.#logger.error(fields, 'access records cannot be written')
   }
 }
 

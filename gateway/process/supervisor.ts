@@ -109,7 +109,8 @@ export class Supervisor {
     this.#served = new ServedConfig(settings.sealKeys)
     this.#source = settings.definitionsDir === null ? 'control-plane' : 'definitions'
     const { name, records, sealKeys } = settings
-    this.#records = records === null ? null : new RecordFile(records.destination, logger)
+    this.#records =
+      records === null ? null : new RecordFile(records.destination, logger, this.#alarms)
     const file = new KeptList<UsageReport>(join(settings.dataDir, 'usage.pending'), 'usage', logger)
     const access = () => this.#access
     this.#usage = new UsageReporter({ name, access, file, logger })
@@ -132,6 +133,7 @@ export class Supervisor {
     this.#deliveries = new Deliveries({
       ...settings,
       diskBytes: settings.recordsDiskBytes,
+      alarms: this.#alarms,
       logger,
       onWanted: (isWanted) => this.#pool.recordBlocks(isWanted),
     })

@@ -95,8 +95,6 @@ export const RECORD_BATCH_MS = 100
 export const RECORD_BYTES_WAITING_MAX = 1 * MIB
 /** How long a stopping gateway waits for a blocked access log. */
 export const RECORD_CLOSE_MS_MAX = 2_000
-/** Shortest time between two log lines about an access log that fails. */
-export const RECORD_FAILURE_LOG_MS = 10_000
 /** Delay before writing again to an output that is not ready. */
 export const RECORD_RETRY_MS = 50
 export const RECORD_FILES_KEPT_MAX = 1_000
@@ -122,7 +120,7 @@ export const DELIVERY_PAUSE_MS_MIN = 250
 export const DELIVERY_PAUSE_MS_MAX = 30_000
 /** How long a stopping gateway tries to deliver what is in memory. */
 export const DELIVERY_CLOSE_MS_MAX = 2_000
-/** Shortest time between two log lines about one destination. */
+/** Shortest time between two log lines about lost records of one destination. */
 export const DELIVERY_LOG_MS = 60_000
 /** How long a node may take to store a batch. */
 export const DELIVERY_RESPONSE_MS_MAX = 10_000

@@ -28,6 +28,8 @@ export type BatchSender = {
    * outcome that is known.
    */
   send(batches: Batches, attempt: Attempt): Promise<void>
+  /** What the operator should fix although the last batches were accepted. */
+  readonly warning?: string | null
   /** Never rejects. */
   close(): Promise<void>
 }

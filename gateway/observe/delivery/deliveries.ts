@@ -1,5 +1,6 @@
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Alarms } from '../../../shared/alarms.ts'
 import {
   ANALYTICS_ASK_MS,
   ANALYTICS_RETRY_MS,
@@ -13,6 +14,7 @@ import type { RecordBlock } from '../records/record-blocks.ts'
 import type { Batch, BatchSender } from './batch.ts'
 import { BatchMaker } from './batch-maker.ts'
 import { Delivery, type DeliveryStatus, type Gather } from './delivery.ts'
+import { DeliveryAlarm } from './delivery-alarm.ts'
 import { DiskSpace } from './disk-space.ts'
 import { NodeSender } from './node-sender.ts'
 
@@ -24,12 +26,15 @@ type DeliveriesParts = {
   /** Disk space for all destinations. */
   readonly diskBytes: number
   readonly logger: Logger
+  readonly alarms: Alarms
   /** Called when workers must start or stop to record requests. */
   readonly onWanted: (isWanted: boolean) => void
 }
 
 /** Names the nodes among the destinations. */
 const NODES = 'nodes'
+/** The alarm of the delivery to the nodes. */
+const NODES_ALARM = 'records'
 
 /**
  * Delivers access records to Sinks, and to the nodes if they keep analytics. The gateway learns that from them, so it has
@@ -78,8 +83,8 @@ export class Deliveries {
   }
 
   /** Delivers all records from now on to another destination, and those that the last process has stored for it. */
-  connect(name: string, sender: BatchSender, gather: () => Gather): void {
-    const delivery = this.#newDelivery(name, sender, gather)
+  connect(name: string, alarm: string, sender: BatchSender, gather: () => Gather): void {
+    const delivery = this.#newDelivery(name, alarm, sender, gather)
     this.#others.set(name, delivery)
     void delivery.open(this.#deleting)
     this.#parts.onWanted(this.#isWanted)
@@ -167,7 +172,7 @@ export class Deliveries {
 
   async #startNodes(sender: NodeSender): Promise<void> {
     if (this.#nodes !== null) return
-    this.#nodes = this.#newDelivery(NODES, sender)
+    this.#nodes = this.#newDelivery(NODES, NODES_ALARM, sender)
     await this.#nodes.open()
     this.#parts.onWanted(this.#isWanted)
   }
@@ -178,12 +183,13 @@ export class Deliveries {
     this.#nodes = null
     this.#parts.onWanted(this.#isWanted)
     if (nodes === null) return
+    const deleted = nodes.status.pending
     await nodes.discard()
     await rm(join(this.#directory, NODES), { recursive: true, force: true }).catch(() => {})
-    this.#parts.logger.info({}, 'the nodes keep no analytics: records are no longer sent')
+    this.#parts.logger.warn({ deleted }, 'the nodes keep no analytics: records are no longer sent')
   }
 
-  #newDelivery(name: string, sender: BatchSender, gather?: () => Gather): Delivery {
+  #newDelivery(name: string, alarm: string, sender: BatchSender, gather?: () => Gather): Delivery {
     return new Delivery({
       name,
       sender,
@@ -192,6 +198,7 @@ export class Deliveries {
       segmentBytes: RECORDS_SEGMENT_BYTES,
       ...(gather === undefined ? {} : { gather }),
       logger: this.#parts.logger,
+      alarm: new DeliveryAlarm(this.#parts.alarms, alarm),
     })
   }
 }

@@ -9,8 +9,16 @@ import {
 } from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { BatchRefused, type Batch, type Batches, type BatchSender } from './batch.ts'
+import { withoutBody, type DeliveryAlarm } from './delivery-alarm.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { Spool, type GroupLimit } from './spool.ts'
+
+/** Consecutive failures that raise the alarm. A single one is normal when a node restarts. */
+const FAILURES_FOR_ALARM = 2
+/** An attempt that fails after this long raises the alarm at once. */
+const SLOW_FAILURE_MS = 15_000
+/** How long the oldest segment may be unreadable before it is given up, so that the others can be delivered. */
+const UNREADABLE_MS_MAX = 5 * 60_000
 
 type DeliveryParts = {
   /** Names the destination in the log: `nodes`, or a Sink. */
@@ -22,6 +30,7 @@ type DeliveryParts = {
   /** Asked before each attempt. Omitted: batches are sent one by one, at once. */
   readonly gather?: () => Gather
   readonly logger: Logger
+  readonly alarm: DeliveryAlarm
 }
 
 /** Batches are sent as soon as so many records wait, or the oldest has waited so long. */
@@ -65,13 +74,13 @@ export class Delivery {
   /** Number of batches in the attempt that failed. They are sent again as they were. */
   #together: number | null = null
   #isClosing = false
+  #unreadableSinceMs: number | null = null
   #loggedAtMs = Number.NEGATIVE_INFINITY
 
   constructor(parts: DeliveryParts) {
     this.#parts = parts
     const { directory, space, segmentBytes } = parts
-    const onDropped = (records: number): void =>
-      this.#drop(records, 'there is no space, or their file is damaged')
+    const onDropped = (records: number, reason: string): void => this.#drop(records, reason)
     this.#spool = new Spool({ directory, space, segmentBytes, onDropped })
   }
 
@@ -104,7 +113,8 @@ export class Delivery {
       await this.#spool.open()
       if (!this.#spool.isEmpty) this.#gatheringSinceMs = Number.NEGATIVE_INFINITY
     } catch (error) {
-      this.#complain(error, 'stored access records cannot be read')
+      const fields = { to: this.#parts.name, reason: describeError(error) }
+      this.#parts.logger.error(fields, 'stored access records cannot be read until the next start')
     }
   }
 
@@ -136,6 +146,7 @@ export class Delivery {
 
   /** Stops, and deletes what is stored. */
   async discard(): Promise<void> {
+    this.#parts.alarm.close()
     this.#memory = []
     this.#ending.abort()
     await this.close()
@@ -164,7 +175,7 @@ export class Delivery {
       const isWaiting = this.#parts.gather === undefined || this.#failures > 0
       const isSafe = this.#isClosing && !this.#spool.isEmpty && isWaiting
       if (batches === null || isSafe || this.#ending.signal.aborted) return
-      if (await this.#send(batches)) continue
+      if (batches !== 'unreadable' && (await this.#send(batches))) continue
       await this.#store()
       if (this.#isClosing) return
       await this.#pause()
@@ -186,15 +197,16 @@ export class Delivery {
   }
 
   /** The oldest batches that are sent together. */
-  async #next(): Promise<Batches | null> {
+  async #next(): Promise<Batches | 'unreadable' | null> {
     await this.#storing
     try {
       const stored = await this.#spool.peek(this.#limit)
+      this.#unreadableSinceMs = null
+      this.#parts.alarm.set('read', null)
       if (stored !== null) return stored
     } catch (error) {
-      this.#complain(error, 'stored access records cannot be read')
-      // Do not let one bad file hold up everything behind it.
-      await this.#spool.dropOldest().catch(() => {})
+      await this.#noteUnreadable(describeError(error))
+      return 'unreadable'
     }
     const [first, ...others] = this.#memory.map(({ batch }) => batch)
     if (first === undefined) return null
@@ -209,6 +221,15 @@ export class Delivery {
     return together
   }
 
+  /** The cause may pass, as when the process is out of file descriptors. */
+  async #noteUnreadable(reason: string): Promise<void> {
+    this.#parts.alarm.set('read', `Records on the disk cannot be read: ${reason}.`)
+    this.#unreadableSinceMs ??= performance.now()
+    if (performance.now() - this.#unreadableSinceMs < UNREADABLE_MS_MAX) return
+    this.#unreadableSinceMs = null
+    await this.#spool.dropOldest(reason).catch(() => {})
+  }
+
   get #limit(): GroupLimit {
     const gather = this.#parts.gather?.()
     if (gather === undefined) return { batches: 1, records: 1 }
@@ -217,30 +238,39 @@ export class Delivery {
 
   async #send(batches: Batches): Promise<boolean> {
     const records = batches.reduce((sum, batch) => sum + batch.records, 0)
+    const startMs = performance.now()
     try {
       const signal = this.#ending.signal
       const noteSentTo = (places: readonly string[]) => this.#noteSentTo(batches[0].id, places)
       let refused = 0
+      let refusal = ''
       const noteRefused = (count: number, reason: string): void => {
         refused += count
+        refusal = reason
         this.#drop(count, reason)
       }
       const attempt = { signal, noteSentTo, noteRefused }
       await orAborted(this.#parts.sender.send(batches, attempt), signal)
       this.#delivered += records - refused
       await this.#remove(batches)
-      if (this.#failures > 0) this.#recovered()
+      // A few bad records are no fault of the destination.
+      this.#responded(refused > records / 2 ? refusal : null)
       return true
     } catch (error) {
       if (error instanceof BatchRefused) {
         await this.#remove(batches)
         this.#drop(records, error.message)
+        this.#responded(error.message)
         return true
       }
       this.#failures += 1
       this.#together = batches.length
       this.#error = describeError(error)
-      this.#complain(error, 'access records are not delivered; they wait')
+      const isSlow = performance.now() - startMs > SLOW_FAILURE_MS
+      if ((isSlow || this.#failures >= FAILURES_FOR_ALARM) && !this.#isClosing) {
+        const reason = `Records cannot be delivered, and wait on the gateway: ${withoutBody(this.#error)}.`
+        this.#parts.alarm.set('send', reason)
+      }
       return false
     }
   }
@@ -289,8 +319,10 @@ export class Delivery {
         if (!isStored) this.#drop(first.batch.records, 'the disk space is used up')
         this.#memory.shift()
       }
+      this.#parts.alarm.set('write', null)
     } catch (error) {
-      this.#complain(error, 'access records cannot be stored')
+      const reason = `Waiting records cannot be written to the disk, and may be lost: ${describeError(error)}.`
+      this.#parts.alarm.set('write', reason)
       while (this.#isFull()) {
         const lost = this.#memory.shift()
         this.#drop(lost?.batch.records ?? 0, 'they cannot be stored')
@@ -298,18 +330,26 @@ export class Delivery {
     }
   }
 
-  #recovered(): void {
+  /** The destination has dealt with the batches. `refusal` is its reason if it rejected most records. */
+  #responded(refusal: string | null): void {
+    const { alarm, sender } = this.#parts
     this.#failures = 0
     this.#error = null
-    // The next failure is news again.
-    this.#loggedAtMs = Number.NEGATIVE_INFINITY
-    const { name, logger } = this.#parts
-    logger.info({ to: name, waiting: this.status.pending }, 'access records are delivered again')
+    const lost = refusal === null ? null : `Records are rejected and lost: ${withoutBody(refusal)}.`
+    alarm.set('refused', lost)
+    alarm.set('send', null)
+    if (this.#memory.length === 0) alarm.set('write', null)
+    alarm.set('warning', sender.warning ?? null)
   }
 
+  /** Counts lost records, and logs their number at most once every DELIVERY_LOG_MS. */
   #drop(records: number, reason: string): void {
     this.#dropped += records
-    this.#complain(reason, 'access records are lost')
+    const now = performance.now()
+    if (now - this.#loggedAtMs < DELIVERY_LOG_MS) return
+    this.#loggedAtMs = now
+    const { name, logger } = this.#parts
+    logger.warn({ to: name, reason, dropped: this.#dropped }, 'access records are lost')
   }
 
   /** Waits longer after each failure, with a random part. */
@@ -320,15 +360,6 @@ export class Delivery {
     const timer = setTimeout(resolve, longest * (0.5 + Math.random() / 2))
     await promise
     clearTimeout(timer)
-  }
-
-  #complain(error: unknown, message: string): void {
-    const now = performance.now()
-    if (now - this.#loggedAtMs < DELIVERY_LOG_MS) return
-    this.#loggedAtMs = now
-    const { name, logger } = this.#parts
-    const reason = typeof error === 'string' ? error : describeError(error)
-    logger.warn({ to: name, reason, dropped: this.#dropped }, message)
   }
 }
 

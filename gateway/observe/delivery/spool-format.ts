@@ -1,4 +1,5 @@
 import { crc32 } from 'node:zlib'
+import { RECORDS_PER_BATCH_MAX } from '../../../shared/limits/limits.ts'
 import type { Batch } from './batch.ts'
 
 // A batch in a segment, little-endian:
@@ -14,6 +15,9 @@ export const HEAD_BYTES = 16
 const META_BYTES_MAX = 16 * 1_024
 /** The largest batch has half of it (RECORDS_BODY_BYTES_MAX). */
 const BODY_BYTES_MAX = 8 * 1_024 * 1_024
+
+/** Every meta begins like this, which shows where a batch may begin after a damaged one. */
+const META_START = '{"id":"'
 
 type Meta = Pick<Batch, 'id' | 'sentTo'>
 
@@ -34,6 +38,7 @@ export function encodeEntry({ id, records, bytes, sentTo }: Batch): Buffer {
 export function readHead(
   head: Buffer,
 ): { readonly length: number; readonly records: number } | null {
+  if (head.length < HEAD_BYTES) return null
   const [meta, body, records] = [head.readUInt32LE(4), head.readUInt32LE(8), head.readUInt32LE(12)]
   // After a power failure, the end of a file may be zeros.
   if (meta === 0 || meta > META_BYTES_MAX || body > BODY_BYTES_MAX) return null
@@ -47,4 +52,31 @@ export function decodeEntry(entry: Buffer): Batch | null {
   // The checksum proves that this is what we wrote.
   const meta = JSON.parse(entry.toString('utf8', HEAD_BYTES, end)) as Meta
   return { ...meta, records: entry.readUInt32LE(12), bytes: entry.subarray(end) }
+}
+
+/** Counts the records in the rest of a damaged segment, including the plausible numbers in damaged heads. */
+export function countRecords(rest: Buffer): number {
+  let records = 0
+  for (let at = 0; at + HEAD_BYTES <= rest.length;) {
+    const claimed = rest.readUInt32LE(at + 12)
+    if (claimed <= RECORDS_PER_BATCH_MAX) records += claimed
+    const length = intactLength(rest, at)
+    at = length === null ? nextIntact(rest, at + 1) : at + length
+  }
+  return records
+}
+
+/** Returns where the next intact batch begins, at or after `from`. The length of `bytes` if there is none. */
+export function nextIntact(bytes: Buffer, from: number): number {
+  let meta = bytes.indexOf(META_START, from + HEAD_BYTES)
+  while (meta !== -1 && intactLength(bytes, meta - HEAD_BYTES) === null)
+    meta = bytes.indexOf(META_START, meta + 1)
+  return meta === -1 ? bytes.length : meta - HEAD_BYTES
+}
+
+function intactLength(bytes: Buffer, at: number): number | null {
+  const length = readHead(bytes.subarray(at))?.length
+  return length === undefined || decodeEntry(bytes.subarray(at, at + length)) === null
+    ? null
+    : length
 }

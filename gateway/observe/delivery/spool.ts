@@ -1,10 +1,18 @@
 import { open, readdir, readFile, rm, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
+import { crc32 } from 'node:zlib'
 import { makeDirectory } from '../../../shared/process/own-directory.ts'
-import { replaceFile } from '../../../shared/process/files.ts'
+import { hasCode, replaceFile } from '../../../shared/process/files.ts'
 import type { Batch, Batches } from './batch.ts'
 import type { DiskSpace } from './disk-space.ts'
-import { decodeEntry, encodeEntry, HEAD_BYTES, readHead } from './spool-format.ts'
+import {
+  countRecords,
+  decodeEntry,
+  encodeEntry,
+  HEAD_BYTES,
+  nextIntact,
+  readHead,
+} from './spool-format.ts'
 
 /** A file with batches. `at` is where the first one begins that is not delivered. */
 type Segment = { readonly number: number; at: number; bytes: number; records: number }
@@ -17,7 +25,7 @@ type SpoolParts = {
   /** Segments are deleted as a whole, so this is also how much is dropped at once. */
   readonly segmentBytes: number
   /** These records are lost: there was no room for them, or they were damaged. */
-  readonly onDropped: (records: number) => void
+  readonly onDropped: (records: number, reason: string) => void
 }
 
 /** How many batches are sent together. The last one may have more records than fit. */
@@ -75,8 +83,10 @@ export class Spool {
     const names = await readdir(directory).catch(() => [])
     const numbers = names.map((name) => Number(SEGMENT.exec(name)?.[1] ?? Number.NaN))
     const delivered = await this.#readDelivered()
-    for (const number of numbers.filter(Number.isInteger).toSorted((a, b) => a - b)) {
-      this.#number = number
+    const found = numbers.filter(Number.isInteger).toSorted((a, b) => a - b)
+    // A new segment with the number in DELIVERED would count as partly delivered after a restart.
+    this.#number = Math.max(found.at(-1) ?? 0, delivered?.segment ?? 0)
+    for (const number of found) {
       const at = delivered?.segment === number ? delivered.at : 0
       const segment = await this.#scan(number, at)
       if (segment.at < segment.bytes) this.#segments.push(segment)
@@ -108,7 +118,7 @@ export class Spool {
     for (let [segment] = this.#segments; segment !== undefined; [segment] = this.#segments) {
       if (this.#next !== null) return this.#next.batches
       const entry = await this.#read(segment, segment.at).catch((error: unknown) => {
-        if (segment === this.#segments[0]) throw error
+        if (segment === this.#segments[0] && !hasCode(error, 'ENOENT')) throw error
         return null
       })
       // The segment was dropped meanwhile.
@@ -121,15 +131,28 @@ export class Spool {
         if (segment === this.#segments[0]) this.#next = next
         continue
       }
-      // Without a valid head, nothing behind it can be found.
-      const skipped = (entry === null ? null : readHead(entry)) ?? {
-        length: Infinity,
-        records: segment.records,
-      }
-      this.#parts.onDropped(skipped.records)
-      await this.#advance(segment, skipped)
+      await this.#skipDamage(segment)
     }
     return null
+  }
+
+  /** Continues with the next intact batch. The head of a damaged one may be wrong about its length. */
+  async #skipDamage(segment: Segment): Promise<void> {
+    const rest = await this.#readRest(segment.number, segment.at, segment.bytes)
+    if (segment !== this.#segments[0]) return
+    const intactAt = nextIntact(rest, 1)
+    const records = Math.max(0, segment.records - countRecords(rest.subarray(intactAt)))
+    this.#parts.onDropped(records, `${this.#pathOf(segment.number)} is damaged`)
+    const length = intactAt < rest.length ? intactAt : segment.bytes - segment.at
+    await this.#advance(segment, { length, records })
+  }
+
+  async #readRest(number: number, from: number, to: number): Promise<Buffer> {
+    const bytes = await readFile(this.#pathOf(number)).catch((error: unknown) => {
+      if (!hasCode(error, 'ENOENT')) throw error
+      return Buffer.alloc(0)
+    })
+    return bytes.subarray(from, to)
   }
 
   /** Remembers where the oldest batch may have arrived, also for the next process. */
@@ -152,12 +175,12 @@ export class Spool {
   }
 
   /** Deletes the oldest segment. */
-  async dropOldest(): Promise<boolean> {
+  async dropOldest(reason = 'the limit of --records-disk-mib is reached'): Promise<boolean> {
     const [segment] = this.#segments
     if (segment === undefined || (this.#isAppending && this.#segments.length === 1)) return false
     this.#next = null
     this.#sentTo = []
-    this.#parts.onDropped(segment.records)
+    this.#parts.onDropped(segment.records, reason)
     await this.#delete(segment)
     return true
   }
@@ -209,7 +232,8 @@ export class Spool {
     segment.at += length
     segment.records -= records
     if (segment.at >= segment.bytes) await this.#delete(segment)
-    else await this.#writeDelivered()
+    // On a full disk this fails. Then the next process repeats some batches, with the same ids.
+    else await this.#writeDelivered().catch(() => {})
   }
 
   /** Returns the segment behind whose end the bytes are now. */
@@ -261,13 +285,14 @@ export class Spool {
     const file = await open(this.#pathOf(segment.number), 'r')
     try {
       const head = readHead(await readPart(file, at, HEAD_BYTES))
-      return head === null ? null : await readPart(file, at, head.length)
+      const entry = head === null ? null : await readPart(file, at, head.length)
+      return entry?.length === head?.length ? entry : null
     } finally {
       await file.close()
     }
   }
 
-  /** Finds the batches of a segment behind `from`. Reads only their heads. The last one may be cut off. */
+  /** Finds the batches of a segment behind `from`. Reads only their heads, unless one is damaged or cut off. */
   async #scan(number: number, from: number): Promise<Segment> {
     const file = await open(this.#pathOf(number), 'r')
     const segment = { number, at: from, bytes: from, records: 0 }
@@ -279,7 +304,10 @@ export class Spool {
         segment.bytes += head.length
         segment.records += head.records
       }
-      return segment
+      if (segment.bytes >= size) return segment
+      // `peek` skips the damage and reports it.
+      const rest = await this.#readRest(number, from, size)
+      return { ...segment, bytes: size, records: countRecords(rest) }
     } finally {
       await file.close()
     }
@@ -294,17 +322,23 @@ export class Spool {
     if (segment === undefined) return
     const delivered = { segment: segment.number, at: segment.at, sentTo: this.#sentTo }
     const path = join(this.#parts.directory, DELIVERED)
-    await replaceFile(path, JSON.stringify(delivered satisfies Delivered))
+    await replaceFile(path, JSON.stringify({ ...delivered, checksum: checksumOf(delivered) }))
   }
 
   async #readDelivered(): Promise<Delivered | null> {
     try {
       const text = await readFile(join(this.#parts.directory, DELIVERED), 'utf8')
-      return JSON.parse(text) as Delivered // Replaced atomically, so it is what we wrote.
+      // The checksum proves that this is what we wrote.
+      const delivered = JSON.parse(text) as Delivered & { readonly checksum: unknown }
+      return delivered.checksum === checksumOf(delivered) ? delivered : null
     } catch {
       return null // Then batches that were delivered are sent again, with the same ids.
     }
   }
+}
+
+function checksumOf({ segment, at, sentTo }: Delivered): number {
+  return crc32(JSON.stringify([segment, at, sentTo]))
 }
 
 async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): Promise<void> {
@@ -314,12 +348,12 @@ async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): 
   }
 }
 
-/** Throws if the file ends before. */
+/** Returns fewer bytes if the file ends before. */
 async function readPart(file: FileHandle, from: number, length: number): Promise<Buffer> {
   const part = Buffer.allocUnsafe(length)
   for (let at = 0; at < length;) {
     const { bytesRead } = await file.read(part, at, length - at, from + at)
-    if (bytesRead === 0) throw new Error('the file is shorter than before')
+    if (bytesRead === 0) return part.subarray(0, at)
     at += bytesRead
   }
   return part

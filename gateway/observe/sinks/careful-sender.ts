@@ -68,6 +68,10 @@ export class CarefulSender implements BatchSender {
     if (rest.refused !== null) noteRefused(rest.refused.records, rest.refused.reason)
   }
 
+  get warning(): string | null {
+    return this.#options.place.warning ?? null
+  }
+
   close(): Promise<void> {
     return this.#options.place.close()
   }

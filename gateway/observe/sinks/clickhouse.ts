@@ -1,26 +1,23 @@
 import type { ClickhousePlace } from '../../../shared/definitions/sinks/places.ts'
-import {
-  RECORD_FIELDS,
-  type FieldKind,
-  type RecordField,
-} from '../../../shared/records/access-record.ts'
+import { describeError } from '../../../shared/errors.ts'
+import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { PlaceParts } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
 import { idOfAll, type SinkPlace, type SinkRecord } from './sink.ts'
+import { fieldsOf, TableColumns } from './table-columns.ts'
 
 /** A table of ClickHouse, over its HTTP interface. Each part is one insert with a token, so a repeat adds nothing. */
 export function openClickhouse(place: ClickhousePlace, { guard, secrets }: PlaceParts): SinkPlace {
   const { createTable = false, table, tls, url } = place
   const client = new SinkClient(url, tls, guard)
-  let isReady = !createTable
   const query = async (
     sql: string,
     settings: Readonly<Record<string, string>>,
     text: string,
     signal: AbortSignal,
-  ): Promise<void> => {
+  ): Promise<string> => {
     const address = new URL(url)
     for (const [name, value] of Object.entries({ ...settings, query: sql })) {
       address.searchParams.set(name, value)
@@ -28,14 +25,31 @@ export function openClickhouse(place: ClickhousePlace, { guard, secrets }: Place
     const login = authorizationFor(secrets, url, place)
     const body = await compressed(text, 'gzip')
     const headers = text === '' ? login : { ...login, 'content-encoding': 'gzip' }
-    await client.post({ url: address.href, headers, body: text === '' ? '' : body, signal })
+    return client.post({ url: address.href, headers, body: text === '' ? '' : body, signal })
   }
+  const read = async (signal: AbortSignal): Promise<readonly string[]> => {
+    const describe = () => query(`DESCRIBE TABLE ${table} FORMAT TabSeparated`, {}, '', signal)
+    const text = await describe().catch(async (error: unknown) => {
+      if (!createTable) throw error
+      await query(tableOf(table), {}, '', signal)
+      return describe()
+    })
+    return text.split('\n').map((line) => line.split('\t', 1).join(''))
+  }
+  const add = (missing: readonly string[], signal: AbortSignal): Promise<string> => {
+    const changes = missing.map((name) => `ADD COLUMN IF NOT EXISTS ${COLUMNS.get(name)}`)
+    return query(`ALTER TABLE ${table} ${changes.join(', ')}`, {}, '', signal)
+  }
+  const columns = new TableColumns({ name: table, read, add: createTable ? add : null })
   return {
+    get warning() {
+      return columns.warning
+    },
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
-      if (!isReady) {
-        await query(tableOf(table), {}, '', signal)
-        isReady = true
-      }
+      await columns.prepare(fieldsOf(records), signal).catch((error: unknown) => {
+        // Whatever the status, the records are not at fault.
+        throw new Error(describeError(error), { cause: error })
+      })
       const settings = {
         insert_deduplication_token: idOfAll(records),
         date_time_input_format: 'best_effort',
@@ -63,16 +77,19 @@ const TYPES: Readonly<Record<FieldKind, string>> = {
 /** These have too many different values for a dictionary. */
 const MANY_VALUES: readonly string[] = ['client', 'path', 'query', 'referer']
 
+/** The definitions of the columns in SQL, by name. */
+const COLUMNS: ReadonlyMap<string, string> = new Map(
+  Object.entries(RECORD_FIELDS).map(([name, kind]) => {
+    const type = TYPES[kind]
+    const plain = type.replace(/^LowCardinality\((.*)\)$/, '$1')
+    return [name, `${name} ${MANY_VALUES.includes(name) ? plain : type}`]
+  }),
+)
+
 /** Without the setting, ClickHouse ignores tokens in a table that has no replicas. */
 function tableOf(table: string): string {
-  const columns = (Object.entries(RECORD_FIELDS) as [RecordField, FieldKind][]).map(
-    ([name, kind]) => {
-      const type = TYPES[kind]
-      return `${name} ${MANY_VALUES.includes(name) ? type.replace(/^LowCardinality\((.*)\)$/, '$1') : type}`
-    },
-  )
   return (
-    `CREATE TABLE IF NOT EXISTS ${table} (${columns.join(', ')}) ENGINE = MergeTree ` +
+    `CREATE TABLE IF NOT EXISTS ${table} (${[...COLUMNS.values()].join(', ')}) ENGINE = MergeTree ` +
     'PARTITION BY toYYYYMM(time) ORDER BY time SETTINGS non_replicated_deduplication_window = 1000'
   )
 }

@@ -1,23 +1,21 @@
 import { Socket } from 'node:net'
 import { Client, DatabaseError } from 'pg'
 import type { PostgresPlace } from '../../../shared/definitions/sinks/places.ts'
+import { describeError } from '../../../shared/errors.ts'
 import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX } from '../../../shared/limits/limits.ts'
-import {
-  RECORD_FIELDS,
-  type FieldKind,
-  type RecordField,
-} from '../../../shared/records/access-record.ts'
+import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { tlsSourceOf } from './http-client.ts'
 import type { PlaceParts } from './open-sink.ts'
 import { secretFor } from './secrets-of-sink.ts'
 import { RecordsRefused, type SinkPlace, type SinkRecord } from './sink.ts'
+import { fieldsOf, TableColumns } from './table-columns.ts'
 
 const PORT = 5432
 const NO_PASSWORD = 'the server asks for a password: name a Secret in `password`'
 
 const TYPES: Readonly<Record<FieldKind, string>> = {
-  time: 'timestamptz NOT NULL',
+  time: 'timestamptz',
   text: 'text',
   'text?': 'text',
   'id?': 'text',
@@ -27,29 +25,48 @@ const TYPES: Readonly<Record<FieldKind, string>> = {
   'millis?': 'double precision',
 }
 
-const FIELDS = Object.entries(RECORD_FIELDS) as [RecordField, FieldKind][]
+/** The field and the type of each column, by name. */
+const COLUMNS: ReadonlyMap<string, { readonly field: string; readonly type: string }> = new Map([
+  ['id', { field: 'id', type: 'text' }],
+  ...Object.entries(RECORD_FIELDS).map(
+    ([field, kind]) => [columnOf(field), { field, type: TYPES[kind] }] as const,
+  ),
+])
+
+const COLUMNS_SQL =
+  'SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped'
+/** While ALTER TABLE waits for a long query, it blocks everyone else who uses the table. */
+const LOCK_SQL = "SET LOCAL lock_timeout = '2s'"
 
 /** A table of PostgreSQL. Each row has an id, so a repeat adds nothing. */
 export function openPostgres(place: PostgresPlace, parts: PlaceParts): SinkPlace {
   const { createTable = false, table } = place
-  const insert = insertInto(table)
   let client: Client | null = null
-  let isReady = !createTable
   const drop = async (): Promise<void> => {
     const old = client
     client = null
     await old?.end().catch(() => {})
   }
+  const connected = async (): Promise<Client> =>
+    (client ??= await connect(place, parts, () => (client = null)))
+  const columns = new TableColumns({
+    name: table,
+    read: async () => readColumns(await connected(), place),
+    add: createTable ? async (missing) => (await connected()).query(addTo(table, missing)) : null,
+  })
   return {
+    get warning() {
+      return columns.warning
+    },
     async send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void> {
       const onAbort = (): void => void drop()
       signal.addEventListener('abort', onAbort)
       try {
-        client ??= await connect(place, parts, () => (client = null))
-        if (!isReady) await client.query(tableOf(table))
-        isReady = true
+        const found = await columns.prepare(['id', ...fieldsOf(records).map(columnOf)], signal)
+        if (found.length === 0)
+          throw new Error(`the table ${table} has none of the columns of records`)
         const rows = records.map(({ id, text }) => `{"id":"${id}",${storable(text).slice(1)}`)
-        await client.query(insert, [`[${rows.join(',')}]`])
+        await (await connected()).query(insertInto(table, found), [`[${rows.join(',')}]`])
       } catch (error) {
         if (error instanceof DatabaseError && isOfRecords(error.code ?? '')) {
           throw new RecordsRefused(`${error.code}: ${error.message}`)
@@ -118,21 +135,44 @@ function storable(text: string): string {
 }
 
 /** `requestId` → `request_id`, which needs no quotes in queries. */
-function columnOf(field: RecordField): string {
+function columnOf(field: string): string {
   return field.replaceAll(/[A-Z]/g, (letter) => `_${letter.toLowerCase()}`)
 }
 
-function tableOf(table: string): string {
-  const columns = FIELDS.map(([name, kind]) => `${columnOf(name)} ${TYPES[kind]}`)
-  return `CREATE TABLE IF NOT EXISTS ${table} (id text PRIMARY KEY, ${columns.join(', ')})`
+/** Returns the names of the columns. Creates the table first if it is missing and the Sink may do so. */
+async function readColumns(
+  client: Client,
+  { createTable = false, table }: PostgresPlace,
+): Promise<readonly string[]> {
+  const { rows } = await client.query<{ attname: string }>(COLUMNS_SQL, [table])
+  if (rows.length > 0) return rows.map(({ attname }) => attname)
+  if (!createTable)
+    throw new Error(`the table "${table}" does not exist: create it, or set \`createTable: true\``)
+  const rules: Readonly<Record<string, string>> = { id: ' PRIMARY KEY', time: ' NOT NULL' }
+  const columns = [...COLUMNS].map(([name, { type }]) => `${name} ${type}${rules[name] ?? ''}`)
+  await client
+    .query(`CREATE TABLE IF NOT EXISTS ${table} (${columns.join(', ')})`)
+    .catch((error: unknown) => {
+      // If two gateways create it at once, one violates a constraint of the catalog. The records are not at fault.
+      throw new Error(describeError(error), { cause: error })
+    })
+  return [...COLUMNS.keys()]
 }
 
-function insertInto(table: string): string {
-  const columns = FIELDS.map(([name]) => columnOf(name)).join(', ')
-  const values = FIELDS.map(([name]) => `"${name}"`).join(', ')
-  const types = FIELDS.map(([name, kind]) => `"${name}" ${TYPES[kind].replace(' NOT NULL', '')}`)
+function addTo(table: string, missing: readonly string[]): string {
+  const changes = missing.map(
+    (name) =>
+      `ADD COLUMN IF NOT EXISTS ${name} ${COLUMNS.get(name)?.type}${name === 'id' ? ' UNIQUE' : ''}`,
+  )
+  return `${LOCK_SQL}; ALTER TABLE ${table} ${changes.join(', ')}`
+}
+
+function insertInto(table: string, names: readonly string[]): string {
+  const columns = names.flatMap((name) => COLUMNS.get(name) ?? [])
+  const values = columns.map(({ field }) => `"${field}"`)
+  const types = columns.map(({ field, type }) => `"${field}" ${type}`)
   return (
-    `INSERT INTO ${table} (id, ${columns}) SELECT id, ${values} ` +
-    `FROM json_to_recordset($1::json) AS sent (id text, ${types.join(', ')}) ON CONFLICT DO NOTHING`
+    `INSERT INTO ${table} (${names.join(', ')}) SELECT ${values.join(', ')} ` +
+    `FROM json_to_recordset($1::json) AS sent (${types.join(', ')}) ON CONFLICT DO NOTHING`
   )
 }

@@ -6,6 +6,7 @@ import { batchBounds, openSink } from './open-sink.ts'
 /** Sends to a Sink as its definition says now. */
 export class SinkDestination implements BatchSender {
   readonly #parts: Parameters<typeof openSink>[1]
+  warning: string | null = null
   #spec: SinkSpec
   #sender: Promise<BatchSender> | null = null
 
@@ -29,7 +30,9 @@ export class SinkDestination implements BatchSender {
     this.#sender ??= openSink(this.#spec, this.#parts)
     const opening = this.#sender
     try {
-      await (await opening).send(batches, attempt)
+      const sender = await opening
+      await sender.send(batches, attempt)
+      this.warning = sender.warning ?? null
     } catch (error) {
       // A type whose library is missing is tried again: somebody may install it.
       if (this.#sender === opening) await opening.catch(() => (this.#sender = null))

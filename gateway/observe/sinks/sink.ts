@@ -14,6 +14,8 @@ export type SinkPlace = {
    * unknown.
    */
   send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void>
+  /** See `BatchSender`. */
+  readonly warning?: string | null
   /** Never rejects. */
   close(): Promise<void>
 }

@@ -58,7 +58,7 @@ export class Sinks {
     const parts = { gateway, guard, secrets: this.#secrets, labelsOf }
     const destination = new SinkDestination(spec, parts)
     this.#destinations.set(name, destination)
-    deliveries.connect(nameOf(name), destination, () => destination.gather)
+    deliveries.connect(nameOf(name), `Sink/${name}`, destination, () => destination.gather)
   }
 
   #remove(name: string): void {

@@ -52,7 +52,7 @@ const login = {
 const createTable = z
   .boolean()
   .optional()
-  .describe('Create the table if it does not exist. Default false.')
+  .describe('Create the table if it does not exist, and add missing columns. Default false.')
 
 const httpSchema = z.strictObject({
   url: remoteUrlSchema.describe('Where batches are posted, as JSON lines.'),

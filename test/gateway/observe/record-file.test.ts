@@ -1,18 +1,21 @@
 // Goal: the access log is complete and in order, and never delays requests. Method: real files, and /dev/full as a full
 // disk.
 import { existsSync } from 'node:fs'
-import { mkdtemp, readdir, readFile, rename, rm, stat } from 'node:fs/promises'
+import { mkdtemp, readdir, readFile, rename, rm, stat, symlink } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { RecordFile } from '../../../gateway/observe/record-file.ts'
+import { Alarms } from '../../../shared/alarms.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { until } from '../support/until.ts'
 
 let directory: string
 let path: string
+let alarms: Alarms
 
 beforeEach(async () => {
+  alarms = new Alarms(SILENT, Date.now)
   directory = await mkdtemp(join(tmpdir(), 'raftway-records-'))
   path = join(directory, 'access.log')
 })
@@ -22,7 +25,7 @@ afterEach(async () => {
 })
 
 async function opened(bytesMax: number | null = null, kept = 2): Promise<RecordFile> {
-  const file = new RecordFile({ path, bytesMax, kept }, SILENT)
+  const file = new RecordFile({ path, bytesMax, kept }, SILENT, alarms)
   await file.open()
   return file
 }
@@ -75,15 +78,19 @@ test('after another program has renamed the file, a new one is created', async (
   expect(await readFile(path, 'utf8')).toBe('after\n')
 })
 
-test('records that a full disk refuses are counted, and nothing waits for them', async () => {
-  const complaints: object[] = []
-  const logger = { ...SILENT, error: (fields: object) => void complaints.push(fields) }
-  const file = new RecordFile({ path: '/dev/full', bytesMax: null, kept: 1 }, logger)
-  await file.open()
+test('records that a full disk refuses are counted, and raise an alarm until it has space', async () => {
+  await symlink('/dev/full', path)
+  const file = await opened()
   await Promise.all([written(file, 'a\nb\n'), written(file, 'c\n')])
   await written(file, 'd\n')
   expect(file.dropped).toBe(4)
-  expect(complaints.length).toBe(1)
+  expect(alarms.list).toMatchObject([
+    { name: 'access-log', reason: expect.stringContaining('ENOSPC') },
+  ])
+  await rm(path)
+  file.reopen()
+  await written(file, 'e\n')
+  expect(alarms.list).toEqual([])
   await file.close()
 })
 
@@ -91,6 +98,7 @@ test('a file that cannot be opened is reported at once', async () => {
   const file = new RecordFile(
     { path: join(directory, 'no', 'x.log'), bytesMax: null, kept: 1 },
     SILENT,
+    alarms,
   )
   await expect(file.open()).rejects.toThrow(/ENOENT/)
 })

@@ -167,14 +167,20 @@ test('another node gets the same batch, and learns which node may have it', asyn
   expect(`${one?.sentTo}${other?.sentTo}`).toMatch(/^n1$/)
 })
 
-test.each([503, 401])('%i keeps the records for later', async (status) => {
+test.each([503, 401])('%i keeps the records for later, with an alarm', async (status) => {
   const node = await startNode()
   const gateway = await start(node)
   await until('the node is asked', isOn(gateway))
   node.refusals.set('records', status)
   const paths = await ask(gateway, 'x')
   await until('an attempt fails', async () => (await statusOf(gateway))[0]?.error)
+  const alarms = async (): Promise<unknown> => {
+    const response = await fetch(`http://127.0.0.1:${gateway.statusPort}/status`)
+    return ((await response.json()) as { readonly alarms: unknown }).alarms
+  }
+  await expect.poll(alarms).toMatchObject([{ name: 'records' }])
   node.refusals.clear()
+  await expect.poll(alarms).toEqual([])
   await until('all records', () => pathsAt(node).length === paths.length)
   expect(node.batches.map(({ sentTo }) => sentTo)).toEqual(node.batches.map(() => ''))
 })

@@ -1,6 +1,6 @@
 // Goal: every batch arrives at least once and in order, whatever fails. Method: a destination that the test controls,
 // and real disks, one of them broken.
-import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, readdir, rename, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
@@ -10,14 +10,18 @@ import {
   type BatchSender,
 } from '../../../../gateway/observe/delivery/batch.ts'
 import { Delivery, type Gather } from '../../../../gateway/observe/delivery/delivery.ts'
+import { DeliveryAlarm } from '../../../../gateway/observe/delivery/delivery-alarm.ts'
 import { DiskSpace } from '../../../../gateway/observe/delivery/disk-space.ts'
+import { Alarms } from '../../../../shared/alarms.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { until } from '../../support/until.ts'
 import { batchOf } from './batches.ts'
 
 let directory: string
+let alarms: Alarms
 
 beforeEach(async () => {
+  alarms = new Alarms(SILENT, Date.now)
   directory = await mkdtemp(join(tmpdir(), 'raftway-delivery-'))
 })
 
@@ -31,6 +35,7 @@ class Destination implements BatchSender {
   /** Number of batches in each attempt. */
   readonly sizes: number[] = []
   tries = 0
+  warning: string | null = null
   /** Null: it takes everything. */
   failure: Error | null = null
   /** Until it resolves, no batch gets a response. */
@@ -56,7 +61,7 @@ async function opened(
 ): Promise<Delivery> {
   const space = new DiskSpace(1_000_000)
   const parts = { name: 'x', sender, directory: path, space, segmentBytes: 1_000, logger: SILENT }
-  const delivery = new Delivery({ ...parts, ...more })
+  const delivery = new Delivery({ ...parts, ...more, alarm: new DeliveryAlarm(alarms, 'Sink/x') })
   await delivery.open()
   return delivery
 }
@@ -235,4 +240,46 @@ test('batches that move to the disk while they are sent arrive once', async () =
   await delivery.close()
   expect(destination.taken).toEqual(IDS.slice(0, 3))
   expect(destination.sizes).toEqual([3])
+})
+
+test('rejected records and warnings raise the alarm until a batch is accepted without them', async () => {
+  const destination = new Destination()
+  const delivery = await opened(destination)
+  const reasons = () => alarms.list.map(({ reason }) => reason)
+  destination.failure = new BatchRefused('wrong format')
+  delivery.add(batchOf('a'))
+  await expect.poll(reasons).toEqual(['Records are rejected and lost: wrong format.'])
+  destination.failure = null
+  destination.warning = 'A column is missing.'
+  delivery.add(batchOf('b'))
+  await expect.poll(reasons).toEqual(['A column is missing.'])
+  destination.warning = null
+  delivery.add(batchOf('c'))
+  await expect.poll(reasons).toEqual([])
+  await delivery.close()
+})
+
+test('records on a disk that cannot be read for a moment are kept', async () => {
+  const destination = new Destination()
+  const { promise, resolve } = Promise.withResolvers<void>()
+  destination.failure = new Error('busy')
+  const before = await opened(destination)
+  for (const id of IDS.slice(0, 3)) before.add(batchOf(id))
+  await before.close()
+  destination.failure = null
+  destination.hold = promise
+  destination.tries = 0
+  const delivery = await opened(destination)
+  await until('the first batch is sent', () => destination.tries === 1)
+  // Opening a link to itself fails with ELOOP.
+  const segment = join(directory, 'x', '0000000001.batches')
+  await rename(segment, `${segment}.away`)
+  await symlink(segment, segment)
+  resolve()
+  await until('the failure is noticed', () => alarms.list.length + delivery.status.dropped > 0)
+  await rename(`${segment}.away`, segment)
+  await until('nothing waits', () => delivery.status.pending === 0)
+  expect(destination.taken).toEqual(IDS.slice(0, 3))
+  expect(alarms.list).toEqual([])
+  await delivery.close()
 })

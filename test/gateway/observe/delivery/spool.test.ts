@@ -141,3 +141,44 @@ test('a batch that never fits is refused', async () => {
   expect(await spool.append(batchOf('a'))).toBe(false)
   await spool.close()
 })
+
+test.each([4, 6, 8, 9, 11, 15])(
+  'a flipped bit in byte %i of a head costs only that batch',
+  async (byte) => {
+    await filled('a', 'b', 'c')
+    const [name = ''] = await readdir(directory)
+    const path = join(directory, name)
+    const bytes = await readFile(path)
+    const at = bytes.length / 3 + byte
+    bytes.writeUInt8(bytes.readUInt8(at) ^ 1, at)
+    await writeFile(path, bytes)
+    const spool = await opened()
+    expect(await drained(spool)).toEqual(['a', 'c'])
+    expect(dropped).toBeGreaterThanOrEqual(10)
+    await spool.close()
+  },
+)
+
+test('the position that an earlier process has reached never skips new batches', async () => {
+  await filled('a', 'b', 'c')
+  const first = await opened()
+  await drained(first)
+  await first.close()
+  await filled('d', 'e', 'f')
+  const spool = await opened()
+  expect(await drained(spool)).toEqual(['d', 'e', 'f'])
+  await spool.close()
+})
+
+test('a damaged position repeats batches instead of skipping them', async () => {
+  await filled('a', 'b', 'c')
+  const first = await opened()
+  await first.peek()
+  await first.remove('a')
+  await first.close()
+  const path = join(directory, 'delivered.json')
+  await writeFile(path, (await readFile(path, 'utf8')).replace('"at":1', '"at":3'))
+  const spool = await opened()
+  expect(await drained(spool)).toEqual(['a', 'b', 'c'])
+  await spool.close()
+})

@@ -63,3 +63,23 @@ test('a missing table is no fault of the records', async (context) => {
   await expect(sender.deliver(manyRecords(3))).rejects.toThrow(/later/)
   expect(sender.refused).toEqual([])
 })
+
+test('createTable adds the columns that a table lacks', async (context) => {
+  await query(context, 'CREATE TABLE older (path String) ENGINE = MergeTree ORDER BY path')
+  const sender = await open(context, { table: 'older', createTable: true })
+  await sender.deliver(batchOf({ path: '/1', team: 'shop' }))
+  expect(await query(context, 'SELECT path, team FROM older')).toBe('/1\tshop')
+  expect(sender.warning()).toBeNull()
+})
+
+test('without createTable, the existing columns are written, with a warning until the others exist', async (context) => {
+  await (await open(context, { table: 'fixed', createTable: true })).deliver(batchOf({}))
+  await query(context, 'ALTER TABLE fixed DROP COLUMN team')
+  const sender = await open(context, { table: 'fixed' })
+  await sender.deliver(batchOf({ team: 'a' }))
+  expect(sender.warning()).toMatch(/fixed lacks: team\. Add them/)
+  await query(context, 'ALTER TABLE fixed ADD COLUMN team Nullable(String)')
+  await sender.deliver(batchOf({ team: 'b' }))
+  expect(await query(context, 'SELECT count(), groupArray(team) FROM fixed')).toBe("3\t['b']")
+  expect(sender.warning()).toBeNull()
+})

@@ -94,3 +94,43 @@ test('a missing table and a wrong password are no fault of the records', async (
   })
   await expect(stranger.deliver(batch)).rejects.toThrow(/password authentication failed/)
 })
+
+test('createTable adds the columns that a table lacks, also while the Sink runs', async (context) => {
+  const { column, database, open } = await bench(context)
+  await database.query("CREATE TABLE older (path text); INSERT INTO older VALUES ('/0')")
+  const sender = await open({ table: 'older', createTable: true })
+  const batch = batchOf({ path: '/1', providerModel: 'a' })
+  await sender.deliver(batch)
+  await sender.deliver(batch)
+  expect(await column('older', 'provider_model')).toEqual([null, 'a'])
+  await database.query('ALTER TABLE older DROP COLUMN team')
+  await sender.deliver(batchOf({ path: '/2', team: 'b' }))
+  expect(await column('older', 'team')).toEqual([null, null, 'b'])
+  expect(sender.warning()).toBeNull()
+})
+
+test('without createTable, the existing columns are written, with a warning until the others exist', async (context) => {
+  const { column, database, open } = await bench(context)
+  await (await open({ table: 'fixed', createTable: true })).deliver(batchOf({ path: '/0' }))
+  await database.query('ALTER TABLE fixed DROP COLUMN provider_model')
+  const sender = await open({ table: 'fixed' })
+  await sender.deliver(batchOf({ path: '/1', providerModel: 'a' }))
+  expect(sender.warning()).toMatch(/fixed lacks: provider_model\. Add them/)
+  await database.query('ALTER TABLE fixed ADD COLUMN provider_model text')
+  await sender.deliver(batchOf({ path: '/2', providerModel: 'b' }))
+  expect(await column('fixed', 'provider_model')).toEqual([null, null, 'b'])
+  expect(sender.warning()).toBeNull()
+})
+
+test('a user who may not alter the table still writes the existing columns', async (context) => {
+  const { column, database, open } = await bench(context)
+  const { password, port } = server.of(context)
+  await (await open({ table: 'owned', createTable: true })).deliver(batchOf({ path: '/0' }))
+  await database.query(`ALTER TABLE owned DROP COLUMN team;
+    CREATE USER writer PASSWORD '${password}'; GRANT INSERT ON owned TO writer`)
+  const url = `postgres://writer@127.0.0.1:${port}/postgres`
+  const sender = await open({ url, table: 'owned', createTable: true })
+  await sender.deliver(batchOf({ path: '/1' }))
+  expect(await column('owned', 'path')).toEqual(['/0', '/1'])
+  expect(sender.warning()).toMatch(/lacks: team\. Adding them failed: must be owner/)
+})

@@ -34,7 +34,7 @@ beforeEach(async () => {
   const take = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
     const lines = (await textOf(request)).split('\n').slice(0, -1)
     if (!isAway) taken.push(...lines.map((line) => JSON.parse(line) as LineRecord))
-    response.writeHead(isAway ? 503 : 204).end()
+    response.writeHead(isAway ? 503 : 204).end(isAway ? request.headers.authorization : '')
   }
   receiver = await startTarget((request, response) => void take(request, response))
   node = await WatchedNode.start()
@@ -86,6 +86,11 @@ async function ask(path: string, count: number): Promise<readonly string[]> {
   return paths.toSorted()
 }
 
+async function alarms(): Promise<unknown> {
+  const response = await fetch(`http://127.0.0.1:${gateway.statusPort}/status`)
+  return ((await response.json()) as { readonly alarms: unknown }).alarms
+}
+
 const pathsTaken = () => taken.map(({ path }) => path).toSorted()
 
 test('a new Sink gets the records that it selects, from the first request on', async () => {
@@ -117,7 +122,7 @@ test('while the receiver is away, records wait on disk, also when the gateway re
   expect(pathsTaken()).toEqual([...first, ...second])
 })
 
-test('a changed Sink gets what waits, and a deleted one leaves nothing', async () => {
+test('a changed Sink gets what waits, and a deleted one leaves neither files nor an alarm', async () => {
   await apply(api('a', '/', targets(behind.url)), SECRET, sink({}, '/old'))
   isAway = true
   const paths = await ask('/x', 5)
@@ -136,7 +141,12 @@ test('a changed Sink gets what waits, and a deleted one leaves nothing', async (
       () => false,
     ),
   )
+  // The receiver echoes the Secret in its response.
+  await expect
+    .poll(alarms)
+    .toMatchObject([{ name: 'Sink/logs', reason: expect.stringMatching(/: status 503\.$/) }])
   await node.reported(await node.delete('Sink', 'logs'))
+  expect(await alarms()).toEqual([])
   await until('the folder is gone', () =>
     access(folder).then(
       () => false,

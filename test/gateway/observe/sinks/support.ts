@@ -26,6 +26,7 @@ export function manyRecords(count: number): Batch {
 /** A sender, and what its place refused. */
 export type TestSender = {
   readonly refused: { readonly records: number; readonly reason: string }[]
+  warning(): string | null
   deliver(...batches: Batches): Promise<void>
   close(): Promise<void>
 }
@@ -51,6 +52,7 @@ export async function openTestSink(
   }
   return {
     refused,
+    warning: () => sender.warning ?? null,
     deliver: (...batches) => sender.send(batches, attempt),
     close: () => sender.close(),
   }

@@ -75,6 +75,8 @@ export class StoreClient {
   #refusal: string | null = null
   /** Counted by a timer, so that a pause of the node itself does not count. */
   #silentSeconds = 0
+  /** Loading DuckDB blocks the process, for seconds on a busy machine. So only SILENT_SECONDS_KILL applies meanwhile. */
+  #isOpening = false
   /** Watches the process while it runs, and restarts it otherwise. */
   #timer: NodeJS.Timeout | undefined
   #hasFailed = false
@@ -179,6 +181,7 @@ export class StoreClient {
     )
     this.#refusal = null
     this.#silentSeconds = 0
+    this.#isOpening = true
     this.#timer = setInterval(() => this.#watch(), 1_000).unref()
     return started
   }
@@ -186,7 +189,7 @@ export class StoreClient {
   #watch(): void {
     this.#silentSeconds++
     if (this.#silentSeconds === SILENT_SECONDS_KILL) this.#process?.kill('SIGKILL')
-    if (this.#silentSeconds !== SILENT_SECONDS_MAX) return
+    if (this.#silentSeconds !== SILENT_SECONDS_MAX || this.#isOpening) return
     this.#down(
       `The analytics process (pid ${this.pid}) does not respond. It is restarted after ${SILENT_SECONDS_KILL} s.`,
     )
@@ -221,6 +224,7 @@ export class StoreClient {
   #adopt(report: StoreReport): void {
     const { fault, damagedFiles } = report
     this.#isUp = true
+    this.#isOpening = false
     this.#report = report
     if (fault === null) this.#alarms.clear(ALARM)
     else this.#alarms.raise(ALARM, fault)

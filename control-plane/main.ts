@@ -26,7 +26,7 @@ import { deniedPlaces } from './denied-places.ts'
 import { ControlPlaneProxy } from './node/control-plane-proxy.ts'
 import { Node } from './node/node.ts'
 import { PeerSwitch } from './node/membership/peer-switch.ts'
-import { assertNotRemoved } from './node/membership/removal.ts'
+import { assertNotRemoved, isRemoved } from './node/membership/removal.ts'
 import {
   checkServerOptions,
   apiAccessOf,
@@ -36,6 +36,7 @@ import {
   type ServerOptions,
 } from './options.ts'
 import type { Auth, ControlPlane, Identity, Lookup, NodeAddress, PeerNote } from './ports.ts'
+import { setAside, wasRemoved } from './rejoin.ts'
 import type { Security } from './security.ts'
 import { beginScrub } from './scrubbing.ts'
 import type { BackupSchedule } from './storage/backup/kept/backup-schedule.ts'
@@ -72,6 +73,8 @@ export type Server = {
    * Resolves with the reason if the node stops on its own: the disk failed, or the node was removed from its cluster.
    */
   readonly ended: Promise<unknown>
+  /** Whether the node has known a leader since it started. */
+  hasSeenLeader(): boolean
   /** Reads the files of `apiCert` again now. The node also does this regularly. */
   reload(): Promise<void>
   /** Tells the other members that this process is about to pause, so that they start no election. */
@@ -105,8 +108,16 @@ export async function startServer(given: ServerOptions): Promise<Server> {
   try {
     const { dataDir, healCorrupt: mayHeal } = options
     const { logger, retention } = given
-    const opened = await openOrReplace({ dataDir, mayHeal, space, logger, retention })
+    const open = () => openOrReplace({ dataDir, mayHeal, space, logger, retention })
+    let opened = await open()
     store = opened.store
+    if (options.rejoin && (await isRemoved(store.notes))) {
+      await store.close()
+      store = null
+      await setAside(dataDir, logger)
+      opened = await open()
+      store = opened.store
+    }
     await assertNotRemoved(store.notes)
     const { notes, restored } = store
     const known = restored.access?.forwardingSecret ?? opened.lost?.secret ?? null
@@ -172,6 +183,8 @@ class ServerProcess {
   #api: ApiServer | null = null
   #transport: TcpTransport | null = null
   #stopping: Promise<void> | null = null
+  #cardWritten = Promise.resolve()
+  #hasSeenLeader = false
 
   constructor(
     options: CheckedServerOptions,
@@ -274,6 +287,7 @@ class ServerProcess {
       store: this.#store,
       formed,
       ended: this.#ended.promise,
+      hasSeenLeader: () => this.#hasSeenLeader,
       reload: async () => this.#security?.reload(),
       announcePause: () => this.#node?.announcePause(),
       stop: () => (this.#stopping ??= this.#stop()),
@@ -331,6 +345,7 @@ class ServerProcess {
       onFatal: (error) => this.#ended.resolve(error),
     })
     this.#node = node
+    this.#noteFirstLeader(node)
     this.#files.follow(node)
     this.#peers.deliverTo(node)
     this.#proxy.arrive(node)
@@ -352,13 +367,20 @@ class ServerProcess {
     await this.#security?.onFormed(identity, (...call) => transport.call(...call))
   }
 
+  #noteFirstLeader(node: Node): void {
+    const stop = SYSTEM_CLOCK.every(this.#options.tickMs, () => {
+      this.#hasSeenLeader = node.leader() !== null
+      if (this.#hasSeenLeader) stop()
+    })
+    this.#stops.push(stop)
+  }
+
   /**
    * Keeps the member card up to date. The node needs it to find its cluster if the database is damaged. A node that has
    * just joined has no state yet, so it uses the members that it met while joining.
    */
   #keepCard(node: Node, identity: Identity, hints: readonly NodeAddress[]): void {
     let written = ''
-    let writing = Promise.resolve()
     const keep = (): void => {
       const known: readonly NodeAddress[] = node.status().members
       const listed = known.length > 0 ? known : hints
@@ -368,7 +390,7 @@ class ServerProcess {
       const text = JSON.stringify(card)
       if (text === written || members.length === 0) return
       written = text
-      writing = writing
+      this.#cardWritten = this.#cardWritten
         .then(() => writeMemberCard(this.#options.dataDir, card))
         .catch((error: unknown) => {
           written = ''
@@ -402,11 +424,16 @@ class ServerProcess {
     const lost = this.#lost
     if (lost !== null) await this.#responder.beginJoin(lost.clusterId)
     const known = lost?.members.map(({ peer }) => peer) ?? []
+    const hasBeenMember = lost !== null || (await wasRemoved(this.#options.dataDir))
+    if (hasBeenMember && known.length + this.#options.join.length === 0) {
+      const detail = `${this.#self.name} was removed from its cluster, and must not found another: start it with --join, or with an empty data directory`
+      throw new RaftwayError('MEMBER_REMOVED', detail)
+    }
     const formation = await formOrJoin({
       responder: this.#responder,
       join: [...known, ...this.#options.join],
       lookup: this.#lookup,
-      expect: lost === null && this.#responder.mayFound ? this.#options.expect : null,
+      expect: !hasBeenMember && this.#responder.mayFound ? this.#options.expect : null,
       ...(lost === null ? {} : { replaces: lost.nodeId }),
       call: (peer, note, timeoutMs) => transport.call(peer, note, timeoutMs),
       clock: SYSTEM_CLOCK,
@@ -438,7 +465,7 @@ class ServerProcess {
     await this.#node?.stop(TRANSFER_MS_MAX)
     await this.#transport?.close()
     await this.#security?.close()
-    await this.#files.close()
+    await Promise.all([this.#files.close(), this.#cardWritten])
     await this.#store.close()
     await this.#space.close()
   }

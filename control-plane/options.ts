@@ -108,6 +108,8 @@ const optionsSchema = z
     peer: endpointSchema,
     join: z.array(z.union([serviceSchema, hostPortSchema])).max(64),
     expect: z.int().min(1).max(15).nullable(),
+    /** Whether a removed node sets its data aside at its next start, and joins as a new member. */
+    rejoin: z.boolean().default(false),
     advertiseApi: z.url({ protocol: /^https?$/ }).nullable(),
     advertisePeer: hostPortSchema.nullable(),
     /** Null: off if only this machine can reach the node, otherwise on. */
@@ -184,6 +186,10 @@ const optionsSchema = z
   .refine(({ expect, join }) => expect === null || expect <= 1 || join.length > 0, {
     path: ['join'],
     message: 'must name the peers when --expect is above 1',
+  })
+  .refine(({ rejoin, join }) => !rejoin || join.length > 0, {
+    path: ['rejoin'],
+    message: 'requires --join, with the peer addresses of the cluster',
   })
   .refine(({ expect, join }) => expect === null || 2 * expect > new Set(join).size, {
     path: ['expect'],

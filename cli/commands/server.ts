@@ -1,3 +1,4 @@
+import type { Server, ServerOptions } from '../../control-plane/main.ts'
 import {
   ELECTION_MS_DEFAULT,
   HEARTBEAT_MS_DEFAULT,
@@ -31,6 +32,7 @@ import { refuseOptions } from '../start/refuse-options.ts'
 import { DENY_TARGETS_OPTION } from '../start/network-options.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { readSealKeyOption, SEAL_KEY_OPTION, warnOfReaders } from '../start/secret-files.ts'
+import { restartIfRemovedEarlier } from '../start/rejoin.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 import { readTlsOptions, TLS_OPTIONS } from '../start/tls-options.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
@@ -66,6 +68,11 @@ const START = defineCommand({
       type: 'number',
       describe:
         'form a cluster once this many fresh nodes see each other; more than half of the join list',
+    },
+    rejoin: {
+      type: 'boolean',
+      describe:
+        'if the node was removed before this start: set its data aside, and join again as a new member; requires --join',
     },
     'advertise-api': { type: 'string', describe: 'URL under which others reach the API' },
     'advertise-peer': {
@@ -155,6 +162,7 @@ const START = defineCommand({
       peer: readHostPort('--peer', args.peer),
       join,
       expect: readExpect(args.expect, join),
+      rejoin: args.rejoin === true,
       advertiseApi: args['advertise-api'] ?? null,
       advertisePeer:
         advertisePeer === null
@@ -196,23 +204,30 @@ const START = defineCommand({
       ],
       logger,
     )
-    const { startServer } = await import('../../control-plane/main.ts')
     return runUntilStopped(terminal, logger, async () => {
-      const server = await startServer(options).catch(refuseOptions(OPTION_NAMES))
-      logger.info({ api: server.apiUrl, peer: server.peer }, 'listening')
+      let server = await startNode(options)
       boundHeap(() => server.announcePause())
       compileEarly()
-      // A failure to form a cluster is reported through `ended`.
-      server.formed.then(
-        () => logger.info({ api: server.apiUrl }, 'part of a cluster'),
-        () => {},
-      )
       // Without certificate files to reload, SIGHUP keeps its default effect. `reload` never rejects.
       if (options.apiCert !== null) terminal.onHangUp(() => void server.reload())
-      return server
+      if (!options.rejoin) return server
+      return restartIfRemovedEarlier(server, async () => (server = await startNode(options)))
     })
   },
 })
+
+async function startNode(options: ServerOptions): Promise<Server> {
+  const { startServer } = await import('../../control-plane/main.ts')
+  const { logger } = options
+  const server = await startServer(options).catch(refuseOptions(OPTION_NAMES))
+  logger.info({ api: server.apiUrl, peer: server.peer }, 'listening')
+  // A failure to form a cluster is reported through `ended`.
+  server.formed.then(
+    () => logger.info({ api: server.apiUrl }, 'part of a cluster'),
+    () => {},
+  )
+  return server
+}
 
 const RECOVER = defineCommand({
   usage: 'server recover',

@@ -5,7 +5,8 @@ import { z } from 'zod'
 import { replaceFile } from '../../shared/process/files.ts'
 import { identitySchema, nodeAddressSchema } from './formation-state.ts'
 
-const CARD = 'member.json'
+/** The card's file in a data directory. */
+export const CARD = 'member.json'
 
 const cardSchema = identitySchema.extend({
   name: z.string(),

@@ -23,6 +23,11 @@ export async function noteRemoval(
   return removed(removal)
 }
 
+/** Whether the cluster has removed the node of this data directory. */
+export async function isRemoved(notes: Notes): Promise<boolean> {
+  return removalSchema.safeParse(await notes.get(KEY)).success
+}
+
 /** Throws MEMBER_REMOVED if the cluster has removed the node of this data directory. */
 export async function assertNotRemoved(notes: Notes): Promise<void> {
   const note = removalSchema.safeParse(await notes.get(KEY))
@@ -33,6 +38,6 @@ function removed({ name, clusterId, atMs }: z.infer<typeof removalSchema>): Raft
   return new RaftwayError(
     'MEMBER_REMOVED',
     `${name} was removed from cluster ${clusterId} (known since ${new Date(atMs).toISOString()}): its data is no longer ` +
-      'part of that cluster. To take part again, start it with an empty data directory; it then joins as a new member',
+      'part of that cluster. To take part again, start it with --rejoin or with an empty data directory; it then joins as a new member',
   )
 }

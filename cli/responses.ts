@@ -139,6 +139,8 @@ export const gatewaysResponse = z.looseObject({
       token: z.string().nullish(),
       connected: z.boolean(),
       revision: z.number().nullish(),
+      /** The cluster whose config the gateway serves, if it is not the one that was asked. */
+      otherCluster: z.string().nullish(),
       behind: z.number().nullish(),
       lastReportMs: z.number().nullish(),
       version: z.string().nullish(),

@@ -63,7 +63,9 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
 async function lookAtGateways(client: ControlClient): Promise<string> {
   const { items } = await client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)
   const connected = items.filter((gateway) => gateway.connected)
-  const behind = connected.filter((gateway) => (gateway.behind ?? 0) > 0)
+  const behind = connected.filter(
+    ({ behind: count, otherCluster }) => (count ?? 0) > 0 || typeof otherCluster === 'string',
+  )
   const names = behind.slice(0, 5).map((gateway) => gateway.name)
   const list =
     names.length === 0 ? '' : `; behind: ${names.join(', ')}${behind.length > 5 ? ' …' : ''}`

@@ -174,6 +174,10 @@ export type GatewayChannel = {
     counters: readonly CounterName[],
     timeoutMs: number,
   ): Promise<readonly GatewayReadings[]>
+  /** Sets the function that passes an operator's confirmation on to a gateway of this node. */
+  confirmWith(tell: (gateway: string) => void): void
+  /** Asks the other nodes to pass a confirmation on to a gateway. Never rejects. */
+  confirm(gateway: string, timeoutMs: number): Promise<void>
   /** Called with the gateways that another node published. */
   onGateways(listener: (node: string, gateways: readonly GatewayStatus[]) => void): () => void
 }

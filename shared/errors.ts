@@ -155,6 +155,12 @@ export const ERROR_CODES = {
     retry: 'never',
     title: 'The gateway is connected',
   },
+  GATEWAY_NOT_CONNECTED: {
+    status: 409,
+    blame: 'client',
+    retry: 'never',
+    title: 'The gateway is not connected',
+  },
   MEMBER_EXISTS: {
     status: 409,
     blame: 'client',

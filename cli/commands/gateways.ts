@@ -6,11 +6,13 @@ import { printJson } from '../output.ts'
 import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { renderTable } from '../render/table.ts'
+import { GATEWAYS_CONFIRM } from './gateways-confirm.ts'
 
 const OPTIONS = { ...CONTROL_OPTION, ...OUTPUT_OPTION } as const
 
 /** `raftway gateways`: shows which gateways serve which revision. */
 export const GATEWAYS_COMMANDS = [
+  GATEWAYS_CONFIRM,
   defineCommand({
     usage: 'gateways forget <name>',
     summary: 'Remove a lost gateway from the list, so that --wait no longer waits for it',
@@ -60,7 +62,9 @@ function render({ items }: GatewaysResponse, colours: Colours): string {
       gateway.name,
       gateway.node,
       gateway.connected ? green('yes') : isStopped ? 'stopped' : red('no'),
-      gateway.revision ?? '?',
+      typeof gateway.otherCluster === 'string'
+        ? red(`${gateway.revision} of another cluster`)
+        : (gateway.revision ?? '?'),
       behind === null ? (isStopped ? '' : '?') : behind > 0 ? yellow(String(behind)) : '0',
       quarantined > 0 ? yellow(String(quarantined)) : '0',
       gateway.workers ?? '?',

@@ -1,8 +1,9 @@
 import type { Request, Response } from 'express'
-import { GATEWAY_ROOM_HEADER } from '../../shared/protocols/watch-format.ts'
+import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '../../shared/protocols/watch-format.ts'
 import { sendResponse } from './response.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
+import { hasApplied } from './gateways/gateway-report.ts'
 import type { MetricsSource } from './metrics.ts'
 
 /** Calls for health, readiness and metrics. */
@@ -32,7 +33,7 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     watchers: hub.count,
     watcherBytesQueued: hub.bytesQueued,
     gatewaysConnected: connected.length,
-    gatewaysBehind: connected.filter((status) => (status.report?.revision ?? 0) < revision).length,
+    gatewaysBehind: connected.filter(({ report }) => !hasApplied(report, revision)).length,
     rolloutsWaiting: rollouts.count,
     deadMembersRemoved: plane.deadMembersRemoved,
     alarms: members.find(({ name }) => name === node)?.alarms.length ?? 0,
@@ -55,7 +56,10 @@ function ready(api: ApiContext, _request: Request, response: Response): void {
   const { revision } = api.plane.state
   const reason = reasonNotReady(api)
   if (reason === null) {
-    const headers = api.balance.hasRoom ? { [GATEWAY_ROOM_HEADER]: 'yes' } : {}
+    const headers = {
+      [CLUSTER_ID_HEADER]: api.plane.identity?.clusterId ?? '',
+      ...(api.balance.hasRoom && { [GATEWAY_ROOM_HEADER]: 'yes' }),
+    }
     sendResponse(response, { status: 200, revision, body: { status: 'ready', revision }, headers })
     return
   }

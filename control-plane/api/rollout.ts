@@ -1,8 +1,9 @@
 import { definitionKey } from '../../shared/changes.ts'
 import { ROLLOUTS_WAITING_MAX } from '../../shared/limits/limits.ts'
-import { reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
+import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
 import type { GatewayStatus } from '../ports.ts'
 import type { GatewayRegistry } from './gateways/gateway-registry.ts'
+import { hasApplied } from './gateways/gateway-report.ts'
 
 /** The progress of a write on the gateways that may serve requests. Returned for `?wait=applied`. */
 export type Rollout = {
@@ -136,10 +137,17 @@ export class RolloutBoard {
 
   #verdictOf(status: GatewayStatus, request: RolloutRequest): Verdict {
     const { name, report } = status
-    const hasReached = report !== null && report.revision >= request.revision
+    const hasReached = report !== null && hasApplied(report, request.revision)
     if (!status.connected && !hasReached) return this.#verdictOfAbsent(status)
     if (report === null) return behind(name, 0, 'has not reported yet', false)
-    const { revision, hash, quarantined } = report
+    const { revision, hash, quarantined, otherCluster, alarms = [] } = report
+    if (otherCluster !== undefined) {
+      // Without the alarm, the gateway is already loading the config of this cluster.
+      const isWaiting = alarms.some((alarm) => alarm.name === OTHER_CLUSTER_ALARM)
+      const remedy = isWaiting ? `. To switch it to this one: raftway gateways confirm ${name}` : ''
+      const reason = `serves the config of another cluster (${otherCluster})${remedy}`
+      return behind(name, revision, reason, isWaiting)
+    }
     if (revision < request.revision) return behind(name, revision, 'has not applied yet', false)
     const refused = quarantined.find((each) =>
       request.definitions.has(definitionKey(each.kind, each.name)),

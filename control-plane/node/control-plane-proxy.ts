@@ -57,6 +57,7 @@ export class ControlPlaneProxy implements ControlPlane {
   readonly #listeners = new ChangeListeners()
   #readGateways: () => readonly string[] = () => []
   #readCounters: ReadCounters = () => Promise.resolve([])
+  #confirmGateway: (gateway: string) => void = () => {}
   #node: Node | null = null
 
   readonly gateways: GatewayChannel = {
@@ -74,6 +75,10 @@ export class ControlPlaneProxy implements ControlPlane {
     },
     readCounters: async (counters, timeoutMs) =>
       (await this.#node?.gateways.readCounters(counters, timeoutMs)) ?? [],
+    confirmWith: (tell) => {
+      this.#confirmGateway = tell
+    },
+    confirm: async (gateway, timeoutMs) => this.#node?.gateways.confirm(gateway, timeoutMs),
     onGateways: (listener) => this.#listeners.onGateways(listener),
   }
 
@@ -93,6 +98,7 @@ export class ControlPlaneProxy implements ControlPlane {
     this.#node = node
     node.gateways.respondWith(() => this.#readGateways())
     node.gateways.readCountersWith((counters) => this.#readCounters(counters))
+    node.gateways.confirmWith((gateway) => this.#confirmGateway(gateway))
     node.onApplied((change) => this.#listeners.applied(change))
     node.onReset(() => this.#listeners.reset())
     node.gateways.onGateways((name, gateways) => this.#listeners.gateways(name, gateways))

@@ -37,6 +37,7 @@ export class GatewayExchange {
   readonly #countListeners = new Set<CountsListener>()
   #read: () => readonly string[] = () => []
   #readCounters: ReadCounters = () => Promise.resolve([])
+  #confirm: (gateway: string) => void = () => {}
 
   constructor(options: GatewayExchangeOptions) {
     this.#options = options
@@ -134,6 +135,22 @@ export class GatewayExchange {
   ): Promise<readonly GatewayReadings[]> {
     const answers = await this.#askOthers({ type: 'read-counters', body: counters }, timeoutMs)
     return [...answers.values()].flatMap((body) => gatewayReadingsSchema.safeParse(body).data ?? [])
+  }
+
+  /** Sets the function that passes an operator's confirmation on to a gateway of this node. */
+  confirmWith(tell: (gateway: string) => void): void {
+    this.#confirm = tell
+  }
+
+  /** Answers another node. */
+  onConfirmed(gateway: unknown): null {
+    if (typeof gateway === 'string') this.#confirm(gateway)
+    return null
+  }
+
+  /** Asks the other nodes to pass a confirmation on to a gateway. Never rejects. */
+  async confirm(gateway: string, timeoutMs: number): Promise<void> {
+    await this.#askOthers({ type: 'confirm-gateway', body: gateway }, timeoutMs)
   }
 
   /** Calls all reachable nodes and returns their responses by name. Omits those whose call fails. */

@@ -43,12 +43,14 @@ export const CURES: Readonly<Record<ErrorCode, string>> = {
   STOPPING: 'Repeat on another node.',
   MEMBER_NOT_FOUND: '`raftway cluster members` lists who there is.',
   GATEWAY_NOT_FOUND: '`raftway gateways` lists those that the cluster knows.',
+  GATEWAY_NOT_CONNECTED:
+    'The gateway gets a confirmation through its watch. Repeat the command when `raftway gateways` shows it as connected.',
   GATEWAY_CONNECTED:
     'Only a gateway without a connection can be forgotten. Stop it, and it leaves the list by itself.',
   MEMBER_EXISTS:
     "If the member's disk is lost, `raftway cluster remove NAME`: the newcomer is then taken in by itself. If it still runs, give the newcomer another `--name` and peer address.",
   MEMBER_REMOVED:
-    'The process ends with exit code 7, and does so at every start with this data directory. To take part again, start with an empty one.',
+    'The process ends with exit code 7, and does so at every start with this data directory. To join again, start the node with `--rejoin`, or with an empty data directory.',
   MEMBERSHIP_CHANGE_PENDING: 'One change at a time: repeat when the other is done.',
   MEMBERSHIP_REFUSED: '`detail` says why.',
   JOIN_REFUSED:

@@ -6,6 +6,8 @@ import { keyOf, nameOfKey, nameOfText, type DefinitionName } from './definition-
 
 /** The changes of one config step, in no particular order. Texts are canonical definitions. */
 export type Delta = {
+  /** The cluster that the config comes from. Null if it does not come from a cluster. */
+  readonly clusterId: string | null
   readonly revision: number
   /** Config hash after the step. */
   readonly hash: string
@@ -39,10 +41,16 @@ type Incoming = { readonly hash: ConfigHash; readonly texts: Map<string, string>
  */
 export class ConfigReplica {
   readonly consumerStore = new ConsumerStore()
+  #clusterId: string | null = null
   #revision: number | null = null
   #hash = EMPTY_HASH
   #texts = new Map<string, string>()
   #incoming: Incoming | null = null
+
+  /** The cluster that the config comes from, or null. */
+  get clusterId(): string | null {
+    return this.#clusterId
+  }
 
   /** Null without a config. */
   get revision(): number | null {
@@ -58,15 +66,22 @@ export class ConfigReplica {
     return this.#texts
   }
 
+  /** Whether the config is known to come from a cluster other than this one. */
+  isOfOtherCluster(clusterId: string | null): boolean {
+    return this.#clusterId !== null && clusterId !== null && this.#clusterId !== clusterId
+  }
+
   /**
    * Loads a config from a file whose checksum matched. Its Consumers are already in the store. The hash is trusted: if
    * it is wrong, the next step fails.
    */
   restore(saved: {
+    readonly clusterId?: string | null | undefined
     readonly revision: number
     readonly hash: string
     readonly texts: ReadonlyMap<string, string>
   }): void {
+    this.#clusterId = saved.clusterId ?? null
     this.#revision = saved.revision
     this.#hash = saved.hash
     this.#texts = new Map(saved.texts)
@@ -130,7 +145,10 @@ export class ConfigReplica {
   }
 
   /** Switches to the received config. The step contains only the differences. */
-  end(line: { readonly revision: number; readonly hash: string }): Stepped {
+  end(
+    line: { readonly revision: number; readonly hash: string },
+    clusterId: string | null = null,
+  ): Stepped {
     const incoming = this.#incoming
     const reached = incoming === null ? null : incoming.hash.toHex()
     if (incoming === null || reached !== line.hash) {
@@ -139,6 +157,7 @@ export class ConfigReplica {
       return refused(`the snapshot of revision ${revision} has hash ${hash}, here it is ${reached}`)
     }
     this.#incoming = null
+    this.#clusterId = clusterId
     const latest = new Map<string, string | null>()
     const before = new Map<string, string>()
     for (const [key, text] of incoming.texts) {
@@ -232,7 +251,8 @@ export class ConfigReplica {
       else puts.push(text)
     }
     const { revision, hash } = to
-    return { ok: true, delta: { revision, hash, puts, deletes, before, consumers } }
+    const clusterId = this.#clusterId
+    return { ok: true, delta: { clusterId, revision, hash, puts, deletes, before, consumers } }
   }
 }
 

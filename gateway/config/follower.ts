@@ -7,6 +7,7 @@ import type { ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
 import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { CatchUp } from './catch-up.ts'
+import type { ClusterGuard } from './cluster-guard.ts'
 import { ControlAccess } from './nodes/control-access.ts'
 import { FirstWord } from './nodes/first-word.ts'
 import type { NodeLink } from './nodes/node-link.ts'
@@ -14,8 +15,8 @@ import { nodeOrder } from './nodes/node-order.ts'
 import { ReadyNodeSearch } from './nodes/ready-node-search.ts'
 import { reconnectMs } from './nodes/reconnect.ts'
 import { Reporter } from './nodes/reporter.ts'
-import { WatchReader } from './watch-reader.ts'
-import { WatchStream, type WatchEnd } from './watch-stream.ts'
+import { readRefused, WatchReader, type LineResult } from './watch-reader.ts'
+import { WatchStream, type WatchedNode, type WatchEnd } from './watch-stream.ts'
 
 export type FollowerOptions = {
   readonly name: string
@@ -23,6 +24,8 @@ export type FollowerOptions = {
   readonly controlUrls: readonly string[]
   /** Credentials for nodes. Default: none. */
   readonly access?: ControlAccess
+  /** Default: every cluster is followed. */
+  readonly guard?: ClusterGuard
   readonly labels: Readonly<Record<string, string>>
   readonly logger: Logger
 }
@@ -51,6 +54,10 @@ export type FollowerSink = {
 
 export type ConnectionStatus = {
   readonly isConnected: boolean
+  /** The cluster of the watched node, or of the last one. Null if unknown. */
+  readonly clusterId: string | null
+  /** The gateway only reports to that cluster, and keeps its config until an operator confirms. */
+  readonly needsConfirmation: boolean
   /** The watched node, or the last one. */
   readonly url: string
   /** Milliseconds since 1970. Null if there never was a watch. */
@@ -104,6 +111,8 @@ export class ConfigFollower {
     this.#sink = sink
     this.#status = {
       isConnected: false,
+      clusterId: null,
+      needsConfirmation: false,
       url: this.#urls[0] ?? '',
       lastConnectedAtMs: null,
       reason: null,
@@ -122,6 +131,7 @@ export class ConfigFollower {
       urls: this.#urls,
       agent: (origin) => this.#access.agent(origin, { keepAlive: false }),
       fleetSize: () => this.#reporter.fleetSize,
+      mayFollow: (cluster) => options.guard?.mayFollow(cluster) ?? true,
       onFound: (at) => this.#moveTo(at),
     })
   }
@@ -190,21 +200,18 @@ export class ConfigFollower {
 
   #watch(url: string): void {
     if (this.#isStopped) return
-    const reader = new WatchReader(this.#replica)
+    let reader: WatchReader | null = null
     let isTrusted = false
     const { token } = this.#access
     const agent = this.#access.agent(url, { keepAlive: false })
     const stream = new WatchStream(
       { origin: url, path: this.#path(), token, agent, hadLink: this.#linked.has(url) },
       {
-        onOpen: ({ affinityKey, version, revision, fleetSize, link }) => {
-          isTrusted = version === VERSION
-          if (affinityKey !== null) this.#sink.onAffinityKey?.(affinityKey)
-          this.#catchUp.answered(revision, this.#needsSnapshot)
-          this.#reporter.noteFleetSize(fleetSize)
-          this.#opened(url, link)
+        onOpen: (node) => {
+          isTrusted = node.version === VERSION
+          reader = this.#begin(url, node)
         },
-        onLine: (line) => this.#read(reader, line, isTrusted),
+        onLine: (line) => this.#take(reader?.read(line) ?? readRefused(line), isTrusted),
         onEnd: (end) => {
           if (end.isRefused) this.#access.refused()
           if (this.#stream === stream) this.#ended(url, end)
@@ -224,20 +231,60 @@ export class ConfigFollower {
     return `/v1/watch?${query.toString()}`
   }
 
-  #opened(url: string, link: NodeLink | null): void {
+  /** A node has responded. Returns the reader for its config, or null if the gateway does not follow this watch. */
+  #begin(url: string, node: WatchedNode): WatchReader | null {
+    const { clusterId, revision, affinityKey } = node
+    const isKnown = clusterId !== null && revision !== null
+    if (isKnown && this.#options.guard?.admit({ clusterId, revision }) === false) {
+      this.#catchUp.alone()
+      this.#opened(url, node, { needsConfirmation: true })
+      // Other addresses may still lead to the gateway's own cluster.
+      this.#search.begin(this.#at % this.#urls.length)
+      return null
+    }
+    if (this.#replica.isOfOtherCluster(clusterId) && !this.#needsSnapshot) {
+      this.#loadSnapshot()
+      return null
+    }
+    if (affinityKey !== null) this.#sink.onAffinityKey?.(affinityKey)
+    this.#catchUp.answered(revision, this.#needsSnapshot)
+    this.#opened(url, node, { needsConfirmation: false })
+    return new WatchReader(this.#replica, clusterId)
+  }
+
+  /** Watches the same node again. Changes of another cluster cannot be applied to the replica. */
+  #loadSnapshot(): void {
+    this.#needsSnapshot = true
+    this.#search.end()
+    this.#moveTo(this.#at)
+  }
+
+  #opened(
+    url: string,
+    { clusterId, fleetSize, link }: WatchedNode,
+    { needsConfirmation }: Pick<ConnectionStatus, 'needsConfirmation'>,
+  ): void {
+    this.#reporter.noteFleetSize(fleetSize)
     if (link === null) this.#linked.delete(url)
     else this.#linked.add(url)
-    this.#status = { isConnected: true, url, lastConnectedAtMs: Date.now(), reason: null }
+    this.#status = {
+      isConnected: true,
+      clusterId,
+      needsConfirmation,
+      url,
+      lastConnectedAtMs: Date.now(),
+      reason: null,
+    }
     this.#refusals.clear()
     this.#options.logger.info({ url, revision: this.#replica.revision }, 'watching a node')
     this.#access.follow(url)
-    this.#reporter.follow(url, link)
+    // The sink updates the report first, because its content depends on the node's cluster.
     this.#sink.onConnection(this.#status, link)
+    this.#reporter.follow(url, link)
   }
 
-  #read(reader: WatchReader, line: Buffer, isTrusted: boolean): boolean {
+  #take(result: LineResult, isTrusted: boolean): boolean {
     this.#firstWord?.end()
-    const result = reader.read(line)
     switch (result.type) {
       case 'step':
         this.#failures = 0
@@ -255,6 +302,10 @@ export class ConfigFollower {
         return true
       case 'crowded':
         if (this.#stale === null) this.#search.lookForRoom(this.#at % this.#urls.length)
+        return true
+      case 'confirmed':
+        if (this.#status.clusterId !== null) this.#options.guard?.confirm(this.#status.clusterId)
+        this.#loadSnapshot()
         return true
       case 'closed':
         this.#options.logger.info({ reason: result.reason }, 'the node closes the watch')
@@ -274,7 +325,7 @@ export class ConfigFollower {
     this.#stale = reason
     const { url } = this.#status
     if (reason === null) {
-      this.#search.end()
+      if (!this.#status.needsConfirmation) this.#search.end()
       this.#options.logger.info({ url }, 'the node follows the cluster again')
       return
     }
@@ -298,6 +349,7 @@ export class ConfigFollower {
     if (this.#isStopped) return
     const { isConnected, lastConnectedAtMs } = this.#status
     this.#status = {
+      ...this.#status,
       isConnected: false,
       url,
       lastConnectedAtMs: isConnected ? Date.now() : lastConnectedAtMs,

@@ -69,7 +69,8 @@ export class ServedConfig {
   /** Loads the rest of a saved config. Then send `whole()` to the workers. */
   restore(loaded: LoadedConfig, check: CheckText | null): void {
     const texts = loaded.readTexts()
-    this.replica.restore({ revision: loaded.revision, hash: loaded.hash, texts })
+    const { clusterId, revision, hash } = loaded
+    this.replica.restore({ clusterId, revision, hash, texts })
     for (const [key, text] of loaded.inForce) {
       if (!isConsumerKey(key)) this.#inForce.set(key, text)
     }
@@ -193,11 +194,11 @@ export class ServedConfig {
    * them.
    */
   saved(): SavedConfig | null {
-    const { revision, hash, texts, consumerStore } = this.replica
+    const { clusterId, revision, hash, texts, consumerStore } = this.replica
     if (revision === null) return null
     const inForce = new Map([...this.#inForce, ...this.#consumers.inForce()])
     const refused = new Map([...this.#refused, ...this.#consumers.refused])
-    return { revision, hash, texts, consumerStore, inForce, refused }
+    return { clusterId, revision, hash, texts, consumerStore, inForce, refused }
   }
 
   get revision(): number {

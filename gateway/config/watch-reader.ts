@@ -15,6 +15,8 @@ export type LineResult =
   | { readonly type: 'asked'; readonly request: ReadingRequest }
   /** The node has more than its share of gateways. */
   | { readonly type: 'crowded' }
+  /** An operator has confirmed the node's cluster. */
+  | { readonly type: 'confirmed' }
   /** The node closes the stream on purpose. */
   | { readonly type: 'closed'; readonly reason: string }
   /** The stream cannot be used any further. `needsSnapshot`: a new one must start with a snapshot. */
@@ -28,10 +30,14 @@ export class WatchReader {
   readonly #replica: ConfigReplica
   /** The snapshot that is being received, or null. */
   #incoming: { readonly revision: number; readonly count: number; taken: number } | null = null
+  readonly #clusterId: string | null
   /** The node does not know our revision, so an older snapshot is valid. */
-  #mayGoBack = false
+  #mayGoBack: boolean
 
-  constructor(replica: ConfigReplica) {
+  /** `clusterId`: that of the watched node. */
+  constructor(replica: ConfigReplica, clusterId: string | null = null) {
+    this.#clusterId = clusterId
+    this.#mayGoBack = replica.isOfOtherCluster(clusterId)
     this.#replica = replica
     // The previous stream may have ended in the middle of a snapshot.
     replica.abandon()
@@ -109,7 +115,7 @@ export class WatchReader {
     if (incoming.taken !== incoming.count) {
       return broken(`a snapshot of ${incoming.count} had ${incoming.taken} definitions`)
     }
-    const stepped = this.#replica.end(line)
+    const stepped = this.#replica.end(line, this.#clusterId)
     this.#mayGoBack = false
     return stepped.ok ? { type: 'step', delta: stepped.delta } : broken(stepped.reason)
   }
@@ -119,6 +125,13 @@ export class WatchReader {
     if (stepped === null) return NOTHING
     return stepped.ok ? { type: 'step', delta: stepped.delta } : broken(stepped.reason)
   }
+}
+
+/** Reads a line of a watch whose config the gateway has refused. Skips everything that would change the replica. */
+export function readRefused(bytes: Buffer): LineResult {
+  const type = isDefinition(bytes) ? null : parseLine(bytes.toString())?.type
+  if (type === 'bookmark') return { type: 'alive', stale: null }
+  return type === 'confirmed' ? { type } : NOTHING
 }
 
 function isDefinition(line: Buffer): boolean {

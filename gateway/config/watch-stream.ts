@@ -12,6 +12,7 @@ import { AFFINITY_KEY_HEADER } from '../../shared/protocols/affinity-key.ts'
 import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
 import { LINK_PROTOCOL } from '../../shared/protocols/link-protocol.ts'
 import {
+  CLUSTER_ID_HEADER,
   FLEET_SIZE_HEADER,
   WATCH_FORMAT_HEADER,
   watchFormatIssue,
@@ -29,7 +30,8 @@ export type WatchStreamHandler = {
 }
 
 /** What a node's response headers say about it. Null: nothing. */
-type WatchedNode = {
+export type WatchedNode = {
+  readonly clusterId: string | null
   readonly version: string | null
   /** Its newest revision. */
   readonly revision: number | null
@@ -153,7 +155,9 @@ export class WatchStream {
     if (issue !== null) return this.#end(issue)
     const { 'raftway-version': version, 'raftway-revision': revision } = headers
     const affinityKey = headers[AFFINITY_KEY_HEADER]
+    const clusterId = headers[CLUSTER_ID_HEADER]
     this.#handler.onOpen({
+      clusterId: typeof clusterId === 'string' && clusterId.length <= 64 ? clusterId : null,
       version: typeof version === 'string' ? version : null,
       affinityKey: typeof affinityKey === 'string' ? affinityKey : null,
       revision:

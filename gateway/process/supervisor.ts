@@ -14,6 +14,7 @@ import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { DefinitionsDirectory } from '../config/definitions-dir.ts'
 import { keyOf, nameOfText } from '../config/definition-text.ts'
 import { ControlAccess } from '../config/nodes/control-access.ts'
+import { ClusterGuard } from '../config/cluster-guard.ts'
 import { ConfigFollower } from '../config/follower.ts'
 import { FullCounters } from '../observe/events/full-counters.ts'
 import { Webhooks } from '../observe/events/webhooks.ts'
@@ -54,6 +55,12 @@ export type GatewayPorts = {
   readonly statusPort: number
 }
 
+type Origin = {
+  readonly clusterId: string | null
+  readonly step: number
+  readonly before: string | null
+}
+
 type ConfigSource = NonNullable<GatewayReport['source']>
 
 /**
@@ -85,6 +92,10 @@ export class Supervisor {
   #fullCounters: FullCounters | null = null
   #access: ControlAccess | null = null
   #follower: ConfigFollower | null = null
+  #guard: ClusterGuard | null = null
+  /** The cluster whose config is served from `step` on, and the one before it. */
+  #origin: Origin = { clusterId: null, step: 0, before: null }
+  #watchedCluster: string | null = null
   #directory: DefinitionsDirectory | null = null
   /** Steps that wait for validation, in order. Empty if all nodes and gateways run the same version. */
   #unchecked: { readonly delta: Delta; readonly isTrusted: boolean }[] = []
@@ -243,7 +254,7 @@ export class Supervisor {
     await this.#sessions.close()
     await this.#deliveries.close()
     await this.#records?.close()
-    await this.#lastGood?.flush()
+    await Promise.all([this.#lastGood?.flush(), this.#guard?.close()])
     await this.#status.close()
     this.#logger.info({}, 'gateway has stopped')
   }
@@ -267,14 +278,23 @@ export class Supervisor {
     this.#access = access
     await this.#usage.open()
     await this.#deliveries.open(access)
-    const options = { name, controlUrls, access, labels, logger }
-    this.#follower = new ConfigFollower(options, this.#served.replica, {
+    const { replica } = this.#served
+    const guard = new ClusterGuard({ name, dataDir, replica, alarms: this.#alarms, logger })
+    this.#guard = guard
+    await guard.open()
+    const options = { name, controlUrls, access, guard, labels, logger }
+    this.#follower = new ConfigFollower(options, replica, {
       onDelta: (delta, isTrusted) => this.#onDelta(delta, isTrusted),
-      onConnection: ({ isConnected, url }, link) => {
-        if (isConnected) this.#source = 'control-plane'
-        const node = isConnected ? url : null
+      onConnection: ({ isConnected, clusterId, needsConfirmation, url }, link) => {
+        // An unconfirmed cluster gets no usage, counts, keys or records: they belong to the config that is served.
+        const node = isConnected && !needsConfirmation ? url : null
+        if (node !== null) this.#source = 'control-plane'
         for (const each of [this.#adopter, this.#deliveries]) each.follow(node)
-        for (const each of [this.#usage, this.#counts]) each.follow(node, link)
+        for (const each of [this.#usage, this.#counts])
+          each.follow(node, node === null ? null : link)
+        if (clusterId === this.#watchedCluster) return
+        this.#watchedCluster = clusterId
+        this.#reportAgain()
       },
       onHold: (isHeld) => this.#pool.hold(isHeld),
       onAlone: this.#begun.resolve,
@@ -299,6 +319,7 @@ export class Supervisor {
     const { revision, hash, bytes, isTrusted } = loaded
     this.#source = 'last-good-file'
     this.#step += 1
+    this.#origin = { clusterId: loaded.clusterId ?? null, step: this.#step, before: null }
     const to = { step: this.#step, revision, hash }
     const isPlain = isTrusted && loaded.inForce.size === 0 && loaded.refused.size === 0
     const { consumerStore } = this.#served.replica
@@ -355,11 +376,14 @@ export class Supervisor {
   #adopt(delta: Delta, reasons: ReadonlyMap<string, string>): void {
     if (this.#isStopped) return
     this.#step += 1
+    const { clusterId } = delta
+    const isNewCluster = clusterId !== this.#origin.clusterId
+    if (isNewCluster) this.#origin = { clusterId, step: this.#step, before: this.#origin.clusterId }
     const change = this.#served.step(this.#step, delta, reasons)
     this.#webhooks.adopt(change.puts, delta.deletes)
     this.#sinks.adopt(change.puts, delta.deletes)
     this.#pool.give(change, { step: this.#step, revision: delta.revision, hash: delta.hash })
-    this.#lastGood?.changed(reasons.size > 0 ? null : this.#served.changeOf(delta))
+    this.#lastGood?.changed(reasons.size > 0 || isNewCluster ? null : this.#served.changeOf(delta))
     this.#begun.resolve()
   }
 
@@ -400,9 +424,13 @@ export class Supervisor {
 
   #report(applied: Applied): GatewayReport {
     const { labels, http } = this.#settings
+    const { clusterId, step, before } = this.#origin
+    const served = applied.step >= step ? clusterId : before
+    const watched = this.#watchedCluster ?? served
     return {
       revision: applied.revision,
       hash: applied.hash,
+      ...(served === null || served === watched ? {} : { otherCluster: served }),
       version: VERSION,
       workers: this.#pool.listening,
       routes: this.#pool.details.routes,

@@ -22,6 +22,7 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
   if (before === null) return false
   return (
     before.version === report.version &&
+    before.otherCluster === report.otherCluster &&
     before.workers === report.workers &&
     before.source === report.source &&
     before.status === report.status &&

@@ -11,6 +11,12 @@ export const GATEWAY_ROOM_HEADER = 'raftway-gateway-room'
 /** Response header of a gateway's watch and of its reports: the number of connected gateways in the cluster. */
 export const FLEET_SIZE_HEADER = 'raftway-fleet-size'
 
+/** Response header of a gateway's watch and of `GET /readyz`: the id of the node's cluster. */
+export const CLUSTER_ID_HEADER = 'raftway-cluster-id'
+
+/** The alarm of a gateway that does not follow the nodes' cluster until an operator confirms it. */
+export const OTHER_CLUSTER_ALARM = 'cluster'
+
 /** The format that this program writes and reads. An incompatible one gets the next number. */
 export const WATCH_FORMAT = 1
 

@@ -34,10 +34,12 @@ export type WatchLine =
   | { readonly type: 'compacted'; readonly revision: number }
   | { readonly type: 'closed'; readonly code: string; readonly reason: string }
   /**
-   * Only for gateways, as is the next type, and possible at any position. The node has too many gateways. A gateway
+   * Only for gateways, as are the next types, and possible at any position. The node has too many gateways. A gateway
    * that knows a node with room moves there.
    */
   | { readonly type: 'crowded' }
+  /** An operator has confirmed that the gateway may replace its config with that of this node's cluster. */
+  | { readonly type: 'confirmed' }
   | ReadingRequest
 
 const alarmText = z.string().max(ALARM_CHARS_MAX)
@@ -52,6 +54,8 @@ export const gatewayReportSchema = z.strictObject({
   /** The highest revision that every worker serves. */
   revision: z.int().min(0),
   hash: z.string().regex(/^[0-9a-f]{64}$/),
+  /** The cluster that `revision` and `hash` belong to. Present only if the watched node is in a different one. */
+  otherCluster: z.string().max(64).optional(),
   version: z.string().max(64),
   workers: z.int().min(0).max(1024).optional(),
   routes: z.int().min(0).optional(),

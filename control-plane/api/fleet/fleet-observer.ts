@@ -1,4 +1,5 @@
 import { FLEET_LOOKS_BEHIND, FLEET_LOOKS_LOST } from '../../../shared/limits/limits.ts'
+import { hasApplied } from '../gateways/gateway-report.ts'
 import type { ControlPlane, GatewayStatus } from '../../ports.ts'
 import type { GatewayRegistry } from '../gateways/gateway-registry.ts'
 import type { FleetView, Seen } from './next-memory.ts'
@@ -59,7 +60,7 @@ export class FleetObserver {
   #lagOf({ report }: GatewayStatus): 'behind' | null | undefined {
     const [old] = this.#revisions
     if (report === null || old === undefined) return undefined
-    if (report.revision >= old) return null
+    if (hasApplied(report, old)) return null
     return this.#revisions.length < FLEET_LOOKS_BEHIND ? undefined : 'behind'
   }
 }

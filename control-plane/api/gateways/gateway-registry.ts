@@ -16,6 +16,7 @@ import type { Watcher } from '../watch/watcher.ts'
 /** A gateway that did not move may know no other node, so it is not asked again for this time. */
 const SENT_ON_AGAIN_MS = 60_000
 const CROWDED = encodeLine({ type: 'crowded' })
+const CONFIRMED = encodeLine({ type: 'confirmed' })
 
 type Labels = Readonly<Record<string, string>>
 
@@ -79,6 +80,7 @@ export class GatewayRegistry {
     this.#options = options
     this.#forgetAfterMs = options.forgetGatewaysAfterMs ?? GATEWAY_FORGOTTEN_MS
     options.plane.gateways.respondWith(() => this.#connectedHere())
+    options.plane.gateways.confirmWith((name) => this.#confirmHere(name))
     this.#gossip = new GatewayGossip({
       plane: options.plane,
       size: () => this.#own.size,
@@ -169,7 +171,7 @@ export class GatewayRegistry {
     // Another process with the same name is still running.
     if (report.status === 'stopped' && gateway.watches > 1) return
     const expected = this.#options.hashAt(report.revision)
-    if (expected !== null && expected !== report.hash) {
+    if (report.otherCluster === undefined && expected !== null && expected !== report.hash) {
       const fields = { gateway: name, revision: report.revision, hash: report.hash, expected }
       this.#resync(gateway, fields)
     }
@@ -217,6 +219,16 @@ export class GatewayRegistry {
     this.#own.delete(name)
     this.#absent.note({ ...status, gone: 'forgotten' }, performance.now())
     this.#changed(name)
+  }
+
+  /** Tells a gateway to follow this cluster, whichever node it watches. Never rejects. */
+  async confirm(name: string): Promise<void> {
+    this.#confirmHere(name)
+    await this.#options.plane.gateways.confirm(name, GATEWAYS_NODE_SILENT_MS)
+  }
+
+  #confirmHere(name: string): void {
+    for (const watcher of this.#own.get(name)?.watchers ?? []) watcher.mark(CONFIRMED)
   }
 
   #bestOf(name: string, now: number): GatewayStatus | null {
@@ -469,6 +481,7 @@ function isChanged(a: GatewayStatus, b: GatewayStatus): boolean {
     a.connected !== b.connected ||
     a.gone !== b.gone ||
     a.report?.revision !== b.report?.revision ||
+    a.report?.otherCluster !== b.report?.otherCluster ||
     a.report?.hash !== b.report?.hash ||
     a.report?.quarantined.length !== b.report?.quarantined.length
   )

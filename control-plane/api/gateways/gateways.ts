@@ -20,6 +20,10 @@ export const GATEWAY_CALLS: readonly Call[] = [
     path: '/v1/gateways/{name}',
     methods: { delete: { need: { right: 'operate' }, handle: forgetGateway } },
   },
+  {
+    path: '/v1/gateways/{name}/confirm',
+    methods: { post: { need: { right: 'operate' }, handle: confirmGateway } },
+  },
 ]
 
 /** The report of a gateway whose watch has no link. */
@@ -62,16 +66,37 @@ function alarmsOf(
 
 /** Removes a gateway that is gone permanently, so that `--wait` no longer lists it. */
 function forgetGateway(api: ApiContext, request: Request, response: Response): void {
-  new Query(request.url, []).finish()
-  const name = pathName(request)
-  const status = api.gateways.status(name)
-  if (status === null) throw new RaftwayError('GATEWAY_NOT_FOUND', `No gateway ${name} is known.`)
-  if (status.connected) {
-    const detail = `${name} is connected to ${status.node}: stop it, and it leaves the list by itself.`
+  const { name, node, connected } = namedGateway(api, request)
+  if (connected) {
+    const detail = `${name} is connected to ${node}: stop it, and it leaves the list by itself.`
     throw new RaftwayError('GATEWAY_CONNECTED', detail)
   }
   api.gateways.forget(name)
   sendResponse(response, { status: 200, revision: api.plane.state.revision, body: { name } })
+}
+
+/** Lets a gateway that serves the config of another cluster switch to this one. Other gateways ignore it. */
+async function confirmGateway(
+  api: ApiContext,
+  request: Request,
+  response: Response,
+): Promise<void> {
+  const { name, connected } = namedGateway(api, request)
+  if (!connected) {
+    const detail = `${name} is not connected to any node: confirm it when it has reconnected.`
+    throw new RaftwayError('GATEWAY_NOT_CONNECTED', detail)
+  }
+  await api.gateways.confirm(name)
+  sendResponse(response, { status: 200, revision: api.plane.state.revision, body: { name } })
+}
+
+/** Throws INVALID_REQUEST or GATEWAY_NOT_FOUND. */
+function namedGateway(api: ApiContext, request: Request): GatewayStatus {
+  new Query(request.url, []).finish()
+  const name = pathName(request)
+  const status = api.gateways.status(name)
+  if (status === null) throw new RaftwayError('GATEWAY_NOT_FOUND', `No gateway ${name} is known.`)
+  return status
 }
 
 async function takeReport(
@@ -92,6 +117,8 @@ async function takeReport(
  */
 function gatewayItem(status: GatewayStatus, revision: number): object {
   const { name, node, token = null, connected, gone, lastReportMs, report } = status
+  const otherCluster = report?.otherCluster ?? null
+  const isComparable = report !== null && gone === undefined && otherCluster === null
   return {
     name,
     node,
@@ -99,7 +126,8 @@ function gatewayItem(status: GatewayStatus, revision: number): object {
     connected,
     revision: report?.revision ?? null,
     hash: report?.hash ?? null,
-    behind: report === null || gone !== undefined ? null : Math.max(0, revision - report.revision),
+    otherCluster,
+    behind: isComparable ? Math.max(0, revision - report.revision) : null,
     lastReportMs,
     version: report?.version ?? null,
     workers: report?.workers ?? null,

@@ -17,6 +17,10 @@ const gatewaysSchema = z.strictObject({
       connected: z.boolean(),
       revision: revisionSchema.nullable().describe('What it serves.'),
       hash: z.string().nullable(),
+      otherCluster: z
+        .string()
+        .nullable()
+        .describe('The id of the cluster whose config it serves, if that is not this cluster.'),
       behind: z.int().nullable().describe('How many revisions it is behind this node.'),
       lastReportMs: z.number().describe('How long ago it last said something.'),
       version: z.string().nullable(),
@@ -95,6 +99,13 @@ export const GATEWAY_OPERATIONS: Operations = {
     tag: 'Gateways',
     answers: { 200: z.strictObject({ name: z.string() }) },
     errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_CONNECTED'],
+  },
+  'POST /v1/gateways/{name}/confirm': {
+    id: 'confirmGateway',
+    summary: 'Let a gateway that serves the config of another cluster switch to this cluster',
+    tag: 'Gateways',
+    answers: { 200: z.strictObject({ name: z.string() }) },
+    errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_NOT_CONNECTED'],
   },
   'GET /v1/watch': {
     id: 'watch',

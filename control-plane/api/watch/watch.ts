@@ -6,7 +6,11 @@ import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Need } from '../../access/rights.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
-import { FLEET_SIZE_HEADER, WATCH_FORMAT } from '../../../shared/protocols/watch-format.ts'
+import {
+  CLUSTER_ID_HEADER,
+  FLEET_SIZE_HEADER,
+  WATCH_FORMAT,
+} from '../../../shared/protocols/watch-format.ts'
 import type { Call, FastEntry, RequestLine } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../gateways/exchange.ts'
@@ -114,6 +118,7 @@ function assertRoom(api: ApiContext): void {
 }
 
 function headersOf(api: ApiContext, { gateway }: WantedWatch): Record<string, string | number> {
+  const { identity } = api.plane
   return {
     'Raftway-Revision': api.plane.state.revision,
     // A gateway of the same version need not validate the definitions again.
@@ -122,6 +127,7 @@ function headersOf(api: ApiContext, { gateway }: WantedWatch): Record<string, st
     ...(gateway !== undefined && {
       [AFFINITY_KEY_HEADER]: affinityKeyOf(api),
       [FLEET_SIZE_HEADER]: api.balance.fleetSize,
+      ...(identity !== null && { [CLUSTER_ID_HEADER]: identity.clusterId }),
     }),
   }
 }

@@ -32,7 +32,7 @@ export type MemberServiceOptions = {
   /** The members with their latest known addresses. */
   readonly known: () => readonly NodeAddress[]
   /** Answers questions of other members about the gateways of this node. */
-  readonly gateways: Pick<GatewayExchange, 'onAsked' | 'onCountersAsked'>
+  readonly gateways: Pick<GatewayExchange, 'onAsked' | 'onCountersAsked' | 'onConfirmed'>
   readonly readBarrier: (timeoutMs: number) => Promise<void>
   /** The cluster has removed this node. */
   readonly onRemoved: () => void
@@ -139,6 +139,9 @@ export class MemberService {
       case 'read-counters':
         await this.#assertMember(from)
         return this.#options.gateways.onCountersAsked(call.body)
+      case 'confirm-gateway':
+        await this.#assertMember(from)
+        return this.#options.gateways.onConfirmed(call.body)
       case 'removed':
         return this.#onRemoved(from, call.body)
       default:

@@ -35,6 +35,8 @@ import { readBase, readChanges } from './last-good-reading.ts'
 
 /** The config that a gateway serves, with everything that a restart needs. */
 export type SavedConfig = {
+  /** The cluster that the config comes from. */
+  readonly clusterId?: string | null | undefined
   readonly revision: number
   readonly hash: string
   /** Key → text from the control plane, without Consumers. */
@@ -202,6 +204,7 @@ export class LastGoodFile {
     const inForce = [...config.inForce.values()]
     const header = headerLine({
       version: VERSION,
+      clusterId: config.clusterId,
       revision: config.revision,
       hash: config.hash,
       count: texts.length + consumers.length,
@@ -277,6 +280,7 @@ export class LastGoodFile {
       this.#changesBytes = bytes ?? 0
     }
     return {
+      clusterId: header.clusterId,
       revision: last.revision,
       hash: last.hash,
       inForce: new Map(linesOf(inForce).map((text) => [keyOfText(text), text])),

@@ -4,7 +4,7 @@ import type { DefinitionName } from '../definition-text.ts'
 /**
  * The last-good file, one line each:
  *
- *   header       {"format":1,"version":…,"revision":…,"hash":…,"count":M,"inForce":K,"refused":[…],"sha256":…}
+ *   header       {"format":1,"version":…,"clusterId":…,"revision":…,"hash":…,"count":M,"inForce":K,"refused":[…],"sha256":…}
  *   definitions  M canonical definitions, as the control plane has them
  *   in force     K canonical definitions: last good versions of those that cannot be used here
  *
@@ -14,6 +14,8 @@ export type LastGoodHeader = {
   readonly format: 1
   /** Version of the gateway that wrote the file. The same version need not validate the definitions again. */
   readonly version: string
+  /** The cluster that the config comes from. */
+  readonly clusterId?: string | null | undefined
   readonly revision: number
   /** Config hash of the M definitions. */
   readonly hash: string

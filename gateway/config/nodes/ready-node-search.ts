@@ -1,5 +1,10 @@
 import type { Agent } from 'node:http'
-import { GATEWAY_ROOM_HEADER, reconnectSpreadMs } from '../../../shared/protocols/watch-format.ts'
+import {
+  CLUSTER_ID_HEADER,
+  GATEWAY_ROOM_HEADER,
+  reconnectSpreadMs,
+} from '../../../shared/protocols/watch-format.ts'
+import type { NodeCluster } from '../cluster-guard.ts'
 import { controlRequest } from './control-request.ts'
 
 /**
@@ -17,6 +22,7 @@ export type ReadyNodeSearchParts = {
   agent(origin: string): Agent
   /** Number of gateways in the cluster. */
   fleetSize(): number
+  mayFollow(cluster: NodeCluster): boolean
   onFound(at: number): void
 }
 
@@ -88,6 +94,9 @@ export class ReadyNodeSearch {
       const { statusCode, headers } = response
       const hasRoom = headers[GATEWAY_ROOM_HEADER] !== undefined
       if (statusCode !== 200 || this.#search !== search || (search.needsRoom && !hasRoom)) return
+      const clusterId = headers[CLUSTER_ID_HEADER]
+      const revision = Number(headers['raftway-revision'])
+      if (typeof clusterId === 'string' && !this.#parts.mayFollow({ clusterId, revision })) return
       this.end()
       this.#parts.onFound(at)
     })

@@ -30,7 +30,9 @@ async function enrolledWith(token: string): Promise<readonly string[]> {
 
 test('this test tries every call that names a gateway', () => {
   // Only people forget gateways, not gateways themselves.
-  const calls = CALLS.filter((line) => line !== 'DELETE /v1/gateways/{name}')
+  const calls = CALLS.filter(
+    (line) => !['DELETE /v1/gateways/{name}', 'POST /v1/gateways/{name}/confirm'].includes(line),
+  )
   const named = calls.filter((line) => line.includes('/gateways/{name}') || line.includes('/watch'))
   const tried = GATEWAY_CALLS.map((line) => line.replace(/\?.*/, ''))
   expect(tried.toSorted()).toEqual(named.toSorted())

@@ -40,6 +40,7 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'POST /v1/cache/purge': WRITERS,
   'GET /v1/gateways': READERS,
   'DELETE /v1/gateways/{name}': ['admin'],
+  'POST /v1/gateways/{name}/confirm': ['admin'],
   'POST /v1/gateways/{name}/enrolment': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/report': ['admin', 'gateway'],
   'POST /v1/gateways/{name}/usage': ['admin', 'gateway'],

@@ -9,6 +9,7 @@ const OTHER: Required<GatewayReport> = {
   revision: 2,
   hash: 'b',
   routes: 3,
+  otherCluster: 'c1',
   version: '2',
   workers: 4,
   source: 'definitions',

@@ -1,0 +1,86 @@
+import { setTimeout as pause } from 'node:timers/promises'
+import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import type { ControlClient } from '../client.ts'
+import { defineCommand } from '../command.ts'
+import { EXIT } from '../exit-codes.ts'
+import { UsageError } from '../failures.ts'
+import { printJson } from '../output.ts'
+import { anyResponse, gatewaysResponse, type GatewaysResponse } from '../responses.ts'
+
+const POLL_MS = 200
+
+type Gateways = GatewaysResponse['items']
+
+/** `raftway gateways confirm`: lets gateways switch to a cluster that they have refused. */
+export const GATEWAYS_CONFIRM = defineCommand({
+  usage: 'gateways confirm [name]',
+  summary: 'Switch gateways that serve the config of another cluster to this cluster',
+  examples: [
+    ['raftway gateways confirm gw1', 'One gateway first, after you have applied your definitions'],
+    ['raftway gateways confirm --all', 'Every gateway that waits for a confirmation'],
+  ],
+  positionals: { name: { describe: 'the gateway' } },
+  options: {
+    all: { type: 'boolean', describe: 'all gateways that serve the config of another cluster' },
+    'timeout-ms': {
+      type: 'number',
+      default: 30_000,
+      describe: 'how long to wait for the gateways to switch; after that, exit 6',
+    },
+    ...CONTROL_OPTION,
+    ...OUTPUT_OPTION,
+  },
+  run: async (args, terminal) => {
+    if ((args.name === undefined) !== (args.all === true))
+      throw new UsageError('name one gateway, or give --all')
+    const { confirmed, pending } = await withClient(args, terminal, async (client) => {
+      const unconfirmed = (await listGateways(client)).filter(isUnconfirmed)
+      const names = args.name === undefined ? unconfirmed.map(({ name }) => name) : [args.name]
+      // With --all, a disconnected gateway must not keep the others from switching.
+      const away = args.all === true ? unconfirmed.filter(({ connected }) => !connected) : []
+      const reachable = names.filter((name) => !away.some((gateway) => gateway.name === name))
+      const late = await confirm(client, reachable, args['timeout-ms'])
+      return {
+        confirmed: reachable.filter((name) => !late.includes(name)),
+        pending: [...late, ...away.map(({ name }) => name)],
+      }
+    })
+    if (args.output === 'json') printJson(terminal, { confirmed, pending })
+    else for (const name of confirmed) terminal.out(`${name} follows this cluster\n`)
+    if (confirmed.length + pending.length === 0) terminal.say('no gateway needs a confirmation')
+    for (const name of pending)
+      terminal.say(`${name} has not switched: check that it is connected, and confirm it again`)
+    return pending.length === 0 ? EXIT.ok : EXIT.unavailable
+  },
+})
+
+/** Confirms gateways, and waits until they serve this cluster's config. Returns those that do not in time. */
+async function confirm(
+  client: ControlClient,
+  names: readonly string[],
+  timeoutMs: number,
+): Promise<readonly string[]> {
+  for (const name of names) {
+    const path = `/v1/gateways/${encodeURIComponent(name)}/confirm`
+    await client.call({ method: 'POST', path }, anyResponse)
+  }
+  const deadlineMs = performance.now() + timeoutMs
+  for (;;) {
+    // A gateway that has just reconnected has no revision until it reports.
+    const switched = (await listGateways(client)).filter(
+      (gateway) => typeof gateway.revision === 'number' && !isUnconfirmed(gateway),
+    )
+    const done = new Set(switched.map(({ name }) => name))
+    const late = names.filter((name) => !done.has(name))
+    if (late.length === 0 || performance.now() >= deadlineMs) return late
+    await pause(POLL_MS)
+  }
+}
+
+async function listGateways(client: ControlClient): Promise<Gateways> {
+  return (await client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)).items
+}
+
+function isUnconfirmed({ otherCluster, status }: Gateways[number]): boolean {
+  return typeof otherCluster === 'string' && status !== 'stopped'
+}

@@ -1,0 +1,92 @@
+import { join } from 'node:path'
+import type { Alarms } from '../../shared/alarms.ts'
+import type { Logger } from '../../shared/logger.ts'
+import { KeptList } from '../../shared/process/kept-list.ts'
+import { OTHER_CLUSTER_ALARM } from '../../shared/protocols/watch-format.ts'
+import type { ConfigReplica } from './config-replica.ts'
+
+/** Ids of refused clusters that a gateway remembers. */
+const REFUSED_MAX = 16
+
+/** The cluster of a node, and its newest revision. */
+export type NodeCluster = { readonly clusterId: string; readonly revision: number }
+
+type ClusterGuardOptions = {
+  readonly name: string
+  readonly dataDir: string
+  readonly replica: Pick<ConfigReplica, 'clusterId' | 'revision' | 'isOfOtherCluster'>
+  readonly alarms: Alarms
+  readonly logger: Logger
+}
+
+/**
+ * Decides whether the gateway may replace its config with that of another cluster. Nodes that lost their disks form an
+ * empty cluster at the same addresses, and following it would remove every route.
+ *
+ * A restored or recovered cluster starts REVISION_BUMP higher, and is followed at once. Any cluster that is not ahead is
+ * refused until an operator confirms it. The refusal is stored, so it still holds when that cluster has caught up.
+ */
+export class ClusterGuard {
+  readonly #options: ClusterGuardOptions
+  readonly #file: KeptList<string>
+  #refused: readonly string[] = []
+  #confirmed: string | null = null
+  #written = Promise.resolve()
+
+  constructor(options: ClusterGuardOptions) {
+    this.#options = options
+    const { dataDir, logger } = options
+    this.#file = new KeptList(join(dataDir, 'clusters.refused'), 'refused clusters', logger)
+  }
+
+  async open(): Promise<void> {
+    this.#refused = await this.#file.read()
+  }
+
+  /** Whether the gateway may follow a node of this cluster. */
+  mayFollow({ clusterId, revision }: NodeCluster): boolean {
+    const { replica } = this.#options
+    const served = replica.revision ?? 0
+    if (!replica.isOfOtherCluster(clusterId) || served === 0) return true
+    return (
+      clusterId === this.#confirmed || (revision > served && !this.#refused.includes(clusterId))
+    )
+  }
+
+  /** Like `mayFollow`, for the watched node: also stores a refusal, and raises or clears the alarm. */
+  admit(cluster: NodeCluster): boolean {
+    const { name, replica, alarms } = this.#options
+    const { clusterId } = cluster
+    if (this.mayFollow(cluster)) {
+      alarms.clear(OTHER_CLUSTER_ALARM)
+      return true
+    }
+    this.#refuse(clusterId)
+    alarms.raise(
+      OTHER_CLUSTER_ALARM,
+      `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
+        `${replica.clusterId}, and applies no changes. Restore a backup, or apply your definitions to the new cluster ` +
+        `and run "raftway gateways confirm ${name}".`,
+    )
+    return false
+  }
+
+  /** An operator has confirmed this cluster. From now on, a return to the previous one needs a confirmation too. */
+  confirm(clusterId: string): void {
+    const { replica, logger } = this.#options
+    logger.warn({ from: replica.clusterId, to: clusterId }, 'an operator confirmed another cluster')
+    this.#confirmed = clusterId
+    if (replica.clusterId !== null) this.#refuse(replica.clusterId)
+  }
+
+  /** Resolves when the refusals are on disk. */
+  close(): Promise<void> {
+    return this.#written
+  }
+
+  #refuse(clusterId: string): void {
+    if (this.#refused.includes(clusterId)) return
+    this.#refused = [...this.#refused, clusterId].slice(-REFUSED_MAX)
+    this.#written = this.#file.write(this.#refused)
+  }
+}

@@ -12,7 +12,7 @@ const SLOW_GROUPS = {
   /** Clusters on several machines, which are made of namespaces. */
   machines: ['test/processes/{drill,kubernetes}.test.ts', 'test/deploy/compose.test.ts'],
   packages: [
-    'test/deploy/packages/packages.test.ts',
+    'test/deploy/{kubernetes/cluster,packages/packages}.test.ts',
     'test/processes/{fresh-clone,package}.test.ts',
   ],
   /** Long scenarios with several processes. `npm test` keeps the shorter ones, including a failover under load. */

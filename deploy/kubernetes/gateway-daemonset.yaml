@@ -38,7 +38,7 @@ spec:
             - gateway
             - start
             - --name=$(POD_NAME)
-            - --control=https://raftway-0.raftway-nodes.raftway.svc:7400,https://raftway-1.raftway-nodes.raftway.svc:7400,https://raftway-2.raftway-nodes.raftway.svc:7400
+            - --control=https://raftway-0.raftway-nodes.raftway.svc:7400,https://raftway-1.raftway-nodes.raftway.svc:7400,https://raftway-2.raftway-nodes.raftway.svc:7400,https://raftway-3.raftway-nodes.raftway.svc:7400,https://raftway-4.raftway-nodes.raftway.svc:7400
             - --token-file=/etc/raftway/token/token
             - --data-dir=/var/lib/raftway/data
             - --http=0.0.0.0:8080

@@ -79,6 +79,18 @@ metadata:
     app.kubernetes.io/instance: raftway
     app.kubernetes.io/component: node
 ---
+# The number of nodes that form a new cluster. Nodes with data ignore it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: raftway-nodes
+  labels:
+    app.kubernetes.io/name: raftway
+    app.kubernetes.io/instance: raftway
+    app.kubernetes.io/component: node
+data:
+  founders: "3"
+---
 apiVersion: v1
 kind: ConfigMap
 metadata:
@@ -92,38 +104,72 @@ data:
     // Runs before a node stops. If the StatefulSet has shrunk, the node leaves the cluster, so that the others need fewer
     // votes. In doubt it stays a member: a restart, a lost connection and a deleted StatefulSet remove nobody.
     const { execFileSync } = require('node:child_process')
+    const { once } = require('node:events')
     const { existsSync, readFileSync } = require('node:fs')
-    const { request } = require('node:https')
+    const { get } = require('node:https')
+    const { setTimeout: sleep } = require('node:timers/promises')
     
     const ACCOUNT = '/var/run/secrets/kubernetes.io/serviceaccount'
     const ADMIN_TOKEN = '/etc/raftway/admin/token'
+    // Leaves time for a last attempt and for the node to stop, within terminationGracePeriodSeconds.
+    const RETRY_MS_MAX = 60_000
     
     const { POD_NAME, NAMESPACE, KUBERNETES_SERVICE_HOST, KUBERNETES_SERVICE_PORT } = process.env
-    const [, set, ordinal] = /^(.+)-(\d+)$/.exec(POD_NAME)
-    const options = {
-      host: KUBERNETES_SERVICE_HOST,
-      port: KUBERNETES_SERVICE_PORT,
-      path: `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${set}`,
-      ca: readFileSync(`${ACCOUNT}/ca.crt`),
-      headers: { authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8').trim()}` },
-      timeout: 5_000,
-    }
-    // A failure ends this program with its message, which Kubernetes shows as an event of the pod.
-    const asked = request(options, (response) => void leaveIfShrunk(response))
-    asked.on('timeout', () => asked.destroy(new Error('the API of Kubernetes does not respond')))
-    asked.end()
+    const SET = POD_NAME.replace(/-\d+$/, '')
     
-    async function leaveIfShrunk(response) {
+    // A failure ends this program with its message, which the kubelet logs.
+    void leaveWithRetries()
+    
+    // Nodes leave at the same time, and the cluster accepts one membership change at a time.
+    async function leaveWithRetries() {
+      for (;;) {
+        try {
+          return await leaveIfShrunk()
+        } catch (error) {
+          if (performance.now() > RETRY_MS_MAX) throw error
+          console.error(`${error.message}; retrying`)
+          await sleep(500 + 1_000 * Math.random())
+        }
+      }
+    }
+    
+    async function leaveIfShrunk() {
+      const replicas = await readReplicas()
+      // 0 is a pause: all nodes stay members.
+      const isSurplus = (name) =>
+        replicas > 0 && name.startsWith(`${SET}-`) && Number(name.slice(SET.length + 1)) >= replicas
+      if (!isSurplus(POD_NAME)) return
+      if (!existsSync(ADMIN_TOKEN)) throw new Error(`${POD_NAME} needs the Secret ${SET}-admin to leave`)
+      const { members } = JSON.parse(cluster('members', '--output', 'json'))
+      // A pod that is down runs no hook. Its member must go first, while this node still contributes its vote.
+      for (const { name, healthy } of members)
+        if (isSurplus(name) && name !== POD_NAME && healthy === false) cluster('remove', name)
+      if (members.some(({ name }) => name === POD_NAME)) cluster('remove', POD_NAME)
+    }
+    
+    /** Returns 0 if the StatefulSet is being deleted. */
+    async function readReplicas() {
+      const request = get({
+        host: KUBERNETES_SERVICE_HOST,
+        port: KUBERNETES_SERVICE_PORT,
+        path: `/apis/apps/v1/namespaces/${NAMESPACE}/statefulsets/${SET}`,
+        ca: readFileSync(`${ACCOUNT}/ca.crt`),
+        headers: { authorization: `Bearer ${readFileSync(`${ACCOUNT}/token`, 'utf8').trim()}` },
+        signal: AbortSignal.timeout(5_000),
+      })
+      const [response] = await once(request, 'response')
       const text = (await response.toArray()).join('')
+      // `helm uninstall` deletes the ServiceAccount and its Role before this hook runs.
+      if ([401, 403, 404].includes(response.statusCode)) return 0
       if (response.statusCode !== 200) throw new Error(`the StatefulSet cannot be read: ${text}`)
       const { metadata, spec } = JSON.parse(text)
-      // Nobody shrinks a cluster to nothing: 0 is a pause.
-      const isShrunk = spec.replicas > 0 && Number(ordinal) >= spec.replicas
-      if (!isShrunk || metadata.deletionTimestamp !== undefined) return
-      if (!existsSync(ADMIN_TOKEN)) throw new Error(`no admin token: remove ${POD_NAME} by hand`)
-      const words = ['cluster', 'remove', POD_NAME, '--control', 'https://127.0.0.1:7400']
-      const command = ['/usr/bin/raftway', ...words, '--token-file', ADMIN_TOKEN]
-      execFileSync(process.execPath, command, { stdio: 'inherit', timeout: 30_000 })
+      return metadata.deletionTimestamp === undefined ? spec.replicas : 0
+    }
+    
+    function cluster(...words) {
+      const options = ['--control', 'https://127.0.0.1:7400', '--token-file', ADMIN_TOKEN]
+      const command = ['/usr/bin/raftway', 'cluster', ...words, ...options]
+      return execFileSync(process.execPath, command, { encoding: 'utf8', timeout: 15_000 })
     }
 ---
 # A node that stops asks how many there should be.
@@ -231,7 +277,7 @@ spec:
             - gateway
             - start
             - --name=$(POD_NAME)
-            - --control=https://raftway-0.raftway-nodes.raftway.svc:7400,https://raftway-1.raftway-nodes.raftway.svc:7400,https://raftway-2.raftway-nodes.raftway.svc:7400
+            - --control=https://raftway-0.raftway-nodes.raftway.svc:7400,https://raftway-1.raftway-nodes.raftway.svc:7400,https://raftway-2.raftway-nodes.raftway.svc:7400,https://raftway-3.raftway-nodes.raftway.svc:7400,https://raftway-4.raftway-nodes.raftway.svc:7400
             - --token-file=/etc/raftway/token/token
             - --data-dir=/var/lib/raftway/data
             - --http=0.0.0.0:8080
@@ -293,8 +339,8 @@ spec:
   replicas: 3
   # A new cluster forms when all of its nodes see each other. Updates still go one by one.
   podManagementPolicy: Parallel
-  # A node that has left cannot come back with its old data.
-  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
+  # Scaling never deletes data. A node that has left sets its old data aside when it returns (--rejoin).
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Retain, whenDeleted: Retain }
   selector:
     matchLabels:
       app.kubernetes.io/name: raftway
@@ -338,7 +384,8 @@ spec:
             - --advertise-api=https://$(POD_NAME).raftway-nodes.$(NAMESPACE).svc:7400
             - --advertise-peer=$(POD_NAME).raftway-nodes.$(NAMESPACE).svc:7401
             - --join=raftway-nodes.$(NAMESPACE).svc:7401
-            - --expect=3
+            - --expect=$(FOUNDERS)
+            - --rejoin
             - --join-token=@/etc/raftway/founding/token
             - --open-metrics
           env:
@@ -346,6 +393,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # The count must not be in this template: a change would restart the remaining nodes while others leave.
+            - name: FOUNDERS
+              valueFrom: { configMapKeyRef: { name: raftway-nodes, key: founders } }
             - name: RAFTWAY_SEAL_KEY
               valueFrom: { secretKeyRef: { name: raftway-seal, key: key, optional: true } }
           ports:

@@ -18,7 +18,7 @@ const CI = [
 /** Profile → what it installs. A name that only `full` has needs an entry in test/skips/allowed.ts. */
 export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   ci: CI,
-  full: [...CI, 'grpc-interop', 'llama', 'otel-collector', 's3-versity'],
+  full: [...CI, 'grpc-interop', 'kubernetes-node', 'llama', 'otel-collector', 's3-versity'],
 }
 
 /** Returns the recipe of a server, a tool, a program of a tool, or a program from Debian. Null if the name is unknown. */

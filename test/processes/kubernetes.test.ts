@@ -77,15 +77,16 @@ function startNode(ordinal: number, address: string): Process {
     domain,
     pods.flatMap(([, addresses]) => addresses),
   )
-  const args = argumentsOf(SET, { POD_NAME: name, NAMESPACE: 'raftway' }).map((word) =>
-    word
-      // Other nodes look this name up in the system's DNS, which the test does not have.
-      .replace(/^--advertise-api=.*/, `--advertise-api=https://${address}:7400`)
-      .replace('0.0.0.0', address)
-      .replace(':7400', `:${ports.api}`)
-      .replace(':7401', `:${ports.peer}`)
-      .replace('/var/lib/raftway', join(dir, name))
-      .replace('/etc/raftway', dir),
+  const args = argumentsOf(SET, { POD_NAME: name, NAMESPACE: 'raftway', FOUNDERS: '3' }).map(
+    (word) =>
+      word
+        // Other nodes look this name up in the system's DNS, which the test does not have.
+        .replace(/^--advertise-api=.*/, `--advertise-api=https://${address}:7400`)
+        .replace('0.0.0.0', address)
+        .replace(':7400', `:${ports.api}`)
+        .replace(':7401', `:${ports.peer}`)
+        .replace('/var/lib/raftway', join(dir, name))
+        .replace('/etc/raftway', dir),
   )
   const options = ['--dns-server', dns.address]
   const url = `https://${address}:${ports.api}`
@@ -140,7 +141,10 @@ async function startService(pods: readonly (Process & { port: number })[]): Prom
 }
 
 /** The API of Kubernetes, as far as `leave.js` asks it. */
-async function startKubernetes(set: { replicas: number }): Promise<NodeJS.ProcessEnv> {
+async function startKubernetes(set: {
+  replicas: number
+  failures: number
+}): Promise<NodeJS.ProcessEnv> {
   const authority = await TestAuthority.make('kubernetes')
   const { certificate, key } = await authority.issue(['127.0.0.1'])
   await writeFile(join(dir, 'ca.crt'), authority.pem)
@@ -149,8 +153,8 @@ async function startKubernetes(set: { replicas: number }): Promise<NodeJS.Proces
     const isKnown =
       url === '/apis/apps/v1/namespaces/raftway/statefulsets/raftway' &&
       headers.authorization === 'Bearer of-the-service-account'
-    response.statusCode = isKnown ? 200 : 403
-    response.end(JSON.stringify({ metadata: {}, spec: set }))
+    response.statusCode = set.failures-- > 0 ? 503 : isKnown ? 200 : 403
+    response.end(JSON.stringify({ metadata: {}, spec: { replicas: set.replicas } }))
   })
   server.listen(0, '127.0.0.1')
   await once(server, 'listening')
@@ -181,7 +185,7 @@ async function stopNode(pod: Process, kubernetes: NodeJS.ProcessEnv): Promise<vo
 }
 
 test('a rolling update loses no request, and only a smaller StatefulSet removes members', async () => {
-  const set = { replicas: 3 }
+  const set = { replicas: 3, failures: 0 }
   const kubernetes = await startKubernetes(set)
   const nodes = [0, 1, 2].map((ordinal) => startNode(ordinal, `127.0.1.${ordinal + 1}`))
   await Promise.all(nodes.map(ready))
@@ -241,13 +245,29 @@ test('a rolling update loses no request, and only a smaller StatefulSet removes 
   expect(await members()).toEqual(all)
 
   set.replicas = 2
+  set.failures = 1
   const last = nodes.pop()
   if (last !== undefined) await stopNode(last, kubernetes)
   expect(await members()).toEqual(all.slice(0, 2))
-  // The claim of its volume is deleted with the pod.
-  await rm(join(dir, 'raftway-2'), { recursive: true })
   set.replicas = 3
   const again = startNode(2, '127.0.3.3')
   await ready(again)
+  expect(await members()).toEqual(all)
+
+  // A pod that is down runs no hook. The other one that leaves removes both.
+  await until(
+    'three voters',
+    async () => !(await raftway('cluster members')).includes('learner') || null,
+  )
+  await again.kill('SIGKILL')
+  set.replicas = 1
+  const second = nodes.pop()
+  if (second !== undefined) await stopNode(second, kubernetes)
+  expect(await members()).toEqual(['raftway-0'])
+  await raftway('delete api a')
+
+  // raftway-2 has not heard of its removal.
+  set.replicas = 3
+  await Promise.all([1, 2].map((ordinal) => ready(startNode(ordinal, `127.0.4.${ordinal + 1}`))))
   expect(await members()).toEqual(all)
 })

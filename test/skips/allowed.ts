@@ -16,6 +16,7 @@ const ALWAYS: Readonly<Record<string, string>> = {
 const IN_CI: Readonly<Record<string, string>> = {
   'grpc-interop-client': 'takes too long to compile',
   'grpc-interop-server': 'takes too long to compile',
+  'kubernetes-node': 'takes too long to run',
   llama: 'downloads a language model',
   's3-versity': 'takes too long to compile, and the same tests run against s3',
   'otel-collector': 'takes too long to compile',

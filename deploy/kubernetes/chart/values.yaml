@@ -2,7 +2,7 @@
 image: raftway:0.1.0
 
 nodes:
-  # 1, 3 or 5. With 3, one may be lost; with 5, two.
+  # 1, 3 or 5. With 3, one may be lost; with 5, two. 0 stops all nodes, and keeps their volumes.
   replicas: 3
   storage: 10Gi
   # Default: that of the cluster.

@@ -5,13 +5,13 @@ import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
-import { parse } from 'yaml'
+import { parse, parseAllDocuments } from 'yaml'
 import { GROUPS, loadCommands } from '../../../cli/parse/command-tree.ts'
 import { parseArguments } from '../../../cli/parse/parser.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
-import { argumentsOf, FILES, FOLDER, resourcesOf } from './manifests.ts'
+import { argumentsOf, FILES, FOLDER, resourcesOf, type Resource } from './manifests.ts'
 
 const VERSIONS = ['1.33', '1.35', '1.37']
 
@@ -27,7 +27,9 @@ test.each(VERSIONS)('Kubernetes %s knows every field', needs('kubernetes-validat
 
 test.each(FILES)('%s starts raftway with options that it has', async (file) => {
   const lines = resourcesOf(file)
-    .map((resource) => argumentsOf(resource, { POD_NAME: 'raftway-0', NAMESPACE: 'raftway' }))
+    .map((resource) =>
+      argumentsOf(resource, { POD_NAME: 'raftway-0', NAMESPACE: 'raftway', FOUNDERS: '3' }),
+    )
     .filter((words) => words.length > 0)
   expect(lines.length).toBeGreaterThan(0)
   const tree = { commands: await loadCommands(undefined), groups: GROUPS, version: '' }
@@ -80,6 +82,23 @@ test(
   },
 )
 
+test('the number of nodes is in no pod template, so scaling restarts no pod', needs('helm'), () => {
+  const templatesOf = (replicas: number): unknown[] => {
+    const args = ['template', 'edge', join(FOLDER, 'chart'), '--set', `nodes.replicas=${replicas}`]
+    const documents = parseAllDocuments(execFileSync(pathOf('helm'), args, { encoding: 'utf8' }))
+    return documents.flatMap((document) => (document.toJS() as Resource).spec?.template ?? [])
+  }
+  const templates = templatesOf(3)
+  expect(templates).toHaveLength(2)
+  for (const replicas of [0, 1, 5]) expect(templatesOf(replicas)).toEqual(templates)
+})
+
+test('scaling deletes no volume', () => {
+  expect(resourcesOf('raftway.yaml').find(({ kind }) => kind === 'StatefulSet')).toMatchObject({
+    spec: { persistentVolumeClaimRetentionPolicy: { whenScaled: 'Retain', whenDeleted: 'Retain' } },
+  })
+})
+
 test('the chart has no faults, with every value changed', needs('helm'), () => {
   const values = [
     'nodes.replicas=5,nodes.storageClass=fast,nodes.options={--analytics=on}',
@@ -92,7 +111,7 @@ test('the chart has no faults, with every value changed', needs('helm'), () => {
   const yaml = execFileSync(pathOf('helm'), ['template', 'edge', chart, ...settings], {
     encoding: 'utf8',
   })
-  expect(yaml).toContain('--expect=5')
+  expect(yaml).toContain('founders: "5"')
   expect(yaml).toContain('https://edge-4.edge-nodes.default.svc:7400')
   expect(yaml.match(/^kind: ServiceMonitor$/gm)).toHaveLength(2)
   expect(yaml).not.toContain('kind: NetworkPolicy')

@@ -18,10 +18,13 @@ fsGroup: 65532
 seccompProfile: { type: RuntimeDefault }
 {{- end }}
 
-{{/* The API of each node, under the name in its certificate. */}}
+{{/*
+The API of each node, under the name in its certificate. The list always has five nodes, so that scaling restarts no
+gateway. Gateways skip names that do not resolve.
+*/}}
 {{- define "raftway.control" -}}
 {{- $urls := list }}
-{{- range until (int .Values.nodes.replicas) }}
+{{- range until 5 }}
 {{- $urls = append $urls (printf "https://%s-%d.%s-nodes.%s.svc:7400" $.Release.Name . $.Release.Name $.Release.Namespace) }}
 {{- end }}
 {{- join "," $urls }}

@@ -14,6 +14,15 @@ spec:
     - { name: api, port: 7400 }
     - { name: peer, port: 7401 }
 ---
+# The number of nodes that form a new cluster. Nodes with data ignore it.
+apiVersion: v1
+kind: ConfigMap
+metadata:
+  name: {{ $name }}-nodes
+  labels: {{- $labels | nindent 4 }}
+data:
+  founders: {{ max 1 .Values.nodes.replicas | quote }}
+---
 apiVersion: apps/v1
 kind: StatefulSet
 metadata:
@@ -24,8 +33,8 @@ spec:
   replicas: {{ .Values.nodes.replicas }}
   # A new cluster forms when all of its nodes see each other. Updates still go one by one.
   podManagementPolicy: Parallel
-  # A node that has left cannot come back with its old data.
-  persistentVolumeClaimRetentionPolicy: { whenScaled: Delete, whenDeleted: Retain }
+  # Scaling never deletes data. A node that has left sets its old data aside when it returns (--rejoin).
+  persistentVolumeClaimRetentionPolicy: { whenScaled: Retain, whenDeleted: Retain }
   selector:
     matchLabels: {{- $labels | nindent 6 }}
   template:
@@ -55,7 +64,8 @@ spec:
             - --advertise-api=https://$(POD_NAME).{{ $name }}-nodes.$(NAMESPACE).svc:7400
             - --advertise-peer=$(POD_NAME).{{ $name }}-nodes.$(NAMESPACE).svc:7401
             - --join={{ $name }}-nodes.$(NAMESPACE).svc:7401
-            - --expect={{ .Values.nodes.replicas }}
+            - --expect=$(FOUNDERS)
+            - --rejoin
             - --join-token=@/etc/raftway/founding/token
             - --open-metrics
             {{- range .Values.nodes.options }}
@@ -66,6 +76,9 @@ spec:
               valueFrom: { fieldRef: { fieldPath: metadata.name } }
             - name: NAMESPACE
               valueFrom: { fieldRef: { fieldPath: metadata.namespace } }
+            # The count must not be in this template: a change would restart the remaining nodes while others leave.
+            - name: FOUNDERS
+              valueFrom: { configMapKeyRef: { name: {{ $name }}-nodes, key: founders } }
             {{- include "raftway.sealKey" . | nindent 12 }}
           ports:
             - { name: api, containerPort: 7400 }

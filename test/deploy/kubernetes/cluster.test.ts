@@ -1,0 +1,205 @@
+// Goal: scaling and lost disks destroy neither data nor traffic on Kubernetes. Method: the chart and the image on a real
+// cluster with one machine. The tests share one installation, and run from the least to the most destructive.
+// To save a minute: TEST_PACKAGES=DIR has a finished image.
+import { globSync } from 'node:fs'
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterAll, beforeAll, beforeEach, describe, expect, test, vi } from 'vitest'
+import { LAUNCHER, pasteWell, ROOT } from '../../processes/command.ts'
+import { sharedServer } from '../../servers/shared-server.ts'
+import { needs } from '../../skips/needs.ts'
+import { FOLDER } from './manifests.ts'
+
+const IMAGE = 'localhost/raftway:test'
+const NODES = '-l app.kubernetes.io/component=node'
+const API = `{"kind":"Api","name":"a","spec":{"routes":[{"path":"/"}],"plugins":{"reply":{"status":200,"body":"BODY"}}}}`
+
+const server = sharedServer('kubernetes-node')
+let dir = ''
+let adminToken = ''
+
+/** Runs a shell command in which `kubectl` and `helm` reach the cluster. */
+function shell(line: string): Promise<string> {
+  const { bin, kubeconfig } = server.info() ?? {}
+  const env = `export PATH=${bin}:$PATH KUBECONFIG=${kubeconfig} KUBECACHEDIR=${dir}/cache`
+  return pasteWell(`${env}; ${line}`, dir)
+}
+
+/** Repeats a check until it passes. If it never does, the error shows the pods and their logs. */
+async function eventually(check: () => Promise<void>): Promise<void> {
+  await vi.waitFor(check, { timeout: 180_000, interval: 1_000 }).catch(async (cause: unknown) => {
+    const logs = 'kubectl logs -l app.kubernetes.io/name=raftway --prefix --ignore-errors --tail=15'
+    throw new Error(await shell(`kubectl get pods; ${logs} || true`), { cause })
+  })
+}
+
+/** A command prefix of the server. */
+function prefix(name: 'ctr' | 'enter'): string {
+  return [server.info()?.[name] ?? []].flat().join(' ')
+}
+
+/** Runs `raftway` in the first node's pod. */
+function raftway(line: string, input = ''): Promise<string> {
+  const options = `--control https://127.0.0.1:7400 --token ${adminToken}`
+  return shell(`echo '${input}' | kubectl exec -i raftway-0 -- /usr/bin/raftway ${line} ${options}`)
+}
+
+async function clusterState(): Promise<{ clusterId: string; voters: readonly string[] }> {
+  const { clusterId, members } = JSON.parse(await raftway('cluster status -o json')) as {
+    clusterId: string
+    members: readonly { name: string; role: string }[]
+  }
+  const voters = members.filter(({ role }) => role === 'voter').map(({ name }) => name)
+  return { clusterId, voters: voters.toSorted() }
+}
+
+async function columnOf(resources: string, path: string): Promise<readonly string[]> {
+  const text = await shell(`kubectl get ${resources} -o 'jsonpath={.items[*]${path}}'`)
+  return text.split(' ').filter((word) => word.trim() !== '')
+}
+
+/** Waits until exactly `count` node pods exist, and all are ready. */
+async function nodesReady(count: number): Promise<void> {
+  const readiness = () => columnOf(`pods ${NODES}`, '.status.containerStatuses[0].ready')
+  await eventually(async () =>
+    expect(await readiness()).toEqual(Array.from({ length: count }, () => 'true')),
+  )
+}
+
+async function hasVoters(count: number): Promise<void> {
+  await nodesReady(count)
+  const voters = Array.from({ length: count }, (_, ordinal) => `raftway-${ordinal}`)
+  await eventually(async () => expect(await clusterState()).toMatchObject({ voters }))
+}
+
+async function scale(count: number): Promise<void> {
+  await shell(`kubectl scale statefulset raftway --replicas=${count}`)
+  await nodesReady(count)
+}
+
+async function upgrade(count: number): Promise<void> {
+  const values = `--reuse-values --force-conflicts --set nodes.replicas=${count}`
+  await shell(`helm upgrade raftway ${FOLDER}/chart ${values}`)
+  await hasVoters(count)
+}
+
+async function readAdminToken(): Promise<void> {
+  const logs = () => shell(`kubectl logs ${NODES} --tail=-1`)
+  await eventually(async () => expect(await logs()).toContain('admin token: '))
+  adminToken = /admin token: (\S+)/.exec(await logs())?.[1] ?? ''
+}
+
+async function served(): Promise<string> {
+  const address = '$(kubectl get service raftway-gateway -o jsonpath={.spec.clusterIP})'
+  return shell(`${prefix('enter')} curl -sS --noproxy '*' --max-time 20 http://${address}/`)
+}
+
+/** Proves that the cluster accepts writes, and that the gateway follows it. */
+async function expectChangeServed(body: string): Promise<void> {
+  await raftway('apply -f -', API.replace('BODY', body))
+  await eventually(async () => expect(await served()).toBe(body))
+}
+
+async function createSecret(name: string, token: string): Promise<void> {
+  await shell(`kubectl create secret generic raftway-${name} --from-literal=token=${token.trim()}`)
+}
+
+async function importImage(): Promise<void> {
+  const given = process.env['TEST_PACKAGES']
+  if (given === undefined) await pasteWell('npm run package -- image', ROOT)
+  const [archive] = globSync(join(given ?? join(ROOT, 'dist/packages'), '*.oci.tar'))
+  const names = `--base-name localhost/raftway --index-name ${IMAGE}`
+  await shell(`${prefix('ctr')} images import ${names} ${archive}`)
+}
+
+describe(
+  'the chart',
+  { ...needs('root', 'buildah', 'mmdebstrap', 'curl'), timeout: 900_000 },
+  () => {
+    beforeAll(async () => {
+      if (server.info() === null) return
+      dir = await mkdtemp(join(tmpdir(), 'raftway-chart-'))
+      await importImage()
+      const founding = `${process.execPath} ${LAUNCHER} token create --role node --founding`
+      await createSecret('founding', await shell(founding))
+      const values = [
+        `image=${IMAGE},gateways.replicas=1,gateways.options={--workers=1}`,
+        // All pods must fit on one small machine, which may also be busy.
+        'nodes.resources.requests.cpu=10m,nodes.resources.requests.memory=64Mi',
+        'gateways.resources.requests.cpu=10m,nodes.options={--election-ms=1500}',
+      ]
+      await shell(`helm install raftway ${FOLDER}/chart --set '${values.join(',')}'`)
+      await nodesReady(3)
+      await readAdminToken()
+      const gateways = "token create --role gateway --name gateways --names 'raftway-gateway-*'"
+      await createSecret('gateway', await raftway(gateways))
+      await createSecret('admin', await raftway('token create --role admin --name kubernetes'))
+      await expectChangeServed('first')
+    }, 900_000)
+
+    beforeEach((context) => void server.of(context))
+
+    afterAll(async () => {
+      if (dir !== '') await rm(dir, { recursive: true, force: true })
+    })
+
+    test('scaling to 0 keeps the volumes, and the same cluster returns', async () => {
+      const [before, volumes] = [await clusterState(), await columnOf('pvc', '.metadata.uid')]
+      await scale(0)
+      expect(await served()).toBe('first')
+      await scale(3)
+      expect(await columnOf('pvc', '.metadata.uid')).toEqual(volumes)
+      expect(await clusterState()).toEqual(before)
+      await expectChangeServed('after the pause')
+    })
+
+    test('helm scales from 3 to 1, to 5 and to 3, without restarting a pod that stays', async () => {
+      const { clusterId } = await clusterState()
+      const volumes = await columnOf('pvc', '.metadata.uid')
+      const staying = async (): Promise<readonly string[]> => {
+        const pods =
+          "pods -l 'statefulset.kubernetes.io/pod-name notin (raftway-1,raftway-2,raftway-3,raftway-4)'"
+        return columnOf(pods, '.status.containerStatuses[0].containerID')
+      }
+      const containers = await staying()
+      expect(containers).toHaveLength(2)
+      for (const count of [1, 5, 3]) {
+        await upgrade(count)
+        await expectChangeServed(`with ${count} nodes`)
+      }
+      expect(await staying()).toEqual(containers)
+      expect(await clusterState()).toMatchObject({ clusterId })
+      expect((await columnOf('pvc', '.metadata.uid')).slice(0, 3)).toEqual(volumes)
+      expect(await shell('kubectl logs raftway-1')).toContain('its data is set aside')
+    })
+
+    test('nodes that cannot leave keep their volumes, and restore the majority when they return', async () => {
+      const [before, volumes] = [await clusterState(), await columnOf('pvc', '.metadata.uid')]
+      await raftway('delete token kubernetes')
+      await scale(1)
+      expect(await shell('kubectl get events')).toContain('FailedPreStopHook')
+      await scale(3)
+      expect(await columnOf('pvc', '.metadata.uid')).toEqual(volumes)
+      expect(await clusterState()).toEqual(before)
+      await expectChangeServed('after the failed leave')
+    })
+
+    test('when the nodes return with empty disks, the gateway keeps serving until it is confirmed', async () => {
+      await expectChangeServed('old cluster')
+      await scale(0)
+      await shell('kubectl delete pvc --all')
+      await scale(3)
+      await readAdminToken()
+      await eventually(async () =>
+        expect(await raftway('gateways')).toContain('of another cluster'),
+      )
+      await expect(
+        raftway('apply -f - --wait', API.replace('BODY', 'new cluster')),
+      ).rejects.toThrow('raftway gateways confirm raftway-gateway-')
+      expect(await served()).toBe('old cluster')
+      await raftway('gateways confirm --all')
+      expect(await served()).toBe('new cluster')
+    })
+  },
+)

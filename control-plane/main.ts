@@ -278,11 +278,15 @@ class ServerProcess {
     const formed = this.#form(transport)
     // Callers that do not wait for `formed` get the failure from `ended`.
     formed.catch((error: unknown) => this.#ended.resolve(error))
+    return this.#serverAt(this.#api.url, formed)
+  }
+
+  #serverAt(apiUrl: string, formed: Promise<void>): Server {
     return {
       name: this.#self.name,
-      apiUrl: this.#api.url,
+      apiUrl,
       peer: this.#self.peer,
-      fingerprint: security?.credentials.fingerprint ?? null,
+      fingerprint: this.#security?.credentials.fingerprint ?? null,
       plane: this.#proxy,
       store: this.#store,
       formed,

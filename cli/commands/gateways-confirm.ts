@@ -49,7 +49,9 @@ export const GATEWAYS_CONFIRM = defineCommand({
     else for (const name of confirmed) terminal.out(`${name} follows this cluster\n`)
     if (confirmed.length + pending.length === 0) terminal.say('no gateway needs a confirmation')
     for (const name of pending)
-      terminal.say(`${name} has not switched: check that it is connected, and confirm it again`)
+      terminal.say(
+        `${name} has not switched: check that it is connected and has a token of this cluster, then confirm it again`,
+      )
     return pending.length === 0 ? EXIT.ok : EXIT.unavailable
   },
 })

@@ -1,9 +1,9 @@
 import type { Request, Response } from 'express'
 import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '../../shared/protocols/watch-format.ts'
+import { hasApplied } from '../../shared/protocols/link-protocol.ts'
 import { sendResponse } from './response.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
-import { hasApplied } from './gateways/gateway-report.ts'
 import type { MetricsSource } from './metrics.ts'
 
 /** Calls for health, readiness and metrics. */

@@ -1,9 +1,9 @@
 import { definitionKey } from '../../shared/changes.ts'
+import { hasApplied } from '../../shared/protocols/link-protocol.ts'
 import { ROLLOUTS_WAITING_MAX } from '../../shared/limits/limits.ts'
 import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
 import type { GatewayStatus } from '../ports.ts'
 import type { GatewayRegistry } from './gateways/gateway-registry.ts'
-import { hasApplied } from './gateways/gateway-report.ts'
 
 /** The progress of a write on the gateways that may serve requests. Returned for `?wait=applied`. */
 export type Rollout = {
@@ -123,8 +123,12 @@ export class RolloutBoard {
       setTimeout(look, leftMs + 1).unref()
       return behind(name, revision, 'is changing nodes', false)
     }
+    const isOfOtherCluster = report?.otherCluster !== undefined
     const reason =
       `not heard for ${Math.round(lastReportMs / 1_000)} s, and may still serve requests. ` +
+      (isOfOtherCluster
+        ? 'It serves the config of another cluster, and may need a token of this one. '
+        : '') +
       `If it is gone for good: raftway gateways forget ${name}`
     return behind(name, revision, reason, true)
   }

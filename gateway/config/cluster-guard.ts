@@ -53,7 +53,7 @@ export class ClusterGuard {
     )
   }
 
-  /** Like `mayFollow`, for the watched node: also stores a refusal, and raises or clears the alarm. */
+  /** Like `mayFollow`, for a node that the gateway tries to watch: also stores a refusal, and raises or clears the alarm. */
   admit(cluster: NodeCluster): boolean {
     const { name, replica, alarms } = this.#options
     const { clusterId } = cluster
@@ -65,8 +65,8 @@ export class ClusterGuard {
     alarms.raise(
       OTHER_CLUSTER_ALARM,
       `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
-        `${replica.clusterId}, and applies no changes. Restore a backup, or apply your definitions to the new cluster ` +
-        `and run "raftway gateways confirm ${name}".`,
+        `${replica.clusterId}, and applies no changes. Restore a backup. Or apply your definitions to the new cluster, ` +
+        `including the gateway's Token, and run "raftway gateways confirm ${name}".`,
     )
     return false
   }

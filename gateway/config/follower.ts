@@ -237,7 +237,7 @@ export class ConfigFollower {
     const isKnown = clusterId !== null && revision !== null
     if (isKnown && this.#options.guard?.admit({ clusterId, revision }) === false) {
       this.#catchUp.alone()
-      this.#opened(url, node, { needsConfirmation: true })
+      this.#opened(url, { ...node, needsConfirmation: true })
       // Other addresses may still lead to the gateway's own cluster.
       this.#search.begin(this.#at % this.#urls.length)
       return null
@@ -248,7 +248,7 @@ export class ConfigFollower {
     }
     if (affinityKey !== null) this.#sink.onAffinityKey?.(affinityKey)
     this.#catchUp.answered(revision, this.#needsSnapshot)
-    this.#opened(url, node, { needsConfirmation: false })
+    this.#opened(url, { ...node, needsConfirmation: false })
     return new WatchReader(this.#replica, clusterId)
   }
 
@@ -259,11 +259,8 @@ export class ConfigFollower {
     this.#moveTo(this.#at)
   }
 
-  #opened(
-    url: string,
-    { clusterId, fleetSize, link }: WatchedNode,
-    { needsConfirmation }: Pick<ConnectionStatus, 'needsConfirmation'>,
-  ): void {
+  #opened(url: string, node: WatchedNode & { readonly needsConfirmation: boolean }): void {
+    const { clusterId, needsConfirmation, fleetSize, link } = node
     this.#reporter.noteFleetSize(fleetSize)
     if (link === null) this.#linked.delete(url)
     else this.#linked.add(url)
@@ -362,6 +359,7 @@ export class ConfigFollower {
     } else {
       this.#tellFailure(url, { reason, isRefused })
       this.#tellAbsence(reason)
+      if (isRefused) this.#checkCluster(url)
     }
     this.#at += 1
     this.#failures += 1
@@ -373,6 +371,15 @@ export class ConfigFollower {
     const { fleetSize } = this.#reporter
     const failed = { failures: this.#failures, nodes, isRefused, fleetSize, chance: Math.random() }
     this.#timer = setTimeout(() => this.#connect(), reconnectMs(failed))
+  }
+
+  /** A new cluster knows none of the old tokens. The guard must still see it before its revision grows. */
+  #checkCluster(url: string): void {
+    const { guard } = this.#options
+    if (guard === undefined) return
+    this.#search.ask(url, ({ cluster }) => {
+      if (cluster !== null && !this.#status.isConnected && !this.#isStopped) guard.admit(cluster)
+    })
   }
 
   /** Restarts and replacements of nodes are normal. Warn only after a long absence of all nodes. */

@@ -34,6 +34,11 @@ export function isSameButProgress(before: GatewayReport | null, report: GatewayR
   )
 }
 
+/** Whether a gateway serves this revision or a later one. The revisions of another cluster do not count. */
+export function hasApplied(report: GatewayReport | null, revision: number): boolean {
+  return report?.otherCluster === undefined && (report?.revision ?? 0) >= revision
+}
+
 function isSame(a: unknown, b: unknown): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b)
 }

@@ -124,6 +124,7 @@ class WatchCheck {
         this.#phase = { type: 'closed' }
         return
       case 'crowded':
+      case 'confirmed':
       case 'read-counters':
         return
     }

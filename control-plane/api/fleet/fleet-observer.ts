@@ -1,5 +1,5 @@
 import { FLEET_LOOKS_BEHIND, FLEET_LOOKS_LOST } from '../../../shared/limits/limits.ts'
-import { hasApplied } from '../gateways/gateway-report.ts'
+import { hasApplied } from '../../../shared/protocols/link-protocol.ts'
 import type { ControlPlane, GatewayStatus } from '../../ports.ts'
 import type { GatewayRegistry } from '../gateways/gateway-registry.ts'
 import type { FleetView, Seen } from './next-memory.ts'

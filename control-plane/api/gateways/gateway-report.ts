@@ -47,11 +47,6 @@ export function parseReport<T>(schema: z.ZodType<T>, body: unknown): T {
   throw new RaftwayError('INVALID_REQUEST', 'The report is not valid.', { issues })
 }
 
-/** Whether a gateway serves this revision or a later one. The revisions of another cluster do not count. */
-export function hasApplied(report: GatewayReport | null, revision: number): boolean {
-  return report?.otherCluster === undefined && (report?.revision ?? 0) >= revision
-}
-
 /** Names the machine of a gateway that listens on all of its addresses. */
 export function reachable(report: GatewayReport, remote: string | undefined): GatewayReport {
   const port = /^(?:0\.0\.0\.0|\[::\])(:\d+)$/.exec(report.http ?? '')?.[1]

@@ -26,6 +26,8 @@ export type ReadyNodeSearchParts = {
   onFound(at: number): void
 }
 
+type ReadyNode = { readonly hasRoom: boolean; readonly cluster: NodeCluster | null }
+
 /** One search. Responses after its end are ignored. */
 type Search = { readonly needsRoom: boolean; timer: NodeJS.Timeout }
 
@@ -70,15 +72,8 @@ export class ReadyNodeSearch {
     this.#search = null
   }
 
-  #askOthers(watched: number, search: Search): void {
-    const { urls } = this.#parts
-    const others = urls.map((_, at) => at).filter((at) => at !== watched)
-    // One address may lead to several nodes, behind a load balancer.
-    for (const at of others.length === 0 ? [watched] : others) this.#ask(at, search)
-  }
-
-  #ask(at: number, search: Search): void {
-    const origin = this.#parts.urls[at] ?? ''
+  /** Asks one node, which needs no credentials. Calls `onReady` only if the node is ready. */
+  ask(origin: string, onReady: (node: ReadyNode) => void): void {
     const agent = this.#parts.agent(origin)
     const request = controlRequest({
       origin,
@@ -92,17 +87,33 @@ export class ReadyNodeSearch {
     request.on('response', (response) => {
       response.resume()
       const { statusCode, headers } = response
-      const hasRoom = headers[GATEWAY_ROOM_HEADER] !== undefined
-      if (statusCode !== 200 || this.#search !== search || (search.needsRoom && !hasRoom)) return
+      if (statusCode !== 200) return
       const clusterId = headers[CLUSTER_ID_HEADER]
       const revision = Number(headers['raftway-revision'])
-      if (typeof clusterId === 'string' && !this.#parts.mayFollow({ clusterId, revision })) return
-      this.end()
-      this.#parts.onFound(at)
+      onReady({
+        hasRoom: headers[GATEWAY_ROOM_HEADER] !== undefined,
+        cluster: typeof clusterId === 'string' ? { clusterId, revision } : null,
+      })
     })
     // A node that cannot be reached is not ready.
     request.on('error', () => {})
     request.on('close', () => agent.destroy())
     request.end()
+  }
+
+  #askOthers(watched: number, search: Search): void {
+    const { urls } = this.#parts
+    const others = urls.map((_, at) => at).filter((at) => at !== watched)
+    // One address may lead to several nodes, behind a load balancer.
+    for (const at of others.length === 0 ? [watched] : others) this.#ask(at, search)
+  }
+
+  #ask(at: number, search: Search): void {
+    this.ask(this.#parts.urls[at] ?? '', ({ hasRoom, cluster }) => {
+      if (this.#search !== search || (search.needsRoom && !hasRoom)) return
+      if (cluster !== null && !this.#parts.mayFollow(cluster)) return
+      this.end()
+      this.#parts.onFound(at)
+    })
   }
 }

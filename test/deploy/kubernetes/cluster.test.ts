@@ -187,6 +187,7 @@ describe(
 
     test('when the nodes return with empty disks, the gateway keeps serving until it is confirmed', async () => {
       await expectChangeServed('old cluster')
+      const tokens = await raftway('export --kinds Token')
       await scale(0)
       await shell('kubectl delete pvc --all')
       await scale(3)
@@ -196,7 +197,12 @@ describe(
       )
       await expect(
         raftway('apply -f - --wait', API.replace('BODY', 'new cluster')),
-      ).rejects.toThrow('raftway gateways confirm raftway-gateway-')
+      ).rejects.toThrow('serves the config of another cluster')
+      expect(await served()).toBe('old cluster')
+      await raftway('apply -f - --access', tokens)
+      await eventually(async () =>
+        expect(await raftway('gateways')).toMatch(/ yes .* of another cluster/),
+      )
       expect(await served()).toBe('old cluster')
       await raftway('gateways confirm --all')
       expect(await served()).toBe('new cluster')

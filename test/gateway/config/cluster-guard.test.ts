@@ -138,6 +138,19 @@ test('a running gateway returns to its own cluster without a confirmation, also 
   await expect.poll(served).toBe('recovered')
 })
 
+test('a gateway raises the alarm also when the other cluster rejects its credentials', async () => {
+  const own = await clusterWith(1, 'own')
+  const other = await startCluster(1, { auth: 'on' })
+  closing.push(() => other.close())
+  const toOther = await closedRelay(other.node(0))
+  await restartGateway(own.url(0), `http://127.0.0.1:${toOther.port}`)
+  await expect.poll(served).toBe('own')
+  await own.node(0).stop()
+  await toOther.open()
+  const status = async () => (await fetch(`http://127.0.0.1:${gateway?.statusPort}/status`)).json()
+  await expect.poll(status).toMatchObject({ revision: 1, alarms: [{ name: 'cluster' }] })
+})
+
 test('only a known gateway can be confirmed, by name or with --all', async () => {
   const cluster = await clusterWith(1)
   expect((await run(cluster, 'gateways confirm')).exit).toBe(2)

@@ -40,6 +40,7 @@ test('a snapshot fills an empty replica', () => {
   expect(stepped).toEqual({
     ok: true,
     delta: {
+      clusterId: null,
       revision: 7,
       hash: hashOf([a, b]),
       puts: [a, b],

@@ -12,7 +12,7 @@ import { api, targets } from '../support/definitions.ts'
 import { until } from '../support/until.ts'
 import { WatchedNode } from '../../nodes/watched-node.ts'
 import type { NodeOptions } from '../../nodes/node.ts'
-import { GATEWAY_ROOM_HEADER } from '../../../shared/protocols/watch-format.ts'
+import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '../../../shared/protocols/watch-format.ts'
 
 let node: WatchedNode
 const closing: (() => void | Promise<void>)[] = []
@@ -50,9 +50,10 @@ function follow(
   return { replica, follower, deltas, connections }
 }
 
-/** Another node. It is a cluster of its own, so a test can give it changes that the first one lacks. */
+/** Another node with the same cluster id. It has a log of its own, so a test can give it changes that the first one lacks. */
 async function another(options: NodeOptions = {}): Promise<WatchedNode> {
   const other = await WatchedNode.start(options)
+  other.headers.set(CLUSTER_ID_HEADER, node.real.plane.identity?.clusterId ?? null)
   closing.push(() => other.close())
   return other
 }

@@ -125,6 +125,7 @@ test("every worker serves the node's config, and the node gets a report", async 
     status: 'serving',
     labels: { zone: 'x' },
     quarantined: [],
+    alarms: [],
     http: '127.0.0.1:0',
     failing: [],
   })
@@ -150,6 +151,7 @@ test('the status port has the format that tools rely on', async () => {
     workers: 2,
     routes: 1,
     quarantined: [],
+    alarms: [],
     targets: { upstreams: 0, targets: 0, down: 0, ejected: 0, panic: 0, open: 0 },
     labels: {},
     records: [],

@@ -68,6 +68,29 @@ test('a removed node exits with its own code and the reason, even after a restar
   })
 })
 
+test('with --rejoin, a node that was removed while it was down joins again, and one that runs still exits', async () => {
+  await fleet.form(3)
+  const leader = await fleet.leader()
+  const node = fleet.nodes.find((one) => one !== leader)
+  if (node === undefined) throw new Error('no follower')
+  const remove = () =>
+    until('the removal', async () => {
+      const { status } = await call(`${leader.url}/v1/cluster/members/${node.name}`, 'DELETE', {})
+      return status === 200 ? true : null
+    })
+  await node.kill('SIGTERM')
+  await remove()
+  node.start(['--rejoin'])
+  await until('it votes again', async () => {
+    const members = await membersOf(leader)
+    return members.some(({ name, role }) => name === node.name && role === 'voter') ? true : null
+  })
+
+  await remove()
+  expect(await exitCode(node)).toBe(7)
+  expect(await membersOf(leader)).toHaveLength(2)
+})
+
 test('all members change ports at once, and find each other through the new join lists', async () => {
   await fleet.form(3)
   expect((await put(await fleet.leader(), 'before')).status).toBe(201)

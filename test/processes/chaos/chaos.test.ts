@@ -11,6 +11,7 @@ import { afterEach, beforeAll, expect, test } from 'vitest'
 import { SEED } from '../../seed.ts'
 import { needs } from '../../skips/needs.ts'
 import { CLOCK_NEMESES, diskNemeses, LONG_NEMESES, NEMESES, type Nemesis } from './nemeses.ts'
+import { MACHINE_FAULTS, runRecovery } from './recovery.ts'
 import { runChaos, type ChaosOptions, type ChaosReport } from './run.ts'
 import { SmallDisk } from './small-disk.ts'
 
@@ -86,3 +87,14 @@ test('a disk may be full for a while', needs('root'), async () => {
   })
   expect(report).toMatchObject(FINE)
 })
+
+test.each(Object.entries(MACHINE_FAULTS))(
+  'after %s on nodes and gateways, quotas, backups, certificates, cache and records are back to normal',
+  needs('root', 'libfaketime'),
+  async (_, fault) => {
+    const said = [`seed ${SEED}`]
+    const options = { seed: SEED, faults: [fault], rounds: 3, faultMs: 7_000 }
+    const problems = await runRecovery({ ...options, say: (line) => said.push(line) })
+    expect(problems.length === 0 ? '' : [...said, ...problems].join('\n')).toBe('')
+  },
+)

@@ -1,8 +1,10 @@
 // npm run chaos -- [--nodes 3|5] [--minutes N] [--seed S] [--history FILE] [--nemesis a,b] [--logs DIR]: runs the
-// faults of chaos.test.ts for longer. Exit codes: 0 no problems, 1 problems found, 2 usage.
+// faults of chaos.test.ts for longer. With --machines it causes wrong clocks and full disks on nodes and gateways
+// instead, which needs root. Exit codes: 0 no problems, 1 problems found, 2 usage.
 import { randomInt } from 'node:crypto'
 import { parseArgs } from 'node:util'
 import type { Nemesis } from './nemeses.ts'
+import { MACHINE_FAULTS, runRecovery } from './recovery.ts'
 import { availableNemeses, runChaos, type ChaosReport } from './run.ts'
 import { percentile } from './writable.ts'
 
@@ -14,6 +16,7 @@ const { values } = parseArgs({
     history: { type: 'string' },
     nemesis: { type: 'string' },
     logs: { type: 'string' },
+    machines: { type: 'boolean' },
   },
 })
 const seed = Number(values.seed ?? randomInt(2 ** 31))
@@ -24,12 +27,26 @@ const numbers = [seed, Number(values.nodes), Number(values.minutes)]
 
 if (unknown.length > 0 || numbers.some((number) => !(number >= 0))) {
   console.error(`usage: npm run chaos -- [--nodes 3|5] [--minutes N] [--seed S] [--history FILE]
-       [--logs DIR] [--nemesis a,b], of: ${Object.keys(all).join(', ')}`)
+       [--logs DIR] [--machines] [--nemesis a,b], of: ${Object.keys(all).join(', ')}`)
   process.exitCode = 2
 } else {
   // The nodes end whenever this process exits.
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.once(signal, () => process.exit(1))
   console.log(`seed ${seed}`)
+  const problems = values.machines === true ? await harmMachines() : await harmCluster()
+  for (const problem of problems) console.error(problem)
+  console.log(problems.length === 0 ? 'nothing was wrong' : `${problems.length} problems`)
+  process.exitCode = problems.length === 0 ? 0 : 1
+}
+
+function harmMachines(): Promise<readonly string[]> {
+  const faultMs = 15_000
+  const rounds = Math.ceil((Number(values.minutes) * 60_000) / faultMs)
+  const faults = Object.values(MACHINE_FAULTS)
+  return runRecovery({ seed, faults, rounds, faultMs, say: (line) => console.log(line) })
+}
+
+async function harmCluster(): Promise<readonly string[]> {
   const report = await runChaos({
     nodes: Number(values.nodes),
     seed,
@@ -40,10 +57,10 @@ if (unknown.length > 0 || numbers.some((number) => !(number >= 0))) {
     say: (line) => console.log(line),
   })
   tell(report)
-  process.exitCode = report.problems.length === 0 ? 0 : 1
+  return report.problems
 }
 
-function tell({ problems, gapsMs, ...figures }: ChaosReport): void {
+function tell({ problems: _, gapsMs, ...figures }: ChaosReport): void {
   console.log(JSON.stringify(figures))
   for (const [name, gaps] of gapsMs) {
     const [p50, p99, most] = [0.5, 0.99, 1].map((p) => Math.round(percentile(gaps, p)))
@@ -51,6 +68,4 @@ function tell({ problems, gapsMs, ...figures }: ChaosReport): void {
       `no write after ${name}, ms: p50 ${p50}, p99 ${p99}, longest ${most}, of ${gaps.length}`,
     )
   }
-  for (const problem of problems) console.error(problem)
-  console.log(problems.length === 0 ? 'nothing was wrong' : `${problems.length} problems`)
 }

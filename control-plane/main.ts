@@ -41,7 +41,7 @@ import type { Security } from './security.ts'
 import { beginScrub } from './scrubbing.ts'
 import type { BackupSchedule } from './storage/backup/kept/backup-schedule.ts'
 import { DefinitionFiles } from './storage/definition-files/definition-files.ts'
-import { DiskSpace } from './storage/disk-space.ts'
+import { DiskSpace, raiseWhileFull } from './storage/disk-space.ts'
 import type { NodeStore } from './storage/node-store.ts'
 import type { Scrub } from './storage/scrub.ts'
 import { systemLookup } from './system-lookup.ts'
@@ -203,6 +203,7 @@ class ServerProcess {
     this.#bounds = { ...DEFAULT_BOUNDS, ...bounds }
     this.#logger = logger
     this.#alarms = new Alarms(logger, () => SYSTEM_CLOCK.now())
+    raiseWhileFull(space, this.#alarms)
     this.#store = store
     const release = OWN_RELEASE
     this.#self = { id: store.nodeId, name: options.name, api: '', peer: '', release }

@@ -21,7 +21,10 @@ export function periodFor(
 ): Period {
   const known = periodsOf(usage)
   if (startMs === null) {
-    const running = known.find((each) => contains(each.startMs, periodMs, atMs))
+    // A period that a wrong clock started may overlap the right one, which has had more use.
+    const [running] = known
+      .filter((each) => contains(each.startMs, periodMs, atMs))
+      .toSorted((a, b) => b.used - a.used)
     return { startMs: atMs, used: 0, ...running, periodMs }
   }
   let period = { startMs, periodMs }

@@ -2,6 +2,7 @@ import { randomFillSync } from 'node:crypto'
 import { statfsSync } from 'node:fs'
 import { open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import type { Alarms } from '../../shared/alarms.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
 import { DISK_LOOK_MS, DISK_POLL_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -195,4 +196,15 @@ export function assertRoom(space: DiskRoom): void {
   if (space.look() === 'plenty') return
   const detail = `the disk of this node has ${space.freeBytes} bytes left, less than its reserve`
   throw new RaftwayError('STORAGE_FULL', detail)
+}
+
+/** Raises the alarm `disk` while free space is below the reserve. */
+export function raiseWhileFull(space: DiskRoom, alarms: Alarms): void {
+  const update = (room: Room): void => {
+    if (room === 'plenty') return alarms.clear('disk')
+    const effect = room === 'low' ? 'refuses writes as the leader' : 'stores and applies no changes'
+    alarms.raise('disk', `free space is below --disk-reserve, so the node ${effect}`)
+  }
+  space.onRoom(update)
+  update(space.look())
 }

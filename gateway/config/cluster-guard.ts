@@ -65,8 +65,8 @@ export class ClusterGuard {
     alarms.raise(
       OTHER_CLUSTER_ALARM,
       `The nodes belong to another cluster (${clusterId}). The gateway keeps serving revision ${replica.revision} of cluster ` +
-        `${replica.clusterId}, and applies no changes. Restore a backup. Or apply your definitions to the new cluster, ` +
-        `including the gateway's Token, and run "raftway gateways confirm ${name}".`,
+        `${replica.clusterId}, and applies no changes. Restore a backup. Or, once the new cluster has your definitions ` +
+        `and the gateway's Token, run "raftway gateways confirm ${name}".`,
     )
     return false
   }

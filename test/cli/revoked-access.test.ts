@@ -3,13 +3,14 @@
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { call } from '../conformance/api-client.ts'
+import { SEAL_KEYS } from '../nodes/watched-node.ts'
 import { CommandBench } from './command-bench.ts'
 import type { Ran } from './terminal.ts'
 
 let node: CommandBench
 
 beforeAll(async () => {
-  node = await CommandBench.open()
+  node = await CommandBench.open(SEAL_KEYS)
 })
 afterAll(() => node.close())
 beforeEach(() => node.empty())
@@ -41,8 +42,9 @@ test('a disabled Consumer stays disabled unless a write contains `enabled`', asy
   expect((await raftway('apply -f -', enabled)).said).toContain('nothing to do')
 })
 
-test('an export of a Consumer that was enabled again does not undo the next disable', async () => {
-  await raftway('apply -f -', withKeys(key('phone')))
+test('an export of an enabled Consumer does not undo the next disable', async () => {
+  await raftway('apply -f -', eve({ enabled: true }))
+  expect((await raftway('export')).out).not.toContain('enabled')
   await raftway('consumer disable eve')
   await raftway('consumer enable eve')
   expect((await storedSpec())['enabled']).not.toBe(false)
@@ -78,6 +80,19 @@ test('restoring a revoked password requires --access', async () => {
   await raftway('password set eve', 'battery staple\n')
   const { exit, said } = await raftway('apply -f -', exported)
   expect([exit, said]).toEqual([8, expect.stringContaining('credentials.basic.0')])
+})
+
+test('restoring an HMAC secret whose keyId is in use again requires --access', async () => {
+  const signing = (secret: string): string =>
+    eve({ credentials: { hmac: [{ keyId: 'ci', secret }] } })
+  const file = signing('first-0123456789abcdef')
+  await raftway('apply -f -', file)
+  expect((await raftway('apply -f -', file)).exit).toBe(0)
+  await raftway('hmac revoke eve ci')
+  await raftway('hmac create eve --key-id ci')
+  const { exit, said } = await raftway('apply -f -', file)
+  expect([exit, said]).toEqual([8, expect.stringContaining('credentials.hmac.0')])
+  expect((await raftway('apply -f -', signing('other-0123456789abcdef'))).exit).toBe(0)
 })
 
 test('a file may add a new key, and postpone an expiry, without --access', async () => {

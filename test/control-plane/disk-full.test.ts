@@ -127,10 +127,17 @@ test(
     const refused = await call(follower, 'POST /v1/consumers/eve/keys', { json: {} })
     expect([refused.status, refused.body.code]).toEqual([507, 'STORAGE_FULL'])
     expect((await configOf(leader)).revision).toBe(1)
+    const alarms = (): unknown =>
+      cluster
+        .node(0)
+        .plane.status()
+        .members.flatMap((one) => one.alarms)
+    await expect.poll(alarms).toContainEqual(expect.objectContaining({ name: 'disk' }))
     const created = await raftway(['key', 'create', 'eve', '--control', `${follower},${leader}`])
     expect([created.exit, created.out.length > 20]).toEqual([0, true])
     await rm(join(disk, 'filler'))
     await until(async () => (await putUpstream(follower, 'a', 1)).status < 300)
+    await expect.poll(alarms).toEqual([])
   },
 )
 

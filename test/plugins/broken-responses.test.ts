@@ -57,3 +57,33 @@ test.each<[string, PluginSet, (response: ServerResponse) => void, string]>([
   const codes = worker.records.map((line) => JSON.parse(line).code)
   expect(codes).toEqual([code, code])
 })
+
+test.each<PluginSet>([{}, { cache: {} }])(
+  'a plugin can refuse a response after the target has ended it, with %j',
+  async (more) => {
+    const target = await startTarget((_request, response) => {
+      response.writeHead(200, { ...PUBLIC, 'Content-Type': 'application/json' })
+      response.end(JSON.stringify({ a: 'x'.repeat(700_000) }))
+    })
+    onTestFinished(() => target.close())
+    // The transformed body is too large for the script.
+    const plugins: PluginSet = {
+      'concurrency-limit': { limit: 1, by: 'route' },
+      transform: { response: { template: '{"x":"{{.a}}","y":"{{.a}}"}' } },
+      script: { source: 'function responseBody() {}' },
+      ...more,
+    }
+    const shop = api('shop', '/', targets(target.url), { plugins })
+    const worker = await startImpatientWorker({ records: RECORDS }, shop)
+    onTestFinished(() => worker.stop())
+    for (const count of [1, 2]) {
+      const { statusCode, body } = await request(`http://127.0.0.1:${worker.port}/`)
+      expect([statusCode, await body.text()]).toEqual([
+        502,
+        expect.stringContaining('UPSTREAM_BAD_RESPONSE'),
+      ])
+      await expect.poll(() => worker.records).toHaveLength(count)
+    }
+    expect(worker.records.map((line) => JSON.parse(line).status)).toEqual([502, 502])
+  },
+)

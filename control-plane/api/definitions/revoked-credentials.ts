@@ -1,6 +1,11 @@
-import { credentialTerms } from '../../../shared/definitions/consumers/consumer-access.ts'
+import {
+  credentialTerms,
+  type CredentialTerm,
+} from '../../../shared/definitions/consumers/consumer-access.ts'
+import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { sliced } from '../../../shared/process/slices.ts'
+import { withOpenSecrets } from '../../access/seal-definition.ts'
 import type { AskedOperation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
 import type { Sees } from './shown.ts'
@@ -45,7 +50,7 @@ export async function findRevoked(
     for (const { before } of records.flatMap(({ changes }) => changes)) {
       if (before?.kind !== 'Consumer') continue
       const additions = changed.get(before.name)?.additions ?? []
-      const earlier = additions.length === 0 ? [] : credentialTerms(before.spec)
+      const earlier = additions.length === 0 ? [] : termsOf(api, before)
       for (const { path, secret, currentEndMs } of additions) {
         if (earlier.some((each) => each.secret === secret && each.endMs > currentEndMs))
           issues.set(path, REVOKED)
@@ -56,10 +61,11 @@ export async function findRevoked(
 }
 
 async function changedConsumers(
-  { plane, bounds, clock }: ApiContext,
+  api: ApiContext,
   operations: readonly AskedOperation[],
   sees: Sees,
 ): Promise<ReadonlyMap<string, Changed>> {
+  const { plane, bounds, clock } = api
   const changed = new Map<string, Changed>()
   let caughtUp: Promise<unknown> | null = null
   for await (const [at, operation] of sliced(operations.entries())) {
@@ -71,8 +77,8 @@ async function changedConsumers(
     const current = plane.state.get('Consumer', name)
     // A write to the Consumer of another team is refused later, and must learn nothing here.
     if (current?.kind !== 'Consumer' || !sees(current)) continue
-    const ends = new Map(credentialTerms(current.spec).map(({ secret, endMs }) => [secret, endMs]))
-    const additions = credentialTerms(spec).flatMap(({ path, secret, endMs }) => {
+    const ends = new Map(termsOf(api, current).map(({ secret, endMs }) => [secret, endMs]))
+    const additions = termsOf(api, operation.definition).flatMap(({ path, secret, endMs }) => {
       const currentEndMs = Math.max(clock.now(), ends.get(secret) ?? 0)
       return endMs > currentEndMs
         ? [{ path: `operations.${at}.${path}`, secret, currentEndMs }]
@@ -82,4 +88,11 @@ async function changedConsumers(
       changed.set(name, { createdRevision: current.createdRevision, additions })
   }
   return changed
+}
+
+function termsOf(
+  { sealKeys }: ApiContext,
+  consumer: DefinitionInput & { readonly kind: 'Consumer' },
+): readonly CredentialTerm[] {
+  return credentialTerms(withOpenSecrets(consumer, sealKeys).spec)
 }

@@ -1,10 +1,11 @@
+import type { Fields } from '../../../shared/http1/fields.ts'
 import {
   FilterChain,
   isStreamed,
   type BodyFilter,
   type StreamedBody,
 } from '../phases/body-filter.ts'
-import type { ResponseWriter } from '../exchange.ts'
+import type { CutOff, ResponseWriter } from '../exchange.ts'
 import { errorReply, replyLines, type Reply, type ResponseHandler } from '../reply.ts'
 import type { RequestContext } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
@@ -35,15 +36,15 @@ export function whenDecided(response: ResponseWriter | null, record: () => void)
 
 /** Returns the exchange, or what plugins put in front of it: body filters, and behind them a writer. */
 export function responseWriter(context: RequestContext, owner: ResponseHandler): ResponseWriter {
-  const last = new LastWriter(context)
+  const last = new LastWriter(context, owner)
   let out: ResponseWriter = last
   // The writer of the last plugin is next to the client.
   for (const writerOf of context.plugins?.responseWriter?.toReversed() ?? []) {
-    out = writerOf(context, owner, out)
+    out = writerOf(context, last, out)
   }
   const filters = responseFilters(context)
   if (filters !== null) {
-    const parts = { context, out, owner }
+    const parts = { context, out, owner: last }
     const streamed = filters.filter(isStreamed)
     out =
       streamed.length === filters.length
@@ -55,14 +56,20 @@ export function responseWriter(context: RequestContext, owner: ResponseHandler):
   return out
 }
 
-/** Passes the output of plugins to the client. Whichever plugin breaks the response off, its record gets a code. */
-class LastWriter implements ResponseWriter {
+/**
+ * Passes the output of plugins to the client, and their events to the owner of the response. Whichever plugin breaks the
+ * response off or refuses it, and however late, the client gets an end and the record gets a code.
+ */
+class LastWriter implements ResponseWriter, ResponseHandler {
   readonly #context: RequestContext
+  readonly #owner: ResponseHandler
+  /** Set when the owner has passed on the whole response, and handles no more refusals. */
   #record: (() => void) | null = null
   #isOver = false
 
-  constructor(context: RequestContext) {
+  constructor(context: RequestContext, owner: ResponseHandler) {
     this.#context = context
+    this.#owner = owner
   }
 
   /** Calls `record` once, before the response ends or breaks off. */
@@ -72,37 +79,72 @@ class LastWriter implements ResponseWriter {
   }
 
   start(status: number, lines: string, length: number | null): void {
-    this.#context.exchange.start(status, lines, length)
+    if (!this.#isOver) this.#context.exchange.start(status, lines, length)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
-    return this.#context.exchange.write(bytes, from, to)
+    return this.#isOver || this.#context.exchange.write(bytes, from, to)
   }
 
   flush(): void {
-    this.#context.exchange.flush()
+    if (!this.#isOver) this.#context.exchange.flush()
   }
 
   endResponse(trailers: string): void {
-    this.#context.exchange.endResponse(trailers)
+    if (!this.#isOver) this.#context.exchange.endResponse(trailers)
   }
 
   end(trailers?: string): void {
-    this.#finish()
-    this.#context.exchange.end(trailers)
+    if (this.#finish()) this.#context.exchange.end(trailers)
   }
 
   abort(): void {
     // Status 0 means that the client has disconnected.
-    if (this.#context.status !== 0) this.#context.code ??= 'UPSTREAM_BAD_RESPONSE'
-    this.#finish()
-    this.#context.exchange.abort()
+    if (!this.#isOver && this.#context.status !== 0) this.#context.code ??= 'UPSTREAM_BAD_RESPONSE'
+    if (this.#finish()) this.#context.exchange.abort()
   }
 
-  #finish(): void {
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (this.#record === null) return this.#owner.onRefused(reply, isStarted)
     if (this.#isOver) return
+    this.#context.code = reply.code
+    if (isStarted) return this.abort()
+    const { status, lines, body } = refused(this.#context, reply)
+    this.start(status, lines, body.length)
+    this.write(body, 0, body.length)
+    this.end()
+  }
+
+  onBodyData(bytes: Buffer, from: number, to: number): boolean {
+    return this.#owner.onBodyData(bytes, from, to)
+  }
+
+  onBodyEnd(trailers: Fields | null): void {
+    this.#owner.onBodyEnd(trailers)
+  }
+
+  onBodyPause(): void {
+    this.#owner.onBodyPause()
+  }
+
+  onDrain(): void {
+    this.#owner.onDrain()
+  }
+
+  onAbort(): void {
+    this.#owner.onAbort()
+  }
+
+  onCutOff(code: CutOff): void {
+    this.#owner.onCutOff(code)
+  }
+
+  /** False if the response was over before. */
+  #finish(): boolean {
+    if (this.#isOver) return false
     this.#isOver = true
     this.#record?.()
+    return true
   }
 }
 

@@ -28,13 +28,12 @@ export function withStoredAccess<T extends ClusterOwned>(
   spec: T,
   stored: ClusterOwned | undefined,
 ): T {
-  if (stored === undefined) return spec
-  // Enabling removes the field. Otherwise an export would contain it, and undo the next disable when it is applied.
-  const isEnabling = spec.enabled === true && stored.enabled !== true
-  const enabled = isEnabling ? undefined : (spec.enabled ?? stored.enabled)
+  if (stored === undefined && spec.enabled !== true) return spec
+  // `true` is never stored. Otherwise an export would contain it, and undo the next disable when it is applied.
+  const enabled = (spec.enabled ?? stored?.enabled) === false ? false : undefined
   const given = spec.credentials === undefined ? null : Object.entries(spec.credentials ?? {})
   const credentials =
-    stored.credentials === undefined || given?.length === 0
+    stored?.credentials === undefined || given?.length === 0
       ? spec.credentials
       : { ...stored.credentials, ...Object.fromEntries(given ?? []) }
   return canonical({ ...spec, enabled, credentials }) as T
@@ -50,7 +49,7 @@ export type CredentialTerm = {
   readonly endMs: number
 }
 
-/** Lists all credentials of a Consumer. HMAC secrets are identified by their `keyId`, because they are sealed. */
+/** Lists all credentials of a Consumer. Open its HMAC secrets first: sealing one twice gives different texts. */
 export function credentialTerms({ credentials = {} }: ConsumerSpec): readonly CredentialTerm[] {
   const { keys = [], basic = [], hmac = [], certificates = [], subjects = [] } = credentials
   const term = (type: string, at: number, secret: unknown, endMs = Infinity): CredentialTerm => ({
@@ -61,7 +60,7 @@ export function credentialTerms({ credentials = {} }: ConsumerSpec): readonly Cr
   return [
     ...keys.map((key, at) => term('keys', at, key.hash, key.enabled === false ? 0 : endOf(key))),
     ...basic.map(({ hash }, at) => term('basic', at, hash)),
-    ...hmac.map(({ keyId }, at) => term('hmac', at, keyId)),
+    ...hmac.map(({ secret }, at) => term('hmac', at, secret)),
     ...certificates.map(({ fingerprint }, at) => term('certificates', at, fingerprint)),
     ...subjects.map(({ subject, issuer }, at) => term('subjects', at, [subject, issuer])),
   ]

@@ -340,6 +340,13 @@ describe('with a wrong clock', () => {
     expect(use(0, 1, dayIn(0)).totals).toMatchObject([{ used: 7 }])
   })
 
+  test('a leader that was behind by less than a period does not reset the count', () => {
+    const { use } = cluster()
+    use(0, 1_000, ROLLING)
+    use(-1 / 8, 1, ROLLING)
+    expect(use(0, 1, ROLLING).totals).toMatchObject([{ used: 1_001 }])
+  })
+
   test('a used-up period from the future refuses nobody', () => {
     const { use } = cluster()
     use(2, 100, ROLLING)

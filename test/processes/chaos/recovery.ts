@@ -105,22 +105,30 @@ async function define(site: Site): Promise<void> {
     name,
     spec: { routes: [{ path: `/${name}` }], upstream, plugins },
   })
-  const keys = [{ name: 'main', hash: hashApiKey('ada') }]
   const quotas = [{ name: 'calls', limit: QUOTA, period: 'year' }]
+  const consumer = (name: string): object => ({
+    kind: 'Consumer',
+    name,
+    spec: { quotas, credentials: { keys: [{ name: 'main', hash: hashApiKey(name) }] } },
+  })
   const definitions = [
     api('before'),
     api('after'),
     api('cached', { cache: {} }),
     api('metered', { 'key-auth': {}, quota: {} }),
-    { kind: 'Consumer', name: 'ada', spec: { quotas, credentials: { keys } } },
+    consumer('ada'),
+    consumer('bob'),
   ]
   await site.run('apply -f - --wait', {
     stdin: definitions.map((each) => JSON.stringify(each)).join('\n---\n'),
   })
 }
 
-async function get(url: string): Promise<{ status: number; isWhole: boolean; isHit: boolean }> {
-  const { statusCode, headers, body } = await request(url, { headers: { 'x-api-key': 'ada' } })
+async function get(
+  url: string,
+  key = 'ada',
+): Promise<{ status: number; isWhole: boolean; isHit: boolean }> {
+  const { statusCode, headers, body } = await request(url, { headers: { 'x-api-key': key } })
   const isHit = String(headers['cache-status']).includes('hit')
   return { status: statusCode, isWhole: (await body.text()) === BODY, isHit }
 }
@@ -196,8 +204,10 @@ async function expectReachable(site: Site): Promise<void> {
 async function expectQuota(site: Site): Promise<void> {
   const statuses = (): Promise<number[]> =>
     Promise.all(site.gateways.map(async ({ traffic }) => (await get(`${traffic}/metered`)).status))
-  const used = async (): Promise<number> => {
-    const { quotas } = await site.run<{ quotas: { usage: { used: number }[] }[] }>('usage ada')
+  const used = async (consumer = 'ada'): Promise<number> => {
+    const { quotas } = await site.run<{ quotas: { usage: { used: number }[] }[] }>(
+      `usage ${consumer}`,
+    )
     return quotas[0]?.usage[0]?.used ?? 0
   }
   const exhaust = async (): Promise<number> => {
@@ -214,6 +224,10 @@ async function expectQuota(site: Site): Promise<void> {
     return served
   }
   await exhaust()
+  // Usage from the time of the faults may still wait on a gateway. It must arrive before the reset, and it has when later
+  // usage has.
+  for (const { traffic } of site.gateways) await get(`${traffic}/metered`, 'bob')
+  await eventually(async () => demand((await used('bob')) === site.gateways.length, 'usage of bob'))
   await site.post('/v1/consumers/ada/quotas/calls/reset')
   let served = 0
   await eventually(async () => {

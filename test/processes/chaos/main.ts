@@ -47,7 +47,7 @@ function harmMachines(): Promise<readonly string[]> {
 }
 
 async function harmCluster(): Promise<readonly string[]> {
-  const report = await runChaos({
+  const { problems, ...report } = await runChaos({
     nodes: Number(values.nodes),
     seed,
     forMs: Number(values.minutes) * 60_000,
@@ -57,10 +57,10 @@ async function harmCluster(): Promise<readonly string[]> {
     say: (line) => console.log(line),
   })
   tell(report)
-  return report.problems
+  return problems
 }
 
-function tell({ problems: _, gapsMs, ...figures }: ChaosReport): void {
+function tell({ gapsMs, ...figures }: Omit<ChaosReport, 'problems'>): void {
   console.log(JSON.stringify(figures))
   for (const [name, gaps] of gapsMs) {
     const [p50, p99, most] = [0.5, 0.99, 1].map((p) => Math.round(percentile(gaps, p)))

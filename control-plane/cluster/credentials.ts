@@ -57,7 +57,8 @@ type Held = {
 
 /**
  * Keeps a valid certificate for this node. Renews it after two thirds of its lifetime, without a restart and with a new
- * key. Also renews one that is not valid yet, because it was issued by a clock that was ahead. A node with the authority's seed issues its own certificate. A new pair is on disk before it is used.
+ * key. Also renews one that is not valid yet, because it was issued by a clock that was ahead. A node with the
+ * authority's seed issues its own certificate. A new pair is on disk before it is used.
  */
 export class Credentials implements NodeCredentials {
   readonly authority: X509Certificate

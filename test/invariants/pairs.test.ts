@@ -1,0 +1,16 @@
+import { expect, test } from 'vitest'
+import { GET, POST, startPairs } from './pairs.ts'
+
+// A property holds trivially for a pair that refuses everything.
+test('every pair of plugins accepts the sample requests; a new plugin may need a line in samples.ts', async () => {
+  const pairs = await startPairs()
+  await pairs.forEach(async (pair) => {
+    for (const request of [GET, POST]) {
+      const { status, body } = await pairs.send(pair, request)
+      expect(status, body).toBe(200)
+    }
+    const callers = pairs.received(pair).map(({ headers }) => headers['x-consumer-name'])
+    const caller = pair.hasCaller ? 'ada' : undefined
+    expect(callers).toEqual(pair.isForwarded ? [caller, caller] : [])
+  })
+})

@@ -1,0 +1,169 @@
+// Options and credentials with which every plugin lets a request pass. A plugin without a sample runs with the example of its declaration.
+import { argon2Sync, createHmac, X509Certificate } from 'node:crypto'
+import { text } from 'node:stream/consumers'
+import { onTestFinished } from 'vitest'
+import type { PluginName } from '../../plugins/list.ts'
+import type { PluginSet } from '../../plugins/schema.ts'
+import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
+import {
+  CLIENT_ID,
+  CLIENT_SECRET,
+  startOpenIdProvider,
+  type OpenIdProvider,
+} from '../gateway/support/openid-provider.ts'
+import { startTarget } from '../gateway/support/target.ts'
+import { TestAuthority, type Pair as KeyPair } from '../gateway/support/test-authority.ts'
+import { sharedToken } from '../gateway/support/tokens.ts'
+
+/** Both are Consumers with the role `user`, and with a credential for every authentication plugin. */
+export const CALLERS = ['ada', 'bob'] as const
+export type Caller = (typeof CALLERS)[number]
+
+export const ISSUER = 'https://login.example.com'
+export const JWT_SECRET = 'the secret that signs the tokens of both callers'
+
+/** The parts of a request that a credential may cover. */
+export type Signed = { readonly caller: Caller; readonly method: string; readonly path: string }
+
+export type Samples = {
+  readonly options: PluginSet
+  readonly definitions: readonly DefinitionInput[]
+  readonly provider: OpenIdProvider
+  /** The authority of the gateway's certificate, as PEM. */
+  readonly trust: string
+  readonly clientCertificates: Readonly<Record<Caller, KeyPair>>
+}
+
+/** These plugins refuse a request without a caller. */
+export const NEED_CALLER: readonly PluginName[] = [
+  'acl',
+  'authentication',
+  'oauth-resource',
+  'quota',
+  'roles',
+  'usage',
+]
+
+/** These plugins respond instead of the target. */
+export const RESPOND: readonly PluginName[] = ['reply', 'usage']
+
+/** Request headers that a plugin requires. `mtls` and `oidc` get theirs from the connection and from a login. */
+export const HEADERS: Partial<Record<PluginName, (request: Signed) => Record<string, string>>> = {
+  'referer-allow': () => ({ referer: 'https://www.example.com/' }),
+  'bot-deny': () => ({ 'user-agent': 'test' }),
+  'key-auth': ({ caller }) => ({ 'x-api-key': `key-of-${caller}` }),
+  'basic-auth': ({ caller }) => ({ authorization: `Basic ${btoa(`${caller}:password`)}` }),
+  hmac: signature,
+  jwt: ({ caller }) => ({ 'x-jwt': tokenOf(caller) }),
+  'oauth2-introspection': ({ caller }) => ({ 'x-token': `token-of-${caller}` }),
+}
+
+/** Starts the servers that plugins call, and stops them when the test ends. */
+export async function startSamples(): Promise<Samples> {
+  const provider = await startOpenIdProvider()
+  const introspection = await startTarget((request, response) => {
+    void text(request).then((form) => {
+      const token = new URLSearchParams(form).get('token')
+      const sub = CALLERS.find((caller) => token === `token-of-${caller}`)
+      response.setHeader('content-type', 'application/json')
+      return response.end(JSON.stringify({ active: sub !== undefined, sub }))
+    })
+  })
+  onTestFinished(
+    async () => void (await Promise.all([provider.target.close(), introspection.close()])),
+  )
+  const authority = await TestAuthority.make('pairs')
+  const clientCertificates = {
+    ada: await authority.issue(['ada.clients.test']),
+    bob: await authority.issue(['bob.clients.test']),
+  }
+  const clients = { mode: 'ask', authorities: authority.pem } as const
+  const definitions: DefinitionInput[] = [
+    {
+      kind: 'Certificate',
+      name: 'pairs',
+      spec: { ...(await authority.issue(['*.pairs.test'])), clients },
+    },
+    { kind: 'Secret', name: 'jwt', spec: { value: JWT_SECRET } },
+    { kind: 'Secret', name: 'client', spec: { value: CLIENT_SECRET } },
+    {
+      kind: 'Secret',
+      name: 'session',
+      spec: { value: 'the secret that seals the sessions of both callers' },
+    },
+    ...CALLERS.map((caller) => consumerOf(caller, clientCertificates[caller])),
+  ]
+  const options = optionsFor(provider.issuer, introspection.url)
+  return { options, definitions, provider, trust: authority.pem, clientCertificates }
+}
+
+function optionsFor(issuer: string, introspectionUrl: string): PluginSet {
+  const client = { clientId: CLIENT_ID, clientSecret: { secret: 'client' }, consumer: {} }
+  return {
+    brownout: { periods: [{ from: '2020-01-01T08:00:00Z', until: '2020-01-01T10:00:00Z' }] },
+    'ip-allow': { networks: ['127.0.0.0/8'] },
+    authentication: { attempts: false },
+    hmac: {},
+    mtls: {},
+    jwt: { header: 'X-Jwt', keys: [{ secret: 'jwt' }], issuers: [ISSUER], consumer: {} },
+    'oauth2-introspection': { ...client, header: 'X-Token', url: introspectionUrl },
+    oidc: { ...client, issuer, sessionSecret: { secret: 'session' }, callbackPath: '/callback' },
+    roles: { any: ['user'] },
+    validate: { headers: { type: 'object' } },
+    'mcp-tools': { allow: [{ tools: ['search'] }] },
+    reply: { status: 200, body: 'fixed' },
+    model: {},
+    transform: { response: { template: '{{json .}}' } },
+    headers: { request: { set: { 'X-Added': '{{header.x-given}}' } } },
+    deprecation: { since: '2020-01-01T00:00:00Z' },
+    script: { source: "function requestHead(request) { request.headers.set('X-Script', 'ran') }" },
+  }
+}
+
+function consumerOf(name: Caller, { certificate }: KeyPair): DefinitionInput {
+  const fingerprint = new X509Certificate(certificate).fingerprint256
+    .replaceAll(':', '')
+    .toLowerCase()
+  const credentials = {
+    keys: [{ name: 'main', hash: hashApiKey(`key-of-${name}`) }],
+    basic: [{ username: name, hash: passwordHash('password') }],
+    hmac: [{ keyId: name, secret: `the signing secret of ${name}` }],
+    certificates: [{ fingerprint }],
+    subjects: [{ subject: name }],
+  }
+  return {
+    kind: 'Consumer',
+    name,
+    labels: { team: 'orders' },
+    spec: { roles: ['user'], credentials },
+  }
+}
+
+function passwordHash(message: string): string {
+  const nonce = Buffer.from('0123456789abcdef')
+  const tag = argon2Sync('argon2id', {
+    message,
+    nonce,
+    parallelism: 1,
+    tagLength: 32,
+    memory: 64,
+    passes: 1,
+  })
+  const parts = [nonce, tag].map((bytes) => bytes.toString('base64').replaceAll('=', ''))
+  return `$argon2id$v=19$m=64,t=1,p=1$${parts.join('$')}`
+}
+
+/** A token for the plugin `jwt`. */
+export function tokenOf(sub: Caller, claims: object = {}): string {
+  return sharedToken('HS256', JWT_SECRET, { iss: ISSUER, sub, exp: 4_000_000_000, ...claims })
+}
+
+/** RFC 9421. */
+function signature({ caller, method, path: target }: Signed): Record<string, string> {
+  const [path, query = ''] = target.split('?')
+  const input = `("@method" "@path" "@query");created=${Math.floor(Date.now() / 1_000)};keyid="${caller}"`
+  const base = `"@method": ${method}\n"@path": ${path}\n"@query": ?${query}\n"@signature-params": ${input}`
+  const mac = createHmac('sha256', `the signing secret of ${caller}`).update(base).digest('base64')
+  return { 'signature-input': `sig1=${input}`, signature: `sig1=:${mac}:` }
+}

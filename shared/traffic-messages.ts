@@ -21,7 +21,7 @@ export const TRAFFIC_MESSAGES = {
   'NOT_FOUND.mcp-session': 'no server knows this session: begin a new one',
   'NOT_FOUND.model': 'no such model is served here in this format: GET /v1/models lists the names',
   'NOT_FOUND.model-call':
-    'the calls that are served here are chat/completions, completions, responses, embeddings, messages and models',
+    'the calls that are served here are chat/completions, completions, responses, embeddings, messages and models, directly below the route or its /v1',
   METHOD_NOT_ALLOWED: 'TRACE is not served here',
   'METHOD_NOT_ALLOWED.mock': 'the document of this mock has other methods for the path',
   BAD_REQUEST: 'the request is malformed',
@@ -35,7 +35,8 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.scheme': 'the scheme is neither http nor https',
   'BAD_REQUEST.path': 'the path is malformed',
   'BAD_REQUEST.dot-segment': 'the path has a dot segment',
-  'BAD_REQUEST.mcp-message': 'the body is no message of MCP that all servers read in one way',
+  'BAD_REQUEST.mcp-message':
+    'the body must be an unambiguous MCP message, sent as application/json',
   'BAD_REQUEST.mcp-method': 'Mcp-Method or Mcp-Name differs from the body',
   'BAD_REQUEST.model-body': 'the body must be one JSON object with members, not compressed',
   'BAD_REQUEST.model-name': 'the body must have the name of a model in "model"',
@@ -45,6 +46,8 @@ export const TRAFFIC_MESSAGES = {
     'the tokens of a call in the background cannot be counted: leave "background" out',
   AMBIGUOUS_PATH:
     'a server could read this path as another one, which is protected: write it plainly',
+  'AMBIGUOUS_PATH.method':
+    'the method override names a method that is protected or not served here: send that method itself',
   'BAD_REQUEST.target': 'the request target is neither a path nor an http url',
   'BAD_REQUEST.target-host': 'the request target names no host',
   'BAD_REQUEST.target-other-host': 'the request target and Host name different hosts',

@@ -23,6 +23,7 @@ export const NOT_STORED = [
   'too-large',
   'no-end',
   'no-disk',
+  'event-stream',
 ] as const
 
 export type CacheOutcome = {

@@ -2,6 +2,8 @@ import { assert } from '../../shared/assert.ts'
 import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../request/exchange.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import { CHUNKED_LINE, lastChunk, lengthLine, statusLine } from '../../shared/http1/serialise.ts'
+import { OPTION } from '../../shared/http1/connection-options.ts'
+import { removeNamedByConnection } from '../request/forward/hop-by-hop.ts'
 import type { ConnectionFacts } from './client-facts.ts'
 import type { RequestTarget } from './request-target.ts'
 import type { RequestHead } from '../../shared/http1/request-head.ts'
@@ -78,6 +80,7 @@ export class Http1Exchange implements Exchange {
     this.tls = connection.tls
     this.protocol = head.minor === 0 ? 'HTTP/1.0' : 'HTTP/1.1'
     this.fields = head.fields
+    if ((head.options & OPTION.OTHER) !== 0) removeNamedByConnection(head.fields)
     this.bodyLength = head.bodyLength
     this.expectsContinue = head.expectsContinue && this.bodyLength !== 0
     this.isBodyUncertain = this.expectsContinue

@@ -1,10 +1,21 @@
-import { otherRoutes, type CompiledDefaults } from '../../shared/routing/table.ts'
+import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
+import { queryValues } from '../../shared/routing/match/query-parameters.ts'
+import {
+  isStricter,
+  matchRoute,
+  otherRoutes,
+  type CompiledDefaults,
+} from '../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import { errorReply, type Reply } from './reply.ts'
 import type { RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
 
 const AMBIGUOUS_PATH = errorReply('AMBIGUOUS_PATH')
+const AMBIGUOUS_METHOD = errorReply('AMBIGUOUS_PATH.method')
+const OVERRIDE_SIZES = METHOD_OVERRIDES.reduce((bits, { length }) => bits | (1 << length), 0)
+/** Each one costs a search of the routing table. */
+const OVERRIDES_MAX = 4
 
 /**
  * Refuses a request whose target could read the path as that of a stricter route: 400 AMBIGUOUS_PATH. The Api of the stricter
@@ -13,15 +24,47 @@ const AMBIGUOUS_PATH = errorReply('AMBIGUOUS_PATH')
 export function refuseAmbiguousPath(
   { exchange, route }: RequestContext,
   { current, metrics }: SharedServices,
-  isStricter: (other: CompiledRoute, chosen: CompiledRoute, defaults: CompiledDefaults) => boolean,
+  canRefuse: (other: CompiledRoute, chosen: CompiledRoute, defaults: CompiledDefaults) => boolean,
 ): Reply | undefined {
   if (route === null) return undefined
   const { table } = current
   for (const other of otherRoutes(table, exchange, route)) {
-    if (other.traits.ambiguousPaths === 'allow' || !isStricter(other, route, table.defaults))
+    if (other.traits.ambiguousPaths === 'allow' || !canRefuse(other, route, table.defaults))
       continue
     metrics.pathWasAmbiguous(other.id)
     if (other.traits.ambiguousPaths === 'refuse') return AMBIGUOUS_PATH
+  }
+  return undefined
+}
+
+/**
+ * Refuses a request whose method override names a method that has no route, or a stricter one: 400 AMBIGUOUS_PATH. Other overrides
+ * pass, because protocols such as tus depend on them.
+ */
+export function refuseMethodOverride(
+  { exchange, route }: RequestContext,
+  { current: { table }, metrics }: SharedServices,
+): Reply | undefined {
+  const { fields, host, path, query } = exchange
+  const hasField = fields.hasAny(METHOD_OVERRIDES, OVERRIDE_SIZES)
+  if (route === null || (!hasField && (exchange.method !== 'POST' || query === '')))
+    return undefined
+  const values = [...queryValues(query, '_method')]
+  for (let i = 0; hasField && i < fields.count; i++) {
+    if (fields.isNamed(i, METHOD_OVERRIDES)) values.push(...fields.valueAt(i).split(','))
+  }
+  const methods = new Set(values.map((value) => value.trim().toUpperCase()))
+  if (methods.size > OVERRIDES_MAX) return AMBIGUOUS_METHOD
+  const header = (name: string): string | undefined => exchange.header(name)
+  for (const method of methods) {
+    const request = { method, host, path, query, header }
+    const matched = matchRoute(table, request)
+    const others = matched === null ? [] : [matched, ...otherRoutes(table, request, route)]
+    const stricter = others.filter((other) => isStricter(other, route, table.defaults))
+    for (const { id, traits } of matched === null ? [route] : stricter) {
+      if (traits.ambiguousPaths !== 'allow') metrics.pathWasAmbiguous(id)
+      if (traits.ambiguousPaths === 'refuse') return AMBIGUOUS_METHOD
+    }
   }
   return undefined
 }

@@ -82,7 +82,7 @@ export class RequestContext {
   readonly isGrpc: boolean
   /** The request that an Api continues in this internal one. Null: the request comes from a client. */
   calledBy: RequestContext | null = null
-  /** An internal Api that continues this request asks for credentials itself. */
+  /** An internal API that continues this request tells its target something about the caller that this one does not know. */
   isCheckedInside = false
   /** Set by `matchStage`. A request keeps its route when the config changes. */
   route: CompiledRoute | null = null
@@ -176,6 +176,11 @@ export class RequestContext {
   /** Whether the request has ended. */
   get isOver(): boolean {
     return this.#isOver
+  }
+
+  /** Tells the APIs that have called this one that the response may be for this caller only. */
+  markAsPersonal(): void {
+    for (let each = this.calledBy; each !== null; each = each.calledBy) each.isCheckedInside = true
   }
 
   /** Calls the watcher once, when the request ends. Calls it at once if the request has ended. */

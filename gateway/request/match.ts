@@ -18,7 +18,7 @@ import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { McpCall } from './forward/mcp/call.ts'
 import { branchKey } from './forward/choose-branch.ts'
-import { refuseAmbiguousPath } from './ambiguous-path.ts'
+import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
 
 /**
  * Finds the route and its upstream in the table of this moment: 404 NOT_FOUND, 503 NO_CONFIG, 400 AMBIGUOUS_PATH,
@@ -45,8 +45,9 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (varyLine !== null) context.responseLines = varyLine
   const hasPlugins = ownPlugins.merged !== null || table.defaults.plugins !== null
   context.plugins = hasPlugins ? plugins.of(route) : null
-  if (current.hasGuards) {
-    const ambiguous = refuseAmbiguousPath(context, services, isStricter)
+  if (current.hasGuards || route.predicateCount > 0) {
+    const ambiguous =
+      refuseAmbiguousPath(context, services, isStricter) ?? refuseMethodOverride(context, services)
     if (ambiguous !== undefined) return ambiguous
   }
   if (bodyBytesMax !== null && (exchange.bodyLength ?? 0) > bodyBytesMax) {

@@ -13,6 +13,7 @@ import { matchStage } from './match.ts'
 import { record } from './record.ts'
 import { rewriteStage } from './rewrite.ts'
 import { secureStage } from './secure.ts'
+import { checkTarget } from './target-address.ts'
 import { replyFor } from './forward/upstream-replies.ts'
 import { PendingExchange } from './pending-exchange.ts'
 
@@ -24,6 +25,7 @@ const STAGES: readonly ((context: RequestContext, services: RequestServices) => 
   rewriteStage,
   gatherStage,
   respondStage,
+  checkTarget,
 ]
 /** Stages after these are only for bodies and for routes with plugins. */
 const PLAIN_STAGES = STAGES.indexOf(rewriteStage) + 1

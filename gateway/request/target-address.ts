@@ -1,3 +1,5 @@
+import { isVisible } from '../../shared/http1/bytes.ts'
+import { ADDRESS_CHARS_MAX } from '../../shared/limits/limits.ts'
 import { encoded } from '../../shared/routing/rewrite/address.ts'
 import {
   rewriteAddress,
@@ -10,6 +12,7 @@ import { variableValue } from './phases/template-value.ts'
 import { errorReply, type Reply } from './reply.ts'
 
 const DOTS = errorReply('BAD_REQUEST.dot-segment')
+const MALFORMED = errorReply('BAD_REQUEST.target')
 const NO_VALUE = errorReply('BAD_REQUEST.address')
 const TOO_LONG = errorReply('TARGET_LINE_TOO_LONG.rewrite')
 
@@ -55,6 +58,17 @@ function setAddress(context: RequestContext, path: string, query: string): Reply
   const isEdited = query !== exchange.query || context.query !== null
   const isBare = query === '' && (isEdited || !exchange.hasQuery)
   context.targetPath = isBare ? path : `${path}?${query}`
-  // Only a new path can have dots: `/api..` is no dot segment, but `..` behind another prefix is.
-  return path !== exchange.path && hasDotSegment(path) ? DOTS : undefined
+  // A plugin may change it again. Then the last stage of the pipeline checks it.
+  return path === exchange.path || context.plugins !== null ? undefined : checkTarget(context)
+}
+
+/** Applies the checks of a client's request target to the one that the target will get, whoever has changed it. */
+export function checkTarget({ exchange, targetPath }: RequestContext): Reply | undefined {
+  const question = targetPath.indexOf('?')
+  const path = question < 0 ? targetPath : targetPath.slice(0, question)
+  if (path === exchange.path && (question < 0 || targetPath.slice(question + 1) === exchange.query))
+    return undefined
+  if (!path.startsWith('/') || targetPath.includes('#') || !isVisible(targetPath)) return MALFORMED
+  if (targetPath.length > ADDRESS_CHARS_MAX) return TOO_LONG
+  return hasDotSegment(path) ? DOTS : undefined
 }

@@ -27,8 +27,6 @@ function hasSameLogin(
  */
 export function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
   if (context.identity !== null && hasSameLogin(context, defaults)) return context.identity
-  for (let each = context.calledBy; each !== null; each = each.calledBy) {
-    each.isCheckedInside = true
-  }
+  context.markAsPersonal()
   return null
 }

@@ -1,5 +1,8 @@
 import type { Identity } from '../../gateway/callers/consumers/identity.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
+import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import { OWN_NAMES } from '../own.ts'
+import type { PluginSet } from '../schema.ts'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token of one caller, and tell a target nothing about who calls. */
@@ -9,6 +12,49 @@ type Known = { readonly told: string; readonly caller: string }
 
 /** There is one identity per credential, not per request. */
 const KNOWN = new WeakMap<Identity, Known>()
+
+/** The cache handles these request headers itself, by Vary or by its own rules. */
+const HANDLED = [
+  'accept-encoding',
+  'if-match',
+  'if-modified-since',
+  'if-none-match',
+  'if-range',
+  'range',
+]
+
+/**
+ * Returns the function that identifies the caller of a request: by its credentials, and by every header that plugins have added or
+ * removed, here or in an API that has called this one. A script may turn a cookie into a user name, and remove the cookie.
+ */
+export function compileCaller(plugins: PluginSet): (context: RequestContext) => string | null {
+  const ignored = [...HANDLED, ...requestIdFields(plugins)]
+  const runsCode = ['script', ...OWN_NAMES].some((name) => Object.hasOwn(plugins, name))
+  // Most requests of a route get the same headers.
+  let last = { edits: '', hash: '' }
+  return (context) => {
+    const caller = callerOf(context)
+    const { added, calledBy, identity } = context
+    const isUnedited = added === (identity?.told?.text ?? '') && !runsCode
+    if (isUnedited && calledBy === null) return caller
+    const edits = editsOf(context, ignored)
+    if (edits !== last.edits) last = { edits, hash: digest(edits) }
+    return `${caller ?? ''}+${last.hash}`
+  }
+}
+
+function editsOf({ added, calledBy, dropped }: RequestContext, ignored: readonly string[]): string {
+  const removed = dropped?.filter((name) => !ignored.includes(name)).join() ?? ''
+  return `${without(added, ignored)}${removed}\n${calledBy === null ? '' : editsOf(calledBy, ignored)}`
+}
+
+/** Lower-case names of the headers that `headers` sets from the request id alone. They differ for every request. */
+function requestIdFields({ headers }: PluginSet): readonly string[] {
+  const { add, default: usual, set } = headers?.request ?? {}
+  const templates = [add, usual, set].flatMap((each) => Object.entries(each ?? {}))
+  const names = templates.filter(([, text]) => /^[^{]*\{\{\s*request\.id\s*\}\}[^{]*$/.test(text))
+  return names.map(([name]) => name.toLowerCase())
+}
 
 /**
  * What stands for the caller of a request, if the target is told who calls: the credential, what its headers say, and its claims,

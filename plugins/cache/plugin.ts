@@ -4,6 +4,7 @@ import { compileValue } from '../../gateway/request/phases/template-value.ts'
 import { CACHED_IN_MEMORY_BYTES_MAX } from '../../shared/limits/limits.ts'
 import { OWN_NAMES } from '../own.ts'
 import type { PluginSet } from '../schema.ts'
+import { compileCaller } from './caller.ts'
 import type { declaration } from './options.ts'
 import { askedOf, type CacheRoute } from './passage/asked.ts'
 import { pass } from './passage/pass.ts'
@@ -24,7 +25,14 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
     { method: 'GET', hasBody: false, caller: null, get: () => undefined },
     options,
   )
-  const route: CacheRoute = { api, options, key, nobody, told: toldBy(plugins) }
+  const route: CacheRoute = {
+    api,
+    options,
+    key,
+    nobody,
+    told: toldBy(plugins),
+    callerOf: compileCaller(plugins),
+  }
   return {
     serve(context, forwarder) {
       if (context.upgrade !== null || context.isGrpc || context.mcp !== null) return false

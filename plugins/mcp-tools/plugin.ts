@@ -3,12 +3,15 @@ import { rateLimit } from '../../gateway/callers/limits/rate-limit.ts'
 import {
   asResponseTo,
   isEncoded,
+  isPlainJson,
   readStrictly,
+  type Header,
 } from '../../gateway/request/forward/mcp/messages.ts'
 import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import { allowedUpgrade } from '../../gateway/request/rewrite.ts'
+import { readLines } from '../../shared/http1/read-lines.ts'
 import { MCP_MESSAGE_BYTES_MAX } from '../../shared/limits/access-limits.ts'
 import { toolMatcher } from '../../shared/routing/mcp.ts'
 import { eventFilter } from './event-filter.ts'
@@ -34,6 +37,34 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
   const filters = new WeakMap<RequestContext, BodyFilter>()
   /** Requests whose response cannot hold a list of tools. */
   const listless = new WeakSet<RequestContext>()
+  /** The last body that passed, and the tools that limits have counted for it. */
+  const allowed = new WeakMap<RequestContext, { body: Buffer; tools: readonly string[] }>()
+
+  async function check(
+    context: RequestContext,
+    body: Buffer,
+    header: Header,
+  ): Promise<Buffer | Reply> {
+    const { exchange, mcp } = context
+    const read = readStrictly(body, header)
+    if (read === null) return UNREADABLE
+    const counted = allowed.get(context)?.tools
+    const mismatch = counted === undefined ? mcp?.learn(read.operations) : undefined
+    if (mismatch !== undefined) return mismatch
+    const calls = read.operations.filter(({ method }) => method === 'tools/call')
+    const tools = calls.map(({ name }) => name ?? '')
+    const uncounted = tools.filter((tool, at) => counted?.[at] !== tool)
+    const isAllowed = tools.every((tool) => mayCall(tool, context))
+    const refusal = isAllowed ? await limited(uncounted, context, limits) : NOT_THIS_TOOL
+    if (refusal !== undefined) return asResponseTo(read.id, refusal)
+    // In a session, a server may send the response to one request on the stream of another.
+    const isAlone = exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
+    if (isAlone && calls.length === read.operations.length) listless.add(context)
+    else listless.delete(context)
+    allowed.set(context, { body: read.body, tools })
+    return read.body
+  }
+
   return {
     requestHead(head, { exchange }) {
       // Messages in a tunnel, such as a WebSocket, would pass unseen.
@@ -45,24 +76,22 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     },
     requestBody: (context) => ({
       bytesMax: MCP_MESSAGE_BYTES_MAX,
-      async whole(body) {
-        const { exchange, mcp } = context
-        const read = readStrictly(body, exchange)
-        if (read === null) return UNREADABLE
-        const mismatch = mcp?.learn(read.operations)
-        if (mismatch !== undefined) return mismatch
-        const calls = read.operations.filter(({ method }) => method === 'tools/call')
-        const tools = calls.map(({ name }) => name ?? '')
-        const isAllowed = tools.every((tool) => mayCall(tool, context))
-        const refusal = isAllowed ? await limited(tools, context, limits) : NOT_THIS_TOOL
-        if (refusal !== undefined) return asResponseTo(read.id, refusal)
-        // In a session, a server may send the response to one request on the stream of another.
-        const isAlone =
-          exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
-        if (isAlone && calls.length === read.operations.length) listless.add(context)
-        return read.body
-      },
+      whole: (body) => check(context, body, (name) => context.exchange.header(name)),
     }),
+    // Later plugins may have changed the body or its type.
+    async respond(context) {
+      const { gathered, lines } = context
+      if (gathered === null) return undefined
+      const fields = readLines(lines)
+      const header: Header = (name) => fields.get(name)
+      if (isPlainJson(header) && allowed.get(context)?.body.equals(gathered) === true)
+        return undefined
+      const checked = await check(context, gathered, header)
+      if (!Buffer.isBuffer(checked)) return checked
+      context.gathered = checked
+      context.bodyLength = checked.length
+      return undefined
+    },
     responseHead(status, head, context) {
       if (status !== 200 || listless.has(context)) return
       const edit = (text: string): string | null =>

@@ -42,3 +42,28 @@ export function formatOf(request: Asked): Format {
       : endpoint.path.startsWith('/messages')
   return isAnthropic ? 'anthropic' : 'openai'
 }
+
+/** Azure names the model in the path, and ignores the one in the body. */
+const DEPLOYMENT = /(?<=\/deployments\/)[\w.-]+(?=\/)/i
+
+/** What clients may put between the route's path and the endpoint. */
+const BASE = /(?:\/openai)?(?:\/v1|\/deployments\/[\w.-]+)?$/
+
+/** Returns the deployment that a path names. Null: none. */
+export function deploymentOf(path: string): string | null {
+  return DEPLOYMENT.exec(path)?.[0] ?? null
+}
+
+/** Replaces the deployment that a path names, if any. */
+export function withDeployment(path: string, model: string): string {
+  return path.replace(DEPLOYMENT, () => encodeURIComponent(model))
+}
+
+/**
+ * Whether a path is `prefix` or its beginning, then a standard base, then the endpoint. With any other text before the endpoint,
+ * a client could use the provider's key for calls that the gateway does not count.
+ */
+export function hasFixedBase(path: string, endpoint: Endpoint, prefix: string): boolean {
+  if (!path.endsWith(endpoint.path)) return false
+  return prefix.startsWith(path.slice(0, -endpoint.path.length).replace(BASE, ''))
+}

@@ -4,7 +4,15 @@ import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
 import { codingOf } from '../unpack.ts'
-import { endpointOf, formatOf, type Endpoint, type Format } from './endpoints.ts'
+import {
+  deploymentOf,
+  endpointOf,
+  formatOf,
+  hasFixedBase,
+  withDeployment,
+  type Endpoint,
+  type Format,
+} from './endpoints.ts'
 import type { Price } from './options.ts'
 import { modelList, NO_RETRY_LINE, type ModelRefusal } from './own-responses.ts'
 import { providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
@@ -81,7 +89,9 @@ export class ModelCall implements ModelRequest {
   read(): undefined {
     const { endpoint } = this
     if (endpoint === null || endpoint.type === 'list') return
-    const body = readBody(this.#context.gathered ?? NO_BODY, endpoint)
+    const { exchange, gathered, targetPath } = this.#context
+    const deployment = deploymentOf(pathOf(targetPath)) ?? deploymentOf(exchange.path)
+    const body = readBody(gathered ?? NO_BODY, endpoint, deployment)
     if ('status' in body) {
       this.#refusal = body
       return
@@ -105,6 +115,12 @@ export class ModelCall implements ModelRequest {
     context.upgrade = null
     this.#prepared = { lines: context.lines, path: context.targetPath }
     this.#choices = this.#choicesFor(this.name ?? '')
+    const isFixed =
+      hasFixedBase(context.exchange.path, this.endpoint, context.route?.path ?? '') ||
+      hasFixedBase(pathOf(context.targetPath), this.endpoint, '')
+    // Only the route's upstream gets the client's path.
+    if (!isFixed && this.#choices.some(({ provider }) => provider.named === null))
+      return NO_ENDPOINT
     return this.next() === null ? NO_PROVIDER : undefined
   }
 
@@ -195,16 +211,21 @@ export class ModelCall implements ModelRequest {
   #address(choice: Choice): void {
     const context = this.#context
     const { named } = choice.provider
-    const { path } = this.#prepared
-    const query = path.includes('?') ? path.slice(path.indexOf('?')) : ''
-    context.targetPath = named === null ? path : `${named.path}${this.endpoint?.path}${query}`
+    const given = pathOf(this.#prepared.path)
+    const own = choice.model === null ? given : withDeployment(given, choice.model)
+    const path = named === null ? own : `${named.path}${this.endpoint?.path}`
+    context.targetPath = path + this.#prepared.path.slice(given.length)
     this.#current = choice
     this.#isDeclined = false
     if (this.#body === null) return
-    this.providerModel = choice.model ?? this.#body.model
+    this.providerModel = choice.model ?? deploymentOf(path) ?? this.#body.model
     context.gathered = this.#body.withModel(this.providerModel)
     context.bodyLength = context.gathered.length
   }
+}
+
+function pathOf(target: string): string {
+  return target.split('?', 1)[0] ?? ''
 }
 
 const SKIPPED =

@@ -1,8 +1,9 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
 import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
-import { dropFields } from '../../gateway/request/phases/header-edits.ts'
+import { dropFields, dropParameter } from '../../gateway/request/phases/header-edits.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import { MODEL_BODY_BYTES_DEFAULT } from '../../shared/limits/model-limits.ts'
+import { queryValues } from '../../shared/routing/match/query-parameters.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
 import type { declaration } from './options.ts'
@@ -27,6 +28,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
       context.model = new ModelCall(context, settings)
       if (callOf(context)?.endpoint === null) return undefined
       dropFields(context, dropped)
+      // Some providers prefer it to the model in the body.
+      if (queryValues(context.exchange.query, 'model').length > 0) dropParameter(context, 'model')
       // The provider must read the body as the gateway does, and the gateway reads the response.
       context.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
       return undefined

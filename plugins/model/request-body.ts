@@ -24,8 +24,15 @@ const NO_OBJECT = errorReply('BAD_REQUEST.model-body')
 const NO_MODEL = errorReply('BAD_REQUEST.model-name')
 const BACKGROUND = errorReply('BAD_REQUEST.model-background')
 
-/** Reads the body of a call. Returns a refusal if a provider could read it in another way, or if its tokens cannot be counted. */
-export function readBody(bytes: Buffer, { type }: Endpoint): CallBody | Reply {
+/**
+ * Reads the body of a call. `deployment` is the model that the path names, which overrides the body's. Returns a refusal if a
+ * provider could read the body in another way, or if its tokens cannot be counted.
+ */
+export function readBody(
+  bytes: Buffer,
+  { type }: Endpoint,
+  deployment: string | null,
+): CallBody | Reply {
   const scanned = new JsonMembers((name) => DECIDING.has(folded(name)))
   scanned.write(bytes)
   if (scanned.endsAt < 0) return NO_OBJECT
@@ -37,8 +44,8 @@ export function readBody(bytes: Buffer, { type }: Endpoint): CallBody | Reply {
     members.set(name, member)
   }
   const named = members.get('model')
-  const model = named?.value
-  if (named === undefined || typeof model !== 'string') return NO_MODEL
+  const model = deployment ?? named?.value
+  if (typeof model !== 'string') return NO_MODEL
   if (model === '' || model.length > MODEL_NAME_CHARS_MAX) return NO_MODEL
   if (members.get('background')?.value === true) return BACKGROUND
   const mayStream = type !== 'embeddings' && type !== 'free'
@@ -54,7 +61,9 @@ export function readBody(bytes: Buffer, { type }: Endpoint): CallBody | Reply {
     withModel: (other) =>
       edited(
         bytes,
-        other === model ? edits : [...edits, { ...named, text: JSON.stringify(other) }],
+        other === named?.value
+          ? edits
+          : [...edits, setMember('model', other, named, scanned.endsAt)],
       ),
   }
 }
@@ -76,9 +85,15 @@ function askForUsage(options: Member | undefined, endsAt: number): Edit {
   const others = Object.entries(options?.value ?? {}).filter(
     ([name]) => folded(name) !== 'include_usage',
   )
-  const text = JSON.stringify({ ...Object.fromEntries(others), include_usage: true })
-  if (options !== undefined) return { ...options, text }
-  return { from: endsAt, to: endsAt, text: `,"stream_options":${text}` }
+  const value = { ...Object.fromEntries(others), include_usage: true }
+  return setMember('stream_options', value, options, endsAt)
+}
+
+/** Replaces the value of a member, or adds the member before the closing brace at `endsAt`. */
+function setMember(name: string, value: unknown, member: Member | undefined, endsAt: number): Edit {
+  const text = JSON.stringify(value)
+  if (member !== undefined) return { ...member, text }
+  return { from: endsAt, to: endsAt, text: `,"${name}":${text}` }
 }
 
 function edited(bytes: Buffer, edits: readonly Edit[]): Buffer {

@@ -1,5 +1,6 @@
+import { sizeOfJson } from '../../shared/json-schema/json-size.ts'
 import { MODEL_TOKENS_MAX } from '../../shared/limits/model-limits.ts'
-import { memberOf } from './json-members.ts'
+import { memberOf, parseJson } from './json-members.ts'
 import type { Price } from './options.ts'
 
 /** The tokens of a call. Null: the provider has not told. `input` includes `cacheRead` and `cacheWrite`. */
@@ -55,17 +56,47 @@ export function costOf({ input, output, cacheRead, cacheWrite }: Usage, price: P
 /** An image or a file in base64 counts like this many bytes of text. An image has about 1,500 tokens, whatever its size. */
 const ENCODED_BYTES_COUNTED = 6_000
 
-const BASE64 = new Uint8Array(256).map((_, byte) =>
-  Number(/[\w+/]/.test(String.fromCharCode(byte))),
-)
+/** Bodies with more lists or names take too long to parse, and count as text. */
+const PARSED_ITEMS_MAX = 20_000
 
-/** Estimates the input tokens of a request body. */
+/** Where each type of content part has its data, in OpenAI's and Anthropic's formats. */
+const DATA_PATHS = new Map<unknown, readonly string[]>([
+  ['image_url', ['image_url', 'url']],
+  ['input_audio', ['input_audio', 'data']],
+  ['file', ['file', 'file_data']],
+  ['input_image', ['image_url']],
+  ['input_file', ['file_data']],
+  ['image', ['source', 'data']],
+  ['document', ['source', 'data']],
+])
+
+const DATA_URL = /^data:(?!text\/)[\w.+/-]+;base64,/
+
+/** Estimates the input tokens of a request body. Everything counts as text, except the data of image, audio and file parts. */
 export function estimateInput(body: Buffer): number {
-  let counted = 0
-  let run = 0
-  for (let at = 0; at < body.length; at++) {
-    run = BASE64[body[at] ?? 0] === 1 ? run + 1 : 0
-    if (run <= ENCODED_BYTES_COUNTED) counted += 1
-  }
-  return Math.ceil(counted / BYTES_PER_TOKEN)
+  const { levels, lists, names } = sizeOfJson(body)
+  const mayParse = body.length > ENCODED_BYTES_COUNTED && levels + lists + names <= PARSED_ITEMS_MAX
+  const call = mayParse ? parseJson(body.toString()) : undefined
+  const parts = childrenOf([call], 'messages', 'input').flatMap((message) => {
+    const own = childrenOf([message], 'content', 'output')
+    // The results of tools have parts of their own.
+    return [...own, ...childrenOf(own, 'content')]
+  })
+  const uncounted = parts.map((part) => Math.max(0, encodedBytes(part) - ENCODED_BYTES_COUNTED))
+  return Math.ceil(uncounted.reduce((left, bytes) => left - bytes, body.length) / BYTES_PER_TOKEN)
+}
+
+/** The items of the lists with these names. */
+function childrenOf(parents: readonly unknown[], ...names: readonly string[]): readonly unknown[] {
+  const members = parents.flatMap((parent) => names.map((name) => memberOf(parent, name)))
+  return members.filter((member) => Array.isArray(member)).flat()
+}
+
+/** The length of a content part's binary data in base64. 0: it has none. */
+function encodedBytes(part: unknown): number {
+  const data = DATA_PATHS.get(memberOf(part, 'type'))?.reduce(memberOf, part)
+  const mediaType = memberOf(memberOf(part, 'source'), 'media_type')
+  if (typeof data !== 'string' || (typeof mediaType === 'string' && mediaType.startsWith('text/')))
+    return 0
+  return /[^A-Za-z0-9+/=]/.test(data.replace(DATA_URL, '')) ? 0 : data.length
 }

@@ -28,6 +28,7 @@ export const compile: CompilePlugin<typeof declaration> = ({ source }, services,
       }
       const { changes, facts } = script.courseOf(context)
       if (changes === null) return
+      if (script.has('request') || script.has('requestHead')) context.markAsPersonal()
       for (const change of changes.headers) editHead(head, change)
       context.chosenTarget = chosenTarget(changes, facts)
     },

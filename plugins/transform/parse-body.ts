@@ -1,7 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer'
 import { TRANSFORMED_ELEMENTS_MAX } from '../../shared/limits/access-limits.ts'
 import { RawText, type BodyData } from '../../shared/text/body-template/values.ts'
-import { setOwn } from '../../shared/text/canonical-json.ts'
 import { parseJsonBody } from '../validate/json-body.ts'
 import { isJsonType, isXmlType, mediaType } from './output-format.ts'
 import { parseXmlBody } from './xml-body.ts'
@@ -39,34 +38,12 @@ function parseJson(bytes: Buffer): BodyData | { readonly fault: string } {
 /** JavaScript would round such a number. */
 const LONG_NUMBER = /\d{16}/
 
-/** A text, or a number with many digits. */
-const TEXT_OR_LONG_NUMBER = /"[^"\\]*(?:\\.[^"\\]*)*"|(-?\d[\d.]{15,}(?:[eE][+-]?\d+)?)/g
-
-/** The only member of an object that stands for a long number until `withNumbers` has seen it. */
-const LONG = '{long number}'
-
+/** Keeps long numbers as they are written. */
 function withLongNumbers(text: string): unknown {
-  const marked = text.replace(TEXT_OR_LONG_NUMBER, (all, number?: string) =>
-    number === undefined ? all : `{"${LONG}":"${number}"}`,
-  )
-  return withNumbers(JSON.parse(marked))
-}
-
-function withNumbers(value: unknown): unknown {
-  if (typeof value !== 'object' || value === null) return value
-  if (Array.isArray(value)) {
-    for (let at = 0; at < value.length; at++) {
-      if (typeof value[at] === 'object') value[at] = withNumbers(value[at])
-    }
-    return value
-  }
-  const members = value as Record<string, unknown> // What JSON.parse returns, if it is no list.
-  if (Object.hasOwn(members, LONG)) return new RawText('json', String(members[LONG]))
-  for (const name of Object.keys(members)) {
-    const member = members[name]
-    if (typeof member === 'object') setOwn(members, name, withNumbers(member))
-  }
-  return members
+  return JSON.parse(text, (_name, value: unknown, context?: { readonly source?: string }) => {
+    const source = typeof value === 'number' ? (context?.source ?? '') : ''
+    return source.length < 16 ? value : new RawText('json', source)
+  })
 }
 
 /** Names to values. Repeated names are a list. */

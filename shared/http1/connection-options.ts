@@ -1,7 +1,7 @@
 import { equalsLower } from './bytes.ts'
 
-/** Connection options that concern the connection itself, as bits. */
-export const OPTION = { CLOSE: 1, KEEP_ALIVE: 2, UPGRADE: 4 } as const
+/** Connection options, as bits. OTHER: the name of a hop-by-hop field. */
+export const OPTION = { CLOSE: 1, KEEP_ALIVE: 2, UPGRADE: 4, OTHER: 8 } as const
 
 /** Whether a connection may be used again after a message with these options. */
 export function staysOpen(options: number, minor: number): boolean {
@@ -11,7 +11,7 @@ export function staysOpen(options: number, minor: number): boolean {
 
 const COMMA = 44
 
-/** Reads one Connection value. Returns the bits of the options in OPTION, and ignores all others (RFC 9110 7.6.1). */
+/** Reads one Connection value. Returns the bits of its options (RFC 9110 7.6.1). */
 export function connectionOptions(bytes: Uint8Array, from: number, to: number): number {
   let options = 0
   for (let at = from; at < to;) {
@@ -31,7 +31,7 @@ function optionOf(bytes: Uint8Array, from: number, to: number): number {
   if (equalsLower(bytes, start, end, 'close')) return OPTION.CLOSE
   if (equalsLower(bytes, start, end, 'keep-alive')) return OPTION.KEEP_ALIVE
   if (equalsLower(bytes, start, end, 'upgrade')) return OPTION.UPGRADE
-  return 0
+  return start === end ? 0 : OPTION.OTHER
 }
 
 function isBlank(byte: number | undefined): boolean {

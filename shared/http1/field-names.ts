@@ -28,6 +28,8 @@ export const FIELD = {
    * and so on.
    */
   OF_PROXIES: 22,
+  /** Some servers take the path from these fields instead of the request line. They are never forwarded. */
+  URL_OVERRIDE: 23,
 } as const
 
 /** A value of FIELD. */
@@ -57,6 +59,8 @@ const KNOWN: readonly Known[] = [
   { name: 'date', id: FIELD.DATE },
   { name: 'x-real-ip', id: FIELD.X_REAL_IP },
   { name: 'forwarded', id: FIELD.OF_PROXIES },
+  { name: 'x-original-url', id: FIELD.URL_OVERRIDE },
+  { name: 'x-rewrite-url', id: FIELD.URL_OVERRIDE },
 ]
 
 /** Prefix of all other fields that only proxies send. */

@@ -61,7 +61,13 @@ export class Fields {
 
   /** Rewrites every line in its proper form. A folded line becomes one line, with spaces for its line breaks. */
   tidy(): void {
-    const given = Array.from({ length: this.count }, (_, i) => {
+    this.keep(() => true)
+  }
+
+  /** Like `tidy`, and removes the fields that are not wanted. */
+  keep(isWanted: (i: number) => boolean): void {
+    const all = Array.from({ length: this.count }, (_, i) => i)
+    const given = all.filter(isWanted).map((i) => {
       const value = this.valueAt(i)
         .replaceAll(/\r?\n[ \t]*|\r/g, ' ')
         .trim()

@@ -243,6 +243,10 @@ export type CompiledRoute = {
   /** Index in the Api's `routes`. */
   readonly at: number
   readonly path: string
+  /** A method list counts as one, and so does each header and query parameter. */
+  readonly predicateCount: number
+  /** The methods, headers and query parameters that it requires, as a text that does not depend on their order. */
+  readonly conditions: string
   /** Key of the upstream in the table. */
   readonly upstreamKey: string
   /** What applies with Defaults is in `pluginsOf`. */

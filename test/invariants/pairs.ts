@@ -37,7 +37,7 @@ export type TestRequest = {
   readonly caller?: Caller | null
   readonly method?: string
   readonly path?: string
-  /** Lower-case names. They replace the headers that the plugins require. */
+  /** Lower-case names. They replace the headers that the plugins require, except that cookies add up. */
   readonly headers?: Readonly<Record<string, string | string[]>>
   readonly body?: string
 }
@@ -218,7 +218,11 @@ class Client {
       ...(own && { cert: own.certificate, key: own.key }),
       method,
       path,
-      headers: { ...headers, ...(cookie && { cookie }), ...request.headers },
+      headers: {
+        ...headers,
+        ...request.headers,
+        ...(cookie && { cookie: [cookie, request.headers?.['cookie'] ?? []].flat().join('; ') }),
+      },
     }).end(body)
     const [response] = (await once(sent, 'response')) as [IncomingMessage]
     return {

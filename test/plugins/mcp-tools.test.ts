@@ -26,6 +26,8 @@ function consumer(name: string, more: Partial<ConsumerSpec> = {}): DefinitionInp
   return { kind: 'Consumer', name, spec: { credentials: { keys }, ...more } }
 }
 
+const CARL = { 'X-Api-Key': 'carl', 'Content-Type': 'application/json' }
+
 const PLUGINS = {
   'key-auth': {},
   'mcp-tools': {
@@ -127,9 +129,23 @@ describe('a call cannot hide', () => {
     closing.push(() => target.close())
     const worker = await gateway(target.url)
     const method = what === 'another header' ? { 'Mcp-Method': 'tools/list' } : {}
-    const headers = { 'X-Api-Key': 'carl', ...method }
+    const headers = { ...CARL, ...method }
     const response = await fetch(worker.url, { method: 'POST', headers, body })
     expect(response.status).toBe(what === 'another header' ? 400 : status)
+    expect(target.requests).toEqual([])
+  })
+
+  test.each([
+    'application/x-www-form-urlencoded',
+    'text/plain',
+    'application/json; a=b, application/x-www-form-urlencoded',
+  ])('in a body of the type %s', async (type) => {
+    const target = await startTarget((_request, response) => response.end('{}'))
+    closing.push(() => target.close())
+    const { url } = await gateway(target.url)
+    const headers = { ...CARL, 'Content-Type': type }
+    const response = await fetch(url, { method: 'POST', headers, body: '{"method":"ping"}' })
+    expect(response.status).toBe(400)
     expect(target.requests).toEqual([])
   })
 
@@ -164,8 +180,7 @@ describe('a call cannot hide', () => {
     closing.push(() => target.close())
     const worker = await gateway(target.url)
     const body = `{"id":12345678901234567890,"method":"tools/call","method":"ping"}`
-    const headers = { 'X-Api-Key': 'carl' }
-    expect((await fetch(worker.url, { method: 'POST', headers, body })).status).toBe(200)
+    expect((await fetch(worker.url, { method: 'POST', headers: CARL, body })).status).toBe(200)
     expect(bodies.join('')).toBe('{"id":12345678901234567890,"method":"ping"}')
   })
 })
@@ -178,7 +193,7 @@ describe('a response', () => {
   const ALL = listOf(['search', 'delete_page'])
   const LIST = {
     method: 'POST',
-    headers: { 'X-Api-Key': 'carl' },
+    headers: CARL,
     body: '{"id":1,"method":"tools/list"}',
   }
   const CALL = { ...LIST, body: '{"id":1,"method":"tools/call","params":{"name":"search"}}' }

@@ -1,4 +1,5 @@
 import { FIELD, type FieldId } from '../../../shared/http1/field-names.ts'
+import type { Fields } from '../../../shared/http1/fields.ts'
 
 /** Hop-by-hop fields (RFC 9110 7.6.1), and the credentials for a proxy. The gateway never forwards them. */
 const HOP_BY_HOP: readonly FieldId[] = [
@@ -33,6 +34,23 @@ export function namedByConnection(
   if (lower === 'keep-alive' || lower === 'close') return before
   return [...(before ?? []), ...lower.split(',').map((name) => name.trim())]
 }
+
+/**
+ * Removes the end-to-end fields that a request's Connection field names. The target will not get them, so routes, plugins and
+ * the cache must not see them either.
+ */
+export function removeNamedByConnection(fields: Fields): void {
+  const named = namedByConnection(fields.get('connection') ?? '', null) ?? []
+  fields.keep((i) => !END_TO_END.has(fields.idAt(i)) || !fields.isNamed(i, named))
+}
+
+/** The gateway reads or replaces all other fields itself. */
+const END_TO_END: ReadonlySet<FieldId> = new Set([
+  FIELD.OTHER,
+  FIELD.DATE,
+  FIELD.TRAILER,
+  FIELD.OF_PROXIES,
+])
 
 /** Removes the header lines with one of these lower-case names. */
 export function without(lines: string, names: readonly string[]): string {

@@ -3,7 +3,7 @@ import type { Exchange } from '../exchange.ts'
 import { FIELD } from '../../../shared/http1/field-names.ts'
 import { IDENTITY_FIELDS } from '../../callers/credentials/identity-fields.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
-import { namedByConnection, VIA, without } from './hop-by-hop.ts'
+import { VIA, without } from './hop-by-hop.ts'
 
 /** The request header lines for a target, each with its CRLF. `isLoop`: the request has passed too many gateways. */
 export type RewrittenHead = {
@@ -37,7 +37,6 @@ export function rewriteRequest(
 ): RewrittenHead {
   const given = exchange.fields
   let lines = ''
-  let named: readonly string[] | null = null
   let via = ''
   let requestId = ''
   let forwardedFor = ''
@@ -55,13 +54,11 @@ export function rewriteRequest(
     if (passes && (dropped === null || !given.isNamed(i, dropped))) continue
     lines += given.lines(run, i)
     run = i + 1
-    if (id === FIELD.CONNECTION) named = namedByConnection(given.valueAt(i), named)
-    else if (id === FIELD.VIA) via = joined(via, given.valueAt(i))
+    if (id === FIELD.VIA) via = joined(via, given.valueAt(i))
     else if (id === FIELD.X_FORWARDED_FOR) forwardedFor = joined(forwardedFor, given.valueAt(i))
     else if (id === FIELD.X_REQUEST_ID) requestId = requestId === '' ? given.valueAt(i) : ' '
   }
   lines += given.lines(run, count)
-  if (named !== null) lines = without(lines, named)
   if (requestId === '' || !isRequestId(requestId)) requestId = ids.next()
   const before = forwardedFor === '' ? 'X-Forwarded-For: ' : `X-Forwarded-For: ${forwardedFor}, `
   lines += before + exchange.forwardedLines

@@ -1,7 +1,7 @@
 import type { Forwarder, RequestContext } from '../../../gateway/request/context.ts'
 import { fieldText } from '../../../gateway/request/phases/header-edits.ts'
 import { UNUSABLE_SECRET, type Value } from '../../../gateway/request/phases/template-value.ts'
-import { callerOf } from '../caller.ts'
+import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
@@ -16,6 +16,8 @@ export type CacheRoute = {
   readonly nobody: string
   /** Stands for what plugins tell the target. */
   readonly told: string
+  /** Identifies the caller by everything that the target is told. Null: it is told nothing. */
+  readonly callerOf: (context: RequestContext) => string | null
 }
 
 /** A request that a stored response may answer. */
@@ -40,7 +42,7 @@ export function askedOf(route: CacheRoute, context: RequestContext, forwarder: F
     context,
     forwarder,
     route,
-    request: requestOf(context, isBare),
+    request: requestOf(route, context, isBare),
     isPlain: isBare,
     url,
     key: keyOf(route, url, context),
@@ -70,12 +72,12 @@ function isPlain({ added, exchange }: RequestContext): boolean {
 }
 
 /** What the target gets of a request, as the policy sees it. */
-function requestOf(context: RequestContext, isBare: boolean): CacheRequest {
+function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
   const read = readerOf(context.lines)
   return {
     method: context.exchange.method,
     hasBody: context.exchange.bodyLength !== 0,
-    caller: callerOf(context),
+    caller: route.callerOf(context),
     isAuthorizedByGateway: !isBare && isOfGateway(read('authorization'), context),
     get: isBare ? (name) => (TELLING.includes(name) ? undefined : read(name)) : read,
   }
@@ -95,7 +97,7 @@ function urlOf({ exchange, query }: RequestContext): string {
   return hasQuery ? `${start}?${exchange.query}` : start
 }
 
-/** In what requests for one URL differ by their routes: the method, the upstream, and the path that the target gets. */
+/** How requests for one URL on one route can differ: by the method, the upstream, and the path that the target gets. */
 function differences(api: string, url: string, { exchange, upstream, targetPath }: RequestContext) {
   const { method } = exchange
   const ofMethod = method === 'GET' || method === 'HEAD' ? '' : `\n${method}`
@@ -109,7 +111,7 @@ function differences(api: string, url: string, { exchange, upstream, targetPath 
 /** Keys have one character a byte. Neither a name nor a URL nor a value contains a line break. */
 function keyOf({ api, key, told }: CacheRoute, url: string, context: RequestContext): string {
   let text = `${api}
-${url}${differences(api, url, context)}`
+${url}${differences(api, url, context)}${routesOf(context)}${overridesOf(context)}`
   if (told !== '') text += `\n#${told}`
   for (const valueOf of key) {
     const value = valueOf(context)

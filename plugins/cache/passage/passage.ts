@@ -6,6 +6,7 @@ import { hasDemands, meetsDemands } from '../policy/conditions.ts'
 import { clientSays } from '../policy/directives.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
+import { isStreamType } from '../policy/storage.ts'
 import type { Asked } from './asked.ts'
 import { BodyKeeper, type KeptBody } from './body-keeper.ts'
 import { Flight, type FlightOwner } from './flight.ts'
@@ -59,6 +60,8 @@ export class Passage implements FlightOwner {
       return true
     }
     if (found.reason !== null) return this.#pass(asked, found.reason)
+    // The head of a stream may come only with its first event, and other clients must not wait for that.
+    if (isStreamType(request.get('accept'))) return this.#pass(asked, 'event-stream')
     if (request.method === 'HEAD') return this.#pass(asked, 'method')
     // A part of a response is not stored, and the whole may be large.
     if (found.head === null && request.get('range') !== undefined)

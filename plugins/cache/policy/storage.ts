@@ -59,6 +59,7 @@ function refusal(
   if (method === 'HEAD' || !options.methods.includes(method)) return 'method'
   if (hasBody) return 'request-body'
   if (clientSays(request.get, 'no-store')) return 'request-no-store'
+  if (isStreamType(get('content-type'))) return 'event-stream'
   if (status === 206) return 'partial'
   if (status < 200 || status === 304) return 'status'
   const { isPrivate, mustUnderstand, noStore } = directives
@@ -73,6 +74,11 @@ function refusal(
   const isAuthorized =
     request.isAuthorizedByGateway !== true && request.get('authorization') !== undefined
   return isAuthorized && !directives.allowsAuthorization ? 'authorization' : null
+}
+
+/** Whether a Content-Type or Accept value begins with a type whose body continues for as long as its client listens. */
+export function isStreamType(type: string | undefined): boolean {
+  return type !== undefined && /^(?:text\/event-stream|multipart\/x-mixed-replace)\b/i.test(type)
 }
 
 /** Whether a response sets a cookie that would be stored with it. */

@@ -78,6 +78,7 @@ export type NotStored =
   | 'cookie'
   | 'no-freshness'
   | 'not-understood'
+  | 'event-stream'
 
 /** Whether a response may be stored, and under which rules. */
 export type StorageDecision =

@@ -146,13 +146,17 @@ test('a client that leaves before the response is counted for its input, and an 
   const bench = await modelBench({})
   bench.first.respond = () => {}
   const leaving = new AbortController()
-  const content = `${'word '.repeat(800)} data:image/png;base64,${'AbC/'.repeat(100_000)}`
+  const url = `data:image/png;base64,${'AbC/'.repeat(100_000)}`
+  const content = [
+    { type: 'text' as const, text: 'word '.repeat(800) },
+    { type: 'image_url' as const, image_url: { url } },
+  ]
   const body = { model: 'small', messages: [{ role: 'user' as const, content }] }
   const asked = openai(bench.worker).chat.completions.create(body, { signal: leaving.signal })
   await until('the call', () => bench.first.calls.length === 1)
   leaving.abort()
   await expect(asked).rejects.toThrow(APIUserAbortError)
-  expect(await bench.records(1)).toMatchObject([{ inputTokens: 2_521, outputTokens: 0 }])
+  expect(await bench.records(1)).toMatchObject([{ inputTokens: 2_532, outputTokens: 0 }])
 })
 
 test('Anthropic’s client does not repeat a call whose response was cut', async () => {

@@ -19,7 +19,7 @@ function idOf(name: string): number {
 
 test('every known field name is recognized in any case, and no other name is', () => {
   for (const [constant, id] of Object.entries(FIELD)) {
-    if (['OTHER', 'LOOKALIKE', 'OF_PROXIES'].includes(constant)) continue
+    if (['OTHER', 'LOOKALIKE', 'OF_PROXIES', 'URL_OVERRIDE'].includes(constant)) continue
     const name = constant.toLowerCase().replaceAll('_', '-')
     expect(idOf(name)).toBe(id)
     expect(idOf(name.toUpperCase())).toBe(id)
@@ -30,6 +30,8 @@ test('every known field name is recognized in any case, and no other name is', (
   for (const name of ['Forwarded', 'X-Forwarded-By', 'x_forwarded_client_cert']) {
     expect(idOf(name)).toBe(FIELD.OF_PROXIES)
   }
+  for (const name of ['X-Original-URL', 'x-rewrite-url'])
+    expect(idOf(name)).toBe(FIELD.URL_OVERRIDE)
   for (const name of ['accept', 'x-api-key', 'hosT!', 'h0st', 'user-agent', 'X-Forwarded-', '']) {
     expect(idOf(name)).toBe(FIELD.OTHER)
   }

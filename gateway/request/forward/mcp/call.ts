@@ -104,7 +104,7 @@ export class McpCall implements McpRequest {
   #read(body: Buffer): Buffer | Reply {
     if (this.#isRead) return body
     if (!this.isFree) return this.learn(readOperations(body)) ?? body
-    const read = readStrictly(body, this.#exchange)
+    const read = readStrictly(body, (name) => this.#exchange.header(name))
     return read === null ? UNREADABLE : (this.learn(read.operations) ?? read.body)
   }
 }

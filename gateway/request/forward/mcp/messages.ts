@@ -1,6 +1,8 @@
 import type { McpOperation } from '../../../../shared/routing/mcp.ts'
-import type { Exchange } from '../../exchange.ts'
 import type { Reply } from '../../reply.ts'
+
+/** Returns a header by its lower-case name. */
+export type Header = (name: string) => string | undefined
 
 type Message = Readonly<Record<string, unknown>>
 
@@ -16,13 +18,12 @@ type StrictBody = {
 
 /** Members that decide what a server does. Some servers read them in any case. */
 const DECIDING = new Set(['method', 'params', 'name'])
-const OTHER_CHARSET = /charset\s*=(?!\s*"?utf-8"?\s*(?:;|$))/i
+/** Lenient servers also parse forms and other character sets, and would find another method in the same bytes. */
+const JSON_TYPE = /^application\/json\s*(?:;\s*charset\s*=\s*"?utf-8"?\s*)?$/i
 
 /** Reads a JSON-RPC body whose content decides about access. Null: it is no such body, or a server could read it in another way. */
-export function readStrictly(body: Buffer, exchange: Exchange): StrictBody | null {
-  // MCP is UTF-8 only. A server that decodes the body first would see another text.
-  if (isEncoded(exchange.header('content-encoding'))) return null
-  if (OTHER_CHARSET.test(exchange.header('content-type') ?? '')) return null
+export function readStrictly(body: Buffer, header: Header): StrictBody | null {
+  if (!isPlainJson(header)) return null
   const value = parseExactly(body.toString('utf8'))
   const messages: readonly unknown[] = Array.isArray(value) ? value : [value]
   if (!messages.every(isUnambiguous)) return null
@@ -50,6 +51,11 @@ export function readOperations(body: Buffer): readonly McpOperation[] {
   } catch {
     return []
   }
+}
+
+/** Whether the headers describe uncompressed JSON in UTF-8, the only format of MCP. */
+export function isPlainJson(header: Header): boolean {
+  return !isEncoded(header('content-encoding')) && JSON_TYPE.test(header('content-type') ?? '')
 }
 
 /** Whether a Content-Encoding changes the body. */

@@ -5,6 +5,7 @@ import { HeadReader } from '../../../../shared/http1/head-reader.ts'
 import { ResponseHead, type ResponseFault } from '../../../../shared/http1/response-head.ts'
 import { HostCache } from '../../../../gateway/downstream/host-cache.ts'
 import { RequestIds } from '../../../../gateway/request/request-id.ts'
+import { removeNamedByConnection } from '../../../../gateway/request/forward/hop-by-hop.ts'
 import { rewriteRequest } from '../../../../gateway/request/forward/rewrite-request.ts'
 import {
   rewriteResponse,
@@ -40,7 +41,9 @@ function exchangeOf(headers: readonly string[]): Exchange {
 }
 
 function rewritten(headers: readonly string[]): Record<string, string[]> {
-  return grouped(listOf(rewriteRequest(exchangeOf(headers), new RequestIds(), null).lines))
+  const exchange = exchangeOf(headers)
+  removeNamedByConnection(exchange.fields)
+  return grouped(listOf(rewriteRequest(exchange, new RequestIds(), null).lines))
 }
 
 function answered(headers: readonly string[]): string[] {

@@ -1,0 +1,45 @@
+import type { RequestContext } from '../../gateway/request/context.ts'
+import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
+import type { CompiledRoute } from '../../shared/routing/types.ts'
+import { digest } from './policy/variant.ts'
+
+const ROUTE_KEYS = new WeakMap<CompiledRoute, string>()
+
+/**
+ * Identifies the route of a request, and those of the APIs that have called it. A route keeps its entries when its position in the
+ * API changes.
+ */
+export function routesOf(context: RequestContext): string {
+  const { calledBy, route } = context
+  if (route === null) return ''
+  let key = ROUTE_KEYS.get(route)
+  if (key === undefined) {
+    const { api, conditions, path, traits } = route
+    key = `\n>${digest(JSON.stringify([api, traits.match, path, conditions])).slice(0, 16)}`
+    ROUTE_KEYS.set(route, key)
+  }
+  return calledBy === null ? key : key + routesOf(calledBy)
+}
+
+/**
+ * Lines that frameworks act on without naming them in Vary: method overrides, what a proxy says about the original request, and names
+ * with `_`, which CGI servers read as another header. The client's address, and the host and scheme of the URL, are left out.
+ */
+const OVERRIDES = new RegExp(
+  `^(?:${METHOD_OVERRIDES.join('|')}|forwarded|x-forwarded-(?!for:|host:|proto:)[^:]*|[^:_]*_[^:]*):.*`,
+  'gim',
+)
+
+/** The header lines that change how a target reads the request, as a part of the key. */
+export function overridesOf({ exchange, lines }: RequestContext): string {
+  const { fields, isFromProxy } = exchange
+  if (!isFromProxy && !/_|method/i.test(fields.text)) return ''
+  const found = (lines.match(OVERRIDES) ?? []).filter(
+    (line) => isFromProxy || !/^x-forwarded-/i.test(line),
+  )
+  return found.map((line) => `\n+${withoutAddresses(line)}`).join('')
+}
+
+function withoutAddresses(line: string): string {
+  return /^forwarded:/i.test(line) ? line.replaceAll(/\b(?:for|by)=[^;,]*/gi, '') : line
+}

@@ -16,6 +16,7 @@ export const TRAFFIC_MESSAGES = {
   'OVERLOADED.nonces': 'too many signatures with a nonce are under way',
   INTERNAL: 'something went wrong in the gateway',
   'INTERNAL.check': 'a check of the request failed',
+  'INTERNAL.plugin': 'a plugin failed',
   'INTERNAL.no-upstream': 'the route has no upstream',
   NOT_FOUND: 'no route matches the request',
   'NOT_FOUND.mcp-session': 'no server knows this session: begin a new one',
@@ -85,7 +86,7 @@ export const TRAFFIC_MESSAGES = {
   'BAD_REQUEST.address': 'the request lacks a value that the address for the target needs',
   'BAD_REQUEST.unsendable': 'the request cannot be passed on',
   'MISDIRECTED_REQUEST.certificate':
-    'a client certificate counts for the host that the TLS handshake named: open a connection for this host',
+    'this connection has no valid client certificate for this host: open a new connection for this host',
   'MISDIRECTED_REQUEST.scheme': 'the request target has another scheme than the connection',
   TARGET_LINE_TOO_LONG: ({ bytesMax }: Values<'bytesMax'>) =>
     `the request target has more than ${bytesMax} bytes`,
@@ -124,6 +125,8 @@ export const TRAFFIC_MESSAGES = {
     `the tokens differ in the claim ${claim}, or one has none`,
   'CREDENTIALS_INVALID.password': 'user name or password is not good',
   'CREDENTIALS_INVALID.certificate': 'the client certificate is not known',
+  'CREDENTIALS_INVALID.authority': 'the client certificate is not from a trusted authority',
+  'CREDENTIALS_INVALID.expired-certificate': 'the client certificate has expired',
   'CREDENTIALS_INVALID.malformed-certificate': 'the client certificate is malformed',
   'CREDENTIALS_INVALID.signature': 'the signature is not good',
   'CREDENTIALS_INVALID.malformed-signature':
@@ -143,6 +146,9 @@ export const TRAFFIC_MESSAGES = {
   API_KEY_UNVERIFIED: 'the e-mail address behind the API key is not verified',
   TOKEN_MISSING: 'no token was given',
   TOKEN_INVALID: 'the token is not good',
+  'TOKEN_INVALID.type': 'the token is not an access token',
+  'TOKEN_INVALID.bound':
+    'the token is bound to a key, and the client did not prove that it has the key',
   'TOKEN_INVALID.revoked': 'the token was revoked',
   TOKEN_EXPIRED: 'the token has expired',
   'SCOPE_INSUFFICIENT.scopes': 'the token does not have the scopes that are needed',

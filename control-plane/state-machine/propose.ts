@@ -1,5 +1,6 @@
 import { createHash, hash, type Hash } from 'node:crypto'
 import { definitionKey } from '../../shared/changes.ts'
+import { clientRuleIssues } from '../../shared/routing/client-rules.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../shared/definitions/stored.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
@@ -217,6 +218,8 @@ export class WritePlanner {
     yield
     const clashes = yield* clashesOf(changes, (digest) => this.#reservations.ownerOf(digest))
     if (clashes.length > 0) throw compileError(clashes, expanded)
+    const differing = this.#certificateIssues(changes)
+    if (differing.length > 0) throw compileError(differing, expanded)
     while (this.uncompiledCount > 0 && this.#state.compileSome(ROUTES_AT_ONCE) > 0) yield
     const compiled = yield* applyInSteps(this.#table, changes.map(definitionChange))
     if (!compiled.ok) throw compileError(compiled.issues, expanded)
@@ -259,6 +262,15 @@ export class WritePlanner {
     this.#byKey.clear()
     this.#overlay.clear()
     this.#reservations.clear()
+  }
+
+  #certificateIssues(changes: readonly StoredChange[]): readonly CompileIssue[] {
+    const changed = changes.filter(({ kind }) => kind === 'Certificate')
+    const written = changed.flatMap(({ after }) => after?.value ?? [])
+    if (written.length === 0) return []
+    const names = new Set(changed.map(({ name }) => name))
+    const kept = this.#overlay.listOf('Certificate').filter(({ name }) => !names.has(name))
+    return clientRuleIssues([...kept, ...written])
   }
 
   #view(): { revision: number; find(kind: Kind, name: string): StoredDefinition | undefined } {

@@ -119,6 +119,10 @@ export class Http2Exchange implements Exchange, StreamHandler {
     return this.fields.get(name)
   }
 
+  get handler(): ExchangeHandler | null {
+    return this.#isOver ? null : this.#handler
+  }
+
   attach(handler: ExchangeHandler): void {
     this.#handler = handler
   }

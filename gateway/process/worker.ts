@@ -39,6 +39,7 @@ import { Pipeline } from '../request/pipeline.ts'
 import { trustedProxiesOf } from './network-options.ts'
 import { loadPluginCode, type PluginCode } from '../../plugins/code.ts'
 import type { PluginServices } from '../request/phases/plugin.ts'
+import { containStrayErrors } from '../request/phases/plugin-scope.ts'
 import { Plugins } from '../request/phases/route-plugins.ts'
 import { Adoptions } from '../callers/adoption/adoptions.ts'
 import { UsageBook } from '../callers/quotas/usage-book.ts'
@@ -111,8 +112,8 @@ function makeWorker(tell: Tell, optional: Optional) {
     tell({ type: 'log', level, fields, message })
   const scripts = new Scripts({ upstreams, current, secrets, after, now, warn, log })
   const tls = optional.acceptor(metrics)
-  const shared = { after, current, metrics, random, shedding: sheddingOf(), tls }
-  const own = { consumers, secrets, scripts, guard, cache, epochMs, steadyMs, warn }
+  const shared = { after, current, metrics, random, shedding: sheddingOf(), tls, warn }
+  const own = { consumers, secrets, scripts, guard, cache, epochMs, steadyMs }
   const services = { ...shared, ...own, ...keys, ...counting }
   const plugins = new Plugins(services, optional.pluginCode)
   const held = heldRequests({ consumers, plugins, current, deadlines })
@@ -354,7 +355,7 @@ async function loadOptional(tell: Tell): Promise<Optional> {
     acceptor: (metrics) =>
       tls === null || accepting === null
         ? null
-        : new accepting.TlsAcceptor(start.sealKeys, tls.ticketKeys, metrics),
+        : new accepting.TlsAcceptor(start.sealKeys, tls.ticketKeys, metrics, epochMs),
     limitStore,
     pluginCode: await loadPluginCode(),
   }
@@ -424,4 +425,5 @@ const tell: Tell = (message) => {
     port.postMessage(message, [message.port])
   else port.postMessage(message)
 }
+containStrayErrors()
 port.on('message', runWorker(tell, await loadOptional(tell)))

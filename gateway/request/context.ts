@@ -8,6 +8,7 @@ import type { Fields } from '../../shared/http1/fields.ts'
 import type { CutOff, Exchange, ExchangeHandler, ResponseWriter } from './exchange.ts'
 import type { FetchTaker } from './fetch-taker.ts'
 import type { BodyFilter, WholeBody } from './phases/body-filter.ts'
+import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
 import { isGrpc } from './grpc.ts'
 import type { Reply, ResponseHandler, StageResult } from './reply.ts'
 import type { Trace } from '../observe/tracing/trace-parent.ts'
@@ -139,6 +140,8 @@ export class RequestContext {
   requestId: string | null = null
   /** Set by `rewriteStage` where spans are made. */
   trace: Trace | null = null
+  /** The response while plugins work on it. Null: none do. */
+  filteredResponse: { refuse(reply: Reply): void } | null = null
   /** Status sent to the client. 0: none yet. */
   status = 0
   /** Why the gateway responded itself, or cut a response off. Null otherwise. */
@@ -154,7 +157,8 @@ export class RequestContext {
   /** From there to the response head. Null: no response yet. */
   upstreamMs: number | null = null
   /** Called when the request ends. Null: none. */
-  #waiting: RequestWatcher[] | null = null
+  #waiting: { readonly watcher: RequestWatcher; readonly scope: PluginScope | undefined }[] | null =
+    null
   #isOver = false
   requestBytes = 0
   responseBytes = 0
@@ -186,7 +190,7 @@ export class RequestContext {
   /** Calls the watcher once, when the request ends. Calls it at once if the request has ended. */
   whenOver(watcher: RequestWatcher): void {
     if (this.#isOver) watcher.requestOver()
-    else (this.#waiting ??= []).push(watcher)
+    else (this.#waiting ??= []).push({ watcher, scope: PLUGIN_SCOPE.getStore() })
   }
 
   /** Ends the request. Called once. */
@@ -198,7 +202,15 @@ export class RequestContext {
     const waiting = this.#waiting
     if (waiting === null) return
     this.#waiting = null
-    for (const watcher of waiting) watcher.requestOver()
+    for (const { watcher, scope } of waiting) {
+      try {
+        watcher.requestOver()
+      } catch (error) {
+        // The other watchers must still release what they hold.
+        if (scope === undefined) throw error
+        scope.report(error)
+      }
+    }
   }
 }
 
@@ -258,7 +270,7 @@ export type PluginPhases = {
   readonly responseBody?: (context: RequestContext) => BodyFilter | null
   /**
    * Returns a writer for the response, which sends it on to `out` in its own way and time. Body filters come before it. Also called for
-   * responses without a body. The gateway does not catch its errors, so this phase is not for operators' own plugins.
+   * responses without a body. Not for operators' own plugins.
    */
   readonly responseWriter?: (
     context: RequestContext,
@@ -271,6 +283,8 @@ export type PluginPhases = {
   readonly ownError?: (context: RequestContext, reply: Reply) => Reply
   /** The request has ended, successfully or not. */
   readonly done?: (context: RequestContext) => void
+  /** Whether web pages of the request's Origin may call this route. */
+  readonly allowsOrigin?: (context: RequestContext) => boolean
 }
 
 /** The functions of a route's plugins for one phase. Null: no plugin has the phase. */
@@ -293,4 +307,5 @@ export type RoutePhases = {
   readonly ownResponse: Phase<'ownResponse'>
   readonly ownError: Phase<'ownError'>
   readonly done: Phase<'done'>
+  readonly allowsOrigin: Phase<'allowsOrigin'>
 }

@@ -1,3 +1,4 @@
+import type { X509Certificate } from 'node:crypto'
 import type { Duplex } from 'node:stream'
 import type { ErrorCode } from '../../shared/errors.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
@@ -11,15 +12,22 @@ export type TlsFacts = {
   readonly certificate: string
   /** Server name in the handshake (SNI). Null: none. */
   readonly serverName: string | null
-  /** The authorities for client certificates, as PEM. Null: the gateway did not request a certificate. */
-  readonly authorities: string | null
-  /** The client's certificate, if one of `authorities` has issued it. */
-  readonly client: {
-    readonly subject: string
-    readonly fingerprint: string
-    /** In OpenSSL's format: `DNS:a.example, URI:spiffe://b/c`. Empty: none. */
-    readonly alternativeNames: string
-  } | null
+  /** The client's certificate, if the handshake has verified it. */
+  readonly client: ClientCertificateFacts | null
+}
+
+/** A certificate that a client has presented. */
+export type ClientCertificateFacts = {
+  readonly certificate: X509Certificate
+  /** The authorities that the handshake trusted, as PEM. Null: the handshake was with a proxy. */
+  readonly verifiedBy: string | null
+  /** One line per attribute. May be empty. */
+  readonly subject: string
+  readonly fingerprint: string
+  /** In OpenSSL's format: `DNS:a.example, URI:spiffe://b/c`. Empty: none. */
+  readonly alternativeNames: string
+  /** Milliseconds since 1970. */
+  readonly validToMs: number
 }
 
 /**
@@ -73,6 +81,8 @@ export type Exchange = {
    * until `startBody`.
    */
   attach(handler: ExchangeHandler): void
+  /** The attached handler. Null: there is none, or the exchange is over. */
+  readonly handler: ExchangeHandler | null
   /** Starts to send the request body to the handler. Call it at most once. */
   startBody(): void
   /** Continues the request body after `onBodyData` returned false. */
@@ -112,7 +122,7 @@ export type ResponseWriter = Pick<
 }
 
 /** Why the gateway ends a request in flight. */
-export type CutOff = 'ROUTE_REMOVED' | 'GATEWAY_STOPPING' | 'ACCESS_REVOKED'
+export type CutOff = 'ROUTE_REMOVED' | 'GATEWAY_STOPPING' | 'ACCESS_REVOKED' | 'INTERNAL'
 
 /** Events of an exchange. None follows `end` or `abort`. */
 export type ExchangeHandler = {

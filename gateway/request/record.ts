@@ -1,4 +1,5 @@
 import type { RequestContext } from './context.ts'
+import { guardedModel } from './phases/guarded-plugin.ts'
 import type { RequestServices } from './services.ts'
 
 /** Counts a finished request, and writes its access record, event and span. Called once per request. */
@@ -8,7 +9,7 @@ export function record(context: RequestContext, services: RequestServices): void
     return
   }
   const { mcp, route, status, requestBytes, responseBytes } = context
-  if (context.model !== null) context.model.settle()
+  if (context.model !== null) settleModel(context, services)
   const durationMs = services.now() - context.startedAtMs
   services.metrics.requestEnded({
     route: route === null ? null : route.id,
@@ -28,4 +29,9 @@ export function record(context: RequestContext, services: RequestServices): void
   services.blocks.add(context, durationMs)
   services.tracer?.ended(context, durationMs)
   context.over()
+}
+
+/** A function of its own, so that requests without a model allocate no closure. */
+function settleModel(context: RequestContext, services: RequestServices): void {
+  guardedModel(context, services, () => context.model?.settle(), undefined)
 }

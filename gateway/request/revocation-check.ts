@@ -28,12 +28,16 @@ export class RevocationCheck {
   }
 
   /** Whether every credential is still valid. `route`: its current version, or null if it was removed. */
-  areGood(callers: readonly Caller[], route: CompiledRoute | null): boolean {
+  areGood(
+    callers: readonly Caller[],
+    route: CompiledRoute | null,
+    context: RequestContext,
+  ): boolean {
     const { plugins, consumers, epochMs } = this.#parts
     return callers.every(
       (caller) =>
         caller.isGood(consumers, epochMs()) &&
-        (route === null || !plugins.isRevoked(route, caller.identity)),
+        (route === null || !plugins.isRevoked(route, caller.identity, context)),
     )
   }
 }

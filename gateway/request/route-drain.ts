@@ -13,15 +13,9 @@ export type RouteHolder = {
   onCutOff(code: CutOff): void
 }
 
-/** The data needed to check a long request against a new config. */
-type Held = Pick<
-  RequestContext,
-  'exchange' | 'route' | 'upstream' | 'model' | 'identity' | 'otherIdentities'
->
-
 /** State of one long request. */
 type Hold = {
-  readonly context: Held
+  readonly context: RequestContext
   /** Null until the first check. Most requests end before it. */
   callers: readonly Caller[] | null
   /** The matching route in the last checked table. */
@@ -67,7 +61,7 @@ export class RouteDrain {
     return this.#holds.size
   }
 
-  hold(holder: RouteHolder, context: Held): void {
+  hold(holder: RouteHolder, context: RequestContext): void {
     if (this.#holds.size === 0) this.#deadline.set(ROUTE_CHECK_MS)
     this.#holds.set(holder, {
       context,
@@ -100,7 +94,8 @@ export class RouteDrain {
     for (const [holder, hold] of this.#holds) {
       if (isChanged || hold.isNew) this.#look(hold, nowMs)
       hold.callers ??= this.#callers.of(hold.context)
-      if (!this.#callers.areGood(hold.callers, hold.route)) this.#end(holder, 'ACCESS_REVOKED')
+      if (!this.#callers.areGood(hold.callers, hold.route, hold.context))
+        this.#end(holder, 'ACCESS_REVOKED')
       else if (hold.endsAtMs <= nowMs) this.#end(holder, 'ROUTE_REMOVED')
       else nextMs = Math.min(nextMs, hold.endsAtMs - nowMs)
     }

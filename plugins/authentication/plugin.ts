@@ -5,6 +5,7 @@ import type {
   CompilePlugin,
   Lockout,
   PluginServices,
+  PluginSite,
 } from '../../gateway/request/phases/plugin.ts'
 import { FAILED_CREDENTIALS_DEFAULT, FAILED_CREDENTIALS_MS } from '../../shared/limits/limits.ts'
 import type { Consumer } from '../../gateway/callers/consumers/consumer.ts'
@@ -34,24 +35,20 @@ const USUAL_ATTEMPTS = { limit: FAILED_CREDENTIALS_DEFAULT, windowMs: FAILED_CRE
 const NO_ANONYMOUS = errorReply('PLUGIN_UNUSABLE.anonymous')
 const NOBODY: readonly Identity[] = []
 
-export const compile: CompilePlugin<typeof declaration> = (
-  options,
-  services,
-  { authenticators },
-) => ({
-  request: authentication(options, authenticators, services),
+export const compile: CompilePlugin<typeof declaration> = (options, services, site) => ({
+  request: authentication(options, site, services),
 })
 
 /** Authenticates a client by any or all authenticators, then checks whether its Consumer may send this request. */
 function authentication(
   options: AuthenticationOptions,
-  authenticators: readonly Authenticator[],
+  { authenticators, plugins }: PluginSite,
   parts: PluginServices,
 ): Check {
   const { admit, strip, refuse, lockout } = admission(options, parts)
   const needsAll = options.require === 'all'
   const missingOf = missingReplies(authenticators)
-  const differenceOf = comparePeople(options.agreeOn)
+  const differenceOf = comparePeople(options.agreeOn, { trustEmail: trustsEmail(plugins) })
   const validityByName: Validity = (identity) =>
     validityFor(identity, parts.consumers.byName(identity.consumer?.name ?? ''))
 
@@ -122,6 +119,11 @@ function authentication(
     const known = knownBefore(context, parts.current.table.defaults)
     return known === null ? ask(context, 0, NOBODY) : admit(context, known)
   }
+}
+
+function trustsEmail(plugins: PluginSite['plugins']): boolean {
+  const all = [plugins.jwt, plugins.oidc, plugins['oauth2-introspection']]
+  return all.some((options) => options?.trustEmail === true)
 }
 
 /** Returns one identity per Consumer, because results are cached in it. */

@@ -1,6 +1,7 @@
 import type { Transform } from 'node:stream'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import type { CutOff, ExchangeHandler, ResponseWriter } from '../../gateway/request/exchange.ts'
+import { attachGuarded } from '../../gateway/request/phases/guarded-plugin.ts'
 import { errorReply, type ResponseHandler } from '../../gateway/request/reply.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import {
@@ -47,7 +48,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     codec.on('drain', () => this.#onTaken())
     codec.on('end', () => this.#onCoded())
     codec.on('error', () => this.#fail())
-    context.exchange.attach(this)
+    attachGuarded(context, this)
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {

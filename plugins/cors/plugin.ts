@@ -38,6 +38,7 @@ export const compile: CompilePlugin<typeof declaration> = (options) => {
     return origin === undefined ? '' : permissionOf(origin)
   }
   return {
+    allowsOrigin: (context) => permissionFor(context) !== '',
     request(context) {
       const { exchange, isPreflight } = context
       if (!isPreflight && !isStrict) return undefined

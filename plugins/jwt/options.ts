@@ -18,6 +18,7 @@ import {
   secretNameSchema,
   skewSchema,
   tokenPlaces,
+  tokenPurpose,
 } from '../../shared/definitions/token-checks.ts'
 import { declarePlugin } from '../declare.ts'
 
@@ -111,6 +112,7 @@ const jwtSchema = z.strictObject({
     .describe('Algorithms that are accepted. Default: all that fit the key.'),
   issuers: issuersSchema.optional().describe('`iss` must be one of these. Default: any.'),
   audiences: audiencesSchema,
+  ...tokenPurpose,
   ...claimUse,
   skewSeconds: skewSchema,
   maxAgeSeconds: z
@@ -129,7 +131,9 @@ const jwtSchema = z.strictObject({
     .min(1)
     .max(64)
     .optional()
-    .describe('The `typ` that tokens must have, such as at+jwt. Default: any.'),
+    .describe(
+      'The `typ` that tokens must have, such as at+jwt. Default: any that access tokens may have.',
+    ),
   revoked: z
     .array(z.string().min(1).max(KEY_ID_CHARS_MAX))
     .max(REVOKED_TOKENS_MAX)

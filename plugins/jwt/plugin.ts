@@ -8,6 +8,7 @@ import { TOKEN_REPLIES, tokenPlaces } from '../../gateway/callers/credentials/be
 import { secondsOf, type Claims } from '../../gateway/callers/credentials/claims.ts'
 import { KnownTokens, tokenHash } from '../../gateway/callers/credentials/known-tokens.ts'
 import { identifier, type TokenParts } from '../../gateway/callers/credentials/token-identity.ts'
+import { isAccessToken, mayPresent } from '../../gateway/callers/credentials/token-purpose.ts'
 import { keySources } from '../../gateway/callers/credentials/token-sources.ts'
 import type { TokenRules } from '../../gateway/callers/credentials/verify-token.ts'
 
@@ -84,6 +85,9 @@ export function jwt(
     const verified = await verifyToken(token, sources, { rules, nowMs })
     if (verified.type !== 'good') return TOKEN_REPLIES[verified.type]
     const { claims } = verified
+    // The option `type` has already decided about the header.
+    const headerType = options.type === undefined ? verified.headerType : undefined
+    if (!isAccessToken(claims, options, headerType)) return TOKEN_REPLIES.otherType
     if (isRevoked(claims)) return TOKEN_REPLIES.revoked
     // If keys changed during the verification, do not cache the result: it may rest on an old key.
     const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
@@ -91,7 +95,9 @@ export function jwt(
   }
 
   function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
-    if (result instanceof Identity) places.strip(context)
+    if (!(result instanceof Identity)) return result
+    if (!mayPresent(result.claims, context, options, parts.tls)) return TOKEN_REPLIES.bound
+    places.strip(context)
     return result
   }
 

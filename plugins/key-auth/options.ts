@@ -1,7 +1,11 @@
 import { z } from 'zod'
 import { momentSchema, nameSchema } from '../../shared/definitions/common.ts'
 import { cookieNameSchema, headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { PLANS_PER_CONSUMER_MAX, URL_CHARS_MAX } from '../../shared/limits/limits.ts'
+import {
+  PLANS_PER_CONSUMER_MAX,
+  REGEX_CHARS_MAX,
+  URL_CHARS_MAX,
+} from '../../shared/limits/limits.ts'
 import { declarePlugin } from '../declare.ts'
 
 /** Authenticates clients by an API key. Places are checked in the order header, query, cookie, basic. */
@@ -42,6 +46,15 @@ const keyAuthSchema = z.strictObject({
         .describe(
           'An address at the old gateway that responds 2xx to a good key, and 401 or 403 to a wrong one.',
         ),
+      pattern: z
+        .string()
+        .min(1)
+        .max(REGEX_CHARS_MAX)
+        .optional()
+        .describe(
+          'A regular expression (RE2) that the whole key must match. Make it exact, such as `[0-9a-f]{32}`: the old gateway may ' +
+            'accept other spellings of a key that is disabled here. Default `[A-Za-z0-9_-]+`.',
+        ),
       until: momentSchema.describe('From then on the old gateway is not asked.'),
       plans: z
         .array(nameSchema)
@@ -52,7 +65,7 @@ const keyAuthSchema = z.strictObject({
     .optional()
     .describe(
       'Takes over keys from an old gateway. An unknown key is sent there once, with GET. If the response is 2xx, the key gets ' +
-        'a Consumer of its own.',
+        'a Consumer of its own, with the labels of the Api.',
     ),
   keep: z.boolean().optional().describe('Pass the key on to the target. Default false.'),
 })

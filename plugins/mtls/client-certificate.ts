@@ -1,4 +1,6 @@
 import { X509Certificate } from 'node:crypto'
+import { clientFactsOf } from '../../gateway/downstream/tls/authorities.ts'
+import type { ClientCertificateFacts } from '../../gateway/request/exchange.ts'
 import { listElements } from '../../shared/text/quoted-lists.ts'
 
 /** The relevant parts of a client certificate. */
@@ -11,6 +13,8 @@ export type ClientCertificate = {
   readonly dns: readonly string[]
   readonly uris: readonly string[]
   readonly emails: readonly string[]
+  /** Missing if a proxy has reported only the names and the hash. */
+  readonly facts?: ClientCertificateFacts
 }
 
 /**
@@ -62,7 +66,9 @@ export function readXfcc(value: string): ClientCertificate | null {
   const [hash] = all('hash')
   if (hash === undefined || !/^[0-9a-fA-F]{64}$/.test(hash)) return null
   const [subject = ''] = all('subject')
-  const commonName = /(?:^|,)CN=((?:[^,\\]|\\.)*)/.exec(subject)?.[1]
+  // An escaped comma is part of a value (RFC 4514 2.4).
+  const attributes = subject.match(/(?:[^,\\]|\\.)+/g) ?? []
+  const commonName = attributes.find((each) => each.startsWith('CN='))?.slice(3)
   return {
     fingerprint: hash.toLowerCase(),
     subject,
@@ -83,7 +89,7 @@ function pairsOf(element: string): readonly { key: string; value: string }[] | n
     const found = PAIR.exec(element)
     if (found === null) return null
     const [all, key = '', quoted, bare = ''] = found
-    pairs.push({ key: key.toLowerCase(), value: quoted?.replace(/\\(.)/g, '$1') ?? bare })
+    pairs.push({ key: key.toLowerCase(), value: quoted?.replaceAll('\\"', '"') ?? bare })
     at += all.length
   }
   return pairs
@@ -100,12 +106,8 @@ function unescaped(text: string): string | null {
 
 function parsed(bytes: string | Buffer): ClientCertificate | null {
   try {
-    const certificate = new X509Certificate(bytes)
-    return clientCertificateOf({
-      subject: certificate.subject,
-      fingerprint: certificate.fingerprint256,
-      alternativeNames: certificate.subjectAltName ?? '',
-    })
+    const facts = clientFactsOf(new X509Certificate(bytes), null)
+    return { ...clientCertificateOf(facts), facts }
   } catch {
     return null
   }

@@ -12,7 +12,8 @@ import {
 } from '../../shared/limits/access-limits.ts'
 import { compileRegex } from '../../shared/routing/compile/regex.ts'
 import { type Validity, validityFor, Identity } from '../../gateway/callers/consumers/identity.ts'
-import type { TlsFacts } from '../../gateway/request/exchange.ts'
+import { Authorities } from '../../gateway/downstream/tls/authorities.ts'
+import type { ClientCertificateFacts } from '../../gateway/request/exchange.ts'
 import { errorReply } from '../../gateway/request/reply.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import {
@@ -26,6 +27,8 @@ import { DecisionCache } from '../../gateway/callers/decision-cache.ts'
 
 const MISSING = errorReply('CREDENTIALS_MISSING.certificate')
 const UNKNOWN = errorReply('CREDENTIALS_INVALID.certificate')
+const UNTRUSTED = errorReply('CREDENTIALS_INVALID.authority')
+const EXPIRED = errorReply('CREDENTIALS_INVALID.expired-certificate')
 const MALFORMED = errorReply('CREDENTIALS_INVALID.malformed-certificate')
 
 /** The owner of a certificate. Valid until a Consumer changes. */
@@ -36,7 +39,9 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
 })
 
 /** Authenticates clients by the certificate of their TLS connection, or by the one that a trusted proxy sends. */
-function mtls(options: MtlsOptions, { consumers, tls }: PluginServices): Authenticator {
+function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices): Authenticator {
+  const authorities =
+    options.authorities === undefined ? null : new Authorities(options.authorities)
   const told = options.proxies === undefined ? null : proxyHeader(options.proxies)
   const ruled = compileRules(options.rules ?? [])
   const belongings = new WeakMap<ClientCertificate, Belonging>()
@@ -58,10 +63,10 @@ function mtls(options: MtlsOptions, { consumers, tls }: PluginServices): Authent
   }
 
   /** Parses the certificate once per connection. */
-  function certificateOf(client: NonNullable<TlsFacts['client']>): ClientCertificate {
+  function certificateOf(client: ClientCertificateFacts): ClientCertificate {
     let certificate = ofConnections.get(client)
     if (certificate === undefined) {
-      certificate = clientCertificateOf(client)
+      certificate = { ...clientCertificateOf(client), facts: client }
       ofConnections.set(client, certificate)
     }
     return certificate
@@ -70,7 +75,9 @@ function mtls(options: MtlsOptions, { consumers, tls }: PluginServices): Authent
   function owner(certificate: ClientCertificate): Identity | null {
     const known = consumers.byFingerprint(certificate.fingerprint)
     if (known !== null) return known
-    const name = ruled(certificate)
+    // A name means something only if a trusted authority or proxy vouches for it.
+    const isFromProxy = (certificate.facts?.verifiedBy ?? null) === null
+    const name = authorities !== null || isFromProxy ? ruled(certificate) : null
     const consumer = name === null ? null : consumers.byName(name)
     if (consumer === null) return null
     const { fingerprint } = certificate
@@ -82,6 +89,9 @@ function mtls(options: MtlsOptions, { consumers, tls }: PluginServices): Authent
     const certificate = shown(context)
     if (certificate === 'none') return null
     if (certificate === 'malformed') return MALFORMED
+    const { facts } = certificate
+    if (facts !== undefined && facts.validToMs < epochMs()) return EXPIRED
+    if (authorities !== null && (facts === undefined || !authorities.trust(facts))) return UNTRUSTED
     const belonging = belongings.get(certificate)
     if (belonging?.version === consumers.version) return belonging.identity ?? UNKNOWN
     const identity = owner(certificate)

@@ -10,6 +10,7 @@ import {
   secretNameSchema,
   skewSchema,
   tokenPlaces,
+  tokenPurpose,
 } from '../../shared/definitions/token-checks.ts'
 import { declarePlugin } from '../declare.ts'
 
@@ -33,6 +34,13 @@ const oauth2IntrospectionSchema = z.strictObject({
     .optional()
     .describe('`iss` of the response must be one of these. Default: any.'),
   audiences: audiencesSchema,
+  requireTokenType: z
+    .boolean()
+    .optional()
+    .describe(
+      'Refuse a token if the response has no `token_type`. Some servers mark refresh tokens only by leaving it out. Default false.',
+    ),
+  ...tokenPurpose,
   ...claimUse,
   skewSeconds: skewSchema,
   timeoutMs: remoteTimeoutSchema.optional().describe('Default 3000.'),

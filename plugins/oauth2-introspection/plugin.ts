@@ -13,6 +13,7 @@ import {
 import { fitsClaim, secondsOf, type Claims } from '../../gateway/callers/credentials/claims.ts'
 import { KnownTokens, tokenHash } from '../../gateway/callers/credentials/known-tokens.ts'
 import { identifier, type TokenParts } from '../../gateway/callers/credentials/token-identity.ts'
+import { isAccessToken, mayPresent } from '../../gateway/callers/credentials/token-purpose.ts'
 
 const SKEW_SECONDS_DEFAULT = 30
 
@@ -141,6 +142,8 @@ class Introspection {
   /** Returns why a token is invalid, or null if it is valid. */
   #refusalOf(claims: Claims, nowMs: number): Reply | null {
     if (claims['active'] !== true) return TOKEN_REPLIES.invalid
+    const lacksType = this.#options.requireTokenType === true && !claims['token_type']
+    if (lacksType || !isAccessToken(claims, this.#options)) return TOKEN_REPLIES.otherType
     const expiry = secondsOf(claims['exp'])
     const begin = secondsOf(claims['nbf'])
     const nowSeconds = nowMs / 1_000
@@ -154,7 +157,10 @@ class Introspection {
   }
 
   #admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
-    if (result instanceof Identity) this.#places.strip(context)
+    if (!(result instanceof Identity)) return result
+    if (!mayPresent(result.claims, context, this.#options, this.#parts.tls))
+      return TOKEN_REPLIES.bound
+    this.#places.strip(context)
     return result
   }
 }
@@ -176,6 +182,9 @@ async function ask(
         : { ...call, form: { ...form, client_id: clientId, client_secret: secret } },
     )
     // If the server refuses the gateway itself, its response says nothing about the token.
+    const { error } = Object(body) as Claims
+    const isAboutClient = error === 'invalid_client' || error === 'unauthorized_client'
+    if (status === 400 && !isAboutClient) return { active: false }
     if (status !== 200 || body === null || typeof body !== 'object') return null
     return typeof (body as Claims)['active'] === 'boolean' ? (body as Claims) : null
   } catch {

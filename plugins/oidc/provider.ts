@@ -138,8 +138,10 @@ export class ProviderClient {
     })
     if (verified.type === 'unavailable') return 'unavailable'
     if (verified.type !== 'good') return 'refused'
-    const { azp } = verified.claims
-    return azp === undefined || azp === clientId ? verified.claims : 'refused'
+    const { aud, azp } = verified.claims
+    // With several audiences, only `azp` says which client the token was issued to.
+    const isOwn = azp === undefined ? [aud].flat().length === 1 : azp === clientId
+    return isOwn ? verified.claims : 'refused'
   }
 }
 

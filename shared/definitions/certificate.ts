@@ -11,7 +11,7 @@ import { secretSchema } from './secrets/secret.ts'
 const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'
 const NAME = new RegExp(`^(\\*\\.)?${LABEL}(\\.${LABEL})*$`)
 
-const pemSchema = z
+export const pemSchema = z
   .string()
   .max(CERTIFICATE_CHARS_MAX)
   .regex(/^\s*-----BEGIN CERTIFICATE-----/, 'must be certificates as PEM')

@@ -73,6 +73,26 @@ export const audiencesSchema = z
   .optional()
   .describe('`aud` must contain one of these. Default: any.')
 
+/** Which tokens are accepted beside access tokens that any holder may use. */
+export const tokenPurpose = {
+  otherTypes: z
+    .array(z.string().min(1).max(64))
+    .min(1)
+    .max(CLAIM_VALUES_MAX)
+    .optional()
+    .describe(
+      'Also accept tokens of these types, such as `id`. By default a token is refused if `token_use`, `token_type` or `typ` ' +
+        'says that it is not an access token.',
+    ),
+  allowBound: z
+    .boolean()
+    .optional()
+    .describe(
+      'Accept tokens that are bound to a key (`cnf`) without checking the binding, because the target checks it. Default ' +
+        'false: such a token is accepted only with the client certificate that it is bound to.',
+    ),
+}
+
 /** Which values claims must have, and what they grant. */
 export const claimUse = {
   claims: z
@@ -88,6 +108,13 @@ export const claimUse = {
     .describe(
       'Claims that tokens need: a value, a list of allowed values, or {present: true}. If the claim is a list, one of ' +
         'its values must match.',
+    ),
+  trustEmail: z
+    .boolean()
+    .optional()
+    .describe(
+      'The issuer verifies every `email`, but does not send `email_verified: true`. Default false: without that claim, ' +
+        '`email` does not count for `claims`, `consumer` and `agreeOn`.',
     ),
   scopes: z
     .strictObject({
@@ -145,7 +172,9 @@ export const skewSchema = z
   .describe('How far clocks may differ. Default 30.')
 
 const claimUseSchema = z.strictObject(claimUse)
+const purposeSchema = z.strictObject(tokenPurpose)
 const placesSchema = z.strictObject(tokenPlaces)
 
 export type ClaimUseOptions = z.infer<typeof claimUseSchema>
+export type TokenPurposeOptions = z.infer<typeof purposeSchema>
 export type TokenPlaceOptions = z.infer<typeof placesSchema>

@@ -2,6 +2,8 @@ import { z } from 'zod'
 import { nameSchema } from '../definitions/common.ts'
 import { URL_CHARS_MAX } from '../limits/limits.ts'
 
+const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits')
+
 /** A key that another gateway has accepted. The key itself never leaves the gateway that got it. */
 export const adoptionSchema = z.strictObject({
   /** The Api whose `key-auth` says where to ask. */
@@ -9,7 +11,9 @@ export const adoptionSchema = z.strictObject({
   /** `adopt.url` of that plugin. */
   url: z.string().max(URL_CHARS_MAX),
   /** As in `credentials.keys` of a Consumer. */
-  hash: z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits'),
+  hash: hashSchema,
+  /** The hash of the key in lower case. It names the Consumer, so only one spelling of a key is adopted. Default: `hash`. */
+  lowerCaseHash: hashSchema.optional(),
   lastFour: z.string().length(4).optional(),
 })
 

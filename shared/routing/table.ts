@@ -1,3 +1,4 @@
+import { clientRuleIssues } from './client-rules.ts'
 import { applyChanges } from './compile/apply.ts'
 import { NO_DEFAULTS } from './compile/compile-defaults.ts'
 import { allUpstreams, apiOf, upstreamAt, type RoutingTable } from './compile/draft.ts'
@@ -31,8 +32,12 @@ export function compileTable(
 ):
   | { readonly ok: true; readonly table: RoutingTable }
   | { readonly ok: false; readonly issues: readonly CompileIssue[] } {
-  const changes = Array.from(definitions, (definition) => ({ op: 'put', definition }) as const)
-  return applyChanges(EMPTY_TABLE, changes)
+  const all = [...definitions]
+  const changes = all.map((definition) => ({ op: 'put', definition }) as const)
+  const applied = applyChanges(EMPTY_TABLE, changes)
+  const issues = clientRuleIssues(all)
+  if (issues.length === 0) return applied
+  return { ok: false, issues: applied.ok ? issues : [...applied.issues, ...issues] }
 }
 
 /** Returns an upstream by key. Keys from routes of the same table always have one. */

@@ -57,6 +57,25 @@ test('a damaged certificate among the authorities of clients or targets is refus
   expect([exit, said]).toEqual([8, expect.stringMatching(/tls\.ca: .*certificate 2 of 2/)])
 })
 
+test('Certificates for one host must have the same `clients`', async () => {
+  const path = 'PUT /v1/certificates/strict'
+  const strict = {
+    ...pair,
+    hosts: ['both.example'],
+    clients: { mode: 'require', authorities: authority.pem },
+  }
+  expect((await call(node.url, path, { json: { spec: strict } })).status).toBe(201)
+  expect(await issuesOf({ ...pair, hosts: ['BOTH.example'] })).toEqual([
+    {
+      path: 'spec.clients',
+      message: expect.stringContaining('"strict", which also serves both.example'),
+    },
+  ])
+  // The only Certificate of a host may change them.
+  const lenient = { ...strict, clients: undefined }
+  expect((await call(node.url, path, { json: { spec: lenient } })).status).toBe(200)
+})
+
 test('a new certificate that does not match the stored key is refused', async () => {
   expect((await apply(pair)).exit).toBe(0)
   const { spec } = (await call(node.url, 'GET /v1/certificates/shop')).body

@@ -12,6 +12,7 @@ import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker, type OneWorker } from '../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../gateway/support/target.ts'
+import type { Pair as KeyPair } from '../gateway/support/test-authority.ts'
 import {
   CALLERS,
   HEADERS,
@@ -35,6 +36,8 @@ export type Pair = {
 export type TestRequest = {
   /** Default ada. Null: no credentials. */
   readonly caller?: Caller | null
+  /** Replaces the caller's client certificate. */
+  readonly certificate?: KeyPair
   readonly method?: string
   readonly path?: string
   /** Lower-case names. They replace the headers that the plugins require, except that cookies add up. */
@@ -70,7 +73,7 @@ type PairsOptions = {
   readonly options?: PluginSet
   /** Plugins for every pair. They replace the pair's own. */
   readonly always?: PluginSet
-  /** More fields for the API of a pair. */
+  /** More fields for the API of a pair. Its `plugins` are added. */
   readonly spec?: (pair: Pair, target: TestTarget) => Partial<ApiSpec>
   readonly definitions?: (target: TestTarget) => readonly DefinitionInput[]
   readonly respond?: (request: Received, response: ServerResponse) => void
@@ -159,7 +162,7 @@ function apiOf(
     routes: [{ path: '/' }],
     upstream: targets(target.url),
   }
-  return { kind: 'Api', name, spec: { ...spec, plugins, ...more } }
+  return { kind: 'Api', name, spec: { ...spec, ...more, plugins: { ...plugins, ...more.plugins } } }
 }
 
 async function receive(request: IncomingMessage): Promise<Received> {
@@ -208,7 +211,8 @@ class Client {
     }
     const cookie = caller !== null && pair.plugins.includes('oidc') && this.#cookies.get(caller)
     const own =
-      caller !== null && pair.plugins.includes('mtls') && this.#samples.clientCertificates[caller]
+      request.certificate ??
+      (caller !== null && pair.plugins.includes('mtls') && this.#samples.clientCertificates[caller])
     const sent = httpsRequest({
       host: '127.0.0.1',
       port: this.#port,

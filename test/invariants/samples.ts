@@ -33,6 +33,8 @@ export type Samples = {
   /** The authority of the gateway's certificate, as PEM. */
   readonly trust: string
   readonly clientCertificates: Readonly<Record<Caller, KeyPair>>
+  /** Has the name of bob. The handshake trusts its authority, and `mtls` does not. */
+  readonly foreignCertificate: KeyPair
 }
 
 /** These plugins refuse a request without a caller. */
@@ -64,10 +66,11 @@ export async function startSamples(): Promise<Samples> {
   const provider = await startOpenIdProvider()
   const introspection = await startTarget((request, response) => {
     void text(request).then((form) => {
-      const token = new URLSearchParams(form).get('token')
+      // More claims may follow as JSON: `token-of-ada {…}`.
+      const [token, more = '{}'] = (new URLSearchParams(form).get('token') ?? '').split(' ')
       const sub = CALLERS.find((caller) => token === `token-of-${caller}`)
       response.setHeader('content-type', 'application/json')
-      return response.end(JSON.stringify({ active: sub !== undefined, sub }))
+      return response.end(JSON.stringify({ active: sub !== undefined, sub, ...JSON.parse(more) }))
     })
   })
   onTestFinished(
@@ -78,7 +81,9 @@ export async function startSamples(): Promise<Samples> {
     ada: await authority.issue(['ada.clients.test']),
     bob: await authority.issue(['bob.clients.test']),
   }
-  const clients = { mode: 'ask', authorities: authority.pem } as const
+  const foreign = await TestAuthority.make('another team')
+  const foreignCertificate = await foreign.issue(['bob.clients.test'])
+  const clients = { mode: 'ask', authorities: authority.pem + foreign.pem } as const
   const definitions: DefinitionInput[] = [
     {
       kind: 'Certificate',
@@ -94,18 +99,25 @@ export async function startSamples(): Promise<Samples> {
     },
     ...CALLERS.map((caller) => consumerOf(caller, clientCertificates[caller])),
   ]
-  const options = optionsFor(provider.issuer, introspection.url)
-  return { options, definitions, provider, trust: authority.pem, clientCertificates }
+  const options = optionsFor(provider.issuer, introspection.url, authority.pem)
+  return {
+    options,
+    definitions,
+    provider,
+    trust: authority.pem,
+    clientCertificates,
+    foreignCertificate,
+  }
 }
 
-function optionsFor(issuer: string, introspectionUrl: string): PluginSet {
+function optionsFor(issuer: string, introspectionUrl: string, authorities: string): PluginSet {
   const client = { clientId: CLIENT_ID, clientSecret: { secret: 'client' }, consumer: {} }
   return {
     brownout: { periods: [{ from: '2020-01-01T08:00:00Z', until: '2020-01-01T10:00:00Z' }] },
     'ip-allow': { networks: ['127.0.0.0/8'] },
     authentication: { attempts: false },
     hmac: {},
-    mtls: {},
+    mtls: { authorities, rules: [{ field: 'dns', value: 'bob.clients.test', consumer: 'bob' }] },
     jwt: { header: 'X-Jwt', keys: [{ secret: 'jwt' }], issuers: [ISSUER], consumer: {} },
     'oauth2-introspection': { ...client, header: 'X-Token', url: introspectionUrl },
     oidc: { ...client, issuer, sessionSecret: { secret: 'session' }, callbackPath: '/callback' },

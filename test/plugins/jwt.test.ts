@@ -37,6 +37,38 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
+test.each<[string, object, object, Partial<JwtOptions>, string | null]>([
+  ['an access token', { typ: 'Bearer' }, { typ: 'at+jwt' }, {}, null],
+  ["Cognito's ID token", { token_use: 'id' }, {}, {}, 'TOKEN_INVALID'],
+  ["Keycloak's ID token", { typ: 'ID' }, {}, {}, 'TOKEN_INVALID'],
+  ['an allowed ID token', { typ: 'ID' }, {}, { otherTypes: ['id'] }, null],
+  ['a logout token', {}, { typ: 'logout+jwt' }, {}, 'TOKEN_INVALID'],
+  ['a token of the required type', {}, { typ: 'own+jwt' }, { type: 'own+jwt' }, null],
+])('the purpose of a token counts: %s', async (_what, claims, header, options, code) => {
+  const bench = await pluginBench({ jwt: { keys: [{ pem: PEM }], ...options } })
+  const shown = token(rsa, { ...CLAIMS, ...claims }, header)
+  expect((await bench.get(`Authorization: Bearer ${shown}`)).code).toBe(code)
+})
+
+test('an unverified email address selects no Consumer, and no target gets it', async () => {
+  const bench = await pluginBench(
+    {
+      authentication: { headers: { claims: { email: 'X-Email' } } },
+      jwt: { keys: [{ pem: PEM }], consumer: { claim: 'email', required: false } },
+    },
+    consumer('ada', { credentials: { subjects: [{ subject: 'ada@example.com' }] } }),
+  )
+  for (const isVerified of [true, undefined, false]) {
+    const claims = { ...CLAIMS, email: 'ada@example.com', email_verified: isVerified }
+    await bench.get(`Authorization: Bearer ${token(rsa, claims)}`)
+  }
+  expect(bench.reached.map((head) => head.match(/X-Consumer-Name|X-Email/g))).toEqual([
+    ['X-Consumer-Name', 'X-Email'],
+    ['X-Email'],
+    null,
+  ])
+})
+
 test("a valid token passes, and the target gets the Consumer's name", async () => {
   const bench = await pluginBench(
     {

@@ -14,9 +14,10 @@ import {
 } from '../../plugins/mtls/client-certificate.ts'
 import type { CertificateSpec } from '../../shared/definitions/certificate.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { MtlsOptions } from '../../plugins/mtls/options.ts'
+import { declaration, type MtlsOptions } from '../../plugins/mtls/options.ts'
 import { fetchHttp2 } from '../gateway/support/http2-client.ts'
 import { readUntil } from '../gateway/support/raw-client.ts'
+import { sharedToken } from '../gateway/support/tokens.ts'
 import { TestAuthority, type Pair } from '../gateway/support/test-authority.ts'
 import { benchOf, consumer, golden, pluginBench, withKey, type PluginBench } from './support.ts'
 
@@ -85,7 +86,11 @@ describe('over TLS', () => {
       { field: 'dns', value: { regex: 'ada\\.clients\\.[a-z]+' }, consumer: 'ada' },
       { field: 'dns', value: 'bob.clients.test' },
     ]
-    const bench = await start({ rules }, consumer('ada'), consumer('bob.clients.test'))
+    const bench = await start(
+      { authorities: clients.pem, rules },
+      consumer('ada'),
+      consumer('bob.clients.test'),
+    )
     expect(await statusOf(bench, shown)).toBe('200')
     expect(await statusOf(bench, other)).toBe('200')
     expect(bench.reached[0]).toContain('X-Consumer-Name: ada\r\n')
@@ -95,6 +100,18 @@ describe('over TLS', () => {
     )
     bench.worker.remove('Consumer', 'ada')
     expect(await statusOf(bench, shown)).toBe('401 CREDENTIALS_INVALID')
+  })
+
+  test('a certificate with an empty subject is matched by its alternative names', async () => {
+    const rules: MtlsOptions['rules'] = [{ field: 'dns', value: 'ada' }]
+    const proxies = { networks: ['127.0.0.0/8'], header: 'X-Reported' }
+    const bench = await start({ authorities: clients.pem, rules, proxies }, consumer('ada'))
+    const pair = await clients.issue(['ada'], 1, undefined, { hasSubject: false })
+    expect(new X509Certificate(pair.certificate).subject).toBeUndefined()
+    expect(await statusOf(bench, pair)).toBe('200')
+    expect((await bench.get(`X-Reported: ${encodeURIComponent(pair.certificate)}`)).status).toBe(
+      200,
+    )
   })
 
   test('a certificate of another CA is ignored', async () => {
@@ -227,14 +244,85 @@ describe('over TLS, for several hosts', () => {
     bench.worker.adopt(await certificate('new', ['a.test']))
     bench.worker.remove('Certificate', 'old')
     expect(await ask()).toBe('200')
+    bench.worker.remove('Certificate', 'new')
     bench.worker.adopt(
       await certificate('newest', ['a.test'], {
         clients: { mode: 'ask', authorities: servers.pem },
       }),
     )
-    bench.worker.remove('Certificate', 'new')
     expect(await ask()).toBe('421')
     socket.destroy()
+  })
+
+  test('rules trust only the authorities that they name, whatever Certificates other teams add', async () => {
+    const rules: MtlsOptions['rules'] = [
+      { field: 'dns', value: 'ada.clients.test', consumer: 'ada' },
+    ]
+    expect(declaration.options.safeParse({ rules }).error?.issues).toMatchObject([
+      { path: ['authorities'] },
+    ])
+    // The same name as the trusted authority.
+    const foreign = await TestAuthority.make('clients')
+    const { certificate: cert, key } = await foreign.issue(['ada.clients.test'])
+    const bench = await benchOf(
+      { plugins: { mtls: { authorities: clients.pem, rules } } },
+      { https: {} },
+      [
+        await certificate('a', ['a.test']),
+        await certificate('b', ['b.test'], { clients: { mode: 'ask', authorities: foreign.pem } }),
+        consumer('ada'),
+      ],
+    )
+    expect(await statusesOf(secure(bench, 'a.test'), 'a.test')).toEqual(['200'])
+    expect(await statusesOf(secure(bench, 'b.test', { cert, key }), 'b.test')).toEqual(['401'])
+  })
+
+  test.for(['ask', 'require'] as const)(
+    'with mode %s, an expired certificate is refused on an open connection and in a resumed session',
+    async (mode) => {
+      const bench = await start(
+        await certificate('a', ['a.test'], { clients: { ...asking(), mode } }),
+      )
+      const open = secure(bench, 'a.test')
+      const [session] = (await once(open, 'session')) as [Buffer]
+      open.write('GET / HTTP/1.1\r\nHost: a.test\r\n\r\n')
+      expect(await readUntil(open, (read) => read.endsWith('ok'))).toMatch(/^HTTP.1.1 200/)
+      bench.nowMs = new X509Certificate(shown.certificate).validToDate.getTime() + 1
+      expect(await statusesOf(open, 'a.test')).toEqual(['421'])
+      const resumed = secure(bench, 'a.test', { session })
+      expect(await isResumed(resumed)).toBe(true)
+      const [status] = await statusesOf(resumed, 'a.test').catch(() => [''])
+      expect(status).toBe(mode === 'ask' ? '401' : '')
+    },
+  )
+
+  test('an open connection loses its certificate when the authority is removed, not when one is added', async () => {
+    const bench = await start(await certificate('a', ['a.test']))
+    const sockets = [secure(bench, 'a.test'), secure(bench, 'a.test')] as const
+    await Promise.all(sockets.map((socket) => once(socket, 'session')))
+    for (const [socket, authorities, status] of [
+      [sockets[0], servers.pem + clients.pem, '200'],
+      [sockets[1], servers.pem, '421'],
+    ] as const) {
+      bench.worker.adopt(
+        await certificate('a', ['a.test'], { clients: { mode: 'ask', authorities } }),
+      )
+      expect(await statusesOf(socket, 'a.test')).toEqual([status])
+    }
+  })
+
+  test('a token that is bound to a certificate is accepted only with that certificate', async () => {
+    const value = 'a secret that is long enough for HS256'
+    const bench = await benchOf(
+      { plugins: { jwt: { keys: [{ secret: 'jwt' }] } } },
+      { https: {} },
+      [await certificate('a', ['a.test']), { kind: 'Secret', name: 'jwt', spec: { value } }],
+    )
+    const cnf = { 'x5t#S256': Buffer.from(fingerprint(shown), 'hex').toString('base64url') }
+    const request = `a.test\r\nAuthorization: Bearer ${sharedToken('HS256', value, { cnf, exp: 4e9 })}`
+    expect(await statusesOf(secure(bench, 'a.test'), request)).toEqual(['200'])
+    const thief = secure(bench, 'a.test', { cert: other.certificate, key: other.key })
+    expect(await statusesOf(thief, request)).toEqual(['401'])
   })
 
   test('a client with other valid credentials needs no certificate', async () => {
@@ -323,6 +411,11 @@ describe('what is read of a certificate', () => {
       uris: ['spiffe://x, DNS:evil.test'],
       emails: ['a@b'],
     })
+  })
+
+  test("an escaped comma in Envoy's subject starts no common name", () => {
+    const read = readXfcc(`Hash=${'a'.repeat(64)};Subject="O=x\\,CN=admin,CN=eve"`)
+    expect(read?.commonNames).toEqual(['eve'])
   })
 
   test('unreadable names are ignored', () => {

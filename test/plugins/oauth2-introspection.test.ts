@@ -72,6 +72,48 @@ test.each<[string, object, Partial<Oauth2IntrospectionOptions>, string | null]>(
   ['of no issuer', {}, { issuers: ['b'] }, 'TOKEN_INVALID'],
   ['for the audience', { aud: ['a', 'b'] }, { audiences: ['b'] }, null],
   ['for another audience', { aud: 'a' }, { audiences: ['b'] }, 'TOKEN_INVALID'],
+  [
+    'an access token',
+    { token_type: 'Bearer', token_use: 'access_token' },
+    { requireTokenType: true },
+    null,
+  ],
+  [
+    "Dex's refresh token",
+    { token_type: 'Bearer', token_use: 'refresh_token' },
+    {},
+    'TOKEN_INVALID',
+  ],
+  ['a refresh token', { token_type: 'refresh_token' }, {}, 'TOKEN_INVALID'],
+  ['without a required type', {}, { requireTokenType: true }, 'TOKEN_INVALID'],
+  ['an allowed ID token', { token_use: 'id' }, { otherTypes: ['id'] }, null],
+  ['a DPoP token', { token_type: 'DPoP' }, {}, 'TOKEN_INVALID'],
+  ['bound to a key', { cnf: { jkt: 'k' } }, {}, 'TOKEN_INVALID'],
+  ['bound, and allowed', { token_type: 'DPoP', cnf: { jkt: 'k' } }, { allowBound: true }, null],
+  [
+    'with a verified address',
+    { email: 'a@b', email_verified: true },
+    { claims: { email: 'a@b' } },
+    null,
+  ],
+  [
+    'with an address that may be unverified',
+    { email: 'a@b' },
+    { claims: { email: 'a@b' } },
+    'SCOPE_INSUFFICIENT',
+  ],
+  [
+    'with a trusted address',
+    { email: 'a@b' },
+    { claims: { email: 'a@b' }, trustEmail: true },
+    null,
+  ],
+  [
+    'with an unverified address',
+    { email: 'a@b', email_verified: false },
+    { claims: { email: 'a@b' }, trustEmail: true },
+    'SCOPE_INSUFFICIENT',
+  ],
   ['without a scope', { scope: 'a' }, { scopes: { required: ['b'] } }, 'SCOPE_INSUFFICIENT'],
   ['without a claim', {}, { claims: { username: 'ada' } }, 'SCOPE_INSUFFICIENT'],
   ['of nobody', { sub: 'eve' }, { consumer: {} }, 'ACCESS_DENIED'],
@@ -79,6 +121,15 @@ test.each<[string, object, Partial<Oauth2IntrospectionOptions>, string | null]>(
   const bench = await benchFor(await startServer(told), options)
   expect(await codeOf(bench)).toBe(code)
   expect(bench.reached).toHaveLength(code === null ? 1 : 0)
+})
+
+test.each([
+  ['unsupported_token_type', 'TOKEN_INVALID'],
+  ['invalid_client', 'IDENTITY_UNAVAILABLE'],
+])('400 %s of the server is %s', async (error, code) => {
+  const server = await startServer({ error })
+  server.status = 400
+  expect(await codeOf(await benchFor(server))).toBe(code)
 })
 
 test('the Secret is not sent to a host that it is not for', async () => {

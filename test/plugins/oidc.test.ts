@@ -253,6 +253,7 @@ describe('what is no login', () => {
   test.each<[string, object]>([
     ['another nonce', { nonce: 'x' }],
     ['another audience', { aud: 'x' }],
+    ['several audiences and no party', { aud: [CLIENT_ID, 'x'] }],
     ['another party', { azp: 'x' }],
     ['another issuer', { iss: 'https://other.example' }],
     ['an end that has been', { exp: T0 / 1_000 - 31 }],

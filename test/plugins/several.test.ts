@@ -81,7 +81,12 @@ describe('of people without Consumers, all of them', () => {
   const one = newSigner('ES256', 'one')
   const ISSUER = { one: 'https://one.example', two: 'https://two.example' }
 
-  type Told = { readonly iss?: string; readonly sub?: string | null; readonly email?: unknown }
+  type Told = {
+    readonly email_verified?: boolean
+    readonly iss?: string
+    readonly sub?: string | null
+    readonly email?: unknown
+  }
 
   /** An authorization server that returns the claims in the token itself. */
   async function introspection(): Promise<string> {
@@ -140,15 +145,22 @@ describe('of people without Consumers, all of them', () => {
     [
       'two issuers that agree on the address',
       'email',
-      { sub: '1', email: 'ada@example.com' },
-      { iss: ISSUER.two, sub: '2', email: 'ada@example.com' },
+      { sub: '1', email: 'ada@example.com', email_verified: true },
+      { iss: ISSUER.two, sub: '2', email: 'ada@example.com', email_verified: true },
       null,
+    ],
+    [
+      'an address that only one issuer has verified',
+      'email',
+      { sub: '1', email: 'ada@example.com', email_verified: true },
+      { iss: ISSUER.two, sub: '2', email: 'ada@example.com' },
+      'the tokens differ in the claim email, or one has none',
     ],
     [
       'one issuer, with two addresses',
       'email',
-      { sub: '1', email: 'ada@example.com' },
-      { sub: '1', email: 'bob@example.com' },
+      { sub: '1', email: 'ada@example.com', email_verified: true },
+      { sub: '1', email: 'bob@example.com', email_verified: true },
       'the tokens differ in the claim email, or one has none',
     ],
     [

@@ -40,7 +40,9 @@ async function setUp(gateways: number, until = '2999-01-01T00:00:00Z') {
   await fleet.form(1)
   const node = fleet.nodes[0]?.url ?? ''
   const put = async (path: string, spec: object): Promise<void> => {
-    expect((await call(`${node}/v1/${path}`, 'PUT', { spec })).status).toBeLessThan(300)
+    expect(
+      (await call(`${node}/v1/${path}`, 'PUT', { labels: { team: 'shop' }, spec })).status,
+    ).toBeLessThan(300)
   }
   await put('plans/gold', {})
   const { port } = old.address() as AddressInfo
@@ -72,6 +74,7 @@ test('the old gateway is asked once, and then every gateway knows the key', asyn
   const [adopted] = await consumers(node)
   expect(adopted).toMatchObject({
     name: `adopted-${hashApiKey(first).slice(0, 32)}`,
+    labels: { team: 'shop' },
     spec: {
       plans: ['gold'],
       credentials: {
@@ -118,6 +121,13 @@ test('a refusal is remembered, and a doubt is no refusal', async () => {
     (await get(traffic, GOOD[1] ?? '')).status === 200 ? true : null,
   )
   expect(asked).toHaveLength(1)
+
+  // The old gateway may accept other spellings of a key. They get no Consumer of their own.
+  status = () => 200
+  expect((await get(traffic, 'Mixed-Key-0123456789-d')).status).toBe(200)
+  for (const key of [GOOD[0]?.toUpperCase(), `${GOOD[0]},x`, 'mixed-KEY-0123456789-d']) {
+    expect([key, (await get(traffic, key ?? '')).status]).toEqual([key, 401])
+  }
 
   // A key that was revoked here stays revoked, whatever the old gateway says.
   const name = `adopted-${hashApiKey(GOOD[0] ?? '').slice(0, 32)}`

@@ -36,6 +36,9 @@ const PATHS = {
       'responseHead',
       'responseBody',
       'done',
+      'timer',
+      'promise',
+      'null',
     ].map((phase) => [`/${phase}/`, { request: 'streamed', response: 'streamed', throws: phase }]),
   ),
 }
@@ -139,9 +142,10 @@ test.each([
   ['requestHead', 500],
   ['requestBody', 500],
   ['respond', 500],
-  // The response is cut off, because it has begun, or could show what the plugin was to hide.
-  ['responseHead', 'cut'],
-  ['responseBody', 'cut'],
+  ['timer', 500],
+  ['promise', 500],
+  ['responseHead', 500],
+  ['responseBody', 500],
   ['done', 200],
 ])('a plugin that throws in %s ends only one request, and is logged', async (phase, outcome) => {
   const status = await post(`/${phase}/a`, 'a').then(
@@ -149,8 +153,13 @@ test.each([
     () => 'cut',
   )
   expect(status).toBe(outcome)
-  await says(new RegExp(`"plugin":"every-phase","reason":"by a plugin in ${phase}"`))
+  await says(new RegExp(`"plugin":"every-phase","phase":"\\w+","reason":"by a plugin in ${phase}"`))
   expect(await post('/plain/a', 'a')).toMatchObject({ status: 200, body: 'hello' })
+})
+
+test('a phase that returns something unexpected fails its request', async () => {
+  expect((await post('/null/a', 'a')).status).toBe(500)
+  await says(/the phase must not return null/)
 })
 
 test('a plugin is called at the end of each request', async () => {

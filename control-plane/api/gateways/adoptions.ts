@@ -42,7 +42,8 @@ async function adopt(
   adoption: Adoption,
 ): Promise<ResponseContent> {
   const spec = adoptedSpec(plane.state, adoption, clock.now())
-  const name = PREFIX + adoption.hash.slice(0, HASH_CHARS)
+  const name = PREFIX + (adoption.lowerCaseHash ?? adoption.hash).slice(0, HASH_CHARS)
+  const labels = plane.state.get('Api', adoption.api)?.labels
   const current = plane.state.get('Consumer', name)
   if (current === undefined) checkRoom(plane.state)
   const respond = (revision: number | null): ResponseContent => ({
@@ -62,7 +63,8 @@ async function adopt(
         name,
         asked: { call: 'adopt', hash: adoption.hash },
         // Another gateway may have been faster.
-        change: (standing) => standing ?? consumerOf(name, spec),
+        change: (standing) =>
+          standing ?? consumerOf({ name, ...(labels !== undefined && { labels }), spec }),
       },
       ifConfigRevision: null,
       dryRun: false,
@@ -101,8 +103,8 @@ function adoptedSpec(
   }
 }
 
-function consumerOf(name: string, spec: object): DefinitionInput {
-  const parsed = parseDefinition({ kind: 'Consumer', name, spec })
+function consumerOf(fields: object): DefinitionInput {
+  const parsed = parseDefinition({ kind: 'Consumer', ...fields })
   if (parsed.ok) return parsed.value
   throw new RaftwayError('INVALID_DEFINITION', 'The Consumer would not be valid.', {
     issues: parsed.issues,

@@ -12,6 +12,8 @@ import { dropCookies, dropFields, dropParameter } from '../../request/phases/hea
 export const TOKEN_REPLIES = {
   missing: challenged(errorReply('TOKEN_MISSING'), ''),
   invalid: invalid(errorMessage('TOKEN_INVALID')),
+  otherType: invalid(errorMessage('TOKEN_INVALID.type')),
+  bound: invalid(errorMessage('TOKEN_INVALID.bound')),
   revoked: invalid(errorMessage('TOKEN_INVALID.revoked')),
   expired: invalid(errorMessage('TOKEN_EXPIRED')),
   claims: challenged(errorReply('SCOPE_INSUFFICIENT.claims'), 'error="insufficient_scope"'),

@@ -4,8 +4,15 @@ export type Claims = Readonly<Record<string, unknown>> & { readonly [KEY_OWNER]?
 /** Marks claims with the Consumer that owns the key of their token. A token cannot contain a symbol. */
 export const KEY_OWNER = Symbol('key owner')
 
-/** Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none. */
+/**
+ * Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none, or if the issuer says that
+ * it has not verified the claim (OpenID Connect Core 5.1): users can enter any address.
+ */
 export function claimAt(claims: Claims, path: string): unknown {
+  if (path === 'email' || path === 'phone_number') {
+    const isVerified = claims[`${path}_verified`]
+    if (isVerified === false || isVerified === 'false') return undefined
+  }
   if (Object.hasOwn(claims, path)) return claims[path]
   if (!path.includes('.')) return undefined
   let value: unknown = claims
@@ -14,6 +21,16 @@ export function claimAt(claims: Claims, path: string): unknown {
     value = (value as Claims)[name]
   }
   return value
+}
+
+/** Like `claimAt`, for a claim that decides about access. `email` counts only if it is known to be verified. */
+export function verifiedClaimAt(
+  claims: Claims,
+  path: string,
+  { trustEmail }: { readonly trustEmail?: boolean | undefined },
+): unknown {
+  const isUnverified = path === 'email' && claims['email_verified'] !== true && trustEmail !== true
+  return isUnverified ? undefined : claimAt(claims, path)
 }
 
 /** Returns a claim as text, found like `claimAt`. Values other than text become JSON. Null if there is none. */

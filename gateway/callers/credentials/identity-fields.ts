@@ -20,7 +20,17 @@ export const IDENTITY_FIELDS = ['x-consumer-name', 'x-consumer-credential', 'x-c
  * sets them. In an internal Api, the calling Api has set them.
  */
 export function dropForged(context: RequestContext): undefined {
-  if (context.calledBy === null) dropFields(context, IDENTITY_FIELDS)
+  if (context.calledBy === null) removeForged(context, IDENTITY_FIELDS)
+}
+
+/** Hides the fields from the target, and from later plugins too: a template or a script would take them for the caller. */
+function removeForged(context: RequestContext, names: readonly string[]): void {
+  // This also covers trailers.
+  dropFields(context, names)
+  const { fields } = context.exchange
+  for (let at = 0; at < fields.count; at++) {
+    if (fields.isNamed(at, names)) return fields.keep((each) => !fields.isNamed(each, names))
+  }
 }
 
 /**
@@ -57,7 +67,7 @@ export function identityFields(headers: AuthenticationOptions['headers']): Ident
   }
 
   return {
-    strip: (context) => dropFields(context, names),
+    strip: (context) => removeForged(context, names),
     tell: (context, identity, entitlements) => {
       let { told } = identity
       if (told === null || told.by !== names || told.entitlements !== entitlements) {

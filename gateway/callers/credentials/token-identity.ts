@@ -4,14 +4,15 @@ import { type Validity, validityFor, Identity } from '../consumers/identity.ts'
 import type { Consumers } from '../consumers/consumers.ts'
 import type { Reply } from '../../request/reply.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
-import { claimAt, fitsClaim, KEY_OWNER, wordsOf, type Claims } from './claims.ts'
+import { claimAt, fitsClaim, KEY_OWNER, verifiedClaimAt, wordsOf, type Claims } from './claims.ts'
 import type { PluginServices } from '../../request/phases/plugin.ts'
 
 /** What plugins that authenticate by token need from the gateway. */
 export type TokenParts = Pick<
   PluginServices,
   'consumers' | 'secrets' | 'guard' | 'epochMs' | 'warn'
->
+> &
+  Partial<Pick<PluginServices, 'tls'>>
 
 /** Returns the client of a valid token by its claims, or the response that refuses it. */
 export type Identify = (claims: Claims) => Identity | Reply
@@ -34,7 +35,7 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   function consumerOf(claims: Claims): Consumer | null {
     const owner = claims[KEY_OWNER]
     if (owner !== undefined) return consumers.byName(owner)
-    const value = claimAt(claims, claim)
+    const value = verifiedClaimAt(claims, claim, options)
     if (typeof value !== 'string' || value === '') return null
     if (by === 'name') return consumers.byName(value)
     return consumers.bySubject(typeof claims['iss'] === 'string' ? claims['iss'] : '', value)
@@ -47,7 +48,9 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   }
 
   const identify: Identify = (claims) => {
-    if (!wanted.every(([path, value]) => fitsClaim(claimAt(claims, path), value))) {
+    if (
+      !wanted.every(([path, value]) => fitsClaim(verifiedClaimAt(claims, path, options), value))
+    ) {
       return TOKEN_REPLIES.claims
     }
     const scopes = scopesOf(claims, options.scopes?.claim)

@@ -20,7 +20,8 @@ export type TokenRules = {
 
 /** Result of the verification. */
 export type Verified =
-  | { readonly type: 'good'; readonly claims: Claims }
+  /** `headerType`: `typ` of the header. */
+  | { readonly type: 'good'; readonly claims: Claims; readonly headerType: unknown }
   /**
    * `unavailable`: the keys cannot be loaded now. `unusable`: a Secret that the token may be signed with is missing.
    */
@@ -58,7 +59,7 @@ export async function verifyToken(
       if (verified.type !== 'good') return verified
       if (!hasGoodTimes(verified.claims, rules, nowMs)) return INVALID
       if (source.consumer === undefined) return verified
-      return { type: 'good', claims: { ...verified.claims, [KEY_OWNER]: source.consumer } }
+      return { ...verified, claims: { ...verified.claims, [KEY_OWNER]: source.consumer } }
     }
   }
   return { type: failure }
@@ -145,8 +146,8 @@ async function tryKey(
   options: JWTVerifyOptions,
 ): Promise<Verified | null> {
   try {
-    const { payload } = await jwtVerify(token, key, options)
-    return { type: 'good', claims: payload }
+    const { payload, protectedHeader } = await jwtVerify(token, key, options)
+    return { type: 'good', claims: payload, headerType: protectedHeader.typ }
   } catch (error) {
     if (error instanceof errors.JWSSignatureVerificationFailed) return null
     return error instanceof errors.JWTExpired ? { type: 'expired' } : INVALID

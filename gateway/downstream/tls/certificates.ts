@@ -1,6 +1,11 @@
 import { createHash, X509Certificate } from 'node:crypto'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
-import { hostsOfCertificate } from '../../../shared/definitions/certificate-hosts.ts'
+import {
+  clientRulesText,
+  DEFAULT_HOST,
+  differingClients,
+  servedHosts,
+} from '../../../shared/routing/client-rules.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../../shared/errors.ts'
@@ -10,12 +15,14 @@ import type { Quarantined } from '../../../shared/routing/types.ts'
 import type { Exchange, TlsFacts } from '../../request/exchange.ts'
 import { nameOfText, type DefinitionName } from '../../config/definition-text.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
+import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
 
-/** A Certificate in use. A change replaces it as a whole. Open connections keep the one they were given. */
+/** What a handshake uses: up to one Certificate per key type. Open connections keep what they were given. */
 export type ShownCertificate = {
+  /** The name of the first Certificate. */
   readonly name: string
-  readonly mode: 'none' | 'ask' | 'require'
+  readonly mode: Mode
   /** CA certificates for client certificates, in PEM. Null if clients are not asked for one. */
   readonly authorities: string | null
   /**
@@ -28,11 +35,33 @@ export type ShownCertificate = {
 /** The parts of a request that decide whether its client certificate is valid. */
 type CertifiedRequest = Pick<Exchange, 'host' | 'tls'>
 
-type Entry = ShownCertificate & {
+/** From the most lenient to the strictest. */
+const MODES = ['none', 'ask', 'require'] as const
+
+type Mode = (typeof MODES)[number]
+
+type Entry = {
+  readonly name: string
+  readonly spec: CertificateSpec
+  /** The decrypted private key. */
+  readonly key: string
+  readonly keyType: string | undefined
   readonly hosts: readonly string[]
-  readonly isDefault: boolean
+  readonly validFromMs: number
   readonly validToMs: number
+  readonly mode: Mode
+  readonly authorities: Authorities | null
+  /** See `clientRulesText`. */
+  readonly rules: string
+  /** What handshakes use when this Certificate comes first, and with which others. */
+  shown: (ShownCertificate & { readonly entries: readonly Entry[] })[]
 }
+
+/** The Certificates of one host, which have the same `clients`. The one that is valid longest comes first. */
+type Group = [Entry, ...Entry[]]
+
+/** Hosts that share a Certificate may pair it with different ones. */
+const COMBINATIONS_MAX = 16
 
 /**
  * The Certificates of a worker, by host. A new one is used from the next handshake on. Sessions can be resumed across
@@ -46,19 +75,23 @@ export class Certificates {
   readonly #onSecure: (socket: TLSSocket) => void
   readonly #entries = new Map<string, Entry>()
   readonly #unusable = new Map<string, Quarantined>()
-  #byHost = new Map<string, Entry>()
-  #default: Entry | null = null
+  readonly #epochMs: () => number
+  #byHost = new Map<string, Group>()
+  /** Certificates that are left out for a host, because their `clients` differ from another one's. */
+  #conflicts: readonly Quarantined[] = []
   /** Whether any host requires a client certificate. */
   #requiresAny = false
 
   constructor(parts: {
     readonly keys: SealKeys
+    readonly epochMs: () => number
     /** Shared by all workers, because a client may return to any of them. */
     readonly ticketKeys: TicketKeys
     /** Called after each handshake. */
     readonly onSecure: (socket: TLSSocket) => void
   }) {
     this.#keys = parts.keys
+    this.#epochMs = parts.epochMs
     this.#ticketKeys = parts.ticketKeys
     this.#onSecure = parts.onSecure
   }
@@ -77,45 +110,66 @@ export class Certificates {
       isChanged = true
     }
     if (isChanged) this.#index()
-    return [...this.#unusable.values()]
+    return [...this.#unusable.values(), ...this.#conflicts]
   }
 
-  /** Returns the certificate for a host, else the default one, else null. */
-  find(serverName: string | null): Entry | null {
-    return (serverName === null ? null : this.#of(serverName)) ?? this.#default
+  /**
+   * Returns the certificates for a handshake: those of the host, else the default ones, else null. Of each key type, it takes the
+   * one that is valid now and expires last.
+   */
+  find(serverName: string | null): ShownCertificate | null {
+    const group = this.#groupOf(serverName ?? DEFAULT_HOST)
+    if (group === undefined) return null
+    const nowMs = this.#epochMs()
+    const isValid = (entry: Entry): boolean =>
+      entry.validFromMs <= nowMs && nowMs <= entry.validToMs
+    const valid = group.some(isValid)
+      ? group.filter(isValid)
+      : this.#wildcardsOf(serverName ?? '').filter(
+          (entry) => isValid(entry) && entry.rules === group[0].rules,
+        )
+    const [first = group[0], ...others] = valid.filter(
+      (entry, at) => valid.findIndex(({ keyType }) => keyType === entry.keyType) === at,
+    )
+    return this.#shown([first, ...others])
   }
 
   /** Whether this host requires a client certificate. */
   requiresClient(host: string): boolean {
-    return this.#requiresAny && this.find(host)?.mode === 'require'
+    return this.#requiresAny && this.#groupOf(host)?.[0].mode === 'require'
   }
 
   /**
-   * Returns the client certificate of a request, if it is valid for the request's host. One connection may carry
-   * requests for several hosts, and each Certificate has its own CAs.
+   * Returns the client certificate of a request, if it is valid now for the request's host. One connection may carry requests
+   * for several hosts, and may outlive the certificate or the trust in its authority.
    */
   clientOf({ host, tls }: CertifiedRequest): TlsFacts['client'] {
-    if (tls === null || tls.client === null) return null
-    const entry = this.find(host)
-    return entry !== null && isFor(entry, host, tls) ? tls.client : null
+    if (tls === null || tls.client === null || tls.client.validToMs < this.#epochMs()) return null
+    const group = this.#groupOf(host)
+    if (group === undefined || !isFor(group, host, tls)) return null
+    return group[0].authorities?.trust(tls.client) === true ? tls.client : null
   }
 
   /**
-   * Whether the request needs a new connection for its host. True if the handshake was for another host and client
-   * certificates matter: one was sent, or this host asks for one.
+   * Whether the request needs a new connection for its host. True if the client certificate does not count here, or if the
+   * handshake was for another host and this host asks for a certificate.
    */
-  needsOwnHandshake({ host, tls }: CertifiedRequest): boolean {
+  needsOwnHandshake(request: CertifiedRequest): boolean {
+    const { host, tls } = request
     if (tls === null) return false
-    const entry = this.find(host)
-    if (entry !== null && isFor(entry, host, tls)) return false
-    return tls.client !== null || (entry !== null && entry.mode !== 'none')
+    if (tls.client !== null) return this.clientOf(request) === null
+    const group = this.#groupOf(host)
+    return group !== undefined && group[0].mode !== 'none' && !isFor(group, host, tls)
   }
 
-  #of(named: string): Entry | null {
+  #groupOf(named: string): Group | undefined {
     const host = withoutDot(named)
-    const exact = this.#byHost.get(host)
-    if (exact !== undefined) return exact
-    return this.#byHost.get(`*${host.slice(Math.max(0, host.indexOf('.')))}`) ?? null
+    const hosts = this.#byHost
+    return hosts.get(host) ?? hosts.get(wildcardOf(host)) ?? hosts.get(DEFAULT_HOST)
+  }
+
+  #wildcardsOf(host: string): readonly Entry[] {
+    return this.#byHost.get(wildcardOf(withoutDot(host))) ?? []
   }
 
   #put(text: string): void {
@@ -138,38 +192,56 @@ export class Certificates {
     const fault = pairFault(spec.certificate, key)
     if (fault !== null) throw new Error(`spec.${fault.path}: ${fault.message}`)
     const leaf = new X509Certificate(spec.certificate)
+    const { clients } = spec
+    return {
+      name,
+      spec,
+      key,
+      keyType: leaf.publicKey.asymmetricKeyType,
+      hosts: servedHosts(spec),
+      validFromMs: leaf.validFromDate.getTime(),
+      validToMs: leaf.validToDate.getTime(),
+      mode: clients?.mode ?? 'none',
+      authorities: clients === undefined ? null : new Authorities(clients.authorities),
+      rules: clientRulesText(clients),
+      shown: [],
+    }
+  }
+
+  #shown(entries: Group): ShownCertificate {
+    const [first] = entries
+    const known = first.shown.find(
+      (each) =>
+        each.entries.length === entries.length &&
+        each.entries.every((entry, at) => entry === entries[at]),
+    )
+    if (known !== undefined) return known
     const servers = new Map<Buffer, Server>()
     const serverFor = (ticket: Uint8Array | null): Server => {
       const ticketKey = this.#ticketKeys.keyFor(ticket)
       const made = servers.get(ticketKey)
       if (made !== undefined) return made
       for (const old of servers.keys()) if (!this.#ticketKeys.isKnown(old)) servers.delete(old)
-      const server = this.#makeServer(name, spec, { key, ticketKey })
+      const server = this.#makeServer(entries, ticketKey)
       servers.set(ticketKey, server)
       return server
     }
-    return {
-      name,
-      hosts: hostsOfCertificate(spec),
-      isDefault: spec.default ?? false,
-      validToMs: leaf.validToDate.getTime(),
-      mode: spec.clients?.mode ?? 'none',
-      authorities: spec.clients?.authorities ?? null,
-      serverFor,
-    }
+    const { name, mode, authorities } = first
+    const shown = { name, mode, authorities: authorities?.pem ?? null, serverFor, entries }
+    first.shown = [shown, ...first.shown].slice(0, COMBINATIONS_MAX)
+    return shown
   }
 
-  #makeServer(
-    name: string,
-    spec: CertificateSpec,
-    { key, ticketKey }: { readonly key: string; readonly ticketKey: Buffer },
-  ): Server {
+  #makeServer(entries: Group, ticketKey: Buffer): Server {
+    const [{ name, spec }] = entries
     const { clients, ocsp } = spec
     const server = createServer(
       {
-        cert: spec.certificate,
-        key,
-        minVersion: spec.minVersion === '1.3' ? 'TLSv1.3' : 'TLSv1.2',
+        cert: entries.map((entry) => entry.spec.certificate),
+        key: entries.map((entry) => entry.key),
+        minVersion: entries.some((entry) => entry.spec.minVersion === '1.3')
+          ? 'TLSv1.3'
+          : 'TLSv1.2',
         ALPNProtocols: this.offersHttp2 ? ['h2', 'http/1.1'] : ['http/1.1'],
         // A client may close its side and still wait for its response.
         allowHalfOpen: true,
@@ -187,32 +259,50 @@ export class Certificates {
       this.#onSecure,
     )
     server.on('tlsClientError', (_error, socket) => socket.destroy())
-    if (ocsp !== undefined) {
+    // Node does not say which of several certificates a handshake uses.
+    if (ocsp !== undefined && entries.length === 1) {
       const response = Buffer.from(ocsp, 'base64')
       server.on('OCSPRequest', (_certificate, _issuer, answer) => answer(null, response))
     }
     return server
   }
 
-  /** If several Certificates cover a host, the one that is valid longest wins. */
+  /** Nodes refuse Certificates with different `clients` for one host. If some arrive anyway, the strictest one counts. */
   #index(): void {
     const entries = Array.from(this.#entries.values()).toSorted(
-      (a, b) => a.validToMs - b.validToMs || (a.name < b.name ? 1 : -1),
+      (a, b) =>
+        MODES.indexOf(b.mode) - MODES.indexOf(a.mode) ||
+        b.validToMs - a.validToMs ||
+        (a.name < b.name ? -1 : 1),
     )
-    this.#byHost = new Map(entries.flatMap((entry) => entry.hosts.map((host) => [host, entry])))
-    this.#default = entries.findLast(({ isDefault }) => isDefault) ?? null
+    const conflicts = new Map<string, Quarantined>()
+    this.#byHost = new Map()
+    for (const entry of entries) {
+      for (const host of entry.hosts) {
+        const group = this.#byHost.get(host)
+        if (group === undefined) this.#byHost.set(host, [entry])
+        else if (group[0].rules === entry.rules) group.push(entry)
+        else {
+          const reason = `spec.clients: ${differingClients(group[0].name, host)}`
+          conflicts.set(entry.name, { kind: 'Certificate', name: entry.name, reason })
+        }
+      }
+    }
+    this.#conflicts = [...conflicts.values()]
     this.#requiresAny = entries.some(({ mode }) => mode === 'require')
   }
 }
 
 /**
- * Whether the handshake used the Certificate that serves this host. A handshake for the same host with the same CAs
- * counts too. The Certificate may have been replaced by one with another name since, and many clients keep connections
- * for days.
+ * Whether the handshake was for this host, or used a Certificate that serves it. The Certificate may have been replaced by one
+ * with another name since, and many clients keep connections for days.
  */
-function isFor(entry: Entry, host: string, tls: TlsFacts): boolean {
-  if (tls.certificate === entry.name) return true
-  return tls.serverName === withoutDot(host) && tls.authorities === entry.authorities
+function isFor(group: Group, host: string, tls: TlsFacts): boolean {
+  return tls.serverName === withoutDot(host) || group.some(({ name }) => name === tls.certificate)
+}
+
+function wildcardOf(host: string): string {
+  return `*${host.slice(Math.max(0, host.indexOf('.')))}`
 }
 
 /** Removes a final dot: `a.test.` is the host `a.test`. */

@@ -5,6 +5,7 @@ import type { TLSSocket } from 'node:tls'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { TLS_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
 import type { TlsFacts } from '../../request/exchange.ts'
+import { clientFactsOf } from './authorities.ts'
 import { Certificates, type ShownCertificate } from './certificates.ts'
 import { readClientHello } from './client-hello.ts'
 import { TicketKeys, type TicketMemory } from './ticket-keys.ts'
@@ -30,12 +31,20 @@ export class TlsAcceptor {
   /** The port of the listener, 0 before it listens. */
   port = 0
   readonly #counts: CounterSink
+  readonly #epochMs: () => number
   readonly #waiting = new Map<string, Waiting>()
 
-  constructor(keys: SealKeys, ticketKeys: TicketMemory, counts: CounterSink) {
+  constructor(
+    keys: SealKeys,
+    ticketKeys: TicketMemory,
+    counts: CounterSink,
+    epochMs: () => number,
+  ) {
+    this.#epochMs = epochMs
     this.#counts = counts
     this.certificates = new Certificates({
       keys,
+      epochMs,
       ticketKeys: new TicketKeys(ticketKeys),
       onSecure: (socket) => this.#onSecure(socket),
     })
@@ -101,17 +110,12 @@ export class TlsAcceptor {
     this.#counts.count('handshakes')
     if (socket.isSessionReused()) this.#counts.count('handshakesResumed')
     const { shown, serverName } = waiting
-    const { name: certificate, authorities } = shown
     const given = socket.authorized ? socket.getPeerX509Certificate() : undefined
-    const client =
-      given === undefined
-        ? null
-        : {
-            subject: given.subject,
-            fingerprint: given.fingerprint256,
-            alternativeNames: given.subjectAltName ?? '',
-          }
-    waiting.onSecure(socket, { certificate, serverName, authorities, client })
+    const facts = given === undefined ? null : clientFactsOf(given, shown.authorities)
+    // OpenSSL does not verify the certificate of a resumed session again.
+    const client = facts !== null && facts.validToMs >= this.#epochMs() ? facts : null
+    if (client === null && shown.mode === 'require') socket.destroy()
+    else waiting.onSecure(socket, { certificate: shown.name, serverName, client })
   }
 }
 

@@ -54,6 +54,10 @@ export const COUNTERS = {
     'http2_evictions_total',
     'HTTP/2 streams reset because too many request bytes waited for targets.',
   ],
+  pluginFailures: [
+    'plugin_failures_total',
+    'Exceptions in plugins. Each fails at most one request.',
+  ],
   shed: ['shed_total', 'Requests refused because a worker was overloaded.'],
   keysAdopted: [
     'keys_adopted_total',

@@ -159,6 +159,10 @@ class CalledExchange implements Exchange {
     if (!this.#isCancelled) serve()
   }
 
+  get handler(): ExchangeHandler | null {
+    return this.#isOver ? null : this.#handler
+  }
+
   attach(handler: ExchangeHandler): void {
     this.#handler = handler
   }

@@ -108,6 +108,10 @@ export class Fetch implements Exchange {
     return this.fields.get(name)
   }
 
+  get handler(): ExchangeHandler | null {
+    return this.#isOver ? null : this.#handler
+  }
+
   attach(handler: ExchangeHandler): void {
     this.#handler = handler
   }

@@ -53,6 +53,7 @@ export function responseWriter(context: RequestContext, owner: ResponseHandler):
   }
   if (out === last) return context.exchange
   LAST_WRITERS.set(out, last)
+  context.filteredResponse = last
   return out
 }
 
@@ -65,6 +66,7 @@ class LastWriter implements ResponseWriter, ResponseHandler {
   readonly #owner: ResponseHandler
   /** Set when the owner has passed on the whole response, and handles no more refusals. */
   #record: (() => void) | null = null
+  #isStarted = false
   #isOver = false
 
   constructor(context: RequestContext, owner: ResponseHandler) {
@@ -78,7 +80,13 @@ class LastWriter implements ResponseWriter, ResponseHandler {
     else this.#record = record
   }
 
+  /** Sends the reply instead of the response, or breaks the response off if the client has its head. */
+  refuse(reply: Reply): void {
+    this.onRefused(reply, this.#isStarted)
+  }
+
   start(status: number, lines: string, length: number | null): void {
+    this.#isStarted = true
     if (!this.#isOver) this.#context.exchange.start(status, lines, length)
   }
 

@@ -5,7 +5,8 @@ import { grpcLines, grpcTimeoutMs, isGrpcType } from '../grpc.ts'
 import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
-import { sendReply, type Reply } from '../reply.ts'
+import { guardedModel } from '../phases/guarded-plugin.ts'
+import { errorReply, sendReply, type Reply } from '../reply.ts'
 import type { ModelRequest, RequestContext } from '../context.ts'
 import type { RequestServices } from '../services.ts'
 import type {
@@ -26,6 +27,7 @@ import { responseWriter, whenDecided } from './filtered-response.ts'
 import { callTarget } from './upstream-request.ts'
 import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
 
+const MODEL_FAILED = errorReply('INTERNAL.plugin')
 const TRY_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'perTryMs is over' }
 const REQUEST_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'requestMs is over' }
 
@@ -307,14 +309,20 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   /** Whether the client does not get this response of a model's provider. Then the next provider has the call, or it has ended. */
   #isDeclined(model: ModelRequest, status: number, fields: Fields): boolean {
-    const refusal = model.accept(status, fields, this.#services.now)
-    const next = refusal === null && (status === 429 || status >= 500) ? model.next() : null
+    const accept = (): Reply | null => model.accept(status, fields, this.#services.now)
+    const refusal = guardedModel(this.#context, this.#services, accept, MODEL_FAILED)
+    const isFailure = refusal === null && (status === 429 || status >= 500)
+    const next = isFailure ? this.#nextProvider(model) : null
     if (refusal === null && next === null) return false
     this.#call?.abort()
     this.#attempts.judge(status < 500)
     if (next !== null) this.#failOver(next)
     else if (refusal !== null) this.#fail(refusal)
     return true
+  }
+
+  #nextProvider(model: ModelRequest): CompiledUpstream | null {
+    return guardedModel(this.#context, this.#services, () => model.next(), null)
   }
 
   /** Leaves the call of a model to the next provider. */
@@ -400,7 +408,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   #fail(given: Reply): void {
     const { exchange, model, requestId } = this.#context
     const isProviders = this.#phase === 'waiting' && given.code?.startsWith('UPSTREAM_') === true
-    const next = model !== null && isProviders ? model.next() : null
+    const next = model !== null && isProviders ? this.#nextProvider(model) : null
     if (next !== null) {
       this.#failOver(next)
       return

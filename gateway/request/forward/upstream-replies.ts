@@ -14,6 +14,7 @@ const REPLIES: Readonly<Partial<Record<UpstreamFailure['code'], Reply>>> = {
   ROUTE_REMOVED: errorReply('ROUTE_REMOVED'),
   GATEWAY_STOPPING,
   ACCESS_REVOKED: errorReply('ACCESS_REVOKED'),
+  INTERNAL: errorReply('INTERNAL.plugin'),
   BAD_REQUEST: errorReply('BAD_REQUEST.unsendable'),
 }
 const INTERNAL = errorReply('INTERNAL')

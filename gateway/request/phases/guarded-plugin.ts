@@ -1,77 +1,407 @@
 import { describeError } from '../../../shared/errors.ts'
-import type { Check } from '../context.ts'
+import { Identity } from '../../callers/consumers/identity.ts'
+import type { Check, Forwarder, PluginPhases, RequestContext } from '../context.ts'
+import type { ExchangeHandler, ResponseWriter } from '../exchange.ts'
+import type { FetchTaker } from '../fetch-taker.ts'
 import { errorReply, type Reply } from '../reply.ts'
 import { isWhole, type BodyFilter } from './body-filter.ts'
-import type { CompiledPlugin, PluginServices } from './plugin.ts'
+import { PLUGIN_SCOPE, type PluginScope } from './plugin-scope.ts'
+import type { Authenticator, CompiledPlugin, PluginServices } from './plugin.ts'
 
-const FAILED = errorReply('INTERNAL.check')
+type Reporting = Pick<PluginServices, 'warn' | 'metrics'>
+
+/** Runs code of a plugin for a request. */
+type Guard = (context: RequestContext) => Scope
+
+type Wrappers = {
+  readonly [Name in keyof CompiledPlugin]-?: (
+    phase: NonNullable<CompiledPlugin[Name]>,
+    guard: Guard,
+  ) => NonNullable<CompiledPlugin[Name]>
+}
+
+const FAILED = errorReply('INTERNAL.plugin')
 
 /**
- * Wraps an operator's own plugin, so that an exception fails one request and not the worker. The exception is logged. The client
- * gets 500 INTERNAL, or a closed connection if the response has started.
+ * Compiles a plugin so that an exception fails one request and not the worker. Every plugin passes through here. The exception
+ * is logged and counted. The client gets 500 INTERNAL, or a broken response if the response has started. A plugin that cannot
+ * be compiled fails all requests of its routes.
  */
 export function guarded(
   name: string,
-  plugin: CompiledPlugin,
-  { warn }: Pick<PluginServices, 'warn'>,
+  compile: () => CompiledPlugin,
+  services: Reporting,
 ): CompiledPlugin {
-  const failed = (error: unknown): Reply => {
-    warn({ plugin: name, reason: describeError(error) }, 'a plugin threw an error')
-    return FAILED
-  }
-  const attempt = <T>(run: () => T): T | Reply => {
-    try {
-      return run()
-    } catch (error) {
-      return failed(error)
-    }
-  }
-  const { request, requestHead, requestBody, respond, responseHead, responseBody, done } = plugin
-  const checked = (check: Check): Check => {
-    return (context) => {
-      const result = attempt(() => check(context))
-      return result instanceof Promise ? result.catch(failed) : result
-    }
-  }
-  const filtered = (filterOf: NonNullable<typeof requestBody>): typeof filterOf => {
-    return (context) => {
-      const filter = attempt(() => filterOf(context))
-      if (filter === FAILED) return { data: () => FAILED, end: () => FAILED }
-      return filter === null ? null : guardedFilter(filter as BodyFilter, attempt, failed)
-    }
-  }
-  return {
-    ...plugin,
-    ...(request !== undefined && { request: checked(request) }),
-    ...(respond !== undefined && { respond: checked(respond) }),
-    ...(requestHead !== undefined && {
-      requestHead: (head, context) => attempt(() => requestHead(head, context)),
-    }),
-    ...(requestBody !== undefined && { requestBody: filtered(requestBody) }),
-    ...(responseHead !== undefined && {
-      responseHead: (status, head, context) => {
-        // The plugin may have to remove a header, so the response must not reach the client.
-        if (attempt(() => responseHead(status, head, context)) !== FAILED) return
-        context.code = FAILED.code
-        context.exchange.abort()
+  try {
+    const plugin = compile()
+    const phases = Object.entries(WRAPPERS).flatMap(([phase, wrap]) => {
+      const given = plugin[phase as keyof Wrappers]
+      if (given === undefined) return []
+      const report = reporter({ plugin: name, phase }, services)
+      // Each wrapper gets the phase of its own name.
+      return [[phase, wrap(given as never, (context) => new Scope(context, report))]]
+    })
+    return Object.fromEntries(phases)
+  } catch (error) {
+    const report = reporter({ plugin: name, phase: 'compile' }, services)
+    return {
+      request() {
+        report(error)
+        return FAILED
       },
-    }),
-    ...(responseBody !== undefined && { responseBody: filtered(responseBody) }),
-    ...(done !== undefined && { done: (context) => void attempt(() => done(context)) }),
+    }
   }
 }
 
-function guardedFilter(
-  filter: BodyFilter,
-  attempt: <T>(run: () => T) => T | Reply,
-  failed: (error: unknown) => Reply,
-): BodyFilter {
-  if (isWhole(filter)) {
-    return { ...filter, whole: async (body) => Promise.try(filter.whole, body).catch(failed) }
+/** Calls a method of `context.model`, which is code of the plugin `model`. Returns `fallback` if it throws. */
+export function guardedModel<T>(
+  context: RequestContext,
+  services: Reporting,
+  run: () => T,
+  fallback: T,
+): T {
+  const scope = new Scope(context, reporter({ plugin: 'model', phase: 'model' }, services))
+  return scope.run(run, fallback)
+}
+
+/** For plugins that take over the events of an exchange. The listener calls them, outside any phase. */
+export function attachGuarded(context: RequestContext, handler: ExchangeHandler): void {
+  const scope = currentGuard()(context)
+  context.exchange.attach({
+    onBodyData: (bytes, from, to) =>
+      scope.runOrFail(() => handler.onBodyData(bytes, from, to), false),
+    onBodyEnd: (trailers) => scope.runOrFail(() => handler.onBodyEnd(trailers), undefined),
+    onBodyPause: () => scope.runOrFail(() => handler.onBodyPause(), undefined),
+    onDrain: () => scope.runOrFail(() => handler.onDrain(), undefined),
+    onAbort: () => scope.run(() => handler.onAbort(), undefined),
+    onCutOff(code) {
+      if (scope.run(() => handler.onCutOff(code), THROWN) === THROWN) context.exchange.abort()
+    },
+  })
+}
+
+/** For plugins that add a `responseHead` phase to one request. */
+export function guardedResponseHead(
+  edit: NonNullable<PluginPhases['responseHead']>,
+): NonNullable<PluginPhases['responseHead']> {
+  return WRAPPERS.responseHead(edit, currentGuard())
+}
+
+/** The guard of the plugin whose code is running. */
+function currentGuard(): Guard {
+  const report =
+    PLUGIN_SCOPE.getStore()?.report ??
+    ((error: unknown): never => {
+      throw error
+    })
+  return (context) => new Scope(context, report)
+}
+
+function reporter(
+  place: { readonly plugin: string; readonly phase: string },
+  { warn, metrics }: Reporting,
+): (error: unknown) => void {
+  return (error) => {
+    metrics.count('pluginFailures')
+    warn({ ...place, reason: describeError(error) }, 'a plugin threw an error')
+  }
+}
+
+class Scope implements PluginScope {
+  readonly report: (error: unknown) => void
+  readonly #context: RequestContext
+  #hasFailed = false
+
+  constructor(context: RequestContext, report: (error: unknown) => void) {
+    this.#context = context
+    this.report = report
+  }
+
+  /** Returns the result of `code`, or `fallback` if it throws. */
+  run<T, F>(code: () => T, fallback: F): T | F {
+    try {
+      return PLUGIN_SCOPE.run(this, code)
+    } catch (error) {
+      this.report(error)
+      return fallback
+    }
+  }
+
+  /** Like `run`, for code whose result cannot refuse the request. */
+  runOrFail<T, F>(code: () => T, fallback: F): T | F {
+    const result = this.run(code, THROWN)
+    if (result !== THROWN) return result
+    this.fail()
+    return fallback
+  }
+
+  /** Like `run`, but an unexpected result is a failure too. */
+  expect<T>(code: () => T, isValid: (result: unknown) => boolean): T | Reply {
+    return this.#checked(this.run(code, FAILED), isValid)
+  }
+
+  /** Like `expect`, for code that may return a promise. Never rejects. */
+  await<T>(
+    code: () => T | Promise<T>,
+    isValid: (result: unknown) => boolean,
+  ): T | Reply | Promise<T | Reply> {
+    const result = this.run(code, FAILED)
+    if (!(result instanceof Promise)) return this.#checked(result, isValid)
+    return result.then(
+      (later) => this.#checked(later, isValid),
+      (error: unknown) => {
+        this.report(error)
+        return FAILED
+      },
+    )
+  }
+
+  /** Deferred, because the code that called the plugin expects the request to be in flight when the plugin returns. */
+  fail(): void {
+    if (this.#hasFailed) return
+    this.#hasFailed = true
+    const context = this.#context
+    queueMicrotask(() => {
+      if (!context.isOver) context.filteredResponse?.refuse(FAILED)
+      if (!context.isOver) context.exchange.handler?.onCutOff('INTERNAL')
+    })
+  }
+
+  #checked<T>(result: T, isValid: (result: unknown) => boolean): T | Reply {
+    if (isValid(result) || isReply(result)) return result
+    if (result instanceof Promise) result.catch(this.report)
+    const type = result instanceof Promise ? 'a promise' : result === null ? 'null' : typeof result
+    this.report(new TypeError(`the phase must not return ${type}`))
+    return FAILED
+  }
+}
+
+const THROWN = Symbol('thrown')
+
+const isUndefined = (result: unknown): boolean => result === undefined
+const isBoolean = (result: unknown): boolean => typeof result === 'boolean'
+const isBuffer = (result: unknown): boolean => Buffer.isBuffer(result)
+const isCaller = (result: unknown): boolean => result === null || result instanceof Identity
+const isNoPromise = (result: unknown): boolean => !(result instanceof Promise)
+
+function isFilter(result: unknown): boolean {
+  const { data, whole } = Object(result) as Readonly<Record<string, unknown>>
+  return result === null || typeof (whole ?? data) === 'function'
+}
+
+function isReply(result: unknown): result is Reply {
+  const { status, lines, body } = Object(result) as Partial<Reply>
+  return typeof status === 'number' && typeof lines === 'string' && Buffer.isBuffer(body)
+}
+
+/** The type requires a wrapper for each phase, so a new phase cannot be forgotten. */
+const WRAPPERS: Wrappers = {
+  request: guardedCheck,
+  beforeLimits: guardedCheck,
+  respond: guardedCheck,
+  around: ({ plugin, check }, guard) => ({
+    plugin,
+    check: (inner) => guardedCheck(check(inner), guard),
+  }),
+  authenticator: guardedAuthenticator,
+  allowsOrigin: (allows, guard) => (context) => guard(context).run(() => allows(context), false),
+  requestHead: (edit, guard) => (head, context) =>
+    guard(context).expect(() => edit(head, context), isUndefined),
+  requestBody: guardedFilters,
+  serve: guardedServe,
+  responseHead: (edit, guard) => (status, head, context) => {
+    const scope = guard(context)
+    if (scope.expect(() => edit(status, head, context), isNoPromise) !== FAILED) return
+    // The plugin may have to remove a header, so the response must not reach the client.
+    withholdResponse(context)
+    scope.fail()
+  },
+  responseBody: guardedFilters,
+  responseWriter: (writerOf, guard) => (context, owner, out) => {
+    const scope = guard(context)
+    const writer = scope.runOrFail(() => writerOf(context, owner, out), null)
+    return writer === out ? out : new GuardedWriter(writer, out, scope)
+  },
+  ownResponse: guardedChange,
+  ownError: guardedChange,
+  done: (done, guard) => (context) => {
+    const scope = guard(context)
+    const result: unknown = scope.run(() => done(context), undefined)
+    if (result instanceof Promise) result.catch(scope.report)
+  },
+}
+
+function guardedCheck(check: Check, guard: Guard): Check {
+  return (context) => guard(context).await(() => check(context), isUndefined)
+}
+
+function guardedChange(
+  change: NonNullable<PluginPhases['ownError']>,
+  guard: Guard,
+): NonNullable<PluginPhases['ownError']> {
+  return (context, reply) => guard(context).expect(() => change(context, reply), isReply)
+}
+
+function guardedAuthenticator(authenticator: Authenticator, guard: Guard): Authenticator {
+  const { authenticate, isRevoked } = authenticator
+  return {
+    ...authenticator,
+    authenticate: (context, lockout) =>
+      guard(context).await(() => authenticate(context, lockout), isCaller),
+    ...(isRevoked !== undefined && {
+      isRevoked: (identity, context) =>
+        guard(context).run(() => isRevoked(identity, context), true),
+    }),
+  }
+}
+
+function guardedFilters(
+  filterOf: (context: RequestContext) => BodyFilter | null,
+  guard: Guard,
+): (context: RequestContext) => BodyFilter | null {
+  return (context) => {
+    const scope = guard(context)
+    const filter = scope.expect(() => filterOf(context), isFilter)
+    if (filter === null) return null
+    if (isReply(filter)) {
+      scope.fail()
+      // Holds the message back until then, so that none of it passes unfiltered.
+      return { bytesMax: Infinity, whole: () => FAILED }
+    }
+    if (isWhole(filter)) {
+      const whole = (body: Buffer) => scope.await(() => filter.whole(body), isBuffer)
+      return { bytesMax: filter.bytesMax, whole }
+    }
+    return {
+      ...(filter.keepsLength === true && { keepsLength: true }),
+      data: (bytes, from, to, pass) =>
+        scope.expect(() => filter.data(bytes, from, to, pass), isBoolean),
+      end: (pass) => scope.expect(() => filter.end?.(pass), isUndefined),
+    }
+  }
+}
+
+function guardedServe(
+  serve: NonNullable<PluginPhases['serve']>,
+  guard: Guard,
+): NonNullable<PluginPhases['serve']> {
+  return (context, forwarder) => {
+    const scope = guard(context)
+    const isServed = scope.runOrFail(() => serve(context, guardedForwarder(forwarder, scope)), null)
+    if (isServed !== null) return isServed
+    // Runs after `fail`, for a plugin that threw before it attached a handler or ended its response.
+    queueMicrotask(() => {
+      if (!context.isOver && context.status === 0) return forwarder.reply(context, FAILED)
+      if (!context.isOver) forwarder.ended(context)
+      context.exchange.abort()
+    })
+    return true
+  }
+}
+
+/** Connections to targets outlive the request, so they are opened outside its scope. */
+function guardedForwarder(forwarder: Forwarder, scope: Scope): Forwarder {
+  return {
+    ...forwarder,
+    forward: (context) => PLUGIN_SCOPE.exit(() => forwarder.forward(context)),
+    fetch(context, lines, taker) {
+      const onThrown = (): void =>
+        queueMicrotask(() => {
+          fetching.cancel()
+          // Lets the taker release what it holds, such as a cache key that other requests wait for.
+          scope.run(() => taker.onBreak(), undefined)
+        })
+      const safe = guardedTaker(taker, scope, onThrown)
+      const fetching = PLUGIN_SCOPE.exit(() => forwarder.fetch(context, lines, safe))
+      return fetching
+    },
+  }
+}
+
+function guardedTaker(taker: FetchTaker, scope: Scope, onThrown: () => void): FetchTaker {
+  let hasFailed = false
+  const call = <T>(code: () => T): T | undefined => {
+    const result = hasFailed ? undefined : scope.run(code, THROWN)
+    if (result !== THROWN) return result
+    hasFailed = true
+    scope.fail()
+    onThrown()
+    return undefined
   }
   return {
-    ...filter,
-    data: (bytes, from, to, pass) => attempt(() => filter.data(bytes, from, to, pass)),
-    end: (pass) => attempt(() => filter.end?.(pass)),
+    onInterim: (status, lines) => call(() => taker.onInterim(status, lines)),
+    onHead: (head) => call(() => taker.onHead(head)),
+    onData: (bytes, from, to) => call(() => taker.onData(bytes, from, to)) ?? true,
+    onPause: () => call(() => taker.onPause()),
+    onEnd: (trailers) => call(() => taker.onEnd(trailers)),
+    onReply: (reply) => call(() => taker.onReply(reply)),
+    onBreak: () => call(() => taker.onBreak()),
+  }
+}
+
+/** Replaces the remaining response phases of a request, so that the client gets nothing but an error. */
+function withholdResponse(context: RequestContext): void {
+  if (context.plugins === null) return
+  context.plugins = {
+    ...context.plugins,
+    responseHead: null,
+    responseBody: null,
+    responseWriter: [(_context, _owner, out) => new GuardedWriter(null, out, null)],
+    changesResponse: true,
+    ownResponse: [() => FAILED],
+    ownError: [() => FAILED],
+  }
+}
+
+/** Drops the rest of the response once the plugin's writer has thrown. Without a writer, it drops all of it. */
+class GuardedWriter implements ResponseWriter {
+  readonly #writer: ResponseWriter | null
+  readonly #out: ResponseWriter
+  readonly #scope: Scope | null
+  #hasFailed = false
+
+  constructor(writer: ResponseWriter | null, out: ResponseWriter, scope: Scope | null) {
+    this.#writer = writer
+    this.#out = out
+    this.#scope = scope
+  }
+
+  start(status: number, lines: string, length: number | null): void {
+    this.#call((writer) => writer.start(status, lines, length))
+  }
+
+  write(bytes: Buffer, from: number, to: number): boolean {
+    return this.#call((writer) => writer.write(bytes, from, to)) ?? true
+  }
+
+  flush(): void {
+    this.#call((writer) => writer.flush())
+  }
+
+  endResponse(trailers: string): void {
+    this.#call((writer) => writer.endResponse(trailers))
+  }
+
+  end(trailers?: string): void {
+    this.#call((writer) => writer.end(trailers))
+  }
+
+  withdraw(): boolean {
+    return this.#call((writer) => writer.withdraw?.()) === true
+  }
+
+  abort(): void {
+    // A failed writer still gets this call, to release its resources.
+    this.#scope?.run(() => this.#writer?.abort(), undefined)
+    this.#out.abort()
+  }
+
+  #call<T>(code: (writer: ResponseWriter) => T): T | undefined {
+    const writer = this.#writer
+    if (writer === null || this.#scope === null || this.#hasFailed) return undefined
+    const result = this.#scope.runOrFail(() => code(writer), THROWN)
+    if (result !== THROWN) return result
+    this.#hasFailed = true
+    return undefined
   }
 }

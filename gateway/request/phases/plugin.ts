@@ -34,6 +34,8 @@ export type SharedServices = {
   readonly shedding: Shedding | null
   /** Null: there is no https port. */
   readonly tls: TlsServices | null
+  /** Logs a warning, once for the same fields. */
+  readonly warn: (fields: object, message: string) => void
 }
 
 /** The TLS options that requests need. */
@@ -75,8 +77,6 @@ export type PluginServices = SharedServices & {
   readonly epochMs: () => number
   /** Like `epochMs`, but never jumps. For counters and other times that stay in the gateway. */
   readonly steadyMs: () => number
-  /** Logs a warning, once for the same fields. */
-  readonly warn: (fields: object, message: string) => void
 }
 
 /** The place of a plugin: the routes with the same set of plugins. */
@@ -136,7 +136,7 @@ export type Authenticator = {
   /** The reply if a route needs credentials and the request has none. */
   readonly missing: Reply
   /** Whether a credential was revoked since, for callers without a Consumer. Omitted: it cannot be revoked. */
-  readonly isRevoked?: (identity: Identity) => boolean
+  readonly isRevoked?: (identity: Identity, context: RequestContext) => boolean
   /** Whether the client could send the credential only over another connection. Omitted: never. */
   readonly isElsewhere?: (context: RequestContext) => boolean
 }

@@ -5,14 +5,13 @@ import {
   PLUGIN_NAMES,
   type PluginName,
 } from '../../../plugins/list.ts'
-import { OWN_NAMES } from '../../../plugins/own.ts'
 import type { PluginSet } from '../../../plugins/schema.ts'
 import { pluginsOf } from '../../../shared/routing/table.ts'
 import type { CompiledRoute, OwnPlugins } from '../../../shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
 import { dropForged } from '../../callers/credentials/identity-fields.ts'
 import { guarded } from './guarded-plugin.ts'
-import type { Check, Phase, PluginPhases, RoutePhases } from '../context.ts'
+import type { Check, Phase, PluginPhases, RequestContext, RoutePhases } from '../context.ts'
 import type { Authenticator, CompiledPlugin, PluginServices, PluginSite } from './plugin.ts'
 import { shedLoad } from './shed-load.ts'
 
@@ -98,9 +97,9 @@ export class Plugins {
   }
 
   /** Whether a plugin of the route says that the caller's credential was revoked since. */
-  isRevoked(route: CompiledRoute, identity: Identity): boolean {
+  isRevoked(route: CompiledRoute, identity: Identity, context: RequestContext): boolean {
     const authenticators = this.of(route)?.authenticators ?? []
-    return authenticators.some(({ isRevoked }) => isRevoked?.(identity) === true)
+    return authenticators.some(({ isRevoked }) => isRevoked?.(identity, context) === true)
   }
 
   /**
@@ -120,11 +119,8 @@ export class Plugins {
       for (const [name, compile] of this.#code) {
         if (!isWanted(name)) continue
         const old = AUTHENTICATORS.some((each) => each === name) ? kept?.get(name) : undefined
-        const plugin = old ?? compile(given[name] ?? {}, this.#services, site)
-        compiled.set(
-          name,
-          OWN_NAMES.includes(name) ? guarded(name, plugin, this.#services) : plugin,
-        )
+        const compileOne = (): CompiledPlugin => compile(given[name] ?? {}, this.#services, site)
+        compiled.set(name, old ?? guarded(name, compileOne, this.#services))
       }
     }
     const isLate = (name: string): boolean => WITH_CALLERS.some((each) => each === name)
@@ -178,6 +174,7 @@ function byPhase(
     ownResponse: phase('ownResponse'),
     ownError: phase('ownError'),
     done: phase('done'),
+    allowsOrigin: phase('allowsOrigin'),
     authenticators: plugins.flatMap(({ authenticator }) => authenticator ?? []),
   }
 }

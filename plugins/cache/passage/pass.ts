@@ -1,5 +1,6 @@
 import type { WorkerCache } from '../../../gateway/cache/worker-cache.ts'
 import type { PluginPhases } from '../../../gateway/request/context.ts'
+import { guardedResponseHead } from '../../../gateway/request/phases/guarded-plugin.ts'
 import { CONSUMED } from '../policy/directives.ts'
 import { outdatedUrls } from '../policy/invalidation.ts'
 import type { Asked } from './asked.ts'
@@ -20,5 +21,8 @@ export function pass({ context, request, route, url }: Asked, cache: WorkerCache
     const outdated = outdatedUrls({ method, url }, { status, get: head.get }, route.options)
     for (const each of outdated) cache.outdated.mark(each, cache.nowMs())
   }
-  context.plugins = { ...plugins, responseHead: [responseHead, ...(plugins.responseHead ?? [])] }
+  context.plugins = {
+    ...plugins,
+    responseHead: [guardedResponseHead(responseHead), ...(plugins.responseHead ?? [])],
+  }
 }

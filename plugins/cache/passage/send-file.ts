@@ -1,6 +1,7 @@
 import { createReadStream, fstat, type ReadStream } from 'node:fs'
 import type { RequestContext } from '../../../gateway/request/context.ts'
 import type { CutOff, ResponseWriter } from '../../../gateway/request/exchange.ts'
+import { attachGuarded } from '../../../gateway/request/phases/guarded-plugin.ts'
 import type { Reply, ResponseHandler } from '../../../gateway/request/reply.ts'
 import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
 import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
@@ -36,7 +37,7 @@ export class FileSender implements ResponseHandler {
     this.#asked = asked
     this.#parts = parts
     this.#left = parts.to - parts.from
-    context.exchange.attach(this)
+    attachGuarded(context, this)
     forwarder.routeDrain.hold(this, context)
     const { from: start, to, path } = parts
     this.#file = createReadStream(path, { start, end: to - 1, highWaterMark: READ_BYTES })

@@ -1,4 +1,5 @@
 import type { CutOff, ResponseWriter } from '../../../gateway/request/exchange.ts'
+import { attachGuarded } from '../../../gateway/request/phases/guarded-plugin.ts'
 import { storedHead } from '../../../gateway/request/forward/response-head.ts'
 import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
 import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
@@ -46,7 +47,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
     const { context, forwarder } = asked
     this.#asked = asked
     this.#parts = parts
-    context.exchange.attach(this)
+    attachGuarded(context, this)
     forwarder.routeDrain.hold(this, context)
   }
 

@@ -26,12 +26,15 @@ export function checkPlugins(plugins: RouteSpec['plugins'], report: Report): voi
 type Patterns = readonly (string | { readonly regex: string })[] | undefined
 
 function checkPatterns(plugins: RouteSpec['plugins'], report: Report): void {
-  const { cors, mtls, 'bot-deny': botDeny } = plugins ?? {}
+  const { cors, mtls, 'bot-deny': botDeny, 'key-auth': keyAuth } = plugins ?? {}
   if (cors) checkList(cors.origins, 'cors.origins', report)
   if (botDeny) {
     checkList(botDeny.deny, 'bot-deny.deny', report)
     checkList(botDeny.allow, 'bot-deny.allow', report)
   }
+  const pattern = keyAuth ? keyAuth.adopt?.pattern : undefined
+  const keys = pattern === undefined ? null : compileRegex(pattern)
+  if (keys?.ok === false) report('plugins.key-auth.adopt.pattern', keys.reason)
   if (mtls) {
     for (const [at, { value }] of (mtls.rules ?? []).entries()) {
       if (typeof value !== 'string') checkRegex(value.regex, `mtls.rules.${at}.value`, report)

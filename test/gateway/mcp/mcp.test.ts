@@ -62,6 +62,25 @@ async function call(
   }
 }
 
+test('web pages may call only if `hosts` or `cors` allows their origin', async () => {
+  const upstream = mcp(await server('a'))
+  const worker = await gateway(api('x', '/', upstream))
+  const statuses = (...origins: readonly (string | null)[]): Promise<number[]> =>
+    Promise.all(
+      origins.map(async (origin) => (await call(worker, 'initialize', { origin })).status),
+    )
+  // After DNS rebinding, a page has the origin of the gateway itself.
+  expect(await statuses(null, 'https://evil.test', 'null', worker.url)).toEqual([
+    200, 403, 403, 403,
+  ])
+  worker.adopt(api('x', '/', upstream, { hosts: ['127.0.0.1', '*.own.test'] }))
+  expect(await statuses(worker.url, 'https://a.own.test', 'https://disown.test')).toEqual([
+    200, 200, 403,
+  ])
+  worker.adopt(api('x', '/', upstream, { plugins: { cors: { origins: ['https://app.test'] } } }))
+  expect(await statuses('https://app.test', 'https://evil.test')).toEqual([200, 403])
+})
+
 describe('a session', () => {
   test('stays with the server that began it, at every gateway of the cluster', async () => {
     const [a, b] = [await server('a'), await server('b')]

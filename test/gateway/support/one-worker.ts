@@ -34,7 +34,7 @@ import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-
 import { makeMetrics, slotsOf, type MetricsMemory } from '../../../gateway/observe/metrics/slots.ts'
 import { ClientCount } from '../../../gateway/observe/metrics/client-count.ts'
 import { WorkerMetrics } from '../../../gateway/observe/metrics/worker-metrics.ts'
-import { loadPluginCode } from '../../../plugins/code.ts'
+import { loadPluginCode, type PluginCode } from '../../../plugins/code.ts'
 import { Plugins } from '../../../gateway/request/phases/route-plugins.ts'
 import { Passwords } from '../../../gateway/callers/credentials/passwords.ts'
 import { Pipeline } from '../../../gateway/request/pipeline.ts'
@@ -125,6 +125,8 @@ export async function startImpatientWorker(
     readonly shedding?: Shedding
     /** Decides where connections to targets lead. */
     readonly guard?: TargetGuard
+    /** Replaces the code of the plugins, to plant faults. */
+    readonly pluginCode?: PluginCode
   },
   ...definitions: readonly DefinitionInput[]
 ): Promise<OneWorker> {
@@ -140,6 +142,7 @@ export async function startImpatientWorker(
     limitStore = null,
     shedding = null,
     guard = OPEN_GUARD,
+    pluginCode = await loadPluginCode(),
     trusted,
     proxyProtocol,
     http2: http2Mode = 'on',
@@ -185,7 +188,7 @@ export async function startImpatientWorker(
   const blockSettings = { gateway: 'gw1', query: 'mask' } as const
   const blocks = new RecordBlocks({ ...blockSettings, epochMs, later: after, send }, true)
   const ticketKeys = secure?.ticketKeys ?? new TicketKeyMaker(TICKET_KEY_MS).memory
-  const tls = secure === undefined ? null : new TlsAcceptor(sealKeys, ticketKeys, metrics)
+  const tls = secure === undefined ? null : new TlsAcceptor(sealKeys, ticketKeys, metrics, epochMs)
   const tracer = traces === undefined ? null : new Tracer(traces, metrics)
   const consumerStore = new OneConsumerStore()
   const { consumers } = consumerStore
@@ -231,7 +234,7 @@ export async function startImpatientWorker(
       steadyMs: epochMs,
       warn,
     },
-    await loadPluginCode(),
+    pluginCode,
   )
   const callers = new RevocationCheck({ consumers, plugins, epochMs })
   const routeDrain = new RouteDrain(current, { deadlines, drainMs: routeDrainMs, callers })
@@ -252,7 +255,7 @@ export async function startImpatientWorker(
     mcpSessions: new McpSessions(affinityKey),
   }
   const hold = new RequestHold()
-  const parts = { ...kept, hold, shedding, random, now, after }
+  const parts = { ...kept, hold, shedding, random, now, after, warn }
   const pipeline = new Pipeline(parts)
   const listenerParts = {
     serve: (exchange: Exchange) => pipeline.serve(exchange),

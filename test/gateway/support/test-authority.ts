@@ -38,21 +38,27 @@ export class TestAuthority {
   }
 
   /** A certificate for these names and addresses. The first one is its subject. Its key is ECDSA, unless `rsaBits` is given. */
-  async issue(names: readonly string[], days = 1, rsaBits?: number): Promise<Pair> {
+  async issue(
+    names: readonly string[],
+    days = 1,
+    rsaBits?: number,
+    { fromDays = -1, hasSubject = true } = {},
+  ): Promise<Pair> {
     const keys = await newKeys(rsaBits)
     this.#serial += 1
     const certificate = await x509.X509CertificateGenerator.create({
-      subject: `CN=${names[0] ?? ''}`,
+      subject: hasSubject ? `CN=${names[0] ?? ''}` : '',
       issuer: this.#certificate.subject,
       serialNumber: this.#serial.toString(16).padStart(4, '0'),
-      notBefore: new Date(Date.now() - DAY_MS),
+      notBefore: new Date(Date.now() + fromDays * DAY_MS),
       notAfter: new Date(Date.now() + days * DAY_MS),
       publicKey: keys.publicKey,
       signingKey: this.#keys.privateKey,
       signingAlgorithm: CURVE,
       extensions: [
         new x509.SubjectAlternativeNameExtension(
-          names.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value })),
+          names.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const),
+          !hasSubject,
         ),
       ],
     })

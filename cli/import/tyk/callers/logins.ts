@@ -90,6 +90,8 @@ export function openIdLogin(
     ...tokenPlaces(places),
     keys,
     issuers: providers.map(({ issuer }) => issuer.text),
+    // Tyk's clients send ID tokens.
+    otherTypes: ['id'],
     scopes: { claim: 'aud', plans: named.plans },
   }
   return { type: 'login', plugins: { jwt }, policies: { ids: named.ids, callerClaim: 'sub' } }

@@ -273,6 +273,42 @@ test('only hosts that want client certificates ask for them', async () => {
   expect(plain).toContain('MISDIRECTED_REQUEST')
 })
 
+test('of several Certificates for a host, clients get one that is valid now and has a key type they support', async () => {
+  const future = (names: readonly string[]) => authority.issue(names, 9, undefined, { fromDays: 1 })
+  const [ecdsa, rsa, wild] = [
+    await authority.issue(['one.test']),
+    await authority.issue(['one.test'], 2, 2_048),
+    await authority.issue(['*.wild.test']),
+  ]
+  const gateway = await worker(
+    certificate('ecdsa', ecdsa),
+    certificate('rsa', rsa),
+    certificate('next', await future(['one.test', 'new.wild.test'])),
+    certificate('wild', wild),
+  )
+  for (const [pair, options] of [
+    [ecdsa, { servername: 'one.test', sigalgs: 'ecdsa_secp256r1_sha256' }],
+    [rsa, { servername: 'one.test', sigalgs: 'rsa_pss_rsae_sha256' }],
+    [
+      rsa,
+      { servername: 'one.test', maxVersion: 'TLSv1.2', ciphers: 'ECDHE-RSA-AES128-GCM-SHA256' },
+    ],
+    [wild, { servername: 'new.wild.test' }],
+  ] as const) {
+    const socket = await secure(gateway.https, options)
+    expect(socket.getPeerX509Certificate()?.toString()).toBe(pair.certificate)
+  }
+})
+
+test('a second Certificate for a host cannot turn client certificates off', async () => {
+  const required = { clients: { mode: 'require', authorities: clients.pem } } as const
+  const gateway = await worker(certificate('strict', await authority.issue(['one.test']), required))
+  const lenient = certificate('lenient', await authority.issue(['one.test'], 9))
+  expect(() => gateway.adopt(lenient)).toThrow('also serves one.test')
+  const request = 'GET / HTTP/1.1\r\nHost: one.test\r\nConnection: close\r\n\r\n'
+  expect(await sendRaw(gateway.port, request)).toContain('MISDIRECTED_REQUEST')
+})
+
 test('an OCSP response is stapled for clients that request it', async () => {
   const response = randomBytes(64)
   const gateway = await worker(

@@ -16,6 +16,9 @@ export const declaration = declarePlugin({
         'responseHead',
         'responseBody',
         'done',
+        'timer',
+        'promise',
+        'null',
       ])
       .optional(),
   }),

@@ -30,6 +30,13 @@ export const compile: CompilePlugin<typeof declaration> = (options, { warn }) =>
   return {
     request({ exchange }) {
       begin('request')
+      if (options.throws === 'null') return JSON.parse('null')
+      if (options.throws === 'timer' || options.throws === 'promise') {
+        if (options.throws === 'timer') setTimeout(() => begin('timer'))
+        else void Promise.resolve().then(() => begin('promise'))
+        // The callback would have settled it.
+        return new Promise(() => {})
+      }
       return exchange.header('x-rude') === 'yes' ? RUDE : undefined
     },
     requestHead(head) {

@@ -1,0 +1,210 @@
+/**
+ * Goal: one request never takes down another. Method: for every pair of plugins, each phase of both plugins throws for one request,
+ * while another request waits at the target. Callbacks that throw need a process: see test/processes/plugin-phases.test.ts.
+ */
+import { expect, test } from 'vitest'
+import { SLOT } from '../../gateway/observe/metrics/slots.ts'
+import type { RequestContext } from '../../gateway/request/context.ts'
+import type { ResponseWriter } from '../../gateway/request/exchange.ts'
+import { isWhole, type BodyFilter } from '../../gateway/request/phases/body-filter.ts'
+import type { CompiledPlugin } from '../../gateway/request/phases/plugin.ts'
+import { NOT_FOUND } from '../../gateway/request/reply.ts'
+import { loadPluginCode, type PluginCode } from '../../plugins/code.ts'
+import { api, targets } from '../gateway/support/definitions.ts'
+import { startImpatientWorker } from '../gateway/support/one-worker.ts'
+import { startTarget } from '../gateway/support/target.ts'
+import { echo, GET, POST, startPairs, type Pair } from './pairs.ts'
+
+const PASSING: BodyFilter = { data: (bytes, from, to, pass) => pass(bytes, from, to) }
+
+/** Added to `cors`, so that every phase fails next to every plugin, whichever phases the plugins have today. */
+const EVERY_PHASE: CompiledPlugin = {
+  requestHead() {},
+  requestBody: () => PASSING,
+  respond: () => undefined,
+  serve: () => false,
+  responseBody: () => PASSING,
+  responseWriter: (_context, _owner, out) => out,
+  ownResponse: (_context, reply) => reply,
+  ownError: (_context, reply) => reply,
+  done() {},
+}
+
+/** Faults in what a phase returns or registers. */
+const LATER: Readonly<Record<string, readonly string[]>> = {
+  request: ['rejection', 'watcher'],
+  beforeLimits: ['accept', 'settle'],
+  requestBody: ['requestBody-data', 'requestBody-end', 'requestBody-whole'],
+  responseBody: ['responseBody-data', 'responseBody-end', 'responseBody-whole'],
+  responseWriter: ['start', 'write', 'end'],
+  serve: ['served', 'onHead', 'onData'],
+}
+
+/** These come after the outcome of the request is decided. */
+const HARMLESS = /^(done|watcher|settle)$/
+
+/** Makes plugins throw for requests with the query `PLUGIN.FAULT`. */
+class Faults {
+  /** Host and query of each request that met its fault. */
+  readonly thrown = new Set<string>()
+  count = 0
+
+  plant(code: PluginCode): PluginCode {
+    return new Map(
+      [...code].map(([name, compile]) => [
+        name,
+        (...given) =>
+          this.#broken(name, { ...(name === 'cors' && EVERY_PHASE), ...compile(...given) }),
+      ]),
+    )
+  }
+
+  /** The faults of each plugin. Known once the plugin is compiled. */
+  readonly byPlugin = new Map<string, readonly string[]>()
+
+  #broken(name: string, plugin: CompiledPlugin): CompiledPlugin {
+    const { authenticator, around, allowsOrigin: _, ...phases } = plugin
+    const own = Object.keys(plugin).filter((phase) => phase !== 'allowsOrigin')
+    // Most plugins have only `request`, and its variants do not depend on the plugin.
+    const later = own.filter((phase) => phase !== 'request' || name === 'cors')
+    this.byPlugin.set(name, [...own, ...later.flatMap((phase) => LATER[phase] ?? [])])
+    const broken = <T>(phase: string, run: T): T => this.#phase(name, phase, run as Phase) as T
+    return {
+      ...Object.fromEntries(Object.entries(phases).map(([key, run]) => [key, broken(key, run)])),
+      ...(authenticator && {
+        authenticator: {
+          ...authenticator,
+          authenticate: broken('authenticator', authenticator.authenticate),
+        },
+      }),
+      ...(around && {
+        around: { ...around, check: (inner) => broken('around', around.check(inner)) },
+      }),
+    }
+  }
+
+  #phase(name: string, phase: string, run: Phase): Phase {
+    return (...given) => {
+      const context = given.find((each) => Object(each).exchange !== undefined) as RequestContext
+      const { host, query } = context.exchange
+      const [plugin, fault = ''] = query.split('.')
+      if (plugin !== name) return run(...given)
+      const fail = (): never => {
+        this.thrown.add(`${host} ${query}`)
+        this.count += 1
+        throw new Error('planted')
+      }
+      if (fault === phase) fail()
+      if (fault === 'ownError' && phase === 'request') return NOT_FOUND
+      if (LATER[phase]?.includes(fault) !== true) return run(...given)
+      return failLater(fault, { context, fail, run, given })
+    }
+  }
+}
+
+type Phase = (...given: unknown[]) => unknown
+type Call = { context: RequestContext; fail: () => never; run: Phase; given: unknown[] }
+
+function failLater(fault: string, { context, fail, run, given }: Call): unknown {
+  if (fault === 'rejection') return Promise.resolve().then(fail)
+  if (fault.includes('-')) return brokenFilter(run(...given) as BodyFilter | null, fault, fail)
+  if (fault === 'watcher') context.whenOver({ requestOver: fail })
+  if (fault === 'accept' || fault === 'settle')
+    Object.assign(context.model ?? {}, { [fault]: fail })
+  if (fault.startsWith('on')) {
+    const forwarder = given[1] as Parameters<NonNullable<CompiledPlugin['serve']>>[1]
+    const fetch: typeof forwarder.fetch = (copied, lines, taker) =>
+      forwarder.fetch(copied, lines, Object.assign(taker, { [fault]: fail }))
+    return run(context, { ...forwarder, fetch })
+  }
+  const result = run(...given)
+  // After the plugin has begun to serve the request.
+  if (fault === 'served') fail()
+  if (!LATER['responseWriter']?.includes(fault)) return result
+  const writer = result as ResponseWriter
+  const methods = ['start', 'write', 'flush', 'endResponse', 'end', 'abort'] as const
+  return Object.fromEntries(
+    methods.map((key) => [key, key === fault ? fail : writer[key].bind(writer)]),
+  )
+}
+
+function brokenFilter(
+  filter: BodyFilter | null,
+  fault: string,
+  fail: () => never,
+): BodyFilter | null {
+  const method = fault.split('-')[1] ?? ''
+  if (filter === PASSING && method === 'whole')
+    return { bytesMax: 100_000, whole: async () => fail() }
+  if (filter === null || isWhole(filter) !== (method === 'whole')) return filter
+  if (isWhole(filter)) return { bytesMax: filter.bytesMax, whole: fail }
+  return { data: (...piece) => filter.data(...piece), [method]: fail }
+}
+
+test('an exception in any phase fails one request, is counted, and releases what the request held', async () => {
+  const faults = new Faults()
+  const held = new Map<string, (release: () => void) => void>()
+  const pairs = await startPairs({
+    // One slot for the waiting request, and one that each failing request must give back.
+    always: { 'concurrency-limit': { limit: 2, by: 'api' } },
+    worker: { pluginCode: faults.plant(await loadPluginCode()) },
+    respond(request, response) {
+      const onHeld = held.get(String(request.headers['x-held']))
+      if (onHeld === undefined) echo(request, response)
+      else onHeld(() => echo(request, response))
+    },
+  })
+  let sent = pairs.worker.allRecords().length
+  const statusOf = (pair: Pair, query: string, headers = {}): Promise<number | 'broken'> => {
+    sent += 1
+    // The cache serves only GET, and only POST has a body.
+    const request = /requestBody|accept|settle|beforeLimits/.test(query)
+      ? POST
+      : { ...GET, headers }
+    return pairs.send(pair, { ...request, path: `${request.path}?${query}` }).then(
+      ({ status }) => status,
+      () => 'broken',
+    )
+  }
+  await pairs.forEach(async (pair) => {
+    const arrived = new Promise<() => void>((resolve) => held.set(pair.name, resolve))
+    const concurrent = statusOf(pair, 'concurrent', { 'x-held': pair.name })
+    const release = await Promise.race([arrived, concurrent.then(() => () => {})])
+    for (const name of pair.name.split('--')) {
+      for (const fault of faults.byPlugin.get(name) ?? []) {
+        const query = `${name}.${fault}`
+        const status = await statusOf(pair, query, fault === 'end' ? { connection: 'close' } : {})
+        const hasFailed =
+          faults.thrown.has(`${pair.name}.pairs.test ${query}`) && !HARMLESS.test(fault)
+        // When `end` throws, the client may already have all bytes. The connection is closed after them.
+        const failures = [500, 'broken', ...(fault === 'end' ? [200] : [])]
+        expect(hasFailed ? failures : [200], `fault ${query}`).toContain(status)
+      }
+    }
+    expect(await statusOf(pair, 'following'), 'following').toBe(200)
+    release()
+    expect(await concurrent, 'concurrent').toBe(200)
+  })
+  const met = new Set([...faults.thrown].map((each) => each.split('.').at(-1)))
+  expect(met).toEqual(new Set([...faults.byPlugin.values()].flat()))
+  expect(pairs.worker.slots[SLOT.pluginFailures]).toBe(faults.count)
+  expect(pairs.worker.warnings.filter((each) => 'phase' in each)).toHaveLength(faults.count)
+  expect(pairs.worker.allRecords()).toHaveLength(sent)
+})
+
+test('a plugin that cannot be compiled closes its routes, and no others', async ({
+  onTestFinished,
+}) => {
+  const target = await startTarget((_request, response) => response.end())
+  const pluginCode = new Map(await loadPluginCode()).set('key-auth', () => {
+    throw new Error('planted')
+  })
+  const worker = await startImpatientWorker(
+    { pluginCode },
+    api('closed', '/closed', targets(target.url), { plugins: { 'key-auth': {} } }),
+    api('open', '/open', targets(target.url)),
+  )
+  onTestFinished(async () => void (await Promise.all([worker.stop(), target.close()])))
+  expect((await fetch(`${worker.url}/closed`)).status).toBe(500)
+  expect((await fetch(`${worker.url}/open`)).status).toBe(200)
+})

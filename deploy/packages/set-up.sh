@@ -2,6 +2,9 @@
 if ! getent passwd raftway >/dev/null; then
   useradd --system --user-group --no-create-home --home-dir /var/lib/raftway --shell /usr/sbin/nologin raftway
 fi
+if ! getent passwd raftway-gateway >/dev/null; then
+  useradd --system --user-group --no-create-home --home-dir /var/lib/raftway-gateway --shell /usr/sbin/nologin raftway-gateway
+fi
 # Nodes and gateways encrypt secrets with this key. All machines of a cluster need the same one.
 if [ ! -e /etc/raftway/seal.key ]; then
   (umask 077 && head -c 32 /dev/urandom | base64 >/etc/raftway/seal.key)

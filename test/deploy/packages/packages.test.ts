@@ -110,6 +110,12 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     expect((await machine.try(`${asNobody} cat /var/lib/raftway/admin.token`)).code).not.toBe(0)
     expect((await machine.try(`${asNobody} cat /etc/raftway/seal.key`)).code).not.toBe(0)
 
+    // A hole in the gateway does not open the node's data.
+    const gatewayUser = (await machine.type('systemctl show -P User raftway-gateway')).trim()
+    const asGateway = `runuser -u ${gatewayUser} -G raftway -- `
+    expect((await machine.try(`${asGateway} ls /var/lib/raftway`)).code).not.toBe(0)
+    await machine.type(`${asGateway} test -r /etc/raftway/seal.key`)
+
     // All parts work in the sandbox of the service, the store for access records too.
     await machine.type('echo RAFTWAY_ANALYTICS=on >> /etc/raftway/server.env')
     await machine.type('systemctl restart raftway-server; raftway health --ready')
@@ -148,7 +154,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       'echo raftway raftway/delete-data boolean true | debconf-set-selections; apt-get purge -y raftway',
     )
     const left = await machine.try(
-      'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway',
+      'ls -d /etc/raftway /var/lib/raftway* /usr/lib/raftway; id raftway; id raftway-gateway',
     )
     expect(left.text).not.toMatch(/^\/|uid=/m)
   })

@@ -17,7 +17,7 @@ import { levelInSteps } from './feature-level.ts'
 import { keyReused } from './idempotency.ts'
 import { Overlay } from './overlay.ts'
 import { orphanedNameIssues, refuseOutOfScope } from './scope-rules.ts'
-import { missingSecretIssues, secretRuleIssues } from './secret-rules.ts'
+import { missingSecretIssues, referredSecretIssues, secretRuleIssues } from './secret-rules.ts'
 import { definitionChange, ROUTES_AT_ONCE, type ReplicatedState } from './state.ts'
 import { runTransaction, type Refusal } from './transaction.ts'
 
@@ -209,8 +209,14 @@ export class WritePlanner {
     const mayWriteSecrets = request.mayWriteSecrets === true
     const forbidden = yield* secretRuleIssues(changes, { mayWriteSecrets, scope, find })
     if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
+    const listOf = (kind: Kind): readonly Definition[] => this.#overlay.listOf(kind)
+    const referred = yield* referredSecretIssues(changes, scope, listOf)
+    // The deletion of a Secret in use is invalid, like that of an Upstream. A name that others use is forbidden.
+    const taken = referred.filter(({ name }) => find('Secret', name) === undefined)
+    if (taken.length > 0) throw forbiddenError(taken, expanded)
+    if (referred.length > 0) throw compileError(referred, expanded)
     if (scope !== undefined) {
-      const orphaned = orphanedNameIssues(changes, scope, (kind) => this.#overlay.listOf(kind))
+      const orphaned = orphanedNameIssues(changes, scope, listOf)
       if (orphaned.length > 0) throw forbiddenError(orphaned, expanded)
     }
     const missing = missingSecretIssues(changes, find)

@@ -6,6 +6,7 @@ import {
   secretUsesOf,
   type SecretUse,
 } from '../../shared/definitions/secrets/secret-uses.ts'
+import { KINDS_NAMING_SECRETS } from '../../shared/definitions/secrets/secret.ts'
 import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
 import type { StoredChange } from '../ports.ts'
@@ -109,6 +110,66 @@ export function missingSecretIssues(
       return [{ kind, name, path, message }]
     })
   })
+}
+
+/**
+ * Issues with Secrets that are deleted or created while unchanged definitions refer to them. References are by name, so
+ * such a definition would get the value of whoever creates the name next. `listOf` returns definitions from before the
+ * changes. Yields after each definition.
+ */
+export function* referredSecretIssues(
+  changes: readonly StoredChange[],
+  scope: TokenScope | undefined,
+  listOf: (kind: Kind) => readonly Definition[],
+): Generator<undefined, readonly CompileIssue[]> {
+  // A caller without a scope may write every definition, and so may give any of them a Secret.
+  const concerned = new Map(
+    changes.flatMap(({ kind, name, before, after }) =>
+      kind === 'Secret' && (after === null || (before === null && scope !== undefined))
+        ? [[name, after?.value ?? null] as const]
+        : [],
+    ),
+  )
+  if (concerned.size === 0) return []
+  const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
+  const referrers = [
+    ...KINDS_NAMING_SECRETS.flatMap((kind) => listOf(kind)).filter(
+      ({ kind, name }) => !written.has(definitionKey(kind, name)),
+    ),
+    ...changes.flatMap(({ after }) => after?.value ?? []),
+  ]
+  const issues: CompileIssue[] = []
+  for (const referrer of referrers) {
+    yield
+    for (const use of secretUsesOf(referrer)) {
+      const secret = concerned.get(use.secret)
+      if (secret === undefined || (secret !== null && secret.kind !== 'Secret')) continue
+      const message = referrerIssue(secret, { referrer, use }, scope)
+      if (message === null) continue
+      issues.push({ kind: 'Secret', name: use.secret, path: '', message })
+      concerned.delete(use.secret)
+    }
+  }
+  return issues
+}
+
+/** Whoever chooses the value of these Secrets can log in as anybody. */
+const LOGIN_KEY = /\.plugins\.(?:jwt\.keys|oidc\.sessionSecret)\b/
+
+/** `secret` is the new Secret, or null if it is deleted. A team does not learn the names of others' definitions. */
+function referrerIssue(
+  secret: Secret | null,
+  { referrer, use }: { readonly referrer: Definition; readonly use: SecretUse },
+  scope: TokenScope | undefined,
+): string | null {
+  const isOwn = scope === undefined || isInScope(scope, referrer)
+  const who = isOwn
+    ? `${referrer.kind} "${referrer.name}" at ${use.path}`
+    : 'a definition that this token may not see'
+  if (secret === null) return `is still used by ${who}: remove it there first, or in the same call`
+  const isShared = referenceIssue(secret, referrer) === null && !LOGIN_KEY.test(use.path)
+  if (isOwn || isShared) return null
+  return `is already named by ${who}, which would get its value: choose another name`
 }
 
 type Fault = { readonly path: string; readonly message: string }

@@ -255,3 +255,34 @@ test('a Sink names Secrets that exist, for their hosts only, with every type', a
   })
   expect(both.status, both.text).toBe(200)
 })
+
+test('a Secret in use cannot be deleted, and no team can create one that another team names', async () => {
+  const tokenOf = (team: string): Promise<string> =>
+    addToken(running, `team-${team}`, { role: 'editor', scope: { labels: { team } } })
+  const [a, b] = [await tokenOf('a'), await tokenOf('b')]
+  const send = (secret: string, host: string): object =>
+    api({ headers: { request: { set: { 'X-Key': `{{secret.${secret}}}` } } } }, undefined, host)
+  expect((await put(a, 'secrets/k', { value: 'of a' }, { team: 'a' })).status).toBe(201)
+  expect((await put(a, 'apis/of-a', send('k', 'a.test'), { team: 'a' })).status).toBe(201)
+  const refused = await callAs(a, running.url(1), 'DELETE /v1/secrets/k')
+  expect(refused.status).toBe(422)
+  expect(JSON.stringify(refused.body)).toContain('is still used by Api \\"of-a\\"')
+  const operations = [
+    { op: 'delete', kind: 'Secret', name: 'k' },
+    { op: 'delete', kind: 'Api', name: 'of-a' },
+  ]
+  const both = await callAs(a, running.url(1), 'POST /v1/transactions', { json: { operations } })
+  expect(both.status).toBe(200)
+
+  // An admin may name a Secret before it exists.
+  await put(running.adminToken, 'apis/early', send('later', 'early.test'), { team: 'a' })
+  const taken = await put(b, 'secrets/later', { value: 'of b' }, { team: 'b' })
+  expect(taken.status).toBe(403)
+  expect(JSON.stringify(taken.body)).not.toContain('early')
+  expect((await put(a, 'secrets/later', { value: 'of a' }, { team: 'a' })).status).toBe(201)
+
+  const login = api({ jwt: { keys: [{ secret: 'signing' }] } }, undefined, 'login.test')
+  expect((await put(running.adminToken, 'apis/login', login, { team: 'a' })).status).toBe(201)
+  const forged = { value: 'x'.repeat(32), hosts: [], usableBy: {} }
+  expect((await put(b, 'secrets/signing', forged, { team: 'b' })).status).toBe(403)
+})

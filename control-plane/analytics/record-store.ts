@@ -7,6 +7,7 @@ import {
   VARCHAR,
   type DuckDBConnection,
 } from '@duckdb/node-api'
+import { confinementSql } from '../../shared/records/confinement-sql.ts'
 import { Networks } from '../../shared/addresses/networks.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import { Archive, inTransaction } from './archive.ts'
@@ -100,6 +101,7 @@ export class RecordStore {
       autoload_known_extensions: 'false',
     })
     const connections = { writer: await instance.connect(), reader: await instance.connect() }
+    await connections.writer.run(confinementSql(dir))
     connections.writer.registerScalarFunction(inNetwork())
     const store = new RecordStore(instance, connections, options, warn)
     await store.#archive.open()

@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
+import { confinementSql } from '../../../shared/records/confinement-sql.ts'
 import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
 
 /** Bounded, and without anything that DuckDB would download. */
@@ -38,6 +39,7 @@ export async function parquetOf(lines: string): Promise<Uint8Array> {
     })
     try {
       const connection = await database.connect()
+      await connection.run(confinementSql(directory))
       const read = `read_json(${quoted(source)}, format = 'newline_delimited', columns = {${COLUMNS.join(', ')}})`
       await connection.run(
         `COPY (SELECT * FROM ${read}) TO ${quoted(file)} (FORMAT parquet, COMPRESSION zstd)`,

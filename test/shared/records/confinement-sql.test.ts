@@ -1,0 +1,43 @@
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { DuckDBInstance } from '@duckdb/node-api'
+import { expect, onTestFinished, test } from 'vitest'
+import { RecordStore } from '../../../control-plane/analytics/record-store.ts'
+import { confinementSql } from '../../../shared/records/confinement-sql.ts'
+import { storeOptions } from '../../control-plane/analytics/store-options.ts'
+
+async function temporaryFolder(): Promise<string> {
+  const root = await mkdtemp(join(tmpdir(), 'raftway-duckdb-'))
+  onTestFinished(() => rm(root, { recursive: true }))
+  return root
+}
+
+test('SQL reads no file outside the folder, and cannot allow itself to', async () => {
+  const root = await temporaryFolder()
+  await writeFile(join(root, 'in-not'), 'key')
+  const database = await DuckDBInstance.create(':memory:')
+  onTestFinished(() => database.closeSync())
+  await (await database.connect()).run(confinementSql(join(root, 'in')))
+  const other = await database.connect()
+  for (const sql of [
+    `FROM read_text('${root}/in-not')`,
+    `FROM read_text('${root}/in/../in-not')`,
+    'SET enable_external_access = true',
+    `SET allowed_directories = ['${root}']`,
+  ]) {
+    await expect(other.run(sql)).rejects.toThrow(/Permission|Cannot/)
+  }
+})
+
+test('the store of a node writes no file outside its folder', async () => {
+  const root = await temporaryFolder()
+  const store = await RecordStore.open(storeOptions(join(root, 'in')))
+  const all = { fromMs: 0, toMs: 1, filters: [], apis: null, format: 'csv', parts: [] } as const
+  try {
+    await store.export({ ...all, path: join(root, 'in/file') })
+    await expect(store.export({ ...all, path: join(root, 'file') })).rejects.toThrow('Permission')
+  } finally {
+    await store.close()
+  }
+})

@@ -81,7 +81,7 @@ export const APPLY_COMMANDS = [
           '--kinds and --label say what --prune may delete, not what is applied: add --prune, or leave them out',
         )
       }
-      const loaded = await loadDefinitions(requireFiles(args.file), terminal, args.env)
+      const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
       if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
       const watched = args['watch-errors']
       const watchMs = watched === undefined ? 0 : readDuration('--watch-errors', watched)

@@ -85,11 +85,12 @@ async function againstFiles(
   input: {
     readonly file: readonly string[]
     readonly env: string | undefined
+    readonly 'allow-files': string | undefined
     readonly prune: boolean
   } & SelectionArguments,
   terminal: Terminal,
 ): Promise<Differences> {
-  const loaded = await loadDefinitions(input.file, terminal, input.env)
+  const loaded = await loadDefinitions(input.file, terminal, input)
   const standing = await client.call({ method: 'GET', path: '/v1/config' }, configResponse)
   const given = loaded.map(({ definition }) => definition)
   const wanted = withoutSecrets(given, standing.definitions)

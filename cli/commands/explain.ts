@@ -58,7 +58,7 @@ export const EXPLAIN_COMMANDS = [
               client.call(explainCall(request), explainResponse),
             )
           : explain(
-              compileLoaded(await loadDefinitions(args.file, terminal, args.env)),
+              compileLoaded(await loadDefinitions(args.file, terminal, args)),
               viewOf(request),
             )
       if (args.output === 'json') printJson(terminal, explanation)
@@ -89,7 +89,7 @@ async function explainConnection(
             explainStreamResponse,
           ),
         )
-      : explainStream(compileLoaded(await loadDefinitions(args.file, terminal, args.env)), question)
+      : explainStream(compileLoaded(await loadDefinitions(args.file, terminal, args)), question)
   if (args.output === 'json') printJson(terminal, explanation)
   else terminal.out(renderStream(url, explanation, colours(terminal)))
   return explanation.matched === null ? EXIT.notFound : EXIT.ok

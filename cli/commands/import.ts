@@ -13,8 +13,17 @@ import {
 import { defineCommand, type Terminal } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { ApiProblem, CommandFailure, InvalidInput, offline, UsageError } from '../failures.ts'
+import { ALLOW_FILES_OPTION } from '../documents/allowed-files.ts'
+import type { FileArguments } from '../documents/load-definitions.ts'
+import { listedVariables } from '../documents/variables.ts'
 import { readOriginal } from '../import/read-original.ts'
-import { ImportFault, type ImportedDefinition, type ImportOutput } from '../import/source.ts'
+import {
+  ImportFault,
+  type ImportedDefinition,
+  type ImportOutput,
+  type ImportInput,
+  type Loss,
+} from '../import/source.ts'
 import { SOURCES } from '../import/sources.ts'
 import { importWithDocuments } from '../import/with-documents.ts'
 import { importedYaml } from '../import/yaml.ts'
@@ -65,6 +74,11 @@ export const IMPORT_COMMANDS = [
         describe:
           'URL of the old gateway: send it and a trial gateway the same harmless requests, and exit 3 if they respond differently',
       },
+      env: {
+        type: 'string',
+        describe: 'environment variables that the configuration may read: NAME,NAME',
+      },
+      ...ALLOW_FILES_OPTION,
       ...CONTROL_OPTION,
       ...OUTPUT_OPTION,
     },
@@ -76,15 +90,12 @@ export const IMPORT_COMMANDS = [
         )
       }
       const old = args.check === undefined ? null : oldGateway(args.check)
-      const original = await readOriginal(args.path, source.files)
-      const importer = await source.load()
       const options = {
         defaults: args.defaults,
         keepErrors: args['keep-errors'],
         ...(args.target === undefined ? {} : { target: args.target }),
       }
-      const input = { ...original, env: terminal.env, options }
-      const output = await faultAsFailure(() => importWithDocuments(importer, input))
+      const output = await runImporter(source, args, { options, variables: terminal.env })
       const { definitions, losses, notes } = output
       sayRemarks(output, terminal)
       if (losses.length > 0 && !args.partial) {
@@ -114,6 +125,30 @@ export const IMPORT_COMMANDS = [
     },
   }),
 ]
+
+/** Runs an importer on what the command line allows it to read, and reports what was withheld. */
+async function runImporter(
+  source: (typeof SOURCES)[string],
+  args: FileArguments & { readonly path: string },
+  { options, variables }: Pick<ImportInput, 'options'> & { readonly variables: ImportInput['env'] },
+): Promise<ImportOutput> {
+  const denied = { name: new Set<string>(), pattern: new Set<string>() }
+  const original = await readOriginal(args.path, source.files, {
+    allowFiles: args['allow-files'],
+    onDenied: (reason, by) => void denied[by].add(reason),
+  })
+  const { env, withheld } = listedVariables(args.env, variables)
+  const importer = await source.load()
+  const input = { ...original, env, options }
+  const output = await faultAsFailure(() => importWithDocuments(importer, input))
+  // An importer reports a missing file itself, but cannot know that a pattern matches more files.
+  const unread = [...denied.pattern].map((text): Loss => ({ place: args.path, kind: 'lost', text }))
+  const unlisted = [...withheld].map(
+    (name) => `$${name} is set, but is read only with --env ${name}`,
+  )
+  const notes = [...denied.name, ...unlisted, ...output.notes]
+  return { ...output, losses: [...unread, ...output.losses], notes }
+}
 
 async function faultAsFailure<T>(work: () => Promise<T>): Promise<T> {
   try {

@@ -23,7 +23,7 @@ export const VALIDATE_COMMANDS = [
     options: { ...FILE_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {
       try {
-        const loaded = await loadDefinitions(requireFiles(args.file), terminal, args.env)
+        const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
         if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
         const { routeCount } = compileLoaded(loaded)
         const summary = { valid: true, definitions: loaded.length, routes: routeCount, issues: [] }

@@ -13,11 +13,18 @@ import type { Issue } from '../../shared/errors.ts'
 import type { Terminal, OptionSpecs } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { CommandFailure, InvalidInput, UsageError } from '../failures.ts'
+import { ALLOW_FILES_OPTION, AllowedFiles } from './allowed-files.ts'
 import { readInputs } from './read-inputs.ts'
 import { doubtsOf } from './doubts.ts'
-import { parseWithFiles } from './text-files.ts'
+import { parseWithFiles, type TextFiles } from './text-files.ts'
 import { forgottenVariables, readVariables, withVariableCure, withVariables } from './variables.ts'
 import { compileTable, type RoutingTable } from '../../shared/routing/table.ts'
+
+/** The arguments that allow definitions to read variables and files. */
+export type FileArguments = {
+  readonly env?: string | undefined
+  readonly 'allow-files'?: string | undefined
+}
 
 /** Notes that are printed one by one. */
 const DOUBTS_MAX = 20
@@ -32,16 +39,16 @@ const DOUBTS_MAX = 20
 export async function loadDefinitions(
   paths: readonly string[],
   terminal: Pick<Terminal, 'stdin'> & Partial<Pick<Terminal, 'env' | 'say'>>,
-  env?: string,
+  { env, 'allow-files': allowFiles }: FileArguments = {},
 ): Promise<readonly PlacedDefinition[]> {
   const variables = readVariables(env, terminal.env ?? {})
   const files: LoadedFile[] = []
-  const textFiles = new Set<string>()
-  for (const input of await readInputs(paths, terminal.stdin)) {
+  const textFiles = { allowed: new AllowedFiles(paths, allowFiles), used: new Set<string>() }
+  for (const input of await readInputs(paths, terminal.stdin, textFiles.allowed)) {
     files.push(await loadFile(input, variables, textFiles))
   }
   // A folder may hold the texts of its definitions, such as OpenAPI documents.
-  const own = files.filter(({ file }) => !textFiles.has(resolve(file)))
+  const own = files.filter(({ file }) => !textFiles.used.has(resolve(file)))
   const issues = own.flatMap((file) => file.issues)
   if (issues.length > 0) throw new InvalidInput(issues)
   const loaded = own.flatMap((file) => file.loaded)
@@ -60,7 +67,7 @@ type LoadedFile = {
 async function loadFile(
   input: InputText,
   variables: ReadonlyMap<string, string>,
-  textFiles: Set<string>,
+  textFiles: TextFiles,
 ): Promise<LoadedFile> {
   const split = splitText(input)
   const loaded: PlacedDefinition[] = []
@@ -116,6 +123,7 @@ export const FILE_OPTION = {
     type: 'string',
     describe: 'environment variables that replace ${NAME} in the files: NAME,NAME',
   },
+  ...ALLOW_FILES_OPTION,
   ...PLUGINS_OPTION,
 } as const satisfies OptionSpecs
 

@@ -5,6 +5,10 @@ import { withJsonDocuments } from '../../shared/openapi/json-text.ts'
 import { memberOf } from '../../shared/openapi/json.ts'
 import { withPart } from '../../shared/openapi/foreign-documents.ts'
 import { readText, UnreadableInput } from '../../shared/documents/read-files.ts'
+import type { AllowedFiles } from './allowed-files.ts'
+
+/** The files that definitions may name, and the absolute paths of those that they have named. */
+export type TextFiles = { readonly allowed: AllowedFiles; readonly used: Set<string> }
 
 type Parsed = ReturnType<typeof parseDefinition>
 
@@ -22,7 +26,7 @@ type WithFiles = { readonly parsed: Parsed; readonly value: unknown }
 export async function parseWithFiles(
   given: unknown,
   source: string,
-  used: Set<string>,
+  { allowed, used }: TextFiles,
 ): Promise<WithFiles> {
   let value = given
   const failed: Issue[] = []
@@ -39,6 +43,7 @@ export async function parseWithFiles(
       const from = resolve(source === '<stdin>' ? '.' : dirname(source), file)
       used.add(from)
       try {
+        allowed.check(from)
         const { text } = await readText(from)
         // Editors end a file with a line break, which would be part of a secret.
         value = withPart(value, path, text.replace(/\r?\n$/, ''))

@@ -21,6 +21,23 @@ export function readVariables(
   return variables
 }
 
+/** An environment with only the variables of `--env`. `withheld` collects the names of others that were asked for. */
+export function listedVariables(
+  names: string | undefined,
+  all: Readonly<Record<string, string | undefined>>,
+): {
+  readonly env: Readonly<Record<string, string | undefined>>
+  readonly withheld: ReadonlySet<string>
+} {
+  const listed = readVariables(names, all)
+  const withheld = new Set<string>()
+  const get = (_: object, name: string): string | undefined => {
+    if (!listed.has(name) && Object.hasOwn(all, name)) withheld.add(name)
+    return listed.get(name)
+  }
+  return { env: new Proxy({}, { get }), withheld }
+}
+
 /** Replaces `${NAME}` in all texts of a value by the variable's value. Unknown names stay as they are. */
 export function withVariables(value: unknown, variables: ReadonlyMap<string, string>): unknown {
   if (variables.size === 0) return value

@@ -1,16 +1,28 @@
-import { globSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, globSync, readFileSync, statSync } from 'node:fs'
 import { stat } from 'node:fs/promises'
 import { basename, dirname, relative, resolve, sep } from 'node:path'
 import { findFiles, readText, UnreadableInput } from '../../shared/documents/read-files.ts'
+import { describeError } from '../../shared/errors.ts'
 import { INPUT_BYTES_MAX } from '../../shared/limits/limits.ts'
+import { AllowedFiles } from '../documents/allowed-files.ts'
 import { UsageError } from '../failures.ts'
 import type { ImportInput } from './source.ts'
 import { fetchBounded } from './with-documents.ts'
 
-/** Reads the files that a path or URL stands for. `names` are those that count in a folder. Throws UsageError. */
+/**
+ * Reads the files that a path or URL stands for. `names` are those that count in a folder. `onDenied` gets
+ * the reason why a file that they name is not read. Throws UsageError.
+ */
 export async function readOriginal(
   path: string,
   names: RegExp,
+  {
+    allowFiles,
+    onDenied,
+  }: {
+    readonly allowFiles: string | undefined
+    readonly onDenied: (reason: string, by: 'name' | 'pattern') => void
+  },
 ): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find'>> {
   if (/^https?:\/\//.test(path)) {
     const text = await fetchBounded(path).catch((error: unknown) => {
@@ -24,8 +36,21 @@ export async function readOriginal(
       () => false,
     )
     const folder = isFolder ? path : dirname(path)
+    const allowed = new AllowedFiles([path], allowFiles)
+    const isAllowed = (name: string, by: 'name' | 'pattern'): boolean => {
+      const file = resolve(folder, name)
+      try {
+        allowed.check(file)
+        return true
+      } catch (error) {
+        // Importers try several places for one file.
+        if (existsSync(file)) onDenied(describeError(error), by)
+        return false
+      }
+    }
     const files = []
     for (const file of await findFiles(path, names)) {
+      if (isFolder) allowed.check(file)
       const { text } = await readText(file)
       const name = isFolder ? relative(folder, file).split(sep).join('/') : basename(file)
       files.push({ name, text })
@@ -34,8 +59,11 @@ export async function readOriginal(
     return {
       files,
       isFolder,
-      read: (name) => readBeside(folder, name),
-      find: (pattern) => globSync(pattern, { cwd: folder }).toSorted(),
+      read: (name) => (isAllowed(name, 'name') ? readBeside(folder, name) : undefined),
+      find: (pattern) =>
+        globSync(pattern, { cwd: folder })
+          .filter((name) => isAllowed(name, 'pattern'))
+          .toSorted(),
     }
   } catch (error) {
     throw error instanceof UnreadableInput ? new UsageError(error.message) : error

@@ -8,7 +8,7 @@ export type ImportInput = {
   readonly isFolder?: boolean
   /**
    * Returns the text of another file, such as an `include` or a certificate. Relative names begin at the folder of the named
-   * file, or at the named folder. Undefined if it cannot be read.
+   * file, or at the named folder. Undefined if it cannot be read, or lies outside that folder and `--allow-files`.
    */
   read(name: string): string | undefined
   /** Returns the names of the files that fit a pattern such as `conf.d/*.conf`, sorted. Names are as in \`read\`. */
@@ -18,6 +18,7 @@ export type ImportInput = {
    * what was asked for, and runs the importer again.
    */
   document(url: string): unknown
+  /** Only the variables of `--env`. */
   readonly env: Readonly<Record<string, string | undefined>>
   readonly options: {
     /** What holds for all Apis goes into `Defaults`, not into each Api. */

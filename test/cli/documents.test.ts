@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { AllowedFiles } from '../../cli/documents/allowed-files.ts'
 import { loadDefinitions } from '../../cli/documents/load-definitions.ts'
 import { readInputs } from '../../cli/documents/read-inputs.ts'
 import { splitText } from '../../shared/documents/split-text.ts'
@@ -157,7 +158,9 @@ describe('files', () => {
     await put('f/readme.md', '# no')
     await put('elsewhere/e.yaml', upstream('e'))
     await symlink(join(folder, 'elsewhere'), join(folder, 'f/link'))
-    const inputs = await readInputs([join(folder, 'f')], NOTHING)
+    const paths = [join(folder, 'f')]
+    await expect(readInputs(paths, NOTHING)).rejects.toThrow(/link\/e\.yaml is not below/)
+    const inputs = await readInputs(paths, NOTHING, new AllowedFiles(paths, folder))
     expect(inputs.map(({ file }) => file.replace(`${folder}/f/`, ''))).toEqual([
       'a/y.json',
       'a/z.yml',
@@ -243,11 +246,11 @@ describe('typical first attempts', () => {
   test('only variables named with --env are replaced', async () => {
     const stdin = (): Readable => Readable.from([secret('"a-${PASS}-${HOME}"')])
     const env = { PASS: 'x: ${HOME}', HOME: '/root' }
-    const [loaded] = await loadDefinitions(['-'], { stdin: stdin(), env }, 'PASS')
+    const [loaded] = await loadDefinitions(['-'], { stdin: stdin(), env }, { env: 'PASS' })
     expect(loaded?.definition.spec).toEqual({ value: 'a-x: ${HOME}-${HOME}' })
-    await expect(loadDefinitions(['-'], { stdin: stdin(), env: {} }, 'PASS')).rejects.toThrow(
-      'the environment has no PASS',
-    )
+    await expect(
+      loadDefinitions(['-'], { stdin: stdin(), env: {} }, { env: 'PASS' }),
+    ).rejects.toThrow('the environment has no PASS')
   })
 })
 

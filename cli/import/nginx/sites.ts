@@ -298,7 +298,7 @@ function sayUnused(
     ({ name, args }) => name === 'server_name' && args.some((arg) => /^[^~]*\$\{?[A-Z]/.test(arg)),
   )
   if (unset !== undefined)
-    remarks.lost(unset.place, 'has a placeholder. Set it in the environment of the import')
+    remarks.lost(unset.place, 'has a placeholder. Set the variable, and name it with --env')
   if (used.has(server)) return
   const isReached = ports.some(({ port }) => defaultOf(port, servers) === server)
   if (names.length > 0 && names.every(({ type }) => type === 'expression')) return

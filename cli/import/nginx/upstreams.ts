@@ -105,8 +105,7 @@ function sayIntercepted(scope: Scope, remarks: Remarks): void {
 /** Throws Untold if an address still has a placeholder of a template, such as `${APP_HOST}`. */
 export function refuseUnset(address: string, place: string): void {
   const name = /\$\{?([A-Z][A-Z\d_]*)\b/.exec(address)?.[1]
-  if (name !== undefined)
-    throw new Untold(place, `needs $${name}. Set it in the environment of the import`)
+  if (name !== undefined) throw new Untold(place, `needs $${name}. Set it, and add --env ${name}`)
 }
 
 function tlsOf(scope: Scope, remarks: Remarks, place: string): UpstreamSpec['tls'] {
@@ -118,6 +117,11 @@ function tlsOf(scope: Scope, remarks: Remarks, place: string): UpstreamSpec['tls
   if (!isVerified) {
     remarks.note(
       `${place}: the certificate of the target is not verified, as in nginx; \`tls: {verify: false}\` says so`,
+    )
+  }
+  if (certFile !== undefined && keyFile !== undefined) {
+    remarks.note(
+      `${place}: gateways read ${certFile} and its key only if --allow-files has their folder`,
     )
   }
   return {

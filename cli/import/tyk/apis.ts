@@ -101,7 +101,7 @@ function readApi(field: Field, context: Context): TykApi {
   for (const [name, at] of missing) {
     context.report.lost(
       at,
-      `the environment variable ${name} is not set. The API responds with 503`,
+      `the environment variable ${name} is not set, or not named with --env. The API responds with 503`,
     )
   }
   if (missing.length === 0 && api.host !== '' && hostsOf(api).hosts === undefined) {

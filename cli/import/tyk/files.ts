@@ -54,7 +54,10 @@ function parsed(name: string, text: string): unknown {
     return JSON.parse(text.replace(/^\uFEFF/, ''))
   } catch (error) {
     const [, missing] = /\$\{([A-Za-z_]\w*)\}/.exec(text) ?? []
-    const cure = missing === undefined ? '' : `. Set the environment variable ${missing}`
+    const cure =
+      missing === undefined
+        ? ''
+        : `. Set the environment variable ${missing}, and add --env ${missing}`
     throw new ImportFault(name, `is no JSON: ${describeError(error)}${cure}`)
   }
 }

@@ -82,6 +82,8 @@ class IncludeReader {
         return [block === null ? directive : { ...directive, block: this.#resolve(block, open) }]
       }
       const [path = ''] = args
+      // Distributions link their `load_module` lines from outside the configuration's folder.
+      if (/\/modules(?:-enabled)?\/\*\.conf$/.test(path)) return []
       const found = open.length < DEPTH_MAX ? this.#find(path, open) : []
       if (found.length === 0) return this.#missing(path, place)
       return found.flatMap((file) => this.read(file, open))

@@ -34,7 +34,9 @@ async function importSample(
   })
   try {
     const partial = losses.length > 0 ? ['--partial'] : []
-    return await raftway(['import', source, path, ...partial], { env })
+    return await raftway(['import', source, path, ...partial, '--env', Object.keys(env).join()], {
+      env,
+    })
   } finally {
     vi.unstubAllGlobals()
   }

@@ -90,7 +90,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/analytics/',
   ],
   // How clients of nodes verify them, and HTTP calls requested by definitions.
-  'shared/net/': ['shared/'],
+  'shared/net/': ['shared/', 'shared/process/'],
   // Reads definition files for the command line, and for gateways without a control plane.
   'shared/documents/': ['shared/', 'shared/definitions/', 'shared/routing/'],
   // Content and format of error responses.

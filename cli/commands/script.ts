@@ -52,7 +52,6 @@ export const SCRIPT_COMMANDS = [
         source,
         request: { ...readRequest(args.request), ...caller(args.consumer), headers },
         requestBody: args.body ?? null,
-        bodyType: headers.find(([name]) => name.toLowerCase() === 'content-type')?.[1] ?? '',
         response:
           args.response === undefined && responseBody === null
             ? null
@@ -65,7 +64,7 @@ export const SCRIPT_COMMANDS = [
         fetch: (request) => fetchOnDesk(request, upstreams),
       })
       if (args.output === 'json') printJson(terminal, result)
-      else terminal.out(render(result, secrets, colours(terminal)))
+      else terminal.out(render(result, colours(terminal)))
       return result.steps.some(({ fault }) => fault !== null) ? EXIT.invalid : EXIT.ok
     },
   }),
@@ -157,20 +156,11 @@ async function fetchOnDesk(
   }
 }
 
-function render(
-  { steps, logged }: DeskResult,
-  secrets: Readonly<Record<string, string>>,
-  colour: Colours,
-): string {
+function render({ steps, logged }: DeskResult, colour: Colours): string {
   const lines = steps.flatMap((step) => [colour.bold(title(step)), ...linesOf(step, colour)])
   if (steps.length === 0) lines.push('the script has no function for this')
   if (logged.length > 0) lines.push(colour.bold('log'), ...logged.map((line) => `  ${line}`))
-  // Nobody needs the values on a screen.
-  const named = Object.entries(secrets).reduce(
-    (text, [name, value]) => (value === '' ? text : text.replaceAll(value, `{{secret.${name}}}`)),
-    `${lines.join('\n')}\n`,
-  )
-  return named
+  return `${lines.join('\n')}\n`
     .split('\n')
     .map((line) => printable(line))
     .join('\n')

@@ -47,6 +47,11 @@ export const NETWORK_OPTIONS = {
       'host names accepted on the status port, such as gw1.example.com,*.internal; default its addresses, localhost and the host name',
   },
   'deny-targets': DENY_TARGETS_OPTION,
+  'allow-files': {
+    type: 'string',
+    describe:
+      'folders whose files definitions may name, such as client certificates and lists of targets: DIR,…; default none',
+  },
 } as const satisfies OptionSpecs
 
 /** The arguments from `NETWORK_OPTIONS`. */
@@ -63,6 +68,7 @@ export function readNetworkArguments(args: NetworkArguments): NetworkOptions {
     streamHost: args['stream-host'],
     statusHosts: listOf(args['status-hosts']),
     denyTargets: listOf(args['deny-targets']),
+    allowFiles: listOf(args['allow-files']),
   }
 }
 

@@ -35,6 +35,8 @@ export type NetworkOptions = {
   readonly statusHosts?: readonly string[]
   /** Networks that no definition may use as targets. `default` and `none` name predefined lists. Default: `default`. */
   readonly denyTargets?: readonly string[]
+  /** Folders whose files definitions may name. Default: none. */
+  readonly allowFiles?: readonly string[]
 }
 
 /** The validated options. Sent from thread to thread, so plain data. */
@@ -46,7 +48,11 @@ export type NetworkSettings = {
   readonly streamPorts: readonly PortRange[]
   readonly streamHost: string
   readonly statusHosts: readonly string[]
-  readonly deniedNetworks: readonly string[]
+  /** What definitions may not reach. */
+  readonly denied: {
+    readonly networks: readonly string[]
+    readonly allowedFolders: readonly string[]
+  }
 }
 
 /** Validates the options and adds defaults. Problems are added to `issues`. */
@@ -86,7 +92,7 @@ export function readNetworkOptions(options: NetworkOptions, issues: Issue[]): Ne
     http2,
     ...streams,
     statusHosts,
-    deniedNetworks: denied,
+    denied: { networks: denied, allowedFolders: options.allowFiles ?? [] },
   }
 }
 

@@ -134,7 +134,7 @@ export class Supervisor {
       sessions: this.#sessions,
       logger,
     })
-    const denied = { networks: settings.network.deniedNetworks, ownPorts: this.#ownPorts }
+    const denied = { ...settings.network.denied, ownPorts: this.#ownPorts }
     const onDenied = (denial: Denial): void =>
       logger.warn(denial, 'a definition names a target that it may not have')
     const guard = new TargetGuard(denied, onDenied)

@@ -2,6 +2,7 @@ import type { ErrorCode } from '../../shared/errors.ts'
 import type { McpOperation } from '../../shared/routing/mcp.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '../../shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
+import type { RequestSecrets } from '../callers/secrets/request-secrets.ts'
 import type { CacheOutcome } from '../cache/cache-outcome.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
@@ -65,8 +66,6 @@ export type ModelRequest = {
   readonly firstTokenMs: number | null
   /** Whether the provider responds with an event stream. */
   readonly isStream: boolean
-  /** The upstreams that may get the request, beside that of the route. */
-  readonly upstreams: readonly CompiledUpstream[]
   /** Addresses the request to the next provider, and returns its upstream. Null: none is left. */
   next(): CompiledUpstream | null
   /** Looks at the head of a provider's response. Returns a reply if the client must not get the response. */
@@ -94,6 +93,8 @@ export class RequestContext {
   model: ModelRequest | null = null
   /** Receives a copy of this request. Null: no mirror. */
   mirrorUpstream: CompiledUpstream | null = null
+  /** The Secrets whose placeholders plugins have put into the request. Null: none. */
+  secrets: RequestSecrets | null = null
   /** The credential is a password, or short enough to guess. */
   isGuessable = false
   /** The authenticated caller. Null: the route needs none, or the caller is unknown. */

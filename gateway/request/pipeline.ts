@@ -63,6 +63,7 @@ export class Pipeline {
     metrics.requestBegan()
     const context = new RequestContext(exchange, now())
     context.calledBy = caller
+    context.secrets = caller.secrets
     context.identity = caller.identity
     context.otherIdentities = caller.otherIdentities
     context.shown = caller.shown

@@ -1,9 +1,9 @@
 import { createHash, createHmac, randomUUID } from 'node:crypto'
+import { Placeholders } from '../callers/secrets/placeholders.ts'
 import { SCRIPT_FETCHES_MAX, SCRIPT_LOG_CHARS_MAX, SCRIPT_LOG_LINES_MAX } from './bounds.ts'
 import type { ScriptRequest } from './protocol.ts'
 import { fieldFault } from './read-output.ts'
 import type { Answer, ScriptBody } from './sandbox.ts'
-import { SecretTexts } from './secret-texts.ts'
 
 const ALGORITHMS = ['sha256', 'sha384', 'sha512', 'sha1', 'md5']
 const ENCODINGS = ['hex', 'base64', 'base64url'] as const
@@ -23,7 +23,11 @@ export type CallEffects = {
 
 /** Answers what the functions of the prelude ask during one call. */
 export class CallHost {
-  readonly secrets: SecretTexts
+  /** A script gets placeholders, so it cannot log a Secret, return it to a client, or send it in another form. */
+  readonly secrets = new Placeholders()
+  readonly #values: Readonly<Record<string, string>>
+  /** Placeholders by the names and the text that they stand for. Equal texts must compare equal in a script. */
+  readonly #known = new Map<string, string>()
   readonly #effects: CallEffects
   #fetches = 0
   #lines = 0
@@ -31,7 +35,7 @@ export class CallHost {
   openFetches = 0
 
   constructor(secrets: Readonly<Record<string, string>>, effects: CallEffects) {
-    this.secrets = new SecretTexts(secrets)
+    this.#values = secrets
     this.#effects = effects
   }
 
@@ -66,8 +70,8 @@ export class CallHost {
   }
 
   #secret(name: string): Answer {
-    const text = this.secrets.standIn(name)
-    if (text !== null) return { text }
+    const text = Object.hasOwn(this.#values, name) ? this.#values[name] : undefined
+    if (text !== undefined) return { text: this.#placeholderOf(text, [name]) }
     return {
       error: `the script names no Secret "${name}": write secret('NAME') with the name as plain text`,
     }
@@ -75,10 +79,17 @@ export class CallHost {
 
   /** Nothing for a text without Secrets: the sandbox can do that itself. */
   #base64(text: string): Answer {
-    if (!this.secrets.has(text)) return undefined
-    const told = new Set<string>()
-    const opened = Buffer.from(this.secrets.open(text, told)).toString('base64')
-    return { text: this.secrets.keep(opened, [...told]) }
+    const names = new Set(this.secrets.findIn(text).flatMap(([, value]) => value.names))
+    if (names.size === 0) return undefined
+    const encoded = Buffer.from(this.secrets.open(text)).toString('base64')
+    return { text: this.#placeholderOf(encoded, [...names]) }
+  }
+
+  #placeholderOf(text: string, names: readonly string[]): string {
+    const key = `${names.join()} ${text}`
+    const placeholder = this.#known.get(key) ?? this.secrets.add({ text, names })
+    this.#known.set(key, placeholder)
+    return placeholder
   }
 
   #digest(what: 'hash' | 'hmac', [algorithm, encoding, data, key]: readonly ScriptBody[]): Answer {
@@ -93,7 +104,7 @@ export class CallHost {
   }
 
   #opened(value: string | Uint8Array): string | Uint8Array {
-    return typeof value === 'string' ? this.secrets.open(value, new Set()) : value
+    return typeof value === 'string' ? this.secrets.open(value) : value
   }
 
   #fetch(text: string, body: ScriptBody): Answer {
@@ -102,7 +113,6 @@ export class CallHost {
       return { error: `fetch: one call may fetch ${SCRIPT_FETCHES_MAX} times` }
     }
     const request = JSON.parse(text) as FetchText // As the prelude writes it.
-    // Before Secrets are put in: the script reads this error.
     const { upstream, path = '/' } = URL_PARTS.exec(request.url)?.groups ?? {}
     if (upstream === undefined || this.secrets.has(upstream)) {
       return { error: `fetch: "${request.url}" is no url such as http://UPSTREAM/path` }
@@ -110,38 +120,21 @@ export class CallHost {
     const fault = request.headers.map(([name]) => fieldFault(name)).find((each) => each !== null)
     if (fault !== undefined) return errorOf(fault)
     if (!METHOD.test(request.method)) return { error: `fetch: "${request.method}" is no method` }
-    const told = new Set<string>()
     // Nothing in it may end the line that it stands in.
     const target = encodeURI(path.toWellFormed()).replaceAll('%25', '%')
-    const headers = request.headers.map(([name, value]): [string, string] => [
-      name,
-      this.secrets.open(value, told),
-    ])
-    const type = headers.find(([name]) => name.toLowerCase() === 'content-type')?.[1] ?? ''
-    const opened = typeof body === 'string' ? this.secrets.open(body, told, escapeFor(type)) : body
+    const found = this.secrets.findIn(typeof body === 'string' ? `${text} ${body}` : text)
     this.openFetches += 1
     this.#effects.fetch({
       id: request.id,
       method: request.method,
       upstream,
-      path: this.secrets.open(
-        target.startsWith('?') ? `/${target}` : target,
-        told,
-        encodeURIComponent,
-      ),
-      headers,
-      body: opened,
-      told: [...told],
+      path: target.startsWith('?') ? `/${target}` : target,
+      headers: request.headers,
+      body,
+      secrets: [...new Map(found)],
     })
     return undefined
   }
-}
-
-/** How a value is written in a body of this type. */
-export function escapeFor(type: string): (value: string) => string {
-  if (/\bjson\b/i.test(type)) return (value) => JSON.stringify(value).slice(1, -1)
-  if (/x-www-form-urlencoded/i.test(type)) return encodeURIComponent
-  return (value) => value
 }
 
 function errorOf(fault: string | null): Answer {

@@ -1,3 +1,4 @@
+import { encodeForUrl, encodingFor, Placeholders } from '../callers/secrets/placeholders.ts'
 import type { Changes } from './changes.ts'
 import { readOutput } from './read-output.ts'
 import type { ScriptRequest } from './protocol.ts'
@@ -14,7 +15,6 @@ export type DeskInput = {
     Record<string, unknown>
   >
   readonly requestBody: string | null
-  readonly bodyType: string
   /** Null: only the functions of requests run. */
   readonly response: { readonly status: number; readonly headers: Pairs } | null
   readonly responseBody: string | null
@@ -50,7 +50,7 @@ type Step = {
 export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
   const logged: string[] = []
   const runner = new ScriptRunner({
-    fetch: input.fetch,
+    fetch: (request) => input.fetch(withValues(request)),
     log: ({ text }) => void logged.push(text),
     warn: () => {},
   })
@@ -63,7 +63,7 @@ export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
       const names = step.wanted.filter((name) => compiled.functions.includes(name))
       if (names.length === 0) continue
       const result = await runner.call(callOf(input, step, { names, state }))
-      const output = result.type === 'done' ? readOutput(result.output) : null
+      const output = result.type === 'done' ? readOutput(named(result, result.output)) : null
       steps.push(stepOf(names, result, output))
       state = output?.state
       // A reply ends the request.
@@ -72,6 +72,24 @@ export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
     return { steps, logged }
   } finally {
     await runner.close()
+  }
+}
+
+/** Shows the names of Secrets in place of their placeholders. */
+function named({ secrets }: Extract<CallResult, { type: 'done' }>, text: string): string {
+  return new Placeholders(secrets).named(text)
+}
+
+/** The values come from the command line, and have no `hosts`. */
+function withValues(request: ScriptRequest): ScriptRequest {
+  const { body, headers, path } = request
+  const secrets = new Placeholders(request.secrets)
+  const type = headers.find(([name]) => name.toLowerCase() === 'content-type')?.[1] ?? ''
+  return {
+    ...request,
+    path: secrets.open(path, encodeForUrl),
+    headers: headers.map(([name, value]) => [name, secrets.open(value)]),
+    body: typeof body === 'string' ? secrets.open(body, encodingFor(type)) : body,
   }
 }
 
@@ -89,7 +107,7 @@ function stepsOf({ requestBody, response, responseBody }: DeskInput): readonly S
 }
 
 function callOf(
-  { source, request, response, bodyType, secrets }: DeskInput,
+  { source, request, response, secrets }: DeskInput,
   { isResponse, body }: Step,
   { names, state }: { readonly names: readonly ScriptFunction[]; readonly state: unknown },
 ): Parameters<ScriptRunner['call']>[0] {
@@ -100,7 +118,6 @@ function callOf(
     source,
     input: JSON.stringify(input),
     body,
-    bodyType,
     secrets,
     isForTarget: !isResponse,
   }
@@ -119,7 +136,7 @@ function stepOf(
     fault: null,
     reply: output.reply ?? null,
     changes: output.changes ?? null,
-    body: body === null ? null : Buffer.from(body).toString(),
+    body: body === null ? null : named(result, Buffer.from(body).toString()),
     cpuMs: result.cpuMs,
   }
 }

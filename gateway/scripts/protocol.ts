@@ -1,3 +1,4 @@
+import type { PlacedSecrets } from '../callers/secrets/placeholders.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox.ts'
 
 /** Messages to a thread that runs scripts. */
@@ -21,8 +22,6 @@ export type ScriptCall = {
   /** What the functions get, as JSON. */
   readonly input: string
   readonly body: ScriptBody
-  /** Media type of the body; empty if there is none. */
-  readonly bodyType: string
   /** By name. They stay outside the sandbox. */
   readonly secrets: Readonly<Record<string, string>>
   /** The changes are for a target, which may be told Secrets. Clients may not. */
@@ -42,8 +41,8 @@ export type FromScripts =
       readonly call: number
       readonly output: string
       readonly body: ScriptBody
-      /** Names of the Secrets that are in the headers of the request. */
-      readonly told: readonly string[]
+      /** The placeholders in `output` and `body`. */
+      readonly secrets: PlacedSecrets
       readonly cpuMs: number
     }
   | {
@@ -72,8 +71,8 @@ export type ScriptRequest = {
   readonly method: string
   readonly headers: readonly (readonly [string, string])[]
   readonly body: ScriptBody
-  /** Names of the Secrets that are in it. */
-  readonly told: readonly string[]
+  /** The placeholders in it. */
+  readonly secrets: PlacedSecrets
 }
 
 /**

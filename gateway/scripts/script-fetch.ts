@@ -3,10 +3,12 @@ import type { Fields } from '../../shared/http1/fields.ts'
 import { tcpTargetAt } from '../../shared/routing/compile/tcp-targets.ts'
 import { upstreamOf } from '../../shared/routing/table.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
-import { mayGoTo } from '../callers/secrets/secret-targets.ts'
+import { callWithSecrets } from '../callers/secrets/call-with-secrets.ts'
+import { RequestSecrets } from '../callers/secrets/request-secrets.ts'
 import type { Secrets } from '../callers/secrets/secrets.ts'
 import type { CurrentTable } from '../config/current-table.ts'
 import { fieldLine } from '../request/phases/header-edits.ts'
+import { errorReply } from '../request/reply.ts'
 import type { ByteStream } from '../request/exchange.ts'
 import type {
   UpstreamCall,
@@ -27,7 +29,10 @@ export type FetchServices = {
   /** Calls `run` once, after `ms` milliseconds. The returned function cancels the call. */
   readonly after: (ms: number, run: () => void) => () => void
   readonly now: () => number
+  readonly warn: (fields: Readonly<Record<string, unknown>>, message: string) => void
 }
+
+const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }
 
 /** Sends a request of a script to an Upstream. Never rejects: the script gets what goes wrong as an error. */
 export async function fetchForScript(
@@ -40,10 +45,6 @@ export async function fetchForScript(
     return refused(request, `there is no Upstream "${name}": scripts reach only Upstreams, by name`)
   }
   if (tcpTargetAt(compiled.spec) !== -1) return refused(request, `"${name}" speaks no HTTP`)
-  const secret = request.told.find((each) => !mayGoTo(each, compiled, services.secrets))
-  if (secret !== undefined) {
-    return refused(request, `\`hosts\` of the Secret "${secret}" do not have those of "${name}"`)
-  }
   const { promise, resolve } = Promise.withResolvers<Fetched>()
   new ScriptFetch(request, compiled, services, resolve).start()
   return promise
@@ -59,6 +60,7 @@ class ScriptFetch implements UpstreamHandler {
   readonly #resolve: (fetched: Fetched) => void
   readonly #live: LiveUpstream
   readonly #body: Buffer
+  readonly #secrets: RequestSecrets
   #target: LiveTarget | null = null
   #call: UpstreamCall | null = null
   #stopTimer: (() => void) | null = null
@@ -80,6 +82,9 @@ class ScriptFetch implements UpstreamHandler {
     this.#resolve = resolve
     this.#live = services.upstreams.acquire(compiled)
     this.#body = Buffer.from(request.body ?? '')
+    this.#secrets = new RequestSecrets(services)
+    for (const [placeholder, value] of request.secrets)
+      this.#secrets.add(value, SCRIPT, placeholder)
   }
 
   start(): void {
@@ -96,24 +101,28 @@ class ScriptFetch implements UpstreamHandler {
       this.#call?.abort()
       this.#fail(`no whole response within ${SCRIPT_FETCH_MS_MAX} ms`)
     })
-    this.#call = target.connection.call(
-      {
-        method: this.#request.method,
-        path: this.#request.path,
-        host: target.target.authority,
-        lines: this.#request.headers.map(([name, value]) => fieldLine(name, value)).join(''),
-        bodyLength: this.#body.length,
-        expectsContinue: false,
-        upgrade: null,
-        needsHttp2: false,
-        proxyHeader: null,
-        firstByteMs: compiled.firstByteMs,
-        idleMs: compiled.idleMs,
-        context: null,
-      },
-      this,
-    )
-    this.#call.start()
+    const request = {
+      method: this.#request.method,
+      path: this.#request.path,
+      host: target.target.authority,
+      lines: this.#request.headers.map(([name, value]) => fieldLine(name, value)).join(''),
+      bodyLength: this.#body.length,
+      expectsContinue: false,
+      upgrade: null,
+      needsHttp2: false,
+      proxyHeader: null,
+      firstByteMs: compiled.firstByteMs,
+      idleMs: compiled.idleMs,
+      context: null,
+    }
+    const outgoing = { request, body: this.#body, upstream: compiled, target }
+    const call = callWithSecrets(this.#secrets, outgoing, this)
+    if ('reason' in call) {
+      this.#fail(call.reason)
+      return
+    }
+    this.#call = call
+    call.start()
   }
 
   onReady(): void {
@@ -126,7 +135,8 @@ class ScriptFetch implements UpstreamHandler {
     // Scripts get the final response.
   }
 
-  onStart(status: number, fields: Fields): void {
+  onStart(status: number, given: Fields): void {
+    const fields = this.#secrets.redact(given)
     const headers = Array.from({ length: fields.count }, (_, at): [string, string] => [
       fields.nameAt(at),
       fields.valueAt(at),

@@ -16,7 +16,7 @@ export type Fetched = { readonly answer: string; readonly body: ScriptBody }
 
 /** What a call of a script came to. */
 export type CallResult =
-  | Pick<Extract<FromScripts, { type: 'done' }>, 'type' | 'output' | 'body' | 'told' | 'cpuMs'>
+  | Pick<Extract<FromScripts, { type: 'done' }>, 'type' | 'output' | 'body' | 'secrets' | 'cpuMs'>
   | Pick<Extract<FromScripts, { type: 'failed' }>, 'type' | 'reason' | 'cpuMs'>
 
 /** What a script is, once it has run to its end for the first time. */

@@ -9,7 +9,7 @@ import {
   SCRIPTS_WAITING_BYTES_MAX,
 } from './bounds.ts'
 import { CallHost } from './call-host.ts'
-import { openResult } from './open-result.ts'
+import { withSecrets } from './result-secrets.ts'
 import { RUNNING, RUNS, type FromScripts, type ScriptCall, type ToScripts } from './protocol.ts'
 import {
   Sandbox,
@@ -165,7 +165,7 @@ function resultOf(
   outcome: Outcome,
   given: ScriptCall,
   host: CallHost,
-): ReturnType<typeof openResult> {
+): ReturnType<typeof withSecrets> {
   switch (outcome.type) {
     case 'failed':
       return outcome
@@ -182,7 +182,7 @@ function resultOf(
       if ((outcome.body?.length ?? 0) > SCRIPT_BODY_BYTES_MAX) {
         return fault(`it returned a body of more than ${SCRIPT_BODY_BYTES_MAX} bytes`)
       }
-      return openResult(outcome, given, host.secrets)
+      return withSecrets(outcome, given, host.secrets)
     }
     default:
       return unreachable(outcome)

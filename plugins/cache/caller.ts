@@ -37,7 +37,8 @@ export function compileCaller(plugins: PluginSet): (context: RequestContext) => 
     const { added, calledBy, identity } = context
     const isUnedited = added === (identity?.told?.text ?? '') && !runsCode
     if (isUnedited && calledBy === null) return caller
-    const edits = editsOf(context, ignored)
+    const given = editsOf(context, ignored)
+    const edits = context.secrets?.hashed(given) ?? given
     if (edits !== last.edits) last = { edits, hash: digest(edits) }
     return `${caller ?? ''}+${last.hash}`
   }

@@ -10,7 +10,7 @@ import type { declaration, HeaderEdits } from './options.ts'
 
 const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')
 const REFUSED =
-  'requests are refused: a Secret in `headers.request` is missing, cannot be read, or its `hosts` do not have the targets'
+  'requests are refused: a Secret in `headers.request` is missing, or cannot be decrypted'
 
 /** Template variables that differ between callers of one URL, and that a calling API does not know. */
 const OF_CALLER = /\{\{\s*(?:header|client)\./

@@ -14,8 +14,8 @@ import {
   type Format,
 } from './endpoints.ts'
 import type { Price } from './options.ts'
-import { modelList, NO_RETRY_LINE, type ModelRefusal } from './own-responses.ts'
-import { providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
+import { modelList, type ModelRefusal } from './own-responses.ts'
+import { NO_PROVIDER, providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
 import { readBody, type CallBody } from './request-body.ts'
 import { codedReader, jsonReader, streamReader, type ResponseReader } from './response-reader.ts'
 import { costOf, estimateInput, NO_USAGE } from './usage.ts'
@@ -32,8 +32,6 @@ export type CallSettings = {
 const NO_ENDPOINT = errorReply('NOT_FOUND.model-call')
 const NO_MODEL: ModelRefusal = { ...errorReply('NOT_FOUND.model'), openaiCode: 'model_not_found' }
 const NO_BODY = Buffer.alloc(0)
-const NO_KEY = errorReply('PLUGIN_UNUSABLE.secret')
-const NO_PROVIDER: Reply = { ...NO_KEY, lines: NO_KEY.lines + NO_RETRY_LINE }
 const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
 
@@ -76,13 +74,6 @@ export class ModelCall implements ModelRequest {
     this.#routeKey = context.upstream?.key ?? null
     this.#context = context
     this.#settings = settings
-  }
-
-  get upstreams(): readonly CompiledUpstream[] {
-    const { providers, services } = this.#settings
-    return providers.named.flatMap(
-      ({ named }) => providerUpstream(named?.upstreamKey ?? '', services) ?? [],
-    )
   }
 
   /** Reads the body, after the other plugins have changed it. `start` gives the refusal, so that limits count it first. */
@@ -229,4 +220,4 @@ function pathOf(target: string): string {
 }
 
 const SKIPPED =
-  'a provider gets no calls: the Secret with its key is missing, cannot be read, or its `hosts` do not have the targets'
+  'a provider gets no calls: the Secret with its key is missing, or cannot be decrypted'

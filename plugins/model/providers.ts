@@ -1,4 +1,6 @@
-import { mayGoWith } from '../../gateway/callers/secrets/secret-targets.ts'
+import { secretsOf } from '../../gateway/callers/secrets/request-secrets.ts'
+import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { NO_RETRY_LINE } from './own-responses.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import { without } from '../../gateway/request/forward/hop-by-hop.ts'
 import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
@@ -99,22 +101,23 @@ export function callerFields({ choices, ofRoute }: Providers): readonly string[]
   return ofRoute.secret === null && onlyRoute ? [] : OF_CALLER
 }
 
-/**
- * Returns the header lines for a provider, with its key. `context.upstream` is the provider's. Null: the Secret is missing, or
- * its `hosts` do not have the targets.
- */
+const NO_KEY = errorReply('PLUGIN_UNUSABLE.secret')
+/** The reply when no provider's key can be used. */
+export const NO_PROVIDER: Reply = { ...NO_KEY, lines: NO_KEY.lines + NO_RETRY_LINE }
+const MODEL = { plugin: 'model', reply: NO_PROVIDER }
+
+/** Returns the header lines for a provider, with a placeholder for its key. Null: the Secret is missing. */
 export function withKey(
   lines: string,
   { format, provider }: { readonly format: Format; readonly provider: Provider },
   context: RequestContext,
-  { secrets }: Pick<PluginServices, 'secrets'>,
+  services: Pick<PluginServices, 'secrets' | 'warn'>,
 ): string | null {
   const { secret } = provider
   if (secret === null) return lines
-  const going = { upstream: context.upstream, mirrorUpstream: context.mirrorUpstream, model: null }
-  const key = mayGoWith(secret, going, secrets) ? secrets.get(secret)?.trim() : undefined
-  if (key === undefined) return null
-  context.mirrorUpstream = going.mirrorUpstream
+  const text = services.secrets.get(secret)?.trim()
+  if (text === undefined) return null
+  const key = secretsOf(context, services).add({ text, names: [secret] }, MODEL)
   const header = provider.keyHeader ?? (format === 'openai' ? 'Authorization' : 'X-Api-Key')
   const name = header.toLowerCase()
   return (

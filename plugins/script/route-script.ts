@@ -1,4 +1,4 @@
-import { mayGoWith } from '../../gateway/callers/secrets/secret-targets.ts'
+import { secretsOf } from '../../gateway/callers/secrets/request-secrets.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
 import type { Reply } from '../../gateway/request/reply.ts'
@@ -17,6 +17,7 @@ import { requestFacts, type RequestFacts, type ResponseFacts } from './message.t
 const REQUEST_IDS = new RequestIds()
 
 const FAILED = errorOf({ errors }, 'SCRIPT_FAILED')
+const SCRIPT = { plugin: 'script', reply: FAILED }
 const BUSY = errorOf({ errors }, 'SCRIPT_BUSY')
 
 /** What is kept of one request between its functions. */
@@ -103,7 +104,6 @@ export class RouteScript {
     const given = {
       input: JSON.stringify(input),
       body: body ?? null,
-      bodyType: exchange.header('content-type') ?? '',
       secrets: this.#secrets(),
       isForTarget: response === undefined,
     }
@@ -111,7 +111,9 @@ export class RouteScript {
     if (result.type === 'busy') return { reply: BUSY }
     const output = result.type === 'failed' ? null : readOutput(result.output)
     if (result.type === 'failed' || output === null) return { reply: FAILED }
-    if (!result.told.every((name) => this.#mayBeTold(name, context))) return { reply: FAILED }
+    for (const [placeholder, value] of result.secrets) {
+      secretsOf(context, this.#services).add(value, SCRIPT, placeholder)
+    }
     course.state = output.state
     if (output.reply !== undefined) return { reply: scriptReply(output.reply, result.body) }
     return { reply: null, changes: output.changes ?? { headers: [] }, body: result.body }
@@ -126,13 +128,5 @@ export class RouteScript {
         return text === null ? [] : [[name, text]]
       }),
     )
-  }
-
-  #mayBeTold(secret: string, context: RequestContext): boolean {
-    const { secrets, warn } = this.#services
-    if (mayGoWith(secret, context, secrets)) return true
-    const { api } = this.#script
-    warn({ api, secret }, 'a script tells its target a Secret whose `hosts` do not have the target')
-    return false
   }
 }

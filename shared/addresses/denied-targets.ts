@@ -45,6 +45,8 @@ export type DeniedPlaces = {
   readonly networks: readonly string[]
   /** Grows as ports open. */
   readonly ownPorts: readonly OwnPort[]
+  /** All files are denied, except those below these folders. Default none. */
+  readonly allowedFolders?: readonly string[]
 }
 
 const ANY_ADDRESS = new Networks(['0.0.0.0', '::'])

@@ -3,10 +3,11 @@ import { isIP, type LookupFunction } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { DeniedTargets, type DeniedPlaces } from '../addresses/denied-targets.ts'
 import { RaftwayError } from '../errors.ts'
+import { allowedPath } from '../process/allowed-path.ts'
 
 /** A target in a definition to which connections are denied. */
 export type Denial = {
-  /** `HOST:PORT`, as in the definition. */
+  /** `HOST:PORT` or the path of a file, as in the definition. */
   readonly target: string
   readonly reason: string
 }
@@ -16,11 +17,12 @@ const DENIALS_KEPT_MAX = 1_000
 const TELL_AGAIN_MS = 600_000
 
 /**
- * Checks every connection that a definition causes. It checks the address at the moment of dialling, because the DNS
+ * Checks every connection that a definition causes, and every file that it names. It checks the address at the moment of dialling, because the DNS
  * records of a name can change after any earlier check.
  */
 export class TargetGuard {
   readonly #denied: DeniedTargets
+  readonly #allowedFolders: readonly string[]
   readonly #onDenied: (denial: Denial) => void
   /** By `HOST:PORT`. */
   readonly #denials = new Map<string, { readonly reason: string; readonly toldAtMs: number }>()
@@ -28,6 +30,7 @@ export class TargetGuard {
   /** `onDenied` is called once for each target, and again after ten minutes if it is still requested. */
   constructor(places: DeniedPlaces, onDenied: (denial: Denial) => void) {
     this.#denied = new DeniedTargets(places, { networkInterfaces })
+    this.#allowedFolders = places.allowedFolders ?? []
     this.#onDenied = onDenied
   }
 
@@ -41,6 +44,14 @@ export class TargetGuard {
     const reason = isIP(name) === 0 ? null : this.#denied.reasonOf(name, port)
     if (reason !== null) throw this.#refusal(target, reason)
     return { lookup: (...asked) => this.#lookUp({ target, port }, ...asked) }
+  }
+
+  /** Returns the real path of a file that a definition names. Throws UPSTREAM_DENIED outside the allowed folders. */
+  filePath(path: string): string {
+    const allowed = allowedPath(path, this.#allowedFolders)
+    if (allowed !== null) return allowed
+    const reason = `${path} is outside the folders that definitions may read: move it, or start the gateway with --allow-files FOLDER`
+    throw this.#refusal(path, reason)
   }
 
   /** Returns why a target was denied when it was last dialled, or null. */

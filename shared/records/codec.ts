@@ -79,9 +79,12 @@ function decompressed(batch: Uint8Array): Uint8Array {
   }
 }
 
-/** Returns single records, in the order of the columns. */
-export function recordsOf({ count, columns }: RecordColumns): AccessRecord[] {
-  return Array.from({ length: count }, (_, row) => {
+/** Returns single records, in the order of the columns: all, or those of `rows`. */
+export function recordsOf(
+  { count, columns }: RecordColumns,
+  rows: readonly number[] = Array.from({ length: count }, (_, row) => row),
+): AccessRecord[] {
+  return rows.map((row) => {
     const values = FIELDS.map(([name]) => [name, columns[name][row]])
     return Object.fromEntries(values) as AccessRecord // FIELDS has every field.
   })

@@ -132,6 +132,7 @@ test('a Secret reaches the target; without it, or at a host that it is not for, 
     plugin: 'headers',
     api: 'shop',
     upstream: 'Api/shop',
+    secret: 'backend',
     message,
   })
 })

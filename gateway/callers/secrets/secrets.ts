@@ -37,16 +37,16 @@ export class Secrets {
 
   /**
    * Returns the text of a Secret for local use. Null if it is missing or cannot be decrypted: then refuse the request.
-   * To send a Secret to a server, use `getFor`.
+   * To send a Secret to a server, use `getFor`. To send it to the target of a request, use `RequestSecrets`.
    */
   get(name: string): string | null {
     return this.#opened.get(name)?.text ?? null
   }
 
-  /** Returns a Secret to send to a URL. Null also if its `hosts` do not include that host. */
-  getFor(name: string, url: string): string | null {
+  /** Returns a Secret to send to a URL. Null also if its `hosts` lack that host, or a name that is sent in Host or SNI. */
+  getFor(name: string, url: string, names?: readonly string[]): string | null {
     const opened = this.#opened.get(name)
-    return opened !== undefined && maySendTo(opened.hosts, url) ? opened.text : null
+    return opened !== undefined && maySendTo(opened.hosts, url, names) ? opened.text : null
   }
 
   /** Takes Secrets, and the Apis that use them, from changed definitions. Returns what cannot be used. Never throws. */

@@ -28,6 +28,8 @@ export type BatchSender = {
    * outcome that is known.
    */
   send(batches: Batches, attempt: Attempt): Promise<void>
+  /** Returns the part of a batch that the destination wants, or null for none. Only that part waits on the disk. */
+  narrow?(batch: Batch): Batch | null
   /** What the operator should fix although the last batches were accepted. */
   readonly warning?: string | null
   /** Never rejects. */

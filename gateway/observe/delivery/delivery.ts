@@ -119,7 +119,10 @@ export class Delivery {
   }
 
   /** Delivers a batch later. */
-  add(batch: Batch): void {
+  add(given: Batch): void {
+    const { sender } = this.#parts
+    const batch = sender.narrow === undefined ? given : sender.narrow(given)
+    if (batch === null) return
     this.#memory.push({ batch, sinceMs: performance.now() })
     this.#gatheringSinceMs ??= performance.now()
     if (this.status.pending >= (this.#parts.gather?.().records ?? 1)) this.#onGathered()

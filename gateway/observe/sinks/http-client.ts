@@ -27,7 +27,7 @@ export class SinkClient {
   readonly #agent: Agent
 
   constructor(url: string, tls: UpstreamTls | undefined, guard: TargetGuard) {
-    const source = tlsSourceOf(new URL(url).hostname, tls)
+    const source = tlsSourceOf(new URL(url).hostname, tls, guard)
     this.#agent = new Agent({
       connections: 2,
       connect: guardedConnector(guard, () => source.get()),
@@ -57,9 +57,13 @@ export class SinkClient {
 }
 
 /** TLS options for a server that a definition names by `host`. */
-export function tlsSourceOf(host: string, tls: UpstreamTls | undefined): TlsSource {
+export function tlsSourceOf(
+  host: string,
+  tls: UpstreamTls | undefined,
+  guard: TargetGuard,
+): TlsSource {
   const name = host.replace(/^\[(.*)\]$/, '$1')
-  return new TlsSource(tls ?? null, isIP(name) === 0 ? name : host, () => performance.now())
+  return new TlsSource(tls ?? null, isIP(name) === 0 ? name : host, guard, () => performance.now())
 }
 
 async function readText(body: AsyncIterable<Buffer>): Promise<string> {

@@ -1,3 +1,4 @@
+import { isIPv6, type Socket } from 'node:net'
 import {
   compatibilityPartitioner,
   connectionsConnectsChannel,
@@ -10,7 +11,8 @@ import { destinationsOf } from '../../../shared/definitions/sinks/destinations.t
 import type { KafkaPlace } from '../../../shared/definitions/sinks/places.ts'
 import type { RecordField } from '../../../shared/records/access-record.ts'
 import { SINK_CONNECT_MS_MAX, SINK_RESPONSE_MS_MAX } from '../../../shared/limits/limits.ts'
-import { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { describeError } from '../../../shared/errors.ts'
+import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { tlsSourceOf } from './http-client.ts'
 import type { PlaceParts } from './open-sink.ts'
@@ -35,7 +37,8 @@ type Message = { readonly topic: string; readonly key?: Buffer; readonly value: 
 
 /** A topic of Kafka. All replicas in sync confirm each part. */
 export function openKafka(place: KafkaPlace, { gateway, guard, secrets }: PlaceParts): SinkPlace {
-  const { brokers, compression = 'zstd', key, tls, topic } = place
+  const { brokers, compression = 'zstd', key, password, tls, topic } = place
+  const scheme = tls === false ? 'http' : 'https'
   watchConnections()
   let unkeyed = 0
   const open = (): Producer => {
@@ -51,8 +54,10 @@ export function openKafka(place: KafkaPlace, { gateway, guard, secrets }: PlaceP
       // Other clients put equal keys into the same partitions.
       partitioner: (message, bytes) =>
         bytes === undefined ? unkeyed++ : compatibilityPartitioner(message, bytes),
-      context: guard,
-      ...(tls === false ? {} : { tls: { ...tlsSourceOf('', tls).get() } }),
+      context: new BrokerChecks(guard, (broker) => {
+        if (password !== undefined) secretFor(secrets, password, `${scheme}://${broker}`)
+      }),
+      ...(tls === false ? {} : { tls: { ...tlsSourceOf('', tls, guard).get() } }),
       ...(sasl === null ? {} : { sasl }),
     })
   }
@@ -99,6 +104,28 @@ function keyIn(text: string, field: RecordField): string | null {
   return value === null || value === undefined ? null : String(value)
 }
 
+/** The checks for each connection of one producer. */
+class BrokerChecks {
+  readonly #guard: TargetGuard
+  readonly #checkLogin: (broker: string) => void
+
+  /** `checkLogin` throws if the broker at `HOST:PORT` may not get the password. */
+  constructor(guard: TargetGuard, checkLogin: (broker: string) => void) {
+    this.#guard = guard
+    this.#checkLogin = checkLogin
+  }
+
+  check(socket: Socket, host: string, port: number): void {
+    try {
+      this.#checkLogin(`${isIPv6(host) ? `[${host}]` : host}:${port}`)
+    } catch (error) {
+      socket.destroy(new Error(`broker ${host}:${port}: ${describeError(error)}`))
+      return
+    }
+    guardSocket(socket, this.#guard, { host, port })
+  }
+}
+
 let isWatching = false
 
 /**
@@ -112,13 +139,13 @@ function watchConnections(): void {
     const { connection, host, port } = event as {
       readonly connection: {
         readonly context: unknown
-        readonly socket: Parameters<typeof guardSocket>[0]
+        readonly socket: Socket
       }
       readonly host: string
       readonly port: number
     }
-    const guard = connection.context
-    if (!(guard instanceof TargetGuard)) return
-    process.nextTick(() => guardSocket(connection.socket, guard, { host, port }))
+    const checks = connection.context
+    if (checks instanceof BrokerChecks)
+      process.nextTick(() => checks.check(connection.socket, host, port))
   })
 }

@@ -10,7 +10,7 @@ import {
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { BatchSender } from '../delivery/batch.ts'
 import { CarefulSender } from './careful-sender.ts'
-import type { SinkSecrets } from './secrets-of-sink.ts'
+import { SecretsOfSink, type SinkSecrets } from './secrets-of-sink.ts'
 import { selectRecords, type LabelsOf } from './select-records.ts'
 import type { SinkPlace } from './sink.ts'
 
@@ -31,8 +31,18 @@ type OpenSinkOptions = PlaceParts & { readonly labelsOf: LabelsOf }
  */
 export async function openSink(spec: SinkSpec, options: OpenSinkOptions): Promise<BatchSender> {
   const { bytes, records } = batchBounds(spec)
+  const secrets = new SecretsOfSink(options.secrets, spec)
+  const place = await openPlace(spec, { ...options, secrets })
+  const send = place.send.bind(place)
+  place.send = (...given) =>
+    send(...given).catch((error: unknown) => {
+      // The message of a DOMException cannot be set.
+      if (error instanceof Error && Object.hasOwn(error, 'message'))
+        error.message = secrets.redact(error.message)
+      throw error
+    })
   return new CarefulSender({
-    place: await openPlace(spec, options),
+    place,
     select: (batch) => selectRecords(batch, spec, options.labelsOf),
     recordsMax: records,
     charsMax: bytes,

@@ -101,7 +101,7 @@ async function connect(
     database: decodeURIComponent(pathname.slice(1)),
     // A function keeps the library from sending PGPASSWORD or ~/.pgpass of the gateway to a server that a definition names.
     password: () => text ?? Promise.reject(new Error(NO_PASSWORD)),
-    ssl: tls === false ? false : { ...tlsSourceOf(host, tls).get() },
+    ssl: tls === false ? false : { ...tlsSourceOf(host, tls, guard).get() },
     application_name: `raftway ${gateway}`,
     connectionTimeoutMillis: SINK_CONNECT_MS_MAX,
     query_timeout: SINK_RESPONSE_MS_MAX,

@@ -43,14 +43,15 @@ function clientOf(place: S3Place, { guard, secrets }: PlaceParts): S3Client {
   const { hostname, port, protocol } = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`)
   const dial = guard.dialOptions(hostname, Number(port) || (protocol === 'http:' ? 80 : 443))
   // Without options of its own, the name of each bucket is checked.
-  const secure = tls === undefined ? {} : tlsSourceOf(hostname, tls).get()
+  const secure = tls === undefined ? {} : tlsSourceOf(hostname, tls, guard).get()
   return new S3Client({
     region,
     // Stores with an endpoint of their own seldom have a DNS name for each bucket.
     ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
-    ...(accessKeyId === undefined
+    // The SDK's default is the gateway's own credentials, whose session token is sent with each call.
+    ...(accessKeyId === undefined && endpoint === undefined
       ? {}
-      : { credentials: () => credentialsOf(accessKeyId, secretAccessKey?.secret, secrets) }),
+      : { credentials: () => credentialsOf(accessKeyId ?? '', secretAccessKey?.secret, secrets) }),
     requestHandler: {
       httpAgent: new HttpAgent({ ...dial, keepAlive: true }),
       httpsAgent: new HttpsAgent({ ...dial, ...secure, keepAlive: true }),

@@ -1,9 +1,46 @@
+import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 
 /** What a sender needs to know of Secrets. */
 export type SinkSecrets = Pick<Secrets, 'get' | 'getFor'>
 
 type Named = { readonly secret: string }
+
+/** The Secrets of one Sink. */
+export class SecretsOfSink implements SinkSecrets {
+  readonly #all: SinkSecrets
+  /** The name in SNI, which selects the server behind a shared address. */
+  readonly #serverNames: readonly string[]
+  /** The values that were last sent, by name. */
+  readonly #sent = new Map<string, string>()
+
+  constructor(all: SinkSecrets, { clickhouse, http, kafka, opensearch, otlp, postgres }: SinkSpec) {
+    const tls = (clickhouse ?? http ?? kafka ?? opensearch ?? otlp ?? postgres)?.tls
+    this.#all = all
+    this.#serverNames = tls === false || tls?.serverName === undefined ? [] : [tls.serverName]
+  }
+
+  get(name: string): string | null {
+    return this.#all.get(name)
+  }
+
+  getFor(name: string, url: string): string | null {
+    const text = this.#all.getFor(name, url, this.#serverNames)
+    if (text !== null) this.#sent.set(name, text)
+    return text
+  }
+
+  /** Removes the Secrets from a server's error message, which goes to logs and alarms. */
+  redact(message: string): string {
+    let redacted = message.replaceAll(/\bBasic [A-Za-z0-9+/]{8,}=*/g, 'Basic …')
+    for (const [name, text] of this.#sent) {
+      // A server may quote a token without its scheme.
+      const token = text.trim().replace(/^\w+ +(?=\S{8})/, '')
+      if (token !== '') redacted = redacted.replaceAll(token, `{{secret.${name}}}`)
+    }
+    return redacted
+  }
+}
 
 /** Returns the text of a Secret to send to a URL. Throws if it cannot be used. */
 export function secretFor(secrets: SinkSecrets, { secret }: Named, url: string): string {

@@ -1,5 +1,10 @@
 import type { SinkSelection, SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
-import { decodeRecords, type RecordColumns } from '../../../shared/records/codec.ts'
+import {
+  decodeRecords,
+  encodeRecords,
+  recordsOf,
+  type RecordColumns,
+} from '../../../shared/records/codec.ts'
 import type { Batch } from '../delivery/batch.ts'
 import type { SinkRecord } from './sink.ts'
 
@@ -24,6 +29,16 @@ export function* selectRecords(
     record['time'] = new Date(columns.time[row] ?? 0).toISOString()
     yield { id: `${id}.${row}`, text: JSON.stringify(record) }
   }
+}
+
+/** Removes the records that a Sink does not select. Otherwise a team's stuck Sink would store the traffic of all teams. */
+export function narrowBatch(batch: Batch, only: SinkSelection, labelsOf: LabelsOf): Batch | null {
+  const decoded = decodeRecords(batch.bytes)
+  const all = Array.from({ length: decoded.count }, (_, row) => row)
+  const rows = all.filter((row) => isSelected(decoded.columns, row, only, labelsOf))
+  if (rows.length === 0) return null
+  if (rows.length === decoded.count) return batch
+  return { ...batch, records: rows.length, bytes: encodeRecords(recordsOf(decoded, rows)) }
 }
 
 function isSelected(

@@ -1,7 +1,8 @@
 import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
-import type { Attempt, Batches, BatchSender } from '../delivery/batch.ts'
+import type { Attempt, Batch, Batches, BatchSender } from '../delivery/batch.ts'
 import type { Gather } from '../delivery/delivery.ts'
 import { batchBounds, openSink } from './open-sink.ts'
+import { narrowBatch } from './select-records.ts'
 
 /** Sends to a Sink as its definition says now. */
 export class SinkDestination implements BatchSender {
@@ -24,6 +25,11 @@ export class SinkDestination implements BatchSender {
     if (JSON.stringify(spec) === JSON.stringify(this.#spec)) return
     this.#spec = spec
     void this.close()
+  }
+
+  narrow(batch: Batch): Batch | null {
+    const { only } = this.#spec
+    return only === undefined ? batch : narrowBatch(batch, only, this.#parts.labelsOf)
   }
 
   async send(batches: Batches, attempt: Attempt): Promise<void> {

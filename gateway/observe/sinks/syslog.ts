@@ -36,7 +36,7 @@ export function openSyslog(place: SyslogPlace, parts: PlaceParts): SinkPlace {
       const options = { ...server, ...parts.guard.dialOptions(server.host, server.port) }
       const socket =
         protocol === 'tls'
-          ? connectTls({ ...options, ...tlsSourceOf(server.host, place.tls).get() })
+          ? connectTls({ ...options, ...tlsSourceOf(server.host, place.tls, parts.guard).get() })
           : connect(options)
       await deliver(socket, Buffer.concat(messages.flatMap(framed)), limit)
     },

@@ -78,6 +78,7 @@ export class Fetch implements Exchange {
     context.method = client.method
     context.targetPath = client.targetPath
     context.requestId = client.requestId
+    context.secrets = client.secrets
     context.lines = lines
     new Forwarding(context, upstream, services).start()
     return fetch

@@ -101,7 +101,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     passInterim(this.#context, this.#compiled, { status, fields })
   }
 
-  onStart(status: number, fields: Fields, length: number | null): void {
+  onStart(status: number, given: Fields, length: number | null): void {
+    const fields = this.#context.secrets?.redact(given) ?? given
     const { metrics, now } = this.#services
     const firstByteMs = now() - this.#context.attemptedAtMs
     this.#context.upstreamMs = firstByteMs
@@ -272,8 +273,21 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#after('hedge', retry.hedgeMs, () => this.#startHedge())
     }
     this.#context.attemptedAtMs = nowMs
-    this.#call = callTarget(this.#context, this.#compiled, target, this)
-    this.#call.start()
+    const call = callTarget(this.#context, this.#compiled, target, this)
+    if ('reply' in call) {
+      this.#withhold(call.reply)
+      return
+    }
+    this.#call = call
+    call.start()
+  }
+
+  /** A Secret in the request may not go to the target. That says nothing about the target's health. */
+  #withhold(reply: Reply): void {
+    this.#attempts.cancel()
+    const next = this.#context.model?.next() ?? null
+    if (next === null) this.#fail(reply)
+    else this.#failOver(next)
   }
 
   #attemptFailed(failure: UpstreamFailure, isTryTimeout: boolean): void {
@@ -380,9 +394,14 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const target = this.#attempts.hedge(nowMs)
     if (target === null) return
     const hedge = new Hedge(this, target)
+    const call = callTarget(this.#context, this.#compiled, target, hedge)
+    if ('reply' in call) {
+      hedge.drop()
+      return
+    }
     this.#hedge = hedge
     this.#context.attemptedAtMs = nowMs
-    hedge.start(callTarget(this.#context, this.#compiled, target, hedge))
+    hedge.start(call)
   }
 
   #dropHedge(): void {

@@ -1,5 +1,6 @@
 import { MIRROR_WAITING_BYTES_MAX, MIRRORS_UNDER_WAY_MAX } from '../../../shared/limits/limits.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
+import { callWithSecrets } from '../../callers/secrets/call-with-secrets.ts'
 import type { ByteStream } from '../exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
@@ -11,7 +12,7 @@ import type {
   UpstreamFailure,
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
-import { hostFor, proxyHeaderOf } from './upstream-request.ts'
+import { hostFor, proxyHeaderOf, wholeBodyOf } from './upstream-request.ts'
 
 type MirrorServices = Pick<RequestServices, 'upstreams' | 'now'>
 
@@ -146,29 +147,36 @@ export class Mirror implements UpstreamHandler {
   }
 
   #begin(target: LiveTarget, compiled: CompiledUpstream): void {
-    const { exchange, method, targetPath, lines } = this.#context
+    const { exchange, method, targetPath, lines, secrets } = this.#context
     const { firstByteMs, idleMs } = compiled
     this.#target = target
     this.#live.mirroring.underWay += 1
     callBegan(target.state)
-    this.#call = target.connection.call(
-      {
-        method,
-        path: targetPath,
-        host: hostFor(target.target, compiled, exchange),
-        lines,
-        bodyLength: this.#context.bodyLength,
-        expectsContinue: false,
-        upgrade: null,
-        needsHttp2: this.#context.isGrpc,
-        proxyHeader: proxyHeaderOf(exchange, compiled),
-        firstByteMs,
-        idleMs,
-        context: this.#context,
-      },
-      this,
-    )
-    this.#call.start()
+    const request = {
+      method,
+      path: targetPath,
+      host: hostFor(target.target, compiled, exchange),
+      lines,
+      bodyLength: this.#context.bodyLength,
+      expectsContinue: false,
+      upgrade: null,
+      needsHttp2: this.#context.isGrpc,
+      proxyHeader: proxyHeaderOf(exchange, compiled),
+      firstByteMs,
+      idleMs,
+      context: this.#context,
+    }
+    const outgoing = { request, body: wholeBodyOf(this.#context), upstream: compiled, target }
+    const call =
+      secrets === null
+        ? target.connection.call(request, this)
+        : callWithSecrets(secrets, outgoing, this)
+    if ('reply' in call) {
+      this.#giveUp()
+      return
+    }
+    this.#call = call
+    call.start()
   }
 
   #flush(): void {

@@ -1,5 +1,6 @@
 import { hostNamed } from '../../../shared/definitions/upstreams/host-header.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
+import { callWithSecrets, type SecretRefusal } from '../../callers/secrets/call-with-secrets.ts'
 import type { Exchange } from '../exchange.ts'
 import { writeProxyHeader } from '../../downstream/proxy-protocol/write-proxy-header.ts'
 import type { RequestContext } from '../context.ts'
@@ -16,13 +17,14 @@ const VIA_FIELD = ['via']
 /** MCP clients open one stream for notifications, and never open a second one. It may be silent for days. */
 const EVENTS_IDLE_MS = 2 ** 31 - 1
 
-/** Makes the call of one attempt. The target counts it as in flight until `callEnded`. The caller starts it. */
+/** Makes the call of one attempt. The target counts it as in flight until `callEnded`. The caller starts it. Also a refusal counts. */
 export function callTarget(
   context: RequestContext,
   upstream: CompiledUpstream,
-  { target, connection, state }: LiveTarget,
+  live: LiveTarget,
   handler: UpstreamHandler,
-): UpstreamCall {
+): UpstreamCall | SecretRefusal {
+  const { target, state } = live
   const { bodyLength, exchange, lines, mcp, method, route, upgrade } = context
   const timeouts = route === null ? null : route.traits.timeouts
   const isEventStream = mcp !== null && mcp.isListening
@@ -44,7 +46,18 @@ export function callTarget(
     idleMs: timeouts?.idleMs ?? (isEventStream ? EVENTS_IDLE_MS : upstream.idleMs),
     context,
   }
-  return connection.call(request, handler)
+  const { secrets } = context
+  if (secrets === null) return live.connection.call(request, handler)
+  return callWithSecrets(
+    secrets,
+    { request, body: wholeBodyOf(context), upstream, target: live },
+    handler,
+  )
+}
+
+/** The body that plugins have gathered, in this Api or in one that calls it. */
+export function wholeBodyOf({ calledBy, gathered }: RequestContext): Buffer | null {
+  return gathered ?? (calledBy === null ? null : wholeBodyOf(calledBy))
 }
 
 /** The Host header for a target. */

@@ -3,12 +3,13 @@ import { HEADER_VALUE_CHARS_MAX } from '../../../shared/limits/access-limits.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { pathValue } from '../../../shared/routing/compile/template.ts'
 import { parseValueTemplate, type Variable } from '../../../shared/text/value-template.ts'
-import { mayGoWith } from '../../callers/secrets/secret-targets.ts'
+import { secretsOf } from '../../callers/secrets/request-secrets.ts'
 import { claimText, type Claims } from '../../callers/credentials/claims.ts'
 import type { RequestContext } from '../context.ts'
+import { errorReply } from '../reply.ts'
 import type { PluginServices } from './plugin.ts'
 
-/** The Secret does not exist, cannot be decrypted, or is not allowed for the hosts of the upstream. */
+/** The Secret does not exist, or cannot be decrypted. */
 export const UNUSABLE_SECRET = Symbol('unusable secret')
 
 /** Returns the value for a request. Null: all variables of the template are empty. */
@@ -16,8 +17,13 @@ export type Value = (context: RequestContext) => string | null | typeof UNUSABLE
 
 type Part = (context: RequestContext) => string | null | typeof UNUSABLE_SECRET
 
+type Services = Pick<PluginServices, 'secrets' | 'warn'>
+
+/** Only `headers.request` may name Secrets. */
+const HEADERS = { plugin: 'headers', reply: errorReply('PLUGIN_UNUSABLE.secret') }
+
 /** Compiles a template of `parseValueTemplate`. A template that this version cannot parse has no value. */
-export function compileValue(text: string, services: Pick<PluginServices, 'secrets'>): Value {
+export function compileValue(text: string, services: Services): Value {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return () => null
   const { template } = parsed
@@ -38,11 +44,12 @@ export function compileValue(text: string, services: Pick<PluginServices, 'secre
   }
 }
 
-function partOf(variable: Variable, { secrets }: Pick<PluginServices, 'secrets'>): Part {
+function partOf(variable: Variable, services: Services): Part {
   if (variable.name !== 'secret') return (context) => variableValue(variable, context)
   return (context) => {
-    if (!mayGoWith(variable.of, context, secrets)) return UNUSABLE_SECRET
-    return secrets.get(variable.of)
+    const text = services.secrets.get(variable.of)
+    if (text === null) return UNUSABLE_SECRET
+    return secretsOf(context, services).add({ text, names: [variable.of] }, HEADERS)
   }
 }
 

@@ -32,7 +32,7 @@ export class PoolSettings {
     this.guard = guard
     this.connectMs = upstream.connectMs
     this.keepAliveMs = upstream.keepAliveMs
-    this.tls = new TlsSource(upstream.tls, target.serverName, () => deadlines.now())
+    this.tls = new TlsSource(upstream.tls, target.serverName, guard, () => deadlines.now())
     this.responses = {
       bounds: headBounds({ headBytesMax, headFieldsMax, targetBytesMax: 0 }),
       isStrict: strict,

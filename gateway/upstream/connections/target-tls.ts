@@ -3,6 +3,7 @@ import { isIP } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
 import { AUTHORITY_NAME, identityOf, readCertificate } from '../../../shared/callers/certificate.ts'
+import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { CERTIFICATES_CHARS_MAX, CLIENT_CERTIFICATE_MS } from '../../../shared/limits/limits.ts'
 
@@ -15,10 +16,14 @@ export type TargetTls = {
 
 /**
  * Builds the TLS options. The target's certificate must match `serverName`, unless the upstream says otherwise. Throws
- * the system's error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for the certificate of a node
- * or gateway.
+ * the system's error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for a file that the guard
+ * denies, and for the certificate of a node or gateway.
  */
-export function targetTls(tls: UpstreamTls | null, serverName: string): TargetTls {
+export function targetTls(
+  tls: UpstreamTls | null,
+  serverName: string,
+  guard: TargetGuard,
+): TargetTls {
   const name = tls?.serverName ?? serverName
   const verified = { rejectUnauthorized: tls?.verify ?? true }
   // SNI does not allow an IP address (RFC 6066 3). The certificate is then checked against the address.
@@ -27,7 +32,7 @@ export function targetTls(tls: UpstreamTls | null, serverName: string): TargetTl
   const { ca, clientCertificate } = tls
   const secureContext = process.getBuiltinModule('node:tls').createSecureContext({
     ...(ca === undefined ? {} : { ca }),
-    ...(clientCertificate === undefined ? {} : readPair(clientCertificate)),
+    ...(clientCertificate === undefined ? {} : readPair(clientCertificate, guard)),
   })
   return { ...named, secureContext }
 }
@@ -38,14 +43,17 @@ type PairFiles = NonNullable<UpstreamTls['clientCertificate']>
  * Reads a client certificate whose files a definition names. The certificate of a node or gateway is refused: with it,
  * clients could call the control plane as that process.
  */
-function readPair({ certFile, keyFile }: PairFiles): {
+function readPair(
+  { certFile, keyFile }: PairFiles,
+  guard: TargetGuard,
+): {
   readonly cert: Buffer
   readonly key: Buffer
 } {
-  const cert = readSmallFile(certFile)
+  const cert = readSmallFile(guard.filePath(certFile))
   const certificate = readCertificate(cert)
   const isOfCluster = certificate?.issuer === `CN=${AUTHORITY_NAME}`
-  if (!isOfCluster) return { cert, key: readSmallFile(keyFile) }
+  if (!isOfCluster) return { cert, key: readSmallFile(guard.filePath(keyFile)) }
   const role = identityOf(certificate)?.role ?? 'member'
   const detail = `${certFile} is the certificate of a ${role} of a Raftway cluster, which no definition may use: name another one`
   throw new RaftwayError('UPSTREAM_DENIED', detail)
@@ -63,11 +71,13 @@ function readSmallFile(path: string): Buffer {
 export class TlsSource {
   readonly #tls: UpstreamTls | null
   readonly #serverName: string
+  readonly #guard: TargetGuard
   readonly #now: () => number
   #made: TargetTls | null = null
   #madeAtMs = 0
 
-  constructor(tls: UpstreamTls | null, serverName: string, now: () => number) {
+  constructor(tls: UpstreamTls | null, serverName: string, guard: TargetGuard, now: () => number) {
+    this.#guard = guard
     this.#tls = tls
     this.#serverName = serverName
     this.#now = now
@@ -77,7 +87,7 @@ export class TlsSource {
   get(): TargetTls {
     const isOld = this.#now() - this.#madeAtMs > CLIENT_CERTIFICATE_MS
     if (this.#made === null || (isOld && this.#tls?.clientCertificate !== undefined)) {
-      this.#made = targetTls(this.#tls, this.#serverName)
+      this.#made = targetTls(this.#tls, this.#serverName, this.#guard)
       this.#madeAtMs = this.#now()
     }
     return this.#made

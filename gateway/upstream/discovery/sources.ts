@@ -16,7 +16,7 @@ export type Ask = (signal: AbortSignal) => Promise<Finding>
 type OptionsOf<T extends DiscoveryOptions['type']> = Extract<DiscoveryOptions, { type: T }>
 
 /**
- * Returns the lookup for these options. `guard` applies only to URLs, because responses of DNS servers are not shown to
+ * Returns the lookup for these options. `guard` applies to URLs and files only, because responses of DNS servers are not shown to
  * anyone.
  */
 export function sourceOf(options: DiscoveryOptions, guard: TargetGuard): Ask {
@@ -26,7 +26,7 @@ export function sourceOf(options: DiscoveryOptions, guard: TargetGuard): Ask {
     case 'http':
       return (signal) => findOverHttp(options, guard, signal)
     case 'file':
-      return () => findInFile(options)
+      return () => findInFile(options, guard)
     default:
       return unreachable(options)
   }
@@ -111,8 +111,12 @@ async function findOverHttp(
   }
 }
 
-async function findInFile({ path, list, ttlMsMin }: OptionsOf<'file'>): Promise<Finding> {
+async function findInFile(
+  { path: named, list, ttlMsMin }: OptionsOf<'file'>,
+  guard: TargetGuard,
+): Promise<Finding> {
   try {
+    const path = guard.filePath(named)
     const found = await stat(path)
     // A pipe would block one of the few threads that read files, and a device may never end.
     if (!found.isFile()) return { type: 'failed', reason: 'not a file' }

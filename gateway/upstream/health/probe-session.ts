@@ -33,7 +33,7 @@ export function connect(
       guard,
       onread: null,
       session: null,
-      tls: { get: () => targetTls(check.tls, target.serverName) },
+      tls: { get: () => targetTls(check.tls, target.serverName, guard) },
       protocols,
       // The connection belongs to the gateway, not to a client.
       proxyHeader: sent === 'none' ? null : writeProxyHeader(sent, NOBODY),

@@ -73,7 +73,7 @@ function isPlain({ added, exchange }: RequestContext): boolean {
 
 /** What the target gets of a request, as the policy sees it. */
 function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
-  const read = readerOf(context.lines)
+  const read = readerOf(context.secrets?.hashed(context.lines) ?? context.lines)
   return {
     method: context.exchange.method,
     hasBody: context.exchange.bodyLength !== 0,
@@ -84,9 +84,12 @@ function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean):
 }
 
 /** Whether credentials for the target are all from the gateway. */
-function isOfGateway(credentials: string | undefined, { added, exchange }: RequestContext) {
+function isOfGateway(
+  credentials: string | undefined,
+  { added, exchange, secrets }: RequestContext,
+) {
   if (credentials === undefined || credentials === exchange.header('authorization')) return false
-  return credentials === readerOf(added)('authorization')
+  return credentials === readerOf(secrets?.hashed(added) ?? added)('authorization')
 }
 
 /** The URL that a client called, without credentials in its query. */
@@ -117,5 +120,5 @@ ${url}${differences(api, url, context)}${routesOf(context)}${overridesOf(context
     const value = valueOf(context)
     text += value === null || value === UNUSABLE_SECRET ? '\n' : `\n=${fieldText(value)}`
   }
-  return text
+  return context.secrets?.hashed(text) ?? text
 }

@@ -32,18 +32,33 @@ export function readSecretHost(text: string): SecretHost | null {
 
 /**
  * Whether a Secret with these `hosts` may be sent to a URL. The URL is parsed as HTTP clients do, so a login before the
- * host does not mislead us. Without `hosts` a Secret may go anywhere.
+ * host does not mislead us. Without `hosts` a Secret may go anywhere. `names` are sent in Host or SNI. They select
+ * the server behind a shared address, so `hosts` must have them too, with any port.
  */
-export function maySendTo(hosts: readonly string[] | undefined, url: string): boolean {
+export function maySendTo(
+  hosts: readonly string[] | undefined,
+  url: string,
+  names: readonly string[] = [],
+): boolean {
   if (hosts === undefined) return true
   const target = URL.parse(url)
   if (target === null) return false
-  const name = plainHost(target)
-  return hosts.some((text) => {
-    const entry = readSecretHost(text)
-    if (entry?.protocol !== target.protocol || entry.port !== target.port) return false
-    return entry.isBelow ? name.endsWith(`.${entry.host}`) : name === entry.host
-  })
+  const entries = hosts.flatMap((text) => readSecretHost(text) ?? [])
+  const isAllowed = entries.some(
+    (entry) =>
+      entry.protocol === target.protocol && entry.port === target.port && hasHost(entry, target),
+  )
+  return (
+    isAllowed &&
+    names.every((name) => {
+      const named = URL.parse(`http://${name}`) ?? URL.parse(`http://[${name}]`)
+      return named?.username === '' && entries.some((entry) => hasHost(entry, named))
+    })
+  )
+}
+
+function hasHost({ host, isBelow }: SecretHost, url: URL): boolean {
+  return isBelow ? plainHost(url).endsWith(`.${host}`) : plainHost(url) === host
 }
 
 /** Returns the entry for `hosts` that would allow a URL. */

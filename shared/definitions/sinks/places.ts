@@ -135,32 +135,38 @@ const postgresSchema = z.strictObject({
   tls: tlsOrOff,
 })
 
-const s3Schema = z.strictObject({
-  bucket: z
-    .string()
-    .regex(/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/, 'must be the name of a bucket')
-    .describe('It must exist.'),
-  region: z
-    .string()
-    .regex(/^[a-z0-9-]{1,64}$/, 'must be a region, such as eu-central-1')
-    .describe('For other stores than Amazon’s often us-east-1.'),
-  endpoint: remoteUrlSchema
-    .optional()
-    .describe('The URL of another store than Amazon’s, such as MinIO. Omitted: Amazon S3.'),
-  prefix: z
-    .string()
-    .max(SINK_NAME_CHARS_MAX)
-    .regex(/^[A-Za-z0-9!_.*'()/=-]*$/, "must be letters, digits and ! _ . * ' ( ) / = -")
-    .optional()
-    .describe('What the keys of all files begin with, such as `raftway/`. Default nothing.'),
-  accessKeyId: nameSchema
-    .optional()
-    .describe(
-      'Omitted: the gateway’s own credentials: AWS_ variables, or the role of its machine.',
-    ),
-  secretAccessKey: secretNameSchema.optional().describe('A Secret with the secret access key.'),
-  tls,
-})
+const s3Schema = z
+  .strictObject({
+    bucket: z
+      .string()
+      .regex(/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/, 'must be the name of a bucket')
+      .describe('It must exist.'),
+    region: z
+      .string()
+      .regex(/^[a-z0-9-]{1,64}$/, 'must be a region, such as eu-central-1')
+      .describe('For other stores than Amazon’s often us-east-1.'),
+    endpoint: remoteUrlSchema
+      .optional()
+      .describe('The URL of another store than Amazon’s, such as MinIO. Omitted: Amazon S3.'),
+    prefix: z
+      .string()
+      .max(SINK_NAME_CHARS_MAX)
+      .regex(/^[A-Za-z0-9!_.*'()/=-]*$/, "must be letters, digits and ! _ . * ' ( ) / = -")
+      .optional()
+      .describe('What the keys of all files begin with, such as `raftway/`. Default nothing.'),
+    accessKeyId: nameSchema
+      .optional()
+      .describe(
+        'Omitted: the gateway’s own credentials: AWS_ variables, or the role of its machine. Required with `endpoint`.',
+      ),
+    secretAccessKey: secretNameSchema.optional().describe('A Secret with the secret access key.'),
+    tls,
+  })
+  .refine(({ accessKeyId, endpoint }) => endpoint === undefined || accessKeyId !== undefined, {
+    path: ['accessKeyId'],
+    message:
+      'is required with `endpoint`, because the gateway sends its own AWS credentials only to Amazon S3: add it and `secretAccessKey`',
+  })
 
 const syslogSchema = z.strictObject({
   url: z

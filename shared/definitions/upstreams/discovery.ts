@@ -68,7 +68,7 @@ const fileSchema = z.strictObject({
     .string()
     .max(PATH_CHARS_MAX)
     .regex(/^\//, 'must begin with "/"')
-    .describe('A file of JSON on the gateway.'),
+    .describe('A JSON file on the gateway, below a folder of `--allow-files`.'),
   ...listFields,
   intervalMs: intervalSchema.optional().describe('How often the file is read. Default 1000.'),
 })

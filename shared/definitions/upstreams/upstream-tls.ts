@@ -42,7 +42,7 @@ export const upstreamTlsSchema = z.strictObject({
     })
     .optional()
     .describe(
-      'The client certificate of the gateway: files on each gateway, read again every minute.',
+      'The client certificate of the gateway: files on each gateway, below a folder of `--allow-files`. They are read again every minute.',
     ),
 })
 

@@ -22,7 +22,6 @@ function call(runner: ScriptRunner, script: number, code: string): Promise<CallR
     source: `function request() { ${code} }`,
     input: JSON.stringify({ names: ['request'], request, response: null, state: {}, seed: 1 }),
     body: null,
-    bodyType: '',
     secrets: {},
     isForTarget: true,
   })

@@ -81,6 +81,7 @@ export type OneWorker = {
   readonly warnings: readonly object[]
   /** Lines for the log that are written each time. */
   readonly logged: readonly object[]
+  readonly cacheMemory: ReturnType<typeof makeCacheMemory>
   readonly connections: Connections
   readonly upstreams: LiveUpstreams
   readonly usage: UsageBook
@@ -199,12 +200,8 @@ export async function startImpatientWorker(
   const passwords = new Passwords()
   const sharedCounts = new SharedCounts(counters.seed)
   const counting = { counters, attemptCounters, sharedCounts, limitStore, usage }
-  const cache = new WorkerCache(
-    makeCacheMemory(MIB, [1, 2]),
-    0,
-    ({ port }) => port.close(),
-    epochMs,
-  )
+  const cacheMemory = makeCacheMemory(MIB, [1, 2])
+  const cache = new WorkerCache(cacheMemory, 0, ({ port }) => port.close(), epochMs)
   const nonces = new Nonces(makeCounterMemory(1_024, 1, [1, 2]), 0)
   const endedSessions = new EndedTable(makeEndedMemory(1), 0)
   const keys = { sealKeys, passwords, nonces, endedSessions }
@@ -305,6 +302,7 @@ export async function startImpatientWorker(
     },
     warnings,
     logged,
+    cacheMemory,
     connections,
     upstreams,
     usage,

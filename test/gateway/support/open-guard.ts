@@ -1,4 +1,7 @@
 import { TargetGuard } from '../../../shared/net/target-guard.ts'
 
 /** Allows every target. */
-export const OPEN_GUARD = new TargetGuard({ networks: [], ownPorts: [] }, () => {})
+export const OPEN_GUARD = new TargetGuard(
+  { networks: [], ownPorts: [], allowedFolders: ['/'] },
+  () => {},
+)

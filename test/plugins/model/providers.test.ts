@@ -150,11 +150,14 @@ test('a provider whose targets are not in `hosts` of its Secret gets no call', a
   expect([bench.first.calls.length, bench.second.calls.length]).toEqual([0, 1])
 })
 
-test('a Secret in `headers` must be for all providers', async () => {
+test('a Secret in `headers` goes only to the providers that it is for', async () => {
   const headers = { request: { set: { 'X-Token': '{{secret.first}}' } } }
   const bench = await modelBench({ model: MODEL, headers })
   bench.worker.adopt(secret('first', [bench.first.url]))
+  expect(await ask(bench.worker)).toBe(TEXT)
+  await bench.first.close()
   await expect(ask(bench.worker)).rejects.toThrow('500 a secret')
+  expect(bench.second.calls).toEqual([])
   bench.worker.adopt(secret('first', [bench.first.url, bench.second.url]))
   expect(await ask(bench.worker)).toBe(TEXT)
 })

@@ -154,3 +154,17 @@ test('a changed Sink gets what waits, and a deleted one leaves neither files nor
     ),
   )
 })
+
+test('a stuck Sink keeps only the records that it selects', async () => {
+  const apis = ['a', 'b'].map((name) => api(name, `/${name}`, targets(behind.url)))
+  await apply(...apis, SECRET, sink({ only: { apis: ['a'] } }))
+  isAway = true
+  await ask('/b', 20)
+  const paths = await ask('/a', 1)
+  await until('an attempt', () => receiver.requests.length > 0)
+  const metrics = await (await fetch(`http://127.0.0.1:${gateway.statusPort}/metrics`)).text()
+  expect(metrics).toContain('waiting_records{to="sink-logs"} 1\n')
+  isAway = false
+  await until('the record', () => taken.length > 0)
+  expect(pathsTaken()).toEqual(paths)
+})

@@ -8,6 +8,7 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { reportUpstreams } from '../../../../gateway/upstream/report.ts'
 import { targetTls } from '../../../../gateway/upstream/connections/target-tls.ts'
+import { OPEN_GUARD } from '../../support/open-guard.ts'
 import { anAuthority, aPair } from '../../../control-plane/tls/certificates.ts'
 import { api } from '../../support/definitions.ts'
 import { startOneWorker } from '../../support/one-worker.ts'
@@ -40,7 +41,7 @@ test('a definition cannot use the certificate of the gateway or of a node on the
     const whole = await file(`${role}.pem`, key + cert)
     const parts = { certFile: await file('a.crt', cert), keyFile: await file('a.key', key) }
     for (const clientCertificate of [{ certFile: whole, keyFile: whole }, parts]) {
-      expect(() => targetTls({ clientCertificate }, 'pets')).toThrow(
+      expect(() => targetTls({ clientCertificate }, 'pets', OPEN_GUARD)).toThrow(
         `${clientCertificate.certFile} is the certificate of a ${role} of a Raftway cluster`,
       )
     }
@@ -86,6 +87,8 @@ test('only regular files are read: a pipe would block the worker forever', async
   execFileSync('mkfifo', [pipe])
   for (const path of [pipe, '/dev/zero', directory]) {
     const clientCertificate = { certFile: path, keyFile: path }
-    expect(() => targetTls({ clientCertificate }, 'pets')).toThrow(`${path} is not a file`)
+    expect(() => targetTls({ clientCertificate }, 'pets', OPEN_GUARD)).toThrow(
+      `${path} is not a file`,
+    )
   }
 })

@@ -5,10 +5,12 @@ export function curlText({ hosts = [], routes, plugins }: ApiSpec, gateway: stri
   const [route] = routes
   const method = route?.methods?.[0] ?? 'GET'
   const host = hosts[0]?.replace(/^\*?\./, 'www.')
+  const url = `http://${gateway}${route === undefined ? '/' : examplePath(route)}`
   const parts = [
-    'curl -i',
-    ...(method === 'GET' ? [] : [`-X ${method}`]),
-    quoted(`http://${gateway}${route === undefined ? '/' : examplePath(route)}`),
+    // Without -g, curl reads brackets and braces as ranges.
+    /[[\]{}]/.test(url) ? 'curl -i -g' : 'curl -i',
+    ...(method === 'GET' ? [] : [`-X ${quoted(method)}`]),
+    quoted(url),
     ...(host === undefined ? [] : [`-H ${quoted(`Host: ${host}`)}`]),
     ...(isOn(plugins?.['key-auth']) ? [`-H ${quoted(`${keyHeader(plugins)}: YOUR-KEY`)}`] : []),
   ]
@@ -36,5 +38,5 @@ function examplePath({ path, match = 'prefix' }: ApiSpec['routes'][number]): str
 
 /** Quotes a text for a shell where it needs it. */
 function quoted(text: string): string {
-  return /^[\w:/.[\]@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
+  return /^[\w:/.@%+=,-]+$/.test(text) ? text : `'${text.replaceAll("'", `'\\''`)}'`
 }

@@ -41,6 +41,11 @@ describe('a new Api', () => {
 test.each([
   ['a path', { routes: [{ path: '/a/' }] }, 'curl -i http://gw:80/a/'],
   [
+    'quotes around all that a shell would interpret',
+    { routes: [{ path: '/[a]', methods: ['`ID`|$X'] }] },
+    "curl -i -g -X '`ID`|$X' 'http://gw:80/[a]'",
+  ],
+  [
     'host, method and key',
     {
       hosts: ['.example.com'],

@@ -1,8 +1,9 @@
 import { chmod } from 'node:fs/promises'
 import type { DuckDBConnection } from '@duckdb/node-api'
+import { RECORD_FIELDS } from '../../shared/records/access-record.ts'
 import { PARQUET_SQL } from './archive.ts'
 import { conditionOf, type SqlValues } from './conditions.ts'
-import type { ExportQuery } from './traffic-query.ts'
+import type { ExportQuery, StoredField } from './traffic-query.ts'
 import { STORED_FIELDS, withAllColumns } from './record-table.ts'
 import { filesOf, parquetSql, quoted, type Sources } from './sources.ts'
 import { columnsOf } from './tables.ts'
@@ -44,9 +45,7 @@ export async function exportRecords(
     // During an upgrade, the other node may have other columns.
     others.push(`SELECT ${fields} FROM ${withAllColumns(part, await columnsOf(connection, part))}`)
   }
-  const shown = STORED_FIELDS.map((field) =>
-    field === 'time' ? `${TIMES[format]} AS "time"` : `"${field}"`,
-  )
+  const shown = STORED_FIELDS.map((field) => `${cellSql(field, format)} AS "${field}"`)
   const select = inlined(
     `SELECT ${shown.join(', ')} FROM (${[...own, ...others].join(' UNION ALL ')}) AS records
       ORDER BY records."time"`,
@@ -54,6 +53,15 @@ export async function exportRecords(
   )
   await connection.run(`COPY (${select}) TO ${quoted(path)} (${FORMATS[format]})`)
   await chmod(path, 0o600)
+}
+
+/** Clients choose paths and headers. In CSV, a `'` keeps spreadsheets from running such a text as a formula. */
+function cellSql(field: StoredField, format: ExportQuery['format']): string {
+  if (field === 'time') return TIMES[format]
+  const isText = field !== 'country' && ['text', 'text?', 'id?'].includes(RECORD_FIELDS[field])
+  if (format !== 'csv' || !isText) return `"${field}"`
+  // Where the list separator is `;` or a tab, a cell also begins after these.
+  return String.raw`regexp_replace("${field}", '(^|[;\t\r\n])([ "]*[=+@-])', '\1''\2', 'g')`
 }
 
 /** COPY takes no parameters, so their values take their places. */

@@ -2,6 +2,7 @@ import { mkdtemp, readdir, readFile, rm, utimes, writeFile } from 'node:fs/promi
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { csvRecords } from '../../../cli/consumers/import/csv.ts'
 import { RecordStore } from '../../../control-plane/analytics/record-store.ts'
 import { parseFilter } from '../../../control-plane/api/analytics/selection.ts'
 import { mergeTotals } from '../../../control-plane/analytics/merge-totals.ts'
@@ -383,6 +384,22 @@ test('records are exported, with the parts of other nodes, the oldest first', as
   ])
   expect(await exported('csv')).toMatch(/^time,gateway,requestId.*\n2026-01-31T12:00:00.000Z,gw1,/)
   expect((await exported('parquet')).slice(0, 4)).toBe('PAR1')
+})
+
+test('CSV has no cell that a spreadsheet would run as a formula', async () => {
+  const texts = ['=1+1', '+1', '-1', '@SUM(1)', 'a\t=1', ' =1', 'a;=1', 'a\n=1']
+  await add(
+    texts.map((text, at) => ({ time: NOON + at, userAgent: text, referer: text, query: 'a=-1' })),
+  )
+  const path = join(dir, 'csv')
+  await store.export({ ...ALL, format: 'csv', path, parts: [] })
+  const [head = [], ...rows] = [...csvRecords(await readFile(path, 'utf8'))].map(
+    ({ cells }) => cells,
+  )
+  const column = (name: string) => rows.map((row) => row[head.indexOf(name)])
+  const escaped = ["'=1+1", "'+1", "'-1", "'@SUM(1)", "a\t'=1", "' =1", "a;'=1", "a\n'=1"]
+  expect([column('userAgent'), column('referer')]).toEqual([escaped, escaped])
+  expect(new Set(column('query'))).toEqual(new Set(['a=-1']))
 })
 
 test('a batch that another node may have counts until that node says so', async () => {

@@ -6,6 +6,7 @@ import { requestIdOf } from './request-id.ts'
 import { hasInternalApi } from '../../shared/routing/table.ts'
 import { apiConnection, type ServeCall } from './forward/api-call.ts'
 import { accessStage, respondStage } from './access.ts'
+import { removeConsoleCookies } from './console-cookie.ts'
 import { Forwarding } from './forward/forward.ts'
 import { forwarderOf } from './forward/forwarder.ts'
 import { gatherStage } from './phases/gather.ts'
@@ -45,6 +46,7 @@ export class Pipeline {
   readonly serve = (exchange: Exchange): void => {
     const { metrics, now, hold } = this.#services
     metrics.requestBegan()
+    removeConsoleCookies(exchange.fields)
     const context = new RequestContext(exchange, now())
     const held = hold.ended
     if (held === null) this.#run(context, 0)

@@ -66,16 +66,20 @@ export class Fields {
 
   /** Like `tidy`, and removes the fields that are not wanted. */
   keep(isWanted: (i: number) => boolean): void {
-    const all = Array.from({ length: this.count }, (_, i) => i)
-    const given = all.filter(isWanted).map((i) => {
-      const value = this.valueAt(i)
-        .replaceAll(/\r?\n[ \t]*|\r/g, ' ')
-        .trim()
-      return { name: this.nameAt(i), value, id: this.idAt(i) }
+    this.rewrite((value, i) =>
+      isWanted(i) ? value.replaceAll(/\r?\n[ \t]*|\r/g, ' ').trim() : null,
+    )
+  }
+
+  /** Replaces each value by what `edit` returns for it. Null removes the field. Drops the start line. */
+  rewrite(edit: (value: string, i: number) => string | null): void {
+    const given = Array.from({ length: this.count }, (_, i) => {
+      return { name: this.nameAt(i), value: edit(this.valueAt(i), i), id: this.idAt(i) }
     })
     let text = ''
     this.count = 0
     for (const { name, value, id } of given) {
+      if (value === null) continue
       const line = text.length
       const valueStart = line + name.length + 2
       this.add(line, line + name.length, valueStart, valueStart + value.length, id)

@@ -16,7 +16,6 @@ import { startApi, type ApiServer } from './api/server.ts'
 import { Admission } from './cluster/admission.ts'
 import { formOrJoin, FormingResponder } from './cluster/forming.ts'
 import { expandJoin } from './cluster/join-list.ts'
-import { NO_PASS, openPass, type JoinPass } from './cluster/join-pass.ts'
 import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
 import { storeOptions } from './analytics/store-options.ts'
 import { Alarms } from '../shared/alarms.ts'
@@ -47,7 +46,6 @@ import type { Scrub } from './storage/scrub.ts'
 import { systemLookup } from './system-lookup.ts'
 import { SYSTEM_CLOCK } from './system-clock.ts'
 import { tcpLinks } from './transport/links.ts'
-import type { ClusterSecret } from './transport/secret-proof.ts'
 import { TcpTransport } from './transport/tcp-transport.ts'
 
 export type { ServerOptions } from './options.ts'
@@ -119,16 +117,7 @@ export async function startServer(given: ServerOptions): Promise<Server> {
       store = opened.store
     }
     await assertNotRemoved(store.notes)
-    const { notes, restored } = store
-    const known = restored.access?.forwardingSecret ?? opened.lost?.secret ?? null
-    const isFounder =
-      store.identity === null &&
-      opened.lost === null &&
-      needsTokens(options) &&
-      (options.expect ?? 1) > 1
-    const { joinToken } = options
-    const pass = usesTls(options) ? NO_PASS : await openPass({ joinToken, known, isFounder, notes })
-    return await new ServerProcess(options, given, { ...opened, space, pass }).start()
+    return await new ServerProcess(options, given, { ...opened, space }).start()
   } catch (error) {
     await store?.close()
     await space.close()
@@ -141,7 +130,7 @@ export async function startServer(given: ServerOptions): Promise<Server> {
  * off.
  */
 async function withKeptTls(given: ServerOptions): Promise<ServerOptions> {
-  if ((given.tls ?? null) !== null) return given
+  if ((given.tls ?? null) !== null || given.auth === 'on') return given
   const hasAuthority = await access(join(given.dataDir, 'tls', 'authority.crt')).then(
     () => true,
     () => false,
@@ -169,12 +158,6 @@ class ServerProcess {
   readonly #peers: PeerSwitch
   readonly #aborted = new AbortController()
   readonly #ended = Promise.withResolvers<unknown>()
-  /** The secret that identifies members without certificates to each other. */
-  readonly #secret: ClusterSecret = {
-    read: () => this.#proxy.state.access?.forwardingSecret ?? this.#responder.secret,
-    isNeeded: () =>
-      this.#common.auth === 'on' || this.#proxy.status().members.some(({ auth }) => auth === 'on'),
-  }
   #self: NodeAddress
   #node: Node | null = null
   #scrub: Scrub | null = null
@@ -189,9 +172,9 @@ class ServerProcess {
   constructor(
     options: CheckedServerOptions,
     { logger, announceToken = () => {}, sealKeys = [], bounds }: ServerOptions,
-    found: OpenedStore & { readonly space: DiskSpace; readonly pass: JoinPass },
+    found: OpenedStore & { readonly space: DiskSpace },
   ) {
-    const { store, space, lost, pass } = found
+    const { store, space, lost } = found
     this.#lost = lost
     this.#space = space
     this.#options = options
@@ -215,7 +198,6 @@ class ServerProcess {
       self: () => this.#self,
       notes: store.notes,
       logger,
-      pass,
       options: this.#common,
     })
     this.#peers = new PeerSwitch(this.#responder)
@@ -225,7 +207,7 @@ class ServerProcess {
     const { api, peer, advertiseApi, advertisePeer } = this.#options
     const security = await this.#openSecurity()
     this.#security = security
-    // Loads the cluster's secret, if this node has already formed or joined a cluster.
+    // A damaged note must stop the node before it listens.
     await this.#responder.state()
     const transport = await TcpTransport.listen({
       ...peer,
@@ -238,7 +220,7 @@ class ServerProcess {
       logger: this.#logger,
       membershipOf: (id) => this.#proxy.state.membershipOf(id),
       ...(security === null
-        ? { links: tcpLinks(this.#lookup), secret: this.#secret }
+        ? { links: tcpLinks(this.#lookup) }
         : { links: security.links, onEnrol: (call: PeerNote) => security.onEnrol(call) }),
     }).catch(async (error: unknown) => {
       await security?.close()
@@ -336,12 +318,10 @@ class ServerProcess {
       admission: new Admission({
         plane: this.#proxy,
         ...this.#common,
-        secret: this.#secret.read,
         clock: SYSTEM_CLOCK,
         logger: this.#logger,
       }),
       bootstrap: {
-        clusterSecret: () => this.#responder.secret,
         newSecret: () => randomBytes(TOKEN_SECRET_BYTES).toString('base64url'),
         fingerprint: () => this.#security?.credentials.fingerprint ?? '',
         announce: this.#announceToken,
@@ -390,8 +370,7 @@ class ServerProcess {
       const known: readonly NodeAddress[] = node.status().members
       const listed = known.length > 0 ? known : hints
       const members = listed.map(({ id, name, api, peer }) => ({ id, name, api, peer }))
-      const secret = this.#security === null ? (this.#secret.read() ?? undefined) : undefined
-      const card = { ...identity, name: this.#self.name, members, secret }
+      const card = { ...identity, name: this.#self.name, members }
       const text = JSON.stringify(card)
       if (text === written || members.length === 0) return
       written = text
@@ -415,6 +394,7 @@ class ServerProcess {
       plane: this.#proxy,
       self: this.#self,
       identity: this.#store.identity,
+      isOnlyMember: [...this.#store.restored.members].length === 1,
       clock: SYSTEM_CLOCK,
       logger: this.#logger,
       alarms: this.#alarms,
@@ -438,7 +418,7 @@ class ServerProcess {
       responder: this.#responder,
       join: [...known, ...this.#options.join],
       lookup: this.#lookup,
-      expect: !hasBeenMember && this.#responder.mayFound ? this.#options.expect : null,
+      expect: hasBeenMember ? null : this.#options.expect,
       ...(lost === null ? {} : { replaces: lost.nodeId }),
       call: (peer, note, timeoutMs) => transport.call(peer, note, timeoutMs),
       clock: SYSTEM_CLOCK,

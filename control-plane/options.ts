@@ -30,7 +30,6 @@ import { nameSchema } from '../shared/definitions/common.ts'
 import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import type { Issue } from '../shared/errors.ts'
 import type { Logger } from '../shared/logger.ts'
-import { parseToken } from '../shared/callers/token-text.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
 import type { Retention } from './storage/history/retention.ts'
@@ -128,7 +127,7 @@ const optionsSchema = z
       .default([]),
     /** Serves metrics without a token. */
     openMetrics: z.boolean().default(false),
-    /** Null: off if only this machine can reach the node and no other TLS option is given, otherwise on. */
+    /** Null: on if calls need tokens or another TLS option is given, otherwise off. */
     tls: z.enum(['on', 'off']).nullable().default(null),
     /** PEM files for the API; null for a certificate of the cluster authority. */
     apiCert: z.string().min(1).nullable().default(null),
@@ -195,7 +194,7 @@ const optionsSchema = z
     path: ['expect'],
     message: 'must be more than half of --join, or two clusters could come of one list',
   })
-  .refine((options) => options.auth !== 'off' || options.insecure || isLoopbackOnly(options), {
+  .refine((options) => options.auth !== 'off' || mayBeOpen(options), {
     path: ['auth'],
     message: 'off makes everybody an admin who reaches the node: give --insecure if that is meant',
   })
@@ -207,20 +206,25 @@ const optionsSchema = z
     path: ['tls'],
     message: 'off and --api-cert exclude each other',
   })
-  .refine((options) => options.joinToken === null || usesTls(options) || needsTokens(options), {
-    path: ['joinToken'],
-    message: 'is for a cluster that asks callers for tokens: give --auth on as well',
+  .refine((options) => usesTls(options) || !needsTokens(options) || !mayBeOpen(options), {
+    path: ['tls'],
+    message:
+      'is off, but a node that asks for tokens needs TLS to recognize other nodes: remove --tls off, or give --auth off',
   })
-  .refine((options) => usesTls(options) || options.insecure || isLoopbackOnly(options), {
+  .refine((options) => options.joinToken === null || usesTls(options), {
+    path: ['joinToken'],
+    message: 'is for a cluster with TLS: remove it, or remove --tls off',
+  })
+  .refine((options) => usesTls(options) || mayBeOpen(options), {
     path: ['tls'],
     message:
       'is off, and the node can be reached from other machines. Three ways out: --tls on (certificates of a cluster ' +
       'authority, with --join-token where nodes join each other), addresses of this machine only (127.0.0.1), or ' +
-      '--insecure, if everybody in this network may read and change everything',
+      '--insecure --auth off, if everybody in this network may read and change everything',
   })
   .refine(
     (options) =>
-      options.advertiseApi === null || isSecure(options.advertiseApi) || !usesTls(options),
+      options.advertiseApi === null || isSecure(options.advertiseApi) || servesPlainHttp(options),
     { path: ['advertiseApi'], message: 'must begin with https://: this node speaks TLS' },
   )
   .refine(({ api, advertiseApi }) => advertiseApi !== null || !WILDCARDS.includes(api.host), {
@@ -256,7 +260,7 @@ export type ServerOptions = z.input<typeof optionsSchema> & {
 export type CheckedServerOptions = z.output<typeof optionsSchema>
 
 /** Whether calls need a token. Not if only this machine can reach the node and no TLS option is given. */
-export function needsTokens(options: TlsOptions & { readonly auth: 'on' | 'off' | null }): boolean {
+export function needsTokens(options: TlsOptions): boolean {
   return options.auth === null
     ? usesTls(options) || !isLoopbackOnly(options)
     : options.auth === 'on'
@@ -285,20 +289,29 @@ function apiHostsOf({ api, apiHosts, advertiseApi }: CheckedServerOptions): stri
 
 type TlsOptions = Endpoints & {
   readonly tls: 'on' | 'off' | null
+  readonly auth: 'on' | 'off' | null
   readonly insecure: boolean
   readonly apiCert: string | null
   readonly joinToken: string | null
 }
 
-/**
- * Whether peer connections and the API use TLS. Not if only this machine can reach the node, and not with a join token
- * of a cluster without TLS.
- */
+/** Whether nodes use TLS between each other. They always do if calls need tokens. */
 export function usesTls(options: TlsOptions): boolean {
-  if (options.tls !== null) return options.tls === 'on'
-  if (options.apiCert !== null) return true
-  if (options.joinToken !== null) return parseToken(options.joinToken)?.fingerprint !== ''
-  return !options.insecure && !isLoopbackOnly(options)
+  const { tls, auth, apiCert, joinToken } = options
+  if (tls !== null) return tls === 'on'
+  if (apiCert !== null || joinToken !== null) return true
+  return auth === null ? !isLoopbackOnly(options) : auth === 'on' || !mayBeOpen(options)
+}
+
+/** Whether clients may call the API without TLS. `--auth on` alone leaves that possible on loopback, where nobody can listen in. */
+export function servesPlainHttp(options: TlsOptions): boolean {
+  const { tls, auth, apiCert } = options
+  if (!usesTls(options)) return true
+  return auth === 'on' && tls === null && apiCert === null && isLoopbackOnly(options)
+}
+
+function mayBeOpen(options: TlsOptions): boolean {
+  return options.insecure || isLoopbackOnly(options)
 }
 
 function isSecure(url: string): boolean {

@@ -12,19 +12,19 @@ import { GivenPair } from './api/bodies/given-pair.ts'
 import type { ApiTls } from './api/tls.ts'
 import type { Clock } from './clock.ts'
 import { seekAuthority } from './cluster/authority-seeker.ts'
-import { CredentialFiles } from './cluster/credential-files.ts'
+import { openBrowserPair } from './cluster/browser-certificate.ts'
+import { CredentialFiles, type KeyPair } from './cluster/credential-files.ts'
 import { seedSeal } from './cluster/seed-seal.ts'
 import type { Credentials, Subject } from './cluster/credentials.ts'
 import { EnrolmentService, enrolmentSchema, rightOf } from './cluster/enrolment.ts'
-import { openCredentials } from './cluster/enrolment-client.ts'
-import { readJoinToken } from './cluster/join-pass.ts'
+import { openCredentials, readJoinToken } from './cluster/enrolment-client.ts'
 import {
   handleEnrolment,
   AUTHORITY_CALL,
   handOverAuthority,
   type VerifyToken,
 } from './cluster/peer-enrolment.ts'
-import { isLoopbackHost, type CheckedServerOptions } from './options.ts'
+import { isLoopbackHost, servesPlainHttp, type CheckedServerOptions } from './options.ts'
 import type {
   ControlPlane,
   Identity,
@@ -45,6 +45,7 @@ export type SecurityContext = {
   readonly self: NodeAddress
   /** Null while the node is in no cluster. */
   readonly identity: Identity | null
+  readonly isOnlyMember: boolean
   readonly clock: Clock
   readonly logger: Logger
   readonly alarms: Alarms
@@ -77,10 +78,11 @@ export class Security {
     const subject = subjectOf(options, self, identity)
     const hasFiles = certFile !== null && keyFile !== null
     const given = hasFiles ? await GivenPair.open({ certFile, keyFile, clock, logger }) : null
+    const files = new CredentialFiles(options.dataDir, seedSeal(context.sealKeys))
     try {
       const credentials = await openCredentials({
         credentialsOptions: {
-          files: new CredentialFiles(options.dataDir, seedSeal(context.sealKeys)),
+          files,
           clock,
           logger,
           alarms: context.alarms,
@@ -88,15 +90,19 @@ export class Security {
         },
         subject,
         token: readJoinToken(options.joinToken),
-        join: options.join,
+        join: listsOnlyItself(options) ? [] : options.join,
         lookup: context.lookup,
         isFresh: identity === null,
+        // Clients that use TLS have pinned an authority, and would refuse a new one.
+        mayCreateAuthority: context.isOnlyMember && servesPlainHttp(options),
         openCalls: (fingerprint) => {
           const asking = () => ({ ...self, clusterId: identity?.clusterId ?? null })
           return openPinnedCalls({ fingerprint, clock, self: asking })
         },
       })
-      return new Security(context, { subject, credentials, given })
+      const hosts = [...subject.hosts, ...options.apiHosts]
+      const forBrowsers = hasFiles ? null : await openBrowserPair(hosts, { files, clock, logger })
+      return new Security(context, { subject, credentials, given, forBrowsers })
     } catch (error) {
       given?.close()
       throw error
@@ -109,10 +115,11 @@ export class Security {
       readonly subject: Subject
       readonly credentials: Credentials
       readonly given: GivenPair | null
+      readonly forBrowsers: KeyPair | null
     },
   ) {
     const { plane, clock, logger, options } = context
-    const { credentials, given } = opened
+    const { credentials, given, forBrowsers } = opened
     const revocations = new RevocationList(plane)
     this.#context = context
     this.#subject = opened.subject
@@ -120,7 +127,13 @@ export class Security {
     this.#givenPair = given
     this.credentials = credentials
     this.links = tlsLinks({ credentials, revocations, clock, logger, lookup: context.lookup })
-    this.apiTls = { credentials, revocations: withRemovals(revocations, plane), given }
+    this.apiTls = {
+      credentials,
+      revocations: withRemovals(revocations, plane),
+      given,
+      forBrowsers,
+      allowsPlainHttp: servesPlainHttp(options),
+    }
     const service = new EnrolmentService({
       plane,
       credentials,
@@ -208,6 +221,12 @@ function withRemovals(revocations: Revocations, plane: ControlPlane): Revocation
     },
     onChange: (listener) => revocations.onChange(listener),
   }
+}
+
+/** Whether the node founds a cluster of one, although it has a join list. */
+function listsOnlyItself({ join, expect, peer, advertisePeer }: CheckedServerOptions): boolean {
+  const own = [advertisePeer, `${peer.host}:${peer.port}`]
+  return expect === 1 && join.every((entry) => own.includes(entry))
 }
 
 function subjectOf(

@@ -15,7 +15,7 @@ export const GATEWAYS_COMMANDS = [
   GATEWAYS_CONFIRM,
   defineCommand({
     usage: 'gateways forget <name>',
-    summary: 'Remove a lost gateway from the list, so that --wait no longer waits for it',
+    summary: 'Remove a lost gateway from the list, and free its name for other tokens',
     examples: [
       ['raftway gateways forget gw3', 'Its machine is lost, and it could not say that it stops'],
     ],

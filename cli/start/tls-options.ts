@@ -11,7 +11,7 @@ export const TLS_OPTIONS = {
     type: 'string',
     choices: ['on', 'off'],
     describe:
-      'mutual TLS between nodes, and https for the API; default on, but off if only this machine can connect',
+      'mutual TLS between nodes, and https for the API; default on, but off if only this machine can connect. With --auth on, nodes always use TLS between each other',
   },
   'join-token': {
     type: 'string',
@@ -19,7 +19,8 @@ export const TLS_OPTIONS = {
   },
   'api-cert': {
     type: 'string',
-    describe: 'PEM file with a certificate for the API; default: one of the cluster authority',
+    describe:
+      'PEM file with a certificate for the API; default: one of the cluster authority, and a self-signed one for browsers',
   },
   'api-key': {
     type: 'string',

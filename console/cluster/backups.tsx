@@ -1,6 +1,7 @@
-import { Notice, Waiting } from '../components/notice.tsx'
+import { useState } from 'preact/hooks'
+import { Notice, Problem, Waiting } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
-import { API_BASE, useApi } from '../shell/api.ts'
+import { send, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 import type { Cluster, Member } from '../shell/types.ts'
 
@@ -37,13 +38,41 @@ export function Backups() {
             hashes. Keep it where you keep keys. <code>raftway snapshot restore</code> brings it
             back.
           </p>
-          <p class="actions">
-            <a class="button" href={new URL('v1/snapshot', API_BASE).href} download>
-              Download
-            </a>
-          </p>
+          <Download />
         </section>
       ) : null}
+    </>
+  )
+}
+
+/** A link could not send the key of the session, so the page fetches the file. */
+function Download() {
+  const [error, setError] = useState<unknown>(null)
+  const [isBusy, setBusy] = useState(false)
+  const download = async (): Promise<void> => {
+    setBusy(true)
+    setError(null)
+    try {
+      const response = await send('GET v1/snapshot')
+      const disposition = response.headers.get('content-disposition') ?? ''
+      const link = document.createElement('a')
+      link.download = /filename="([^"]+)"/.exec(disposition)?.[1] ?? 'raftway.backup'
+      link.href = URL.createObjectURL(await response.blob())
+      link.click()
+      URL.revokeObjectURL(link.href)
+    } catch (reason) {
+      setError(reason)
+    }
+    setBusy(false)
+  }
+  return (
+    <>
+      {error === null ? null : <Problem error={error} />}
+      <p class="actions">
+        <button type="button" disabled={isBusy} onClick={() => void download()}>
+          Download
+        </button>
+      </p>
     </>
   )
 }

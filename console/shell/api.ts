@@ -1,5 +1,6 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
 import { onChange } from './live.ts'
+import { sessionHeaders } from './session-key.ts'
 
 /** Address of the API: the folder above the console's own. So it works behind a prefix. */
 export const API_BASE = new URL('../', document.baseURI)
@@ -49,8 +50,9 @@ export async function call<T = unknown>(line: string, options: CallOptions = {})
 }
 
 /** Like `call`, for responses that are not JSON, and for their headers. */
-async function send(line: string, options: CallOptions = {}): Promise<Response> {
-  const { json, headers = {}, signal } = options
+export async function send(line: string, options: CallOptions = {}): Promise<Response> {
+  const { json, signal } = options
+  const headers = { ...sessionHeaders(), ...options.headers }
   const [method = 'GET', path = ''] = line.split(' ')
   const response = await fetch(new URL(path.replace(/^\//, ''), API_BASE), {
     method,

@@ -20,18 +20,24 @@ const SILENT_MS_MAX = 8_000
 const RETRY_MS_MIN = 300
 const RETRY_MS_MAX = 3_000
 
+/** The live stream, and the headers of the session. Workers cannot read those from local storage. */
+export type LiveSource = {
+  readonly url: string
+  readonly headers: Readonly<Record<string, string>>
+}
+
 type Line = { readonly type: string } & LiveChange
 
 /** Follows the changes of the cluster over one connection, and connects again until it is closed. */
 export class LiveConnection {
-  readonly #url: string
+  #source: LiveSource
   readonly #tell: (event: LiveEvent) => void
   /** The last event about the connection itself, for tabs that come later. */
   #state: LiveEvent | null = null
   #running = new AbortController()
 
-  constructor(url: string, tell: (event: LiveEvent) => void) {
-    this.#url = url
+  constructor(source: LiveSource, tell: (event: LiveEvent) => void) {
+    this.#source = source
     this.#tell = tell
     void this.#run(this.#running.signal)
   }
@@ -41,7 +47,8 @@ export class LiveConnection {
   }
 
   /** Connects anew, with the session that the browser has now. */
-  restart(): void {
+  restart(source: LiveSource): void {
+    this.#source = source
     this.#running.abort()
     this.#running = new AbortController()
     void this.#run(this.#running.signal)
@@ -70,7 +77,11 @@ export class LiveConnection {
     const silence = new AbortController()
     let timer = setTimeout(() => silence.abort(), SILENT_MS_MAX)
     try {
-      const response = await fetch(this.#url, { signal: AbortSignal.any([signal, silence.signal]) })
+      const { url, headers } = this.#source
+      const response = await fetch(url, {
+        headers,
+        signal: AbortSignal.any([signal, silence.signal]),
+      })
       if (response.status === 401 || response.status === 403) return 'refused'
       if (!response.ok || response.body === null) throw new Error(`status ${response.status}`)
       const reader = response.body.pipeThrough(new TextDecoderStream()).getReader()

@@ -1,9 +1,8 @@
-import { LiveConnection, type LiveEvent } from './live-connection.ts'
+import { LiveConnection, type LiveEvent, type LiveSource } from './live-connection.ts'
 
 /** What tabs send to the shared worker. */
 export type LiveRequest =
-  | { readonly type: 'open'; readonly url: string }
-  | { readonly type: 'restart' }
+  | { readonly type: 'open' | 'restart'; readonly source: LiveSource }
   | { readonly type: 'close' }
 
 // A shared worker has one connection for all tabs: browsers allow six to a host, and pages need some for themselves.
@@ -21,11 +20,13 @@ function onRequest(tab: MessagePort, request: LiveRequest): void {
   switch (request.type) {
     case 'open':
       tabs.add(tab)
-      connection ??= new LiveConnection(request.url, tellAll)
-      if (connection.state !== null) tab.postMessage(connection.state)
+      connection ??= new LiveConnection(request.source, tellAll)
+      // This tab may have signed in since.
+      if (connection.state?.type === 'refused') connection.restart(request.source)
+      else if (connection.state !== null) tab.postMessage(connection.state)
       return
     case 'restart':
-      connection?.restart()
+      connection?.restart(request.source)
       return
     case 'close':
       tabs.delete(tab)

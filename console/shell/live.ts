@@ -1,6 +1,7 @@
 import { useEffect, useState } from 'preact/hooks'
 import { LiveConnection, type LiveChange, type LiveEvent } from './live-connection.ts'
 import type { LiveRequest } from './live-worker.ts'
+import { sessionHeaders } from './session-key.ts'
 
 type Connection = Exclude<LiveEvent, { readonly type: 'changed' }> | { readonly type: 'connecting' }
 
@@ -13,12 +14,13 @@ let ask: ((request: LiveRequest) => void) | null = null
 
 /** Begins to follow the changes of the cluster. `url`: the live stream of the API. */
 export function openLive(url: string): void {
+  const source = { url, headers: sessionHeaders() }
   if (ask !== null) {
-    ask({ type: 'restart' })
+    ask({ type: 'restart', source })
     return
   }
-  ask = typeof SharedWorker === 'undefined' ? ownConnection(url) : sharedConnection()
-  ask({ type: 'open', url })
+  ask = typeof SharedWorker === 'undefined' ? ownConnection() : sharedConnection()
+  ask({ type: 'open', source })
 }
 
 /** Calls `listener` after changes of these kinds, see `LoadOptions.on`. Returns a function that stops it. */
@@ -53,11 +55,11 @@ function sharedConnection(): (request: LiveRequest) => void {
 }
 
 /** For browsers without shared workers, such as those of some phones: each tab has a connection. */
-function ownConnection(url: string): (request: LiveRequest) => void {
+function ownConnection(): (request: LiveRequest) => void {
   let connection: LiveConnection | null = null
-  return ({ type }) => {
-    if (type === 'open') connection = new LiveConnection(url, onEvent)
-    else connection?.restart()
+  return (request) => {
+    if (request.type === 'open') connection = new LiveConnection(request.source, onEvent)
+    else if (request.type === 'restart') connection?.restart(request.source)
   }
 }
 

@@ -4,6 +4,7 @@ import { TextField } from '../components/field.tsx'
 import { Notice, Problem } from '../components/notice.tsx'
 import { API_BASE, ApiError, call, onRefused } from './api.ts'
 import { openLive, useConnection } from './live.ts'
+import { expectSessionKey, keepSessionKey } from './session-key.ts'
 
 type Right = 'read' | 'write' | 'replace' | 'rollback' | 'operate'
 
@@ -83,7 +84,8 @@ export function SignIn({ session, onDone }: SignInProps) {
     setBusy(true)
     setError(null)
     try {
-      await call('POST v1/session', { json: { token } })
+      const { key } = await call<{ readonly key?: string }>('POST v1/session', { json: { token } })
+      keepSessionKey(key ?? null)
       const found = await call<Session>('GET v1/session')
       if (found.caller === null) throw new ApiError(0, { detail: NO_COOKIE })
       onDone(found)
@@ -113,7 +115,7 @@ export function SignIn({ session, onDone }: SignInProps) {
         </div>
       </form>
       {session.openId === null ? null : (
-        <a class="button" href={openIdHref()}>
+        <a class="button" href={openIdHref()} onClick={expectSessionKey}>
           Sign in at {session.openId}
         </a>
       )}
@@ -137,8 +139,11 @@ const NO_COOKIE =
 export function Who({ session }: { readonly session: Session }) {
   const { caller, node, version } = session
   const signOut = async (): Promise<void> => {
-    await call('DELETE v1/session')
-    location.reload()
+    // If the cluster cannot end the session, this browser still loses its key.
+    await call('DELETE v1/session').finally(() => {
+      keepSessionKey(null)
+      location.reload()
+    })
   }
   return (
     <div class="who">

@@ -1,6 +1,5 @@
-import { createHmac, timingSafeEqual } from 'node:crypto'
 import { z } from 'zod'
-import { ROLES } from '../../shared/definitions/consumers/access.ts'
+import { ROLES, sessionMarkSchema } from '../../shared/definitions/consumers/access.ts'
 import { tokenScopeSchema } from '../../shared/definitions/token-scope.ts'
 import { AUTHOR_CHARS_MAX, HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits/limits.ts'
 
@@ -16,6 +15,12 @@ const callerSchema = z.strictObject({
   kinds: z.array(z.string().max(NAME_CHARS_MAX)).max(64).nullable(),
   /** See `TokenHolder`. */
   scope: tokenScopeSchema.optional(),
+  /** The session of the console in which the call was made. */
+  session: sessionMarkSchema.optional(),
+  /** For a gateway's token: the valid certificate that was presented with it, and the token that it came with. */
+  certified: z
+    .strictObject({ name: z.string().max(HOST_CHARS_MAX), token: z.string().max(NAME_CHARS_MAX) })
+    .optional(),
   /** Client address. */
   address: z.string().max(HOST_CHARS_MAX),
 })
@@ -43,26 +48,13 @@ export function authorOf(caller: Caller, claimed: string | null): string {
   return (claimed === null ? proved : `${claimed} via ${proved}`).slice(0, 2 * AUTHOR_CHARS_MAX)
 }
 
-/** The call that a caller header is bound to. The header is valid for this call only. */
-export type CallHead = { readonly method: string; readonly target: string; readonly key: string }
-
-/** Encodes a caller as a header value, signed with the cluster's forwarding secret if there is one. */
-export function encodeCaller(caller: Caller, head: CallHead, secret: string | null): string {
-  const text = Buffer.from(JSON.stringify(caller)).toString('base64url')
-  return secret === null ? text : `${text}.${seal(text, head, secret).toString('base64url')}`
+/** Encodes a caller as a header value. */
+export function encodeCaller(caller: Caller): string {
+  return Buffer.from(JSON.stringify(caller)).toString('base64url')
 }
 
-/**
- * Decodes and verifies a caller header. With `secret` null, the connection itself proves that a node sent it. Returns
- * null if the header is damaged, or was not signed by a node of this cluster for this call.
- */
-export function decodeCaller(header: string, head: CallHead, secret: string | null): Caller | null {
-  const [text = '', mac = ''] = header.split('.')
-  if (secret !== null) {
-    const given = Buffer.from(mac, 'base64url')
-    const wanted = seal(text, head, secret)
-    if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return null
-  }
+/** Decodes a caller header. Returns null if it is damaged. Only the connection proves that a node sent it. */
+export function decodeCaller(text: string): Caller | null {
   // Consecutive calls often come from the same caller, so the last result is kept.
   if (text !== latest.text) latest = { text, caller: readCaller(text) }
   return latest.caller
@@ -77,9 +69,4 @@ function readCaller(text: string): Caller | null {
   } catch {
     return null // Not JSON, so no node wrote it.
   }
-}
-
-function seal(text: string, { method, target, key }: CallHead, secret: string): Buffer {
-  const words = `raftway-caller\n${method}\n${target}\n${key}\n${text}`
-  return createHmac('sha256', secret).update(words).digest()
 }

@@ -1,8 +1,16 @@
 import type { TokenSpec } from '../../shared/definitions/consumers/access.ts'
+import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import { tokenResponse, type TokenUse } from '../../shared/callers/token-uses.ts'
+import {
+  isNamed,
+  tokenResponse,
+  withEnrolled,
+  type TokenUse,
+} from '../../shared/callers/token-uses.ts'
+import { TOKEN_USES_MAX } from '../../shared/limits/limits.ts'
 import type { Caller } from './caller.ts'
 import { refusalOfUse } from './token-uses.ts'
+import type { AccessView } from './verify-token.ts'
 
 /** Whether a caller may act as a gateway. */
 export type GatewayClaim = {
@@ -34,6 +42,77 @@ export function claimOf(
 /** A gateway that uses a bearer token has no key of its own, so the token's hash stands in for the key. */
 export function useOfBearer(gateway: string, { hash }: TokenSpec): TokenUse {
   return { name: gateway, key: hash }
+}
+
+/**
+ * The names of tokens, by the names of the gateways that have enrolled with them and are not forgotten. Revoked tokens
+ * hold no names. If two tokens enrolled one name at the same moment, the older token holds it.
+ */
+export function enrolledNames(tokens: Iterable<Definition>, view: AccessView): Map<string, string> {
+  const newestFirst = [...tokens].toSorted((a, b) => b.createdRevision - a.createdRevision)
+  return new Map(
+    newestFirst.flatMap((token) =>
+      gatewaysOf(token)
+        .filter((gateway) => mayHold(token.name, gateway, view))
+        .map((gateway) => [gateway, token.name] as const),
+    ),
+  )
+}
+
+/** The error for another token that wants a name of the token `owner`. Null if `owner` no longer holds names. */
+export function nameTaken(gateway: string, owner: string, view: AccessView): RaftwayError | null {
+  if (!mayHold(owner, gateway, view)) return null
+  const detail =
+    `the name ${gateway} belongs to the token ${owner}: choose another --name, or free it with ` +
+    `"raftway gateways forget ${gateway}" or "raftway token revoke ${owner}"`
+  return new RaftwayError('FORBIDDEN', detail)
+}
+
+/**
+ * Builds the writes that take a gateway's name from the tokens that hold it, and give it to the token `heir`, if there is
+ * one. Past uses still count, so those tokens admit no further gateway.
+ */
+export function transfersOfName(
+  tokens: Iterable<Definition>,
+  gateway: string,
+  heir: string | null,
+) {
+  const change = (current: Definition | undefined): DefinitionInput => {
+    if (current?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token is gone')
+    const { kind, name, labels, spec } = current
+    const uses = spec.enrolled ?? []
+    const { key } = uses.find((use) => use.name === gateway) ?? useOfBearer(gateway, spec)
+    const own = { name: gateway, key, ...(name === heir ? {} : { forgotten: true as const }) }
+    const enrolled = [...uses.filter((use) => use.name !== gateway), own].slice(-TOKEN_USES_MAX)
+    return {
+      kind,
+      name,
+      ...(labels === undefined ? {} : { labels }),
+      spec: withEnrolled(spec, enrolled),
+    }
+  }
+  return [...tokens]
+    .filter((token) => gatewaysOf(token).includes(gateway) !== (token.name === heir))
+    .map(({ name }) => ({
+      key: null,
+      message:
+        heir === null ? `forgot the gateway ${gateway}` : `${gateway} changed to the token ${heir}`,
+      action: { type: 'edit', kind: 'Token', name, asked: { gateway, heir }, change } as const,
+      ifConfigRevision: null,
+      dryRun: false,
+    }))
+}
+
+function gatewaysOf(token: Definition): readonly string[] {
+  if (token.kind !== 'Token' || token.spec.role !== 'gateway') return []
+  return (token.spec.enrolled ?? [])
+    .filter(({ forgotten }) => forgotten !== true)
+    .map(({ name }) => name)
+}
+
+function mayHold(token: string, gateway: string, view: AccessView): boolean {
+  const spec = view.token(token)
+  return spec?.role === 'gateway' && isNamed(spec, gateway) && !view.isRevoked(token)
 }
 
 function refused(refusal: RaftwayError): GatewayClaim {

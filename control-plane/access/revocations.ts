@@ -12,7 +12,10 @@ type AnyChange = DefinitionChange<{ readonly kind: Kind }>
 
 /** The cluster state that revocations are read from. */
 type Source = {
+  readonly identity: { readonly clusterId: string } | null
   readonly state: {
+    /** Null until this node has the first entries of its cluster. */
+    readonly access: object | null
     readonly revision: number
     get(kind: Kind, name: string): Definition | undefined
     view(kind: Kind): Iterable<Definition>
@@ -88,8 +91,10 @@ export class RevocationList {
 
   /** How the Token changed since the certificate of `holder` was issued. Null if it still covers the holder. */
   #changeOf(token: TokenMark, holder: string): string | null {
-    const { state } = this.#source
-    if (state.revision < token.revision) return null
+    const { state, identity } = this.#source
+    // A node that lags cannot judge the token yet. Revisions of another cluster say nothing about that.
+    const isBehind = token.clusterId === identity?.clusterId && state.revision < token.revision
+    if (isBehind || state.access === null) return null
     const current = state.get('Token', token.name)
     if (current?.kind !== 'Token') return `its token ${token.name} was deleted`
     if (current.spec.hash !== token.hash) return `its token ${token.name} was replaced`

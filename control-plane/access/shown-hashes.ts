@@ -8,11 +8,11 @@ const NO_MARK = '0'.repeat(32)
  * Returns the function that redacts hashes of keys and passwords for callers who may not write Consumers. The marks
  * depend on a secret of the cluster. With public marks, keys could be guessed as easily as from the hashes.
  */
-export function marksOf(access: { readonly forwardingSecret: string } | null): MarkOfHash {
+export function marksOf(access: { readonly clusterSecret: string } | null): MarkOfHash {
   if (access === null) return () => NO_MARK
-  const { forwardingSecret } = access
+  const { clusterSecret } = access
   return (hash) =>
-    createHmac('sha256', forwardingSecret)
+    createHmac('sha256', clusterSecret)
       .update('raftway shown hash\0')
       .update(hash)
       .digest('hex')

@@ -1,70 +1,121 @@
-import { createHmac, timingSafeEqual } from 'node:crypto'
+import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import { z } from 'zod'
-import type { Definition } from '../../shared/definitions/kinds.ts'
+import {
+  ENDED_SESSIONS_MAX,
+  sessionMarkSchema,
+  type SessionMark,
+} from '../../shared/definitions/consumers/access.ts'
+import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { HOST_CHARS_MAX } from '../../shared/limits/limits.ts'
 
 /** The roles that people can have. The others are for programs. */
 const PEOPLE_ROLES = ['admin', 'editor', 'viewer'] as const
 
-const sessionSchema = z.strictObject({
-  /** Who signed in, as the OpenID provider names them. */
-  name: z.string().min(1).max(HOST_CHARS_MAX),
-  role: z.enum(PEOPLE_ROLES),
-  /** The config revision when the session began. Later Revocations end it. */
-  revision: z.int().min(0),
-  /** When the session ends, in milliseconds since 1970. */
-  untilMs: z.number(),
-})
+/** A session ends after this time, however much it is used. */
+export const SESSION_MS = 8 * 3_600_000
 
-/** A session of somebody without a token. Every node of the cluster can verify it. */
-export type SignedSession = Readonly<z.infer<typeof sessionSchema>>
+const nameSchema = z.string().min(1).max(HOST_CHARS_MAX)
 
-const MARK = 'rws_'
+const subjectSchema = z.discriminatedUnion('type', [
+  /** `mark` tells the token from a later one with the same name: see `markOfToken`. */
+  z.strictObject({ type: z.literal('token'), name: nameSchema, mark: z.string() }),
+  /** A login by OpenID. Revocations after the config revision `revision` end it. */
+  z.strictObject({
+    type: z.literal('login'),
+    name: nameSchema,
+    role: z.enum(PEOPLE_ROLES),
+    revision: z.int().min(0),
+  }),
+])
 
-/** Whether a text claims to be a signed session, and not a token. */
-export function isSignedSession(text: string): boolean {
-  return text.startsWith(MARK)
-}
+const sessionSchema = sessionMarkSchema.extend({ subject: subjectSchema })
+
+/** Who has signed in. */
+export type SessionSubject = Readonly<z.infer<typeof subjectSchema>>
+
+/** A session of the console. Every node of the cluster can verify it. */
+export type Session = Readonly<z.infer<typeof sessionSchema>>
 
 /**
- * Returns the secret that signs sessions in a cluster with TLS. The forwarding secret is in the database and in every
- * backup, so the authority's seed is needed too. A new authority ends all sessions.
+ * The two parts of a session, which are only valid together. `text` goes into a cookie, which scripts cannot read, but
+ * which browsers send to every port of the host. `key` goes into the page's storage, which other ports cannot read.
  */
-export function sessionSecretWith(seed: Uint8Array, forwardingSecret: string): string {
-  return createHmac('sha256', seed).update(`raftway-session\n${forwardingSecret}`).digest('hex')
+export type SignedSession = { readonly text: string; readonly key: string }
+
+/** Returns the secret that signs sessions. No backup contains the authority's seed, and a restored cluster has a new id. */
+export function sessionSecretWith(seed: Uint8Array, clusterId: string): string {
+  return createHmac('sha256', seed).update(`raftway-session\n${clusterId}`).digest('hex')
+}
+
+/** Identifies a token by its hash, without revealing it. */
+export function markOfToken(tokenHash: string, secret: string): string {
+  return macOf('token', tokenHash, secret)
 }
 
 /** Encodes and signs a session. */
-export function signSession(session: SignedSession, secret: string): string {
-  const text = Buffer.from(JSON.stringify(session)).toString('base64url')
-  return `${MARK}${text}.${macOf(text, secret).toString('base64url')}`
+export function signSession(session: Session, secret: string): SignedSession {
+  const json = Buffer.from(JSON.stringify(session)).toString('base64url')
+  return { text: `${json}.${macOf('text', json, secret)}`, key: macOf('key', json, secret) }
 }
 
-/** Returns the session, or null if this cluster has not signed it, or if it has ended. */
-export function readSignedSession(
-  signed: string,
-  secret: string,
-  nowMs: number,
-): SignedSession | null {
-  const [text = '', mac = ''] = signed.slice(MARK.length).split('.')
-  const given = Buffer.from(mac, 'base64url')
-  const wanted = macOf(text, secret)
+/** Returns the session, or null unless this cluster has signed both parts. */
+export function readSignedSession({ text, key }: SignedSession, secret: string): Session | null {
+  const [json = ''] = text.split('.')
+  const given = Buffer.from(`${text} ${key}`)
+  const wanted = Buffer.from(`${json}.${macOf('text', json, secret)} ${macOf('key', json, secret)}`)
   if (given.length !== wanted.length || !timingSafeEqual(given, wanted)) return null
-  const parsed = sessionSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString()))
-  return parsed.success && nowMs < parsed.data.untilMs ? parsed.data : null
+  return sessionSchema.safeParse(JSON.parse(Buffer.from(json, 'base64url').toString())).data ?? null
 }
 
-/** Whether a Revocation has ended a session before its time. */
+/** The name under which the calls of a session are recorded. */
+export function callerNameOf({ type, name }: SessionSubject): string {
+  return type === 'login' ? `openid/${name}` : name
+}
+
+/** Whether a session has expired, was signed out of, or belongs to a login that was revoked. */
 export function isEnded(
-  { name, revision }: SignedSession,
+  { id, untilMs, subject }: Session,
   revocations: Iterable<Definition>,
+  nowMs: number,
 ): boolean {
-  return [...revocations].some(
-    (each) => each.kind === 'Revocation' && each.spec.login === name && each.revision > revision,
-  )
+  if (nowMs >= untilMs) return true
+  const own = signOutName(callerNameOf(subject))
+  return [...revocations].some((each) => {
+    if (each.kind !== 'Revocation') return false
+    const { login, sessions = [] } = each.spec
+    if (subject.type === 'login' && login === subject.name) return each.revision > subject.revision
+    if (each.name !== own) return false
+    const isFull = sessions.length === ENDED_SESSIONS_MAX
+    return (
+      sessions.some((one) => one.id === id) || (isFull && untilMs <= (sessions[0]?.untilMs ?? 0))
+    )
+  })
 }
 
-/** The first line separates these signatures from those of forwarded callers, which use the same secret without TLS. */
-function macOf(text: string, secret: string): Buffer {
-  return createHmac('sha256', secret).update(`raftway-session\n${text}`).digest()
+/** Builds the write that ends a session. Each caller has one Revocation of bounded size, so viewers cannot fill the config. */
+export function signOutWrite(caller: string, session: SessionMark) {
+  const name = signOutName(caller)
+  const change = (current: Definition | undefined): DefinitionInput => {
+    const before = current?.kind === 'Revocation' ? (current.spec.sessions ?? []) : []
+    const sessions = [...before.filter(({ id }) => id !== session.id), session]
+      .toSorted((a, b) => a.untilMs - b.untilMs)
+      .slice(-ENDED_SESSIONS_MAX)
+    return { kind: 'Revocation', name, spec: { sessions } }
+  }
+  return {
+    key: null,
+    author: `token:${caller}`,
+    message: 'signed out of the console',
+    action: { type: 'edit', kind: 'Revocation', name, asked: session, change },
+    ifConfigRevision: null,
+    dryRun: false,
+  } as const
+}
+
+function signOutName(caller: string): string {
+  return `signed-out-${hash('sha256', caller).slice(0, 32)}`
+}
+
+function macOf(part: 'text' | 'key' | 'token', text: string, secret: string): string {
+  return createHmac('sha256', secret).update(`${part}\n${text}`).digest('base64url')
 }

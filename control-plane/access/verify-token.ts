@@ -101,7 +101,8 @@ export function revocationSpecOf(definition: Definition): RevocationSpec | undef
   return definition.kind === 'Revocation' ? definition.spec : undefined
 }
 
-function holderOf(view: AccessView, name: string): TokenHolder | null {
+/** The token of this name, whether or not it is still valid. Null if there is none. */
+export function holderOf(view: AccessView, name: string): TokenHolder | null {
   if (name === BOOTSTRAP_NAME) {
     const { bootstrapHash: hash } = view
     return hash === null ? null : { name, role: 'admin', kinds: null, hash, expiresAtMs: null }

@@ -1,6 +1,11 @@
+import { randomUUID } from 'node:crypto'
 import type { TokenMark } from '../../shared/callers/certificate.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { STREAM_EXPIRY_CHECK_MS, TOKEN_CATCH_UP_MS_MAX } from '../../shared/limits/limits.ts'
+import {
+  HOST_CHARS_MAX,
+  STREAM_EXPIRY_CHECK_MS,
+  TOKEN_CATCH_UP_MS_MAX,
+} from '../../shared/limits/limits.ts'
 import type { ErrorCode } from '../../shared/errors.ts'
 import { Attempts } from '../access/attempts.ts'
 import {
@@ -10,15 +15,21 @@ import {
   localCaller,
   type Caller,
 } from '../access/caller.ts'
-import { claimOf } from '../access/gateway-names.ts'
+import { claimOf, enrolledNames, nameTaken, type GatewayClaim } from '../access/gateway-names.ts'
 import { missingRight, type Need } from '../access/rights.ts'
 import {
+  callerNameOf,
   isEnded,
-  isSignedSession,
+  markOfToken,
   readSignedSession,
+  SESSION_MS,
   sessionSecretWith,
+  signSession,
+  type SessionSubject,
+  type SignedSession,
 } from '../access/signed-session.ts'
 import {
+  holderOf,
   revocationSpecOf,
   stillHolds,
   tokenSpecOf,
@@ -32,7 +43,8 @@ import type { AppliedChange, ControlPlane } from '../ports.ts'
 import { sessionOf } from './console/session-cookie.ts'
 import type { RequestHead } from './gateways/exchange.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
-import { holderVouching, memberVouching, type Peer, type Voucher } from './cluster/vouching.ts'
+import { FORWARDED_HEADER } from './cluster/forward.ts'
+import { memberVouching, type Peer } from './cluster/vouching.ts'
 
 /** Options for authentication. */
 export type AccessOptions = PageGuardOptions & {
@@ -45,10 +57,12 @@ export type AccessOptions = PageGuardOptions & {
   readonly isMutual?: boolean
   /** With TLS: returns the authority's seed, or null while this node lacks it. */
   readonly seedOf?: () => Uint8Array | null
-  /** Whether people log in by OpenID. Otherwise no signed session counts. */
+  /** Whether people log in by OpenID. Otherwise no session of such a login counts. */
   readonly hasOpenId?: boolean
   /** Records that a gateway with this name uses the caller's token. Resolves when this node has applied it. */
   readonly enrolBearer?: (caller: Caller, gateway: string) => Promise<void>
+  /** The token with which a listed gateway last connected; null if it is not listed. */
+  readonly tokenOfGateway?: (gateway: string) => string | null
 }
 
 /** Options for tests, and for nodes that only this machine can reach. */
@@ -110,6 +124,8 @@ export class Authenticator {
   readonly #stops: (() => void)[]
   /** Names of revoked tokens; null after a change of the revocations. */
   #revoked: ReadonlySet<string> | null = null
+  /** Tokens by the gateway names that they hold; null after a change of tokens or revocations. */
+  #enrolled: ReadonlyMap<string, string> | null = null
   readonly #view: AccessView
   readonly #pages: PageGuard
 
@@ -153,9 +169,7 @@ export class Authenticator {
     if (authorization !== undefined) return this.#byToken(request, need, bearerOf(authorization))
     // An open API needs no session, and a left-over cookie must not lock anybody out.
     const session = this.#options.isOpen ? null : sessionOf(request, this.#plane.identity)
-    if (session !== null && isSignedSession(session))
-      return this.#allow(request, need, this.#bySession(request, session))
-    if (session !== null) return this.#byToken(request, need, session)
+    if (session !== null) return this.#allow(request, need, this.#bySession(request, session))
     return this.#allow(request, need, this.#byConnection(request, isForAll))
   }
 
@@ -164,14 +178,32 @@ export class Authenticator {
     return this.#byToken(request, { right: 'discover' }, token)
   }
 
-  /** The secret that signs sessions of the console. Null without a login by OpenID, and until this node has it. */
-  sessionSecret(): string | null {
-    const { hasOpenId, seedOf } = this.#options
-    const secret = this.#plane.state.access?.forwardingSecret
-    if (hasOpenId !== true || secret === undefined) return null
-    if (seedOf === undefined) return secret
-    const seed = seedOf()
-    return seed === null ? null : sessionSecretWith(seed, secret)
+  /** Begins a session of the console. Null if the API is open, and needs none. Throws NOT_FORMED. */
+  beginSession(subject: SessionSubject): SignedSession | null {
+    if (this.#options.isOpen) return null
+    const session = {
+      id: randomUUID(),
+      untilMs: Math.round(this.#clock.now()) + SESSION_MS,
+      subject,
+    }
+    return signSession(session, this.#sessionSecret())
+  }
+
+  /** Like `beginSession`, for the holder of the token with this name. */
+  beginTokenSession(name: string): SignedSession | null {
+    if (this.#options.isOpen) return null
+    const mark = markOfToken(holderOf(this.#view, name)?.hash ?? '', this.#sessionSecret())
+    return this.beginSession({ type: 'token', name, mark })
+  }
+
+  /**
+   * Why a gateway with this token may not have this name; null if it may. A name belongs to the token that first used
+   * it. Tokens that admit any number of gateways do not record them, so for those the list of gateways decides.
+   */
+  refusalOfName(gateway: string, token: string | null): RaftwayError | null {
+    this.#enrolled ??= enrolledNames(this.#plane.state.view('Token'), this.#view)
+    const owner = this.#enrolled.get(gateway) ?? this.#options.tokenOfGateway?.(gateway) ?? null
+    return owner === null || owner === token ? null : nameTaken(gateway, owner, this.#view)
   }
 
   /** The caller of an admitted call. */
@@ -226,7 +258,13 @@ export class Authenticator {
     admitted: Admitted,
   ): Admitted | Promise<Admitted> {
     const { caller, refusal } = admitted
-    const claim = () => claimOf(gateway, caller, this.#view.token(caller.name))
+    const token = caller.via === 'token' ? caller.name : (admitted.enrolledWith?.name ?? null)
+    const claim = (): GatewayClaim => {
+      const own = claimOf(gateway, caller, this.#view.token(caller.name))
+      if (own.refusal !== null || caller.role !== 'gateway') return own
+      const taken = this.refusalOfName(gateway, token)
+      return taken === null ? own : { refusal: taken, isNew: false }
+    }
     const letIn = (): Admitted => {
       const refused = claim().refusal
       if (refused !== null) throw refused
@@ -288,6 +326,7 @@ export class Authenticator {
         role,
         kinds: kinds === null ? null : [...kinds],
         scope,
+        ...(role === 'gateway' && this.#certified(request)),
         address,
       },
       vouchedBy: null,
@@ -298,31 +337,53 @@ export class Authenticator {
     }
   }
 
-  /** Admits somebody who has logged in by OpenID. */
-  #bySession(request: RequestHead, text: string): Admitted {
-    const secret = this.sessionSecret()
-    const holder = () => {
-      const session = secret === null ? null : readSignedSession(text, secret, this.#clock.now())
-      const isOver = session === null || isEnded(session, this.#plane.state.view('Revocation'))
-      return isOver ? null : session
+  #certified(request: RequestHead): Pick<Caller, 'certified'> {
+    try {
+      const { role, name = '', token } = this.#options.peerOf(request) ?? {}
+      return role === 'gateway' && token ? { certified: { name, token: token.name } } : {}
+    } catch (error) {
+      if (!isRaftwayError(error)) throw error
+      return {} // The certificate is no longer valid, but the token is.
     }
-    const session = holder()
-    if (session === null)
-      throw new RaftwayError('UNAUTHENTICATED', 'The session has ended. Sign in again.')
-    const { name, role } = session
-    // A session has the same rights as a token with its role.
-    const caller = {
-      via: 'token',
-      name: `openid/${name}`,
-      role,
-      kinds: null,
-      address: addressOf(request),
-    } as const
+  }
+
+  #sessionSecret(): string {
+    const { identity } = this.#plane
+    const seed = this.#options.seedOf?.() ?? null
+    if (identity !== null && seed !== null) return sessionSecretWith(seed, identity.clusterId)
+    throw new RaftwayError('NOT_FORMED', 'This node is still joining its cluster. Try again.')
+  }
+
+  /** Admits somebody who has signed in to the console. */
+  #bySession(request: RequestHead, signed: SignedSession): Admitted {
+    const secret = this.#sessionSecret()
+    const session = readSignedSession(signed, secret)
+    const isOver = (): boolean =>
+      session === null || isEnded(session, this.#plane.state.view('Revocation'), this.#clock.now())
+    if (session === null || isOver()) throw sessionEnded()
+    const { subject, ...mark } = session
+    const { caller, refusal } = this.#signedIn(request, subject, secret)
     return {
-      caller,
+      caller: { ...caller, session: mark },
       vouchedBy: null,
-      refusal: () => (holder() === null ? 'the session has ended' : null),
+      refusal: () => (isOver() ? 'the session has ended' : (refusal?.() ?? null)),
     }
+  }
+
+  /** A session has the current rights of its token. A login has those of a token with its role. */
+  #signedIn(request: RequestHead, subject: SessionSubject, secret: string): Admitted {
+    if (subject.type === 'login') {
+      if (this.#options.hasOpenId !== true) throw sessionEnded()
+      const rights = { name: callerNameOf(subject), role: subject.role, kinds: null }
+      const caller = { via: 'token', ...rights, address: addressOf(request) } as const
+      return { caller, vouchedBy: null, refusal: null }
+    }
+    const holder = holderOf(this.#view, subject.name)
+    if (holder === null || markOfToken(holder.hash, secret) !== subject.mark)
+      throw new RaftwayError('UNAUTHENTICATED', `${wordsFor('unknown', null)}.`)
+    const reason = stillHolds(this.#view, holder, this.#clock.now())
+    if (reason !== null) throw this.#failed(request, reason)
+    return this.#holding(request, holder)
   }
 
   /** `isForAll`: the call needs no token, even if others do. */
@@ -345,22 +406,21 @@ export class Authenticator {
   }
 
   #vouchedFor(request: RequestHead, header: string): Admitted | Promise<Admitted> {
-    const voucher =
-      this.#options.isMutual === true
-        ? memberVouching(this.#plane, this.#options.peerOf(request))
-        : holderVouching(this.#plane, request)
-    if (!(voucher instanceof Promise)) return this.#told(request, header, voucher)
-    return voucher.then((found) => this.#told(request, header, found))
+    if (this.#options.isMutual !== true) {
+      // Without TLS the API is open: whoever may call it is an admin, and gains nothing by naming another caller.
+      this.#byConnection(request, false)
+      const name = String(request.headers[FORWARDED_HEADER] ?? '').slice(0, HOST_CHARS_MAX)
+      return this.#told(request, header, name)
+    }
+    const member = memberVouching(this.#plane, this.#options.peerOf(request))
+    if (!(member instanceof Promise)) return this.#told(request, header, member)
+    return member.then((name) => this.#told(request, header, name))
   }
 
-  #told(request: RequestHead, header: string, voucher: Voucher): Admitted {
-    const { method = '', url = '', headers } = request
-    const key = headers['idempotency-key']
-    const head = { method, target: url, key: typeof key === 'string' ? key : '' }
-    const caller = decodeCaller(header, head, voucher.secret)
+  #told(request: RequestHead, header: string, node: string): Admitted {
+    const caller = decodeCaller(header)
     if (caller === null) throw this.#failed(request, 'malformed')
-    const vouchedBy = { name: voucher.name, address: addressOf(request) }
-    return { caller, vouchedBy, refusal: null }
+    return { caller, vouchedBy: { name: node, address: addressOf(request) }, refusal: null }
   }
 
   #failed(request: RequestHead, reason: TokenRefusal): RaftwayError {
@@ -400,6 +460,7 @@ export class Authenticator {
 
   #onAccessChanged(): void {
     this.#revoked = null
+    this.#enrolled = null
     this.#endStreams()
   }
 
@@ -416,6 +477,10 @@ export class Authenticator {
 /** The client's address. An IPv4 address is returned in its usual form, even on a dual-stack socket. */
 export function addressOf(request: RequestHead): string {
   return (request.socket.remoteAddress ?? '').replace(/^::ffff:(?=[\d.]+$)/, '')
+}
+
+function sessionEnded(): RaftwayError {
+  return new RaftwayError('UNAUTHENTICATED', 'The session has ended. Sign in again.')
 }
 
 function bearerOf(authorization: string): string | null {

@@ -131,9 +131,11 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
   server.maxConnections = API_CONNECTIONS_MAX + api.bounds.strangersMax
   // The code that reads the body sends `100 Continue`.
   server.on('checkContinue', (...exchange) => void server.emit('request', ...exchange))
+  const allowsPlainHttp = options.tls?.allowsPlainHttp ?? true
   const calls = createFastCalls(api)
   const fastPath = new FastPath({
     server,
+    allowsPlainHttp,
     strangers: api.strangers,
     bodyBytesMax: Math.min(api.bounds.bodyBytesMax, API_FAST_BODY_BYTES_MAX),
     // The fast path cannot ask clients to reconnect elsewhere.
@@ -165,7 +167,7 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
   const host = options.host.includes(':') ? `[${options.host}]` : options.host
   let closing: Promise<void> | null = null
   return {
-    url: `${options.tls === undefined ? 'http' : 'https'}://${host}:${port}`,
+    url: `${allowsPlainHttp ? 'http' : 'https'}://${host}:${port}`,
     port,
     drain: () => room.drain(),
     close() {
@@ -198,10 +200,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
   let isClosed = false
   const metrics: Metrics = new Metrics(() => metricsSource(api), options.disk)
   const certificates = tls === undefined ? null : new ClientCertificates(tls, options)
-  const authenticator = createAuthenticator(options, {
-    certificates,
-    enrolBearer: (caller, gateway) => enrolBearer(api, caller, gateway),
-  })
+  const authenticator = createAuthenticator(options, certificates, () => api)
   const hub = new WatchHub({ plane, clock, logger, bounds, metrics, otherWork })
   const hashAt = (revision: number): string | null => hub.recent.hashAt(revision)
   const gateways = new GatewayRegistry({ ...options, hashAt })
@@ -284,20 +283,20 @@ function createForwarder(
   forwarding: { readonly metrics: Metrics; readonly leaderWaitMs: number },
 ): Forwarder {
   const port = new LeaderClient({ tls: tls ?? null, clock, plane })
-  return new Forwarder({ ...forwarding, plane, clock, port, logger, isMutual: tls !== undefined })
+  return new Forwarder({ ...forwarding, plane, clock, port, logger })
 }
 
 function createAuthenticator(
   options: ApiOptions,
-  {
-    certificates,
-    enrolBearer,
-  }: Required<Pick<AccessOptions, 'enrolBearer'>> & {
-    readonly certificates: ClientCertificates | null
-  },
+  certificates: ClientCertificates | null,
+  api: () => ApiContext,
 ): Authenticator {
+  const gateways: Pick<AccessOptions, 'enrolBearer' | 'tokenOfGateway'> = {
+    enrolBearer: (caller, gateway) => enrolBearer(api(), caller, gateway),
+    tokenOfGateway: (name) => api().gateways.status(name)?.token ?? null,
+  }
   const hasOpenId = (options.openId ?? null) !== null
-  const access = { ...OPEN_ACCESS, enrolBearer, hasOpenId, ...options.access }
+  const access = { ...OPEN_ACCESS, ...gateways, hasOpenId, ...options.access }
   if (certificates === null) return new Authenticator(options.plane, options.clock, access)
   const peerOf: AccessOptions['peerOf'] = (request) => certificates.peerOf(request)
   const seedOf = () => options.tls?.credentials.seed ?? null

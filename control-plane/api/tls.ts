@@ -22,16 +22,28 @@ export type ApiTls = {
   readonly revocations: Revocations
   /** Certificate for clients instead of the node's own; null for none. */
   readonly given: PairSource | null
+  /** Certificate for clients that do not support Ed25519. Null with `given`. */
+  readonly forBrowsers: PairSource['pair'] | null
+  /** Whether the port also accepts plain HTTP. */
+  readonly allowsPlainHttp: boolean
 }
+
+/** OpenSSL picks the certificate by the first of these that the client supports. Only browsers get the second. */
+const SIGNATURES = 'ed25519:ecdsa_secp256r1_sha256:ecdsa_secp384r1_sha384:rsa_pss_rsae_sha256'
 
 /**
  * Creates an HTTPS server. Client certificates are optional. The server's certificate can be replaced while it runs;
  * existing connections keep the old one.
  */
 export function createTlsServer(options: ServerOptions, tls: ApiTls): Server {
-  const { credentials, given } = tls
+  const { credentials, given, forBrowsers } = tls
   const ca = credentials.authority.toString()
-  const context = () => ({ ...(given ?? credentials).pair, ca })
+  const context = () => {
+    const { key, cert } = (given ?? credentials).pair
+    if (forBrowsers === null) return { key, cert, ca }
+    const pairs = { key: [forBrowsers.key, key], cert: [forBrowsers.cert, cert] }
+    return { ...pairs, ca, sigalgs: SIGNATURES, honorCipherOrder: true }
+  }
   const server = createServer({
     ...options,
     ...context(),

@@ -161,7 +161,8 @@ function subjectOf(request: CertificateRequest): x509.JsonName {
 const SERIAL_NUMBER = '2.5.4.5'
 const DN_QUALIFIER = '2.5.4.46'
 
-function alternativeNames(hosts: readonly string[]): x509.Extension[] {
+/** The extension that lists these host names and addresses, or none for an empty list. */
+export function alternativeNames(hosts: readonly string[]): x509.Extension[] {
   const names = hosts.map((value) => ({ type: isIP(value) === 0 ? 'dns' : 'ip', value }) as const)
   return names.length === 0 ? [] : [new x509.SubjectAlternativeNameExtension(names)]
 }

@@ -10,6 +10,8 @@ export type SeedSeal = { seal(secret: Uint8Array): string; unseal(text: string):
 /** A private key and its certificate in PEM. */
 export type KeyPair = { readonly key: string; readonly cert: string }
 
+type PairFile = 'node.pem' | 'browser.pem'
+
 const KEY_END = '-----END PRIVATE KEY-----\n'
 
 /**
@@ -18,6 +20,7 @@ const KEY_END = '-----END PRIVATE KEY-----\n'
  *   authority.crt    the authority's certificate; public
  *   authority.seed   the seed of the authority, once the node has it
  *   node.pem         this node's key and certificate, replaced together
+ *   browser.pem      the key and self-signed certificate that browsers get
  *
  * Files are replaced atomically: a crash leaves the old or the new one. Reading throws STORAGE_CORRUPT with the file's
  * name, never with its content.
@@ -58,16 +61,16 @@ export class CredentialFiles {
     return this.#write('authority.seed', `${this.#seal.seal(seed)}\n`)
   }
 
-  async readPair(): Promise<KeyPair | null> {
-    const text = await this.#read('node.pem')
+  async readPair(name: PairFile = 'node.pem'): Promise<KeyPair | null> {
+    const text = await this.#read(name)
     if (text === null) return null
     const end = text.indexOf(KEY_END)
-    if (end === -1) throw this.#damaged('node.pem')
+    if (end === -1) throw this.#damaged(name)
     return { key: text.slice(0, end + KEY_END.length), cert: text.slice(end + KEY_END.length) }
   }
 
-  writePair({ key, cert }: KeyPair): Promise<void> {
-    return this.#write('node.pem', key + cert)
+  writePair({ key, cert }: KeyPair, name: PairFile = 'node.pem'): Promise<void> {
+    return this.#write(name, key + cert)
   }
 
   async #read(name: string): Promise<string | null> {

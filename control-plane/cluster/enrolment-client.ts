@@ -4,7 +4,7 @@ import { fingerprintOf, readCertificate, validityFault } from '../../shared/call
 import { signEnrolment } from '../../shared/protocols/enrolment.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { ENROL_CALL_MS_MAX, ENROL_MS_MAX, ENROL_RETRY_MS } from '../../shared/limits/limits.ts'
-import { formatToken, type TokenText } from '../../shared/callers/token-text.ts'
+import { formatToken, parseToken, type TokenText } from '../../shared/callers/token-text.ts'
 import type { Lookup, Transport } from '../ports.ts'
 import { AUTHORITY_SEED_BYTES, openAuthority } from './authority.ts'
 import { Credentials, type CredentialsOptions, type Subject } from './credentials.ts'
@@ -26,6 +26,8 @@ export type EnrolmentClientOptions = {
   readonly lookup: Lookup | null
   /** The node is in no cluster yet. */
   readonly isFresh: boolean
+  /** Whether a node that is its cluster's only member may create an authority, if it has none. */
+  readonly mayCreateAuthority: boolean
   /** Opens calls to nodes whose authority has this fingerprint. */
   readonly openCalls: (fingerprint: string) => PinnedCalls
 }
@@ -63,16 +65,30 @@ export async function openCredentials(options: EnrolmentClientOptions): Promise<
     const detail = `the certificate of this node is not valid any more, or not for the name ${subject.name}: start it with a new token: ${HOW_TO_JOIN}`
     throw new RaftwayError('CERTIFICATE_MISSING', detail)
   }
-  if (!isFresh) {
-    const detail = `this node belongs to a cluster without TLS: to turn it on, make a founding token (${FOUNDING}), and start every node with --join-token and that same token`
+  if (!isFresh && !options.mayCreateAuthority) {
+    const detail = `this node belongs to a cluster without TLS, which --tls on and --auth on need: to turn it on, make a founding token (${FOUNDING}), and start every node with --join-token and that same token`
     throw new RaftwayError('CERTIFICATE_MISSING', detail)
   }
-  if (join.length > 0) throw new RaftwayError('CERTIFICATE_MISSING', NO_TOKEN)
+  if (isFresh && join.length > 0) throw new RaftwayError('CERTIFICATE_MISSING', NO_TOKEN)
   return Credentials.own(
     await openAuthority(randomBytes(AUTHORITY_SEED_BYTES)),
     subject,
     credentialsOptions,
   )
+}
+
+/**
+ * Parses the token of `--join-token`. Throws INVALID_REQUEST if it is not a token, and CERTIFICATE_MISSING if it is not
+ * for nodes.
+ */
+export function readJoinToken(text: string | null): TokenText | null {
+  if (text === null) return null
+  const token = parseToken(text)
+  if (token === null)
+    throw new RaftwayError('INVALID_REQUEST', 'options: joinToken: is not a token')
+  if (token.letter !== 't') return token
+  const detail = 'that token is for calls of the API; a node needs one of role node'
+  throw new RaftwayError('CERTIFICATE_MISSING', detail)
 }
 
 const FOUNDING = 'raftway token create --role node --founding'
@@ -106,7 +122,7 @@ async function enrol(token: TokenText, options: EnrolmentClientOptions): Promise
   if (token.fingerprint === '') {
     throw new RaftwayError(
       'CERTIFICATE_MISSING',
-      'the token is from a cluster without TLS: start this node with --tls off',
+      'the token is from a cluster without TLS: start this node with --auth off --tls off, and without a token',
     )
   }
   if (join.length === 0) {

@@ -16,9 +16,6 @@ export const nodeAddressSchema = z.object({
 
 export const identitySchema = z.object({ clusterId: clusterIdSchema, nodeId: nodeIdSchema })
 
-/** The secret that a member without TLS presents until it has read the log. Null or absent if the cluster has none. */
-const secretSchema = z.string().min(1).max(128).nullish()
-
 /** A proposed cluster: its id, chosen by the proposer, and its founders by ascending id. */
 export const proposalSchema = z.object({
   clusterId: clusterIdSchema,
@@ -29,12 +26,11 @@ export const formationStateSchema = z.discriminatedUnion('type', [
   z.object({ type: z.literal('fresh') }),
   proposalSchema.extend({ type: z.literal('promised'), proposer: nodeIdSchema }),
   z.object({ type: z.literal('joining'), clusterId: clusterIdSchema }),
-  proposalSchema.extend({ type: z.literal('founded'), secret: secretSchema }),
+  proposalSchema.extend({ type: z.literal('founded') }),
   z.object({
     type: z.literal('joined'),
     identity: identitySchema,
     members: z.array(nodeAddressSchema),
-    secret: secretSchema,
   }),
 ])
 

@@ -2,11 +2,9 @@ import { z } from 'zod'
 import { RaftwayError } from '../../shared/errors.ts'
 import { FORM_CONTACTS_MAX } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { openAsHolder, showToken, type ShownToken } from '../access/shown-token.ts'
 import type { CommonOptions, NodeAddress, NodeId, PeerIdentity, PeerNote } from '../ports.ts'
 import { differenceOf } from './common-options.ts'
 import { mayFound, type JoinList } from './founders.ts'
-import { NO_PASS, shownTokenSchema, type JoinPass, type Notes } from './join-pass.ts'
 import {
   boundTo,
   identitySchema,
@@ -18,6 +16,12 @@ import {
   type Proposal,
   type FormationState,
 } from './formation-state.ts'
+
+/** Small values that survive a restart. `put` resolves when the value is durable. */
+export type Notes = {
+  get(key: string): Promise<unknown>
+  put(key: string, value: unknown): Promise<void>
+}
 
 /** What a node without a cluster knows about other nodes. `formOrJoin` keeps it current. */
 export type View = {
@@ -39,15 +43,11 @@ export const helloResponseSchema = z.object({
   lists: z.array(z.int()).max(10 * FORM_CONTACTS_MAX),
   /** Peer addresses of other nodes that it knows. */
   contacts: z.array(z.string().max(300)).max(10 * FORM_CONTACTS_MAX),
-  /** The node's join token, for a member that may want to invite it. */
-  token: shownTokenSchema.optional(),
 })
 
 const inviteSchema = z.object({
   identity: identitySchema,
   members: z.array(nodeAddressSchema),
-  /** The cluster's secret: sealed for the node's join token, or in plain text if no token is needed. */
-  secret: z.string().max(512).optional(),
 })
 
 /** A cluster's confirmation that the node is a member. */
@@ -67,7 +67,6 @@ export class FormingResponder {
   readonly #self: () => NodeAddress
   readonly #notes: Notes
   readonly #logger: Logger
-  readonly #pass: JoinPass
   readonly options: CommonOptions
   #state: FormationState | null = null
   /** Decisions run one after another: two proposals must not both find the node free. */
@@ -83,33 +82,12 @@ export class FormingResponder {
     readonly self: () => NodeAddress
     readonly notes: Notes
     readonly logger: Logger
-    /** Omitted by nodes with certificates, and by nodes that have no token or secret. */
-    readonly pass?: JoinPass
     readonly options?: CommonOptions
   }) {
     this.#self = options.self
     this.#notes = options.notes
     this.#logger = options.logger
-    this.#pass = options.pass ?? NO_PASS
     this.options = options.options ?? {}
-  }
-
-  /** The secret that identifies this node to its cluster's members; null if there is none. */
-  get secret(): string | null {
-    const state = this.#state
-    const isMember = state?.type === 'founded' || state?.type === 'joined'
-    return (isMember ? state.secret : null) ?? this.#pass.secret
-  }
-
-  /** A node with a join token is meant for an existing cluster, so it must not found one. */
-  get mayFound(): boolean {
-    return this.#pass.token === null
-  }
-
-  /** The node's join token, sealed for this cluster; undefined without a token. */
-  showToken(clusterId: string): ShownToken | undefined {
-    const { token } = this.#pass
-    return token === null ? undefined : showToken(token, { clusterId, nodeId: this.self.id })
   }
 
   get self(): NodeAddress {
@@ -179,18 +157,9 @@ export class FormingResponder {
     )
   }
 
-  /**
-   * Reads the response to `join`, or the body of `invite`, and decrypts its secret. Throws INVALID_REQUEST, or
-   * PEER_REFUSED if the sender does not know this node's token.
-   */
+  /** Reads the response to `join`, or the body of `invite`. Throws INVALID_REQUEST. */
   openInvite(body: unknown): Invite {
-    const { secret: given, ...invite } = parse(inviteSchema, body, 'join or invite')
-    const { token, secret } = this.#pass
-    if (token === null) return { ...invite, secret: secret ?? given }
-    const opened = given === undefined ? null : openAsHolder(token, invite.identity, given)
-    if (opened !== null) return { ...invite, secret: opened }
-    const detail = `the node that invites into cluster ${invite.identity.clusterId} does not know the join token of this node`
-    throw new RaftwayError('PEER_REFUSED', detail)
+    return parse(inviteSchema, body, 'join or invite')
   }
 
   async onCall(from: PeerIdentity, call: PeerNote): Promise<unknown> {
@@ -219,7 +188,6 @@ export class FormingResponder {
       sees: [...sees],
       lists: [...list.values()].filter((id) => id !== null),
       contacts: this.callers.filter((peer) => peer !== from.peer),
-      ...(from.clusterId !== null && { token: this.showToken(from.clusterId) }),
     }
   }
 
@@ -267,11 +235,6 @@ export class FormingResponder {
 
   async #onInvite(from: PeerIdentity, invite: Invite): Promise<null> {
     const { identity } = invite
-    // A cluster whose callers need tokens admits no node without one, so this invitation cannot be valid.
-    if (this.options.auth === 'on' && from.proved === undefined && this.#pass.token === null) {
-      const detail = `${this.self.name} was started without --join-token, and accepts no invitation`
-      throw new RaftwayError('MEMBERSHIP_REFUSED', detail)
-    }
     const state = await this.#decide((now) => {
       if (identity.nodeId !== this.self.id || memberOf(now) !== null) return now
       const isFree = boundTo(now) === null || boundTo(now) === identity.clusterId
@@ -291,7 +254,7 @@ export class FormingResponder {
   }
 
   #founded({ clusterId, founders }: Proposal): FormationState {
-    return { type: 'founded', clusterId, founders, secret: this.#pass.secret }
+    return { type: 'founded', clusterId, founders }
   }
 
   #remember(peer: string): void {

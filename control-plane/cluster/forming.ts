@@ -271,7 +271,7 @@ class Search {
       )
     }
     if (this.#isResting()) return
-    const invite = await this.#askToJoin(member, clusterId).catch((error: unknown) => {
+    const invite = await this.#askToJoin(member).catch((error: unknown) => {
       this.#onRefused(member, clusterId, error)
     })
     if (invite === undefined) return
@@ -296,14 +296,9 @@ class Search {
   }
 
   /** A follower may respond with `{ leader }`, the leader's peer address, instead of forwarding the request. */
-  async #askToJoin(member: SurveyResponse, clusterId: string): Promise<Invite> {
+  async #askToJoin(member: SurveyResponse): Promise<Invite> {
     const { call, responder, replaces } = this.#options
-    const token = responder.showToken(clusterId)
-    if (token !== undefined && member.auth === undefined) {
-      const detail = `${member.name} runs a version that knows join tokens over TLS only: upgrade it first`
-      throw new RaftwayError('PEER_REFUSED', detail)
-    }
-    const note = { type: 'join', body: { ...responder.self, replaces, token } }
+    const note = { type: 'join', body: { ...responder.self, replaces } }
     const { body } = await call(member.asked, note, FORM_JOIN_MS_MAX)
     const referral = referralSchema.safeParse(body)
     if (!referral.success) return responder.openInvite(body)

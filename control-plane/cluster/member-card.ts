@@ -11,8 +11,6 @@ export const CARD = 'member.json'
 const cardSchema = identitySchema.extend({
   name: z.string(),
   members: z.array(nodeAddressSchema).max(64),
-  /** The secret that identifies this node to other members. Absent with TLS. */
-  secret: z.string().min(1).optional(),
 })
 
 /**

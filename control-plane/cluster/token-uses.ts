@@ -9,12 +9,13 @@ import type { ControlPlane } from '../ports.ts'
  * Returns the reference to the token for the certificate. Throws FORBIDDEN, TOKEN_USED_UP, and the errors of `write`.
  */
 export async function countUse(
-  plane: Pick<ControlPlane, 'state' | 'write'>,
+  plane: Pick<ControlPlane, 'identity' | 'state' | 'write'>,
   token: string,
   use: TokenUse,
 ): Promise<TokenMark> {
   await plane.write(useOfToken(token, use))
   const used = plane.state.get('Token', token)
   if (used?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token is gone')
-  return { name: token, hash: used.spec.hash, revision: used.revision }
+  const clusterId = plane.identity?.clusterId ?? ''
+  return { name: token, hash: used.spec.hash, clusterId, revision: used.revision }
 }

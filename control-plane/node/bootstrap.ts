@@ -11,8 +11,6 @@ import type { FeatureGate } from './feature-gate.ts'
 export type BootstrapPort = {
   /** 256 random bits as base64url, new on each call. */
   newSecret(): string
-  /** The secret that the members already share. Null or omitted if there is none. */
-  clusterSecret?(): string | null
   /** Fingerprint of the cluster authority's certificate; empty without TLS. */
   fingerprint(): string
   /** Shows the token. It is never stored, so this is the only time. */
@@ -57,7 +55,7 @@ export function keepBootstrapped(
     port.announce(formatToken({ letter: 't', name: BOOTSTRAP_NAME, secret, fingerprint }))
     const access = {
       bootstrapHash: hashOfSecret(secret),
-      forwardingSecret: port.clusterSecret?.() ?? port.newSecret(),
+      clusterSecret: port.newSecret(),
       atMs: clock.now(),
     }
     const command = { type: 'access', access } as const

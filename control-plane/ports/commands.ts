@@ -58,14 +58,14 @@ export type WriteCommand = {
 type MemberCommand = { readonly type: 'member'; readonly address: NodeAddress }
 
 /**
- * The first admin's token, and the secret with which nodes without certificates sign forwarded callers. The first
- * leader creates it. Later commands do not change it.
+ * The first admin's token, and a secret from which all nodes derive the same keys for hashing. It is in every backup,
+ * so it must never authenticate anybody. The first leader creates it. Later commands do not change it.
  */
 export type ClusterAccess = {
   /** SHA-256 of the bootstrap token's secret, in hex. */
   readonly bootstrapHash: string
   /** 256 bits as base64url. */
-  readonly forwardingSecret: string
+  readonly clusterSecret: string
   /** When the leader created it, by its clock, in milliseconds since 1970. */
   readonly atMs: number
 }

@@ -42,8 +42,8 @@ export type CommonOptions = {
 export type PeerIdentity = NodeAddress &
   CommonOptions & {
     readonly clusterId: string | null
-    /** How the peer has proved it, as determined by this node. Never sent. */
-    readonly proved?: 'certificate' | 'secret' | undefined
+    /** Whether a certificate proves it, as determined by this node. Never sent. */
+    readonly isVerified?: boolean
   }
 
 /**

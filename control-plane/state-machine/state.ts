@@ -142,7 +142,7 @@ export class ReplicatedState {
     return this.#removed.has(id) ? 'removed' : 'stranger'
   }
 
-  /** The first admin's token and the forwarding secret; null until a leader has created them. */
+  /** The first admin's token and the cluster's secret; null until a leader has created them. */
   get access(): ClusterAccess | null {
     return this.#access
   }

@@ -197,7 +197,7 @@ class CallLink {
       this.#take(id)?.resolve({ from: this.#speaker(peer, clusterId), body })
     } else if (type === FRAME.error) {
       const error = decodeError(payload)
-      // This node can only prove its membership on a new connection.
+      // The peer learns only in a handshake that this node has become a member.
       if (error.code === 'PEER_REFUSED') this.#isLastCall = true
       this.#take(error.id ?? -1)?.reject(toRaftwayError(error))
     } else {
@@ -210,8 +210,8 @@ class CallLink {
   #speaker(peer: PeerIdentity, clusterId: string | null): PeerIdentity {
     const from = this.#from ?? peer
     if (from.clusterId === clusterId) return from
-    if (this.clusterId !== null && peer.proved === undefined) {
-      // A member accepts the new cluster only with proof, which the peer can give on the next connection.
+    if (this.clusterId !== null && peer.isVerified !== true) {
+      // Without a certificate, only the handshake of the next connection checks the peer's new cluster.
       this.#isLastCall = true
       return from
     }

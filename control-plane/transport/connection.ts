@@ -8,7 +8,6 @@ import {
   PEER_SILENT_MS_MAX,
   PEER_SLOW_FRAME_MS,
 } from '../../shared/limits/limits.ts'
-import type { FrameSeals } from './secret-proof.ts'
 import { FRAME, PING } from './wire.ts'
 
 /** Time limit for sending a refusal before the connection is closed. */
@@ -44,7 +43,6 @@ export class Connection {
   /** When `onSlowFrame` was last called. */
   #slowMs = 0
   #waiting: (() => void)[] = []
-  #seals: FrameSeals | null = null
 
   constructor(link: Duplex, remote: string, owner: ConnectionOwner) {
     this.#link = link
@@ -72,17 +70,11 @@ export class Connection {
     this.#decoder.allow(frameBytesMax)
   }
 
-  /** From now on adds a MAC to each frame, and requires one on each received frame. */
-  sealWith(seals: FrameSeals): void {
-    this.#seals = seals
-  }
-
   /** Sends a frame. Nobody may modify it afterwards. Dropped if the connection is closed. */
   send(frame: Uint8Array): void {
     if (this.#closed !== null) return
     this.#cork()
     this.#link.write(frame)
-    if (this.#seals !== null) this.#link.write(this.#seals.seal(frame))
   }
 
   /** Sends a frame and waits until the network can take more. Rejects if the connection closes. */
@@ -155,11 +147,10 @@ export class Connection {
     if (this.#decoder.pendingBytes === 0) this.#frameMs = this.#heardMs
     this.#owner.onHeard?.()
     try {
-      for (const arrived of this.#decoder.push(chunk)) {
+      for (const frame of this.#decoder.push(chunk)) {
         if (this.#closed !== null) return
         this.#frameMs = this.#heardMs
-        const frame = this.#seals === null ? arrived : this.#seals.open(arrived)
-        if (frame !== null && frame.type !== FRAME.ping) this.#owner.onFrame(frame)
+        if (frame.type !== FRAME.ping) this.#owner.onFrame(frame)
       }
     } catch (error) {
       if (!isRaftwayError(error, 'FRAME_CORRUPT')) throw error

@@ -6,21 +6,11 @@ import { malformed } from './bytes.ts'
 import { Connection, unreachable, type ConnectionOwner } from './connection.ts'
 import type { Link, LinkPort } from './links.ts'
 import {
-  respondToChallenge,
-  challenge,
-  makeNonce,
-  type FrameSeals,
-  type LinkGuard,
-} from './secret-proof.ts'
-import {
-  decodeChallenge,
   decodeError,
   decodeHello,
-  decodeProof,
   decodeWelcome,
   encodeError,
   encodeHello,
-  encodeJson,
   encodeWelcome,
   FRAME,
   toRaftwayError,
@@ -42,8 +32,6 @@ export type DialOptions = {
   readonly protocols?: Protocols
   /** The node that must respond; null accepts any. */
   readonly expected: NodeId | null
-  /** Omitted if the connection itself authenticates the peer. */
-  readonly guard?: LinkGuard
   readonly adopt: Adopt
   readonly signal: AbortSignal
 }
@@ -62,27 +50,13 @@ export async function dial(options: DialOptions): Promise<void> {
 }
 
 function handshake(link: Link, signal: AbortSignal, options: DialOptions): Promise<void> {
-  const { peer, purpose, self, adopt, guard } = options
-  const secret = guard?.secret ?? null
-  const hello = secret === null ? null : { id: self.id, purpose, nonce: makeNonce() }
-  /** The peer that proved knowledge of the cluster's secret, and the MACs for its frames. */
-  let proved: { readonly id: NodeId; readonly seals: FrameSeals } | null = null
+  const { peer, purpose, self, adopt } = options
   return new Promise((resolve, reject) => {
     const connection = new Connection(link.stream, peer, {
       onFrame(frame) {
-        if (frame.type === FRAME.challenge && secret !== null && hello !== null) {
-          const asked = decodeChallenge(frame.payload)
-          // A wrong node could relay this node's proof to the right one, so it gets none.
-          if (options.expected !== null && asked.id !== options.expected)
-            return connection.close(unexpected(peer, `node ${asked.id}`))
-          const { proof, isProved, seals } = respondToChallenge(secret, hello, asked)
-          proved = isProved ? { id: asked.id, seals } : null
-          return connection.send(encodeJson(FRAME.proof, { proof }))
-        }
-        const other = readWelcome(options, { link: link.proof, secret: proved?.id ?? null }, frame)
+        const other = readWelcome(options, link.proof, frame)
         if (other instanceof RaftwayError) return connection.close(other)
         signal.removeEventListener('abort', onAbort)
-        if (proved !== null && purpose === 'calls') connection.sealWith(proved.seals)
         connection.become(adopt(connection, other))
         resolve()
       },
@@ -93,7 +67,7 @@ function handshake(link: Link, signal: AbortSignal, options: DialOptions): Promi
     })
     const onAbort = () => connection.close(unreachable(peer, 'no welcome in time'))
     signal.addEventListener('abort', onAbort, { once: true })
-    connection.send(encodeHello(self, purpose, options.protocols, hello?.nonce))
+    connection.send(encodeHello(self, purpose, options.protocols))
     if (signal.aborted) onAbort()
   })
 }
@@ -101,24 +75,13 @@ function handshake(link: Link, signal: AbortSignal, options: DialOptions): Promi
 /** The peer's identity, or why the handshake failed on either side. */
 function readWelcome(
   options: DialOptions,
-  proofs: { readonly link: Proof; readonly secret: NodeId | null },
+  proof: Proof,
   { type, payload }: Frame,
 ): PeerIdentity | RaftwayError {
   if (type === FRAME.refuse) return toRaftwayError(decodeError(payload))
   if (type !== FRAME.welcome) throw malformed(`frame ${type} instead of a welcome`)
-  const said = decodeWelcome(payload)
-  const other = { ...said, proved: provedBy(proofs.link, proofs.secret === said.id) }
-  return (
-    proofIssue(proofs.link, other) ??
-    refusalReason(options, other) ??
-    options.guard?.objectionTo(other, options.purpose) ??
-    other
-  )
-}
-
-function provedBy(proof: Proof, hasSecret: boolean): PeerIdentity['proved'] {
-  if (proof.type === 'certificate') return 'certificate'
-  return hasSecret ? 'secret' : undefined
+  const other = { ...decodeWelcome(payload), isVerified: proof.type === 'certificate' }
+  return proofIssue(proof, other) ?? refusalReason(options, other) ?? other
 }
 
 /** Why this side refuses a peer that accepted the connection. */
@@ -143,7 +106,6 @@ export function receive(options: {
   readonly link: Link
   readonly self: () => PeerIdentity
   readonly protocols: Protocols
-  readonly guard: LinkGuard
   readonly decide: (
     from: PeerIdentity,
     purpose: Purpose,
@@ -151,7 +113,7 @@ export function receive(options: {
   ) => ConnectionOwner | RaftwayError
   readonly onRefused: (error: RaftwayError) => void
 }): Connection {
-  const { link, self, guard, decide, onRefused } = options
+  const { link, self, decide, onRefused } = options
   const { stream, remote, proof } = link
   const refuse = (error: RaftwayError): void => {
     onRefused(error)
@@ -160,37 +122,25 @@ export function receive(options: {
   stream.once('data', (chunk: Uint8Array) => {
     if (isHandshake(chunk)) refuse(SPEAKS_TLS)
   })
-  /** The handshake that waits for the peer's proof. */
-  let asked: (ReturnType<typeof challenge> & { readonly hello: Hello }) | null = null
-  const welcome = (hello: Hello, seals: FrameSeals | null): void => {
-    const { protocol: _max, protocolMin: _min, nonce: _nonce, purpose, ...said } = hello
-    const from = { ...said, proved: provedBy(proof, seals !== null) }
-    const answer = guard.objectionTo(from, purpose) ?? decide(from, purpose, connection)
+  const welcome = (hello: Hello): void => {
+    const { protocol: _max, protocolMin: _min, purpose, ...said } = hello
+    const from = { ...said, isVerified: proof.type === 'certificate' }
+    const answer = decide(from, purpose, connection)
     if (answer instanceof RaftwayError) return refuse(answer)
     clearTimeout(timer)
     connection.send(encodeWelcome(self()))
-    if (seals !== null && purpose === 'calls') connection.sealWith(seals)
     // Unauthenticated peers may only send small frames.
-    const isStranger = from.proved === undefined && (purpose === 'calls' || purpose === 'enrol')
+    const isStranger = purpose === 'enrol' || (purpose === 'calls' && !from.isVerified)
     connection.become(answer, isStranger ? PEER_STRANGER_BYTES_MAX : undefined)
   }
   const connection = new Connection(stream, remote, {
     onFrame(frame) {
-      if (asked !== null) {
-        if (frame.type !== FRAME.proof) throw malformed(`frame ${frame.type} instead of a proof`)
-        const isProved = asked.isResponse(decodeProof(frame.payload))
-        return welcome(asked.hello, isProved ? asked.seals : null)
-      }
       if (frame.type !== FRAME.hello) throw malformed(`frame ${frame.type} instead of a hello`)
       const hello = decodeHello(frame.payload)
       const refusal =
         refuseStranger(self(), options.protocols, hello) ?? refuseUnproved(proof, hello)
       if (refusal !== null) return refuse(refusal)
-      const { nonce, id, purpose } = hello
-      const { secret } = guard
-      if (secret === null || nonce === undefined) return welcome(hello, null)
-      asked = { hello, ...challenge(secret, self().id, { id, purpose, nonce }) }
-      connection.send(encodeJson(FRAME.challenge, asked.sent))
+      welcome(hello)
     },
     onClose: () => clearTimeout(timer),
   })

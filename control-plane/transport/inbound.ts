@@ -22,13 +22,11 @@ import { receive } from './greeting.ts'
 import type { Link } from './links.ts'
 import { decodeMessage } from './message-codec.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
-import type { LinkGuard } from './secret-proof.ts'
 import { decodeNote, FRAME, type Protocols, type Purpose } from './wire.ts'
 
 export type InboundOptions = {
   readonly self: () => PeerIdentity
   readonly protocols: Protocols
-  readonly guard: LinkGuard
   readonly handler: PeerHandler
   readonly logger: Logger
   readonly onHeard: (id: NodeId) => void
@@ -79,12 +77,11 @@ export class Inbound {
 
   /** Accepts an incoming stream and starts the handshake. */
   take(link: Link): Connection {
-    const { self, protocols, guard } = this.#options
+    const { self, protocols } = this.#options
     const connection = receive({
       link,
       self,
       protocols,
-      guard,
       decide: (from, purpose, taken) => this.#decide(from, purpose, taken, link.proof),
       onRefused: (error) => this.#onRefused(link.remote, error),
     })
@@ -129,7 +126,7 @@ export class Inbound {
     proof: Proof,
   ): ConnectionOwner | RaftwayError {
     const { self, handler, logger } = this.#options
-    if (from.proved !== undefined) this.#strangers.delete(connection)
+    if (from.isVerified === true) this.#strangers.delete(connection)
     const onHeard = () => this.#options.onHeard(from.id)
     if (purpose === 'calls') {
       const onCall: PeerHandler['onCall'] = (caller, call) => {
@@ -161,8 +158,7 @@ export class Inbound {
   /** Why the caller may not make this call. This node may have joined a cluster since the connection was opened. */
   #refusalOfCall(from: PeerIdentity, { type }: PeerNote): RaftwayError | null {
     const { clusterId, name } = this.#options.self()
-    if (clusterId === null) return null
-    if (from.clusterId === clusterId) return this.#options.guard.objectionTo(from, 'calls')
+    if (clusterId === null || from.clusterId === clusterId) return null
     if (OPEN_CALLS.includes(type)) return null
     const detail = `${from.name} is no member of the cluster of ${name}: it may only ask to be taken in`
     return new RaftwayError('PEER_REFUSED', detail)

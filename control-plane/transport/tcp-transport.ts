@@ -27,7 +27,6 @@ import { dial, type Adopt } from './greeting.ts'
 import { Inbound } from './inbound.ts'
 import { encodeMessage } from './message-codec.ts'
 import { PeerLink } from './peer-link.ts'
-import { LinkGuard, type ClusterSecret } from './secret-proof.ts'
 import { streamSnapshot } from './snapshot-sender.ts'
 import { encodeJson, FRAME, PROTOCOLS, type Protocols, type Purpose } from './wire.ts'
 
@@ -50,8 +49,6 @@ export type TransportOptions = {
   readonly logger: Logger
   /** Opens and accepts the byte streams. Default: plain TCP. */
   readonly links?: LinkPort
-  /** The secret that members without certificates share. Without it, every peer is trusted. */
-  readonly secret?: ClusterSecret
   /** Handles nodes without a certificate. Without it, they are refused. */
   readonly onEnrol?: (call: PeerNote) => Promise<unknown>
   /** The membership of a node. Default: every node counts as a member. */
@@ -78,7 +75,6 @@ export class TcpTransport implements Transport {
   readonly port: number
   readonly #options: TransportOptions
   readonly #links: LinkPort
-  readonly #guard: LinkGuard
   readonly #random: Random
   readonly #listener: LinkListener
   readonly #end = new AbortController()
@@ -112,10 +108,6 @@ export class TcpTransport implements Transport {
   private constructor(options: TransportOptions, listener: LinkListener) {
     this.#options = options
     this.#links = options.links ?? TCP_LINKS
-    this.#guard = new LinkGuard({
-      secret: options.secret ?? null,
-      self: options.self,
-    })
     this.#random = options.random ?? new Random(randomInt(2 ** 32))
     this.#listener = listener
     this.address = formatAddress(listener.at)
@@ -127,7 +119,6 @@ export class TcpTransport implements Transport {
     this.#inbound = new Inbound({
       ...options,
       protocols: options.protocols ?? PROTOCOLS,
-      guard: this.#guard,
       onHeard: (id) => this.#onHeard(id),
       onLink: (peer) => this.#onLink(peer),
       onUnlink: (id) => this.#onUnlink(id),
@@ -276,7 +267,6 @@ export class TcpTransport implements Transport {
       ...options,
       expected,
       links: this.#links,
-      guard: this.#guard,
       self: this.#options.self(),
       protocols: this.#options.protocols ?? PROTOCOLS,
       adopt: (connection, peer) => {

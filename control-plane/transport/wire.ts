@@ -21,9 +21,6 @@ export const PROTOCOLS: Protocols = { min: 1, max: 1 }
  *   snapshot   message, chunk…, end        done or error
  *   enrol      call                        answer, error      the only one without a certificate
  *   any        ping                        ping
- *
- * Without TLS, a `challenge` may follow the hello. The dialler responds with `proof`. Then every frame on a connection
- * for calls is followed by a `seal`: see `secret-proof.ts`.
  */
 export const FRAME = {
   hello: 1,
@@ -38,9 +35,6 @@ export const FRAME = {
   chunk: 10,
   end: 11,
   done: 12,
-  challenge: 13,
-  proof: 14,
-  seal: 15,
 } as const
 
 const identitySchema = z.object({
@@ -57,12 +51,7 @@ const identitySchema = z.object({
     .optional(),
 })
 
-const nonceSchema = z.string().min(16).max(64)
-const macSchema = z.string().max(64)
-
 const helloSchema = identitySchema.extend({
-  /** Sent by diallers that know their cluster's secret and want the other side to prove that it does too. */
-  nonce: nonceSchema.optional(),
   /** The newest version that the dialler speaks. */
   protocol: z.int(),
   /** The oldest version that the dialler speaks. If absent, it speaks only one. */
@@ -74,13 +63,6 @@ const helloSchema = identitySchema.extend({
 export type Purpose = z.infer<typeof helloSchema>['purpose']
 
 export type Hello = z.infer<typeof helloSchema>
-
-const challengeSchema = z.object({ id: z.int().min(1), nonce: nonceSchema, proof: macSchema })
-
-/** The listener's proof, and its request for the dialler's proof. */
-export type Challenge = z.infer<typeof challengeSchema>
-
-const proofSchema = z.object({ proof: macSchema })
 
 const noteSchema = z.object({ type: z.string().min(1).max(64), body: z.unknown() })
 const callSchema = noteSchema.extend({ id: z.int().min(0) })
@@ -115,9 +97,8 @@ export function encodeHello(
   self: PeerIdentity,
   purpose: Purpose,
   { min, max }: Protocols = PROTOCOLS,
-  nonce?: string,
 ): Buffer {
-  const said = { ...identityOf(self), protocol: max, protocolMin: min, purpose, nonce }
+  const said = { ...identityOf(self), protocol: max, protocolMin: min, purpose }
   return encodeJson(FRAME.hello, said)
 }
 
@@ -150,14 +131,6 @@ export function decodeHello(payload: Uint8Array): Hello {
 
 export function decodeWelcome(payload: Uint8Array): PeerIdentity {
   return decodeJson(identitySchema, payload)
-}
-
-export function decodeChallenge(payload: Uint8Array): Challenge {
-  return decodeJson(challengeSchema, payload)
-}
-
-export function decodeProof(payload: Uint8Array): string {
-  return decodeJson(proofSchema, payload).proof
 }
 
 export function decodeError(payload: Uint8Array): WireError {

@@ -54,7 +54,7 @@ export const CURES: Readonly<Record<ErrorCode, string>> = {
   MEMBERSHIP_CHANGE_PENDING: 'One change at a time: repeat when the other is done.',
   MEMBERSHIP_REFUSED: '`detail` says why.',
   JOIN_REFUSED:
-    "Its `--auth` or `--seal-key` is another one than the cluster's, or its `--join-token` is missing or no good. `detail` says which, and what to start it with.",
+    "Its `--auth` or `--seal-key` is another one than the cluster's. `detail` says which, and what to start it with.",
   PEER_UNREACHABLE: 'Check the peer address and that the node runs.',
   PEER_REFUSED:
     'Read the detail: another cluster, another protocol version, or another node than expected answers at that peer address.',

@@ -11,9 +11,9 @@ export type TokenMark = {
   readonly name: string
   /** SHA-256 of the token's secret, in hex. It tells the token from a later one with the same name. */
   readonly hash: string
-  /**
-   * The config revision at which the Token had this hash. A node that has not applied it yet cannot judge the token.
-   */
+  /** The cluster in which the holder enrolled. Others may have the same authority, but have their own revisions. */
+  readonly clusterId: string
+  /** The config revision of that cluster at which the Token had this hash. */
   readonly revision: number
 }
 
@@ -84,14 +84,14 @@ export function readCertificate(data: string | Uint8Array): X509Certificate | nu
 }
 
 /** Formats a mark for the attribute `dnQualifier` (X.520 6.2.8) of a certificate's subject. */
-export function textOfMark({ revision, hash, name }: TokenMark): string {
-  return `${revision}.${hash}.${name}`
+export function textOfMark({ clusterId, revision, hash, name }: TokenMark): string {
+  return `${clusterId}.${revision}.${hash}.${name}`
 }
 
 function markIn(text: unknown): TokenMark | null {
-  const [, revision = '', hash = '', name = ''] =
-    /^(\d{1,15})\.([0-9a-f]{64})\.(.+)$/.exec(String(text)) ?? []
-  return name === '' ? null : { name, hash, revision: Number(revision) }
+  const [, clusterId = '', revision = '', hash = '', name = ''] =
+    /^([^.]*)\.(\d{1,15})\.([0-9a-f]{64})\.(.+)$/.exec(String(text)) ?? []
+  return name === '' ? null : { name, hash, clusterId, revision: Number(revision) }
 }
 
 /**

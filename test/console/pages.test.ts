@@ -140,7 +140,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     await checkAndShoot(page, 'backups')
     const [download] = await Promise.all([
       page.waitForEvent('download'),
-      page.getByRole('link', { name: 'Download' }).click(),
+      page.getByRole('button', { name: 'Download' }).click(),
     ])
     expect(download.suggestedFilename()).toMatch(/^raftway-\w+-\d+\.backup$/)
     expect(await download.failure()).toBeNull()

@@ -25,7 +25,7 @@ describe('with tokens', needs('chromium'), () => {
   beforeAll(async () => {
     fleet = await Fleet.open()
     provider = await startOpenIdProvider()
-    provider.habits.claims = { groups: ['ops'], email: 'ada@example.com' }
+    provider.habits.claims = { groups: ['ops'], email: 'ada@example.com', email_verified: true }
     const openId = ['--openid-issuer', provider.issuer, '--openid-client-id', CLIENT_ID]
     const roles = ['--openid-client-secret', CLIENT_SECRET, '--openid-roles', 'groups:ops=editor']
     await fleet.form(1, ['--auth', 'on', ...openId, ...roles])
@@ -66,9 +66,33 @@ describe('with tokens', needs('chromium'), () => {
     const [cookie] = await page.context().cookies()
     expect(cookie).toMatchObject({ httpOnly: true, secure: true, sameSite: 'Strict', path: '/v1' })
     expect(await page.evaluate('document.cookie')).toBe('')
+    const key = await page.evaluate<string>(
+      'Object.values(localStorage).find((value) => value.length === 43)',
+    )
+    const copied = { cookie: `${cookie?.name}=${cookie?.value}`, 'raftway-session-key': key }
+    expect((await call(`${url}/v1/apis`, 'GET', undefined, copied)).status).toBe(200)
+    await page.goto(`${url}/console/#/cluster/backups`)
+    const [download] = await Promise.all([
+      page.waitForEvent('download'),
+      page.getByRole('button', { name: 'Download' }).click(),
+    ])
+    expect(await download.failure()).toBeNull()
     await page.getByRole('button', { name: 'Sign out' }).click()
     await page.getByRole('heading', { name: 'Sign in to Raftway' }).waitFor()
     expect(await page.context().cookies()).toEqual([])
+    expect((await call(`${url}/v1/apis`, 'GET', undefined, copied)).status).toBe(401)
+  })
+
+  test('opens over TLS without --api-cert, after the warning about its certificate', async () => {
+    const page = await browser.open('about:blank')
+    const secure = `${url.replace('http:', 'https:')}/console/`
+    // People can proceed past this error, unlike one about the algorithm.
+    await expect(page.goto(secure)).rejects.toThrow('ERR_CERT_AUTHORITY_INVALID')
+    await page.locator('#details-button').click()
+    await page.locator('#proceed-link').click()
+    await page.getByLabel('Token').fill(admin)
+    await page.getByLabel('Token').press('Enter')
+    await page.getByRole('heading', { level: 1, name: 'Overview' }).waitFor()
   })
 
   test('offers a viewer no change of Consumers', async () => {

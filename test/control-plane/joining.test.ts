@@ -1,15 +1,15 @@
-// Goal: where callers need tokens, no node becomes a member without one, on any path, also without TLS. Method:
+// Goal: where callers need tokens, no node becomes a member without one, on any path. Method:
 // complete nodes in this process, with real sockets and disks, and a stranger that speaks their protocol.
-import { rm } from 'node:fs/promises'
+import { createHmac } from 'node:crypto'
+import { readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, describe, expect, test, type TestContext } from 'vitest'
 import { makeFoundingToken } from '../../control-plane/founding-token.ts'
-import type { Server, ServerOptions } from '../../control-plane/main.ts'
+import type { ServerOptions } from '../../control-plane/main.ts'
 import { sealKeyOf } from '../../shared/definitions/secrets/seal.ts'
 import { OWN_RELEASE } from '../../shared/features.ts'
 import { call, until, type Reply } from '../conformance/api-client.ts'
-import { freePort } from '../free-port.ts'
-import { aToken } from './tls/client.ts'
+import { aToken, call as callOverTls } from './tls/client.ts'
 import { TestNodes } from './transport/nodes.ts'
 import { LineLogger } from '../nodes/line-logger.ts'
 import type { Cluster } from '../nodes/cluster.ts'
@@ -20,7 +20,7 @@ import { clusterForTest } from '../nodes/support.ts'
 const strangers = new TestNodes()
 afterAll(() => strangers.closeAll())
 
-/** A cluster whose API requires tokens and whose links have no TLS. */
+/** A cluster on loopback that was started with `--auth on`, and with no option for TLS. */
 class Guarded {
   readonly nodes: Cluster
   readonly first: TestNode
@@ -71,7 +71,7 @@ class Guarded {
 
   /** Creates a token in this cluster, and returns its text. */
   async token(spec: Readonly<Record<string, unknown>> = { role: 'node' }): Promise<string> {
-    const token = aToken('j', spec, '')
+    const token = aToken('j', spec, this.first.server.fingerprint ?? '')
     const made = await this.call(`PUT /v1/tokens/${token.name}`, { spec: token.spec })
     if (made.status !== 201) throw new Error(made.text)
     return token.text
@@ -89,10 +89,13 @@ class Guarded {
   }
 }
 
-describe('a cluster without TLS whose callers need tokens', () => {
+describe('a cluster whose callers need tokens', () => {
   test.concurrent('refuses a new node whose own API would be open, and names the right option', async (context) => {
     const cluster = await Guarded.found(context)
-    const { server } = await cluster.newcomer('n2', { auth: 'off' })
+    const { server } = await cluster.newcomer('n2', {
+      auth: 'off',
+      joinToken: await cluster.token(),
+    })
     await expect(server.formed).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
       message: expect.stringMatching(/n2 runs with --auth off.*cluster with --auth on/) as unknown,
@@ -103,8 +106,9 @@ describe('a cluster without TLS whose callers need tokens', () => {
 
   test.concurrent('refuses a new node without a join token', async (context) => {
     const cluster = await Guarded.found(context)
-    const { server } = await cluster.newcomer('n2', { auth: 'on' })
-    await expect(server.formed).rejects.toThrow(/no join token.*raftway token create --role node/)
+    await expect(cluster.newcomer('n2', { auth: 'on' })).rejects.toThrow(
+      /needs --join-token.*raftway token create --role node/,
+    )
     expect(await cluster.members()).toHaveLength(1)
   })
 
@@ -114,11 +118,11 @@ describe('a cluster without TLS whose callers need tokens', () => {
     const second = await cluster.newcomer('n2', { auth: 'on', joinToken })
     await second.server.formed
     await cluster.votes('n2')
-    const third = await cluster.newcomer('n3', { auth: 'on', joinToken })
-    await expect(third.server.formed).rejects.toMatchObject({ code: 'TOKEN_USED_UP' })
+    await expect(cluster.newcomer('n3', { auth: 'on', joinToken })).rejects.toMatchObject({
+      code: 'TOKEN_USED_UP',
+    })
     const [, secret = ''] = joinToken.split('.')
-    for (const { log } of [cluster.first, second, third])
-      expect(log.lines.join('\n')).not.toContain(secret)
+    for (const { log } of cluster.nodes.nodes) expect(log.lines.join('\n')).not.toContain(secret)
     // It restarts without the token.
     await second.server.stop()
     const again = await second.start({ auth: 'on' })
@@ -127,7 +131,7 @@ describe('a cluster without TLS whose callers need tokens', () => {
   })
 
   test.concurrent.for([
-    { what: 'that it does not know', spec: null, why: 'not known' },
+    { what: 'that it does not know', spec: null, why: 'refused: unknown' },
     { what: 'of another role', spec: { role: 'gateway' }, why: 'role gateway' },
     {
       what: 'that has expired',
@@ -141,26 +145,12 @@ describe('a cluster without TLS whose callers need tokens', () => {
     },
   ])('refuses a join token $what', async ({ spec, why }, context) => {
     const cluster = await Guarded.found(context)
-    const joinToken = spec === null ? aToken('j', {}, '').text : await cluster.token(spec)
-    const { server } = await cluster.newcomer('n2', { auth: 'on', joinToken })
-    await expect(server.formed).rejects.toThrow(why)
+    const joinToken =
+      spec === null
+        ? aToken('j', {}, cluster.first.server.fingerprint ?? '').text
+        : await cluster.token(spec)
+    await expect(cluster.newcomer('n2', { auth: 'on', joinToken })).rejects.toThrow(why)
     expect(await cluster.members()).toHaveLength(1)
-  })
-
-  test.concurrent('adds a waiting node only if that node has a join token', async (context) => {
-    const cluster = await Guarded.found(context)
-    const nowhere = [`127.0.0.1:${await freePort()}`]
-    const joinToken = await cluster.token()
-    const open = await cluster.nodes.start('open', { join: nowhere })
-    const bare = await cluster.nodes.start('bare', { join: nowhere, auth: 'on' })
-    const held = await cluster.nodes.start('held', { join: nowhere, auth: 'on', joinToken })
-    const add = ({ server: { peer } }: TestNode) =>
-      cluster.call('POST /v1/cluster/members', { peer })
-    expect((await add(open)).body).toMatchObject({ code: 'JOIN_REFUSED', status: 403 })
-    expect((await add(bare)).body).toMatchObject({ code: 'JOIN_REFUSED' })
-    expect((await add(held)).status).toBe(201)
-    await held.server.formed
-    await cluster.votes('held')
   })
 
   test.concurrent('takes back a member that lost its data, but not a node that only claims to be it', async (context) => {
@@ -182,43 +172,51 @@ describe('a cluster without TLS whose callers need tokens', () => {
     const stranger = await strangers.open(99, { clusterId: null })
     const body = { ...stranger.address, clusterId: undefined, release: OWN_RELEASE, replaces }
     const asked = stranger.transport.call(cluster.first.server.peer, { type: 'join', body }, 5_000)
-    await expect(asked).rejects.toMatchObject({ code: 'JOIN_REFUSED' })
+    await expect(asked).rejects.toMatchObject({ code: 'PEER_REFUSED' })
   })
 
-  test.concurrent('does not believe a node that claims to be a member', async (context) => {
+  test.concurrent('does not believe a node without a certificate that claims to be a member', async (context) => {
     const { cluster } = await Guarded.foundWithSecond(context)
     const { clusterId } = (await cluster.call('GET /v1/cluster')).body
-    const { id } = await cluster.member('n2')
-    const logger = new LineLogger()
-    const stranger = await strangers.open(id, { clusterId, logger })
+    const stranger = await strangers.open((await cluster.member('n2')).id, { clusterId })
     stranger.identity = { ...stranger.address, name: 'n2' }
-    const target = cluster.first.server.peer
-    for (const type of ['hello', 'removed', 'moved', 'join', 'gateways']) {
-      const asked = stranger.transport.call(target, { type, body: clusterId }, 5_000)
-      await expect(asked).rejects.toThrow('has not shown that it belongs to the cluster')
-    }
-    // With no cluster id it may only ask to join.
-    stranger.identity = { ...stranger.identity, clusterId: null }
-    const asked = stranger.transport.call(target, { type: 'removed', body: clusterId }, 5_000)
-    await expect(asked).rejects.toThrow('may only ask to be taken in')
-    // Raft messages are refused too.
-    stranger.identity = { ...stranger.identity, clusterId }
-    const { id: first } = await cluster.member('n1')
-    stranger.transport.setPeers([{ id: first, name: 'n1', api: '', peer: target }])
-    await until(() => logger.has('no connection to a member'))
-    expect(logger.lines.join()).toContain('has not shown that it belongs to the cluster')
-    expect(await cluster.members()).toMatchObject([{ name: 'n1' }, { name: 'n2', healthy: true }])
+    const asked = stranger.transport.call(
+      cluster.first.server.peer,
+      { type: 'hello', body: null },
+      5_000,
+    )
+    await expect(asked).rejects.toThrow('TLS')
   })
 
-  test.concurrent('sends nothing to a stranger at the address of a member', async (context) => {
-    const { cluster, second } = await Guarded.foundWithSecond(context)
-    const { clusterId } = (await cluster.call('GET /v1/cluster')).body
-    const { id } = await cluster.member('n2')
-    await second.server.stop()
-    const stranger = await strangers.open(id, { clusterId, port: second.peerPort })
-    await until(() => cluster.first.log.has(`n${id} has not shown that it belongs`))
-    expect(stranger.handler.messages).toEqual([])
-    expect(stranger.handler.notes).toEqual([])
+  test.concurrent('does not let the secret in a backup make an admin', async (context) => {
+    const { first } = await Guarded.found(context)
+    const admin = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '' }
+    const text = Buffer.from(JSON.stringify(admin)).toString('base64url')
+    const signed = Object.values(first.state.access ?? {}).map((secret) => {
+      const words = `raftway-caller\nGET\n/v1/tokens\n\n${text}`
+      return `${text}.${createHmac('sha256', String(secret)).update(words).digest('base64url')}`
+    })
+    for (const header of [text, ...signed]) {
+      const reply = await call(first.url, 'GET /v1/tokens', {
+        headers: { 'raftway-caller': header },
+      })
+      expect(reply.status).toBe(401)
+    }
+  })
+
+  test.concurrent('cannot be started without TLS', async (context) => {
+    const start = clusterForTest(context).start('n1', { auth: 'on', tls: 'off' })
+    await expect(start).rejects.toThrow('a node that asks for tokens needs TLS')
+  })
+
+  test.concurrent('can be a single node that had an open API before', async (context) => {
+    const nodes = clusterForTest(context)
+    await nodes.found(1)
+    await nodes.node(0).stop()
+    const { apiUrl, fingerprint } = await nodes.node(0).start({ auth: 'on' })
+    expect(fingerprint).not.toBeNull()
+    const headers = { authorization: `Bearer ${nodes.adminToken}` }
+    await until(async () => (await call(apiUrl, 'GET /v1/tokens', { headers })).status === 200)
   })
 })
 
@@ -233,10 +231,11 @@ test.concurrent('with TLS, a new node whose own API would be open is refused as 
 
 test.concurrent('a cluster without tokens accepts nodes with the same --auth, and gives the reason to others', async (context) => {
   const nodes = clusterForTest(context)
-  const { server } = await nodes.start('n1', {})
-  const joined = await nodes.start('n2', { join: [server.peer] })
+  const joinToken = await makeFoundingToken()
+  const { server } = await nodes.start('n1', { joinToken, auth: 'off' })
+  const joined = await nodes.start('n2', { join: [server.peer], joinToken, auth: 'off' })
   await joined.server.formed
-  const strict = await nodes.start('n3', { join: [server.peer], auth: 'on' })
+  const strict = await nodes.start('n3', { join: [server.peer], joinToken, auth: 'on' })
   await expect(strict.server.formed).rejects.toThrow(
     'n3 runs with --auth on, and this cluster with --auth off: start n3 with --auth off',
   )
@@ -298,65 +297,30 @@ describe('founders', () => {
     expect(logs.some((log) => log.has('founded a cluster'))).toBe(false)
   })
 
-  test.concurrent('nodes whose callers need tokens require a founding token, also without TLS', async (context) => {
+  test.concurrent('nodes whose callers need tokens require a founding token', async (context) => {
     const nodes = clusterForTest(context)
     const join = ['127.0.0.1:1', '127.0.0.1:2']
     const start = nodes.start('n1', { join, expect: 2, auth: 'on' })
     await expect(start).rejects.toMatchObject({
-      code: 'JOIN_REFUSED',
+      code: 'CERTIFICATE_MISSING',
       message: expect.stringContaining('raftway token create --role node --founding') as unknown,
     })
   })
 
-  test.concurrent.for([
-    { what: 'with TLS', open: {} },
-    { what: 'without TLS', open: { tls: 'off', joinToken: null } as const },
-  ])(
-    'found nothing $what while one of them has an open API, and say why',
-    async ({ open }, context) => {
-      const nodes = clusterForTest(context)
-      const joinToken = await makeFoundingToken()
-      const tls = 'tls' in open ? open.tls : 'on'
-      const founders = await Promise.all(['n1', 'n2'].map((name) => nodes.prepare(name)))
-      const join = founders.map(({ peer }) => peer)
-      const logs = await Promise.all(
-        founders.map(async (node, at) => {
-          const log = new LineLogger()
-          const own = at === 0 ? ({ auth: 'on' } as const) : ({ auth: 'off', ...open } as const)
-          await node.start({ join, expect: 2, tls, joinToken, logger: log, ...own })
-          return log
-        }),
-      )
-      await until(() =>
-        logs.every((log) => /runs with --auth o.*with the same/.test(log.lines.join())),
-      )
-      expect(logs.some((log) => log.has('founded a cluster'))).toBe(false)
-    },
-  )
-
-  test.concurrent('nodes without TLS form without a node that has another founding token, and later accept nodes with the same one', async (context) => {
+  test.concurrent('found nothing while one of them has an open API, and say why', async (context) => {
     const nodes = clusterForTest(context)
     const joinToken = await makeFoundingToken()
-    const names = ['n1', 'n2', 'n3', 'n4']
-    const founders = await Promise.all(names.map((name) => nodes.prepare(name)))
-    const list = founders.slice(0, 3).map(({ peer }) => peer)
-    const options = { join: list, expect: 3, auth: 'on', tls: 'off' } as const
-    const other = { ...options, joinToken: await makeFoundingToken() }
-    const stranger = await nodes.start('stranger', other)
-    const logs: LineLogger[] = []
-    const start = (at: number): Promise<Server> => {
-      const logger = new LineLogger()
-      logs.push(logger)
-      return founders[at]!.start({ ...options, joinToken, logger })
-    }
-    const [one, two] = [await start(0), await start(1)]
-    await until(() => logs.some((log) => log.has('stranger does not have the founding token')))
-    const servers = [one, two, await start(2)]
-    await Promise.all(servers.map(({ formed }) => formed))
-    const fourth = await start(3)
-    await fourth.formed
-    await until(() => stranger.log.has('was not founded with the founding token of stranger'))
-    expect(stranger.log.has('part of')).toBe(false)
+    const founders = await Promise.all(['n1', 'n2'].map((name) => nodes.prepare(name)))
+    const join = founders.map(({ peer }) => peer)
+    await Promise.all(
+      founders.map((node, at) =>
+        node.start({ join, expect: 2, joinToken, auth: at === 0 ? 'on' : 'off' }),
+      ),
+    )
+    await until(() =>
+      founders.every(({ log }) => /runs with --auth o.*with the same/.test(log.lines.join())),
+    )
+    expect(founders.some(({ log }) => log.has('founded a cluster'))).toBe(false)
   })
 })
 
@@ -372,9 +336,14 @@ describe('a member whose --auth differs from the others', () => {
     const line = cluster.first.log.lines.find((one) => one.includes('runs with --auth off'))
     expect(line).toContain('"audit":true')
     expect(await cluster.members()).toMatchObject([{ auth: 'on' }, { auth: 'off' }])
-    // It serves every caller, but still no node can join through it without a token.
-    expect((await call(again.apiUrl, 'GET /v1/cluster')).status).toBe(200)
-    const third = await cluster.nodes.start('n3', { join: [again.peer] })
+    // It serves every caller, but still no node with an open API can join through it.
+    const ca = await readFile(join(second.dataDir, 'tls/authority.crt'), 'utf8')
+    expect((await callOverTls(`${again.apiUrl}/v1/cluster`, { ca })).status).toBe(200)
+    const third = await cluster.nodes.start('n3', {
+      join: [again.peer],
+      auth: 'off',
+      joinToken: await cluster.token(),
+    })
     await expect(third.server.formed).rejects.toMatchObject({ code: 'JOIN_REFUSED' })
   })
 })

@@ -136,13 +136,12 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     suites: ['test/control-plane/api/access.test.ts'],
   },
   {
-    name: 'member-without-a-proof',
-    fatal:
-      'without TLS, whoever says that he is a member reads the log and takes part in elections',
-    file: 'control-plane/transport/secret-proof.ts',
-    text: `if (other.proved !== undefined || this.secret === null) return null`,
-    replacement: `if (other.clusterId !== null || this.secret === null) return null`,
-    suites: ['test/control-plane/transport/secret-proof.test.ts'],
+    name: 'session-with-any-key',
+    fatal: 'a target that receives the cookie of the console is an admin',
+    file: 'control-plane/access/signed-session.ts',
+    text: `!timingSafeEqual(given, wanted)`,
+    replacement: `!timingSafeEqual(given.subarray(0, text.length), wanted.subarray(0, text.length))`,
+    suites: ['test/control-plane/api/session.test.ts'],
   },
   {
     name: 'a-gateway-acts-as-another',

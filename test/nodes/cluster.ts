@@ -3,9 +3,9 @@ import { mkdtempSync } from 'node:fs'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { makeFoundingToken } from '../../control-plane/founding-token.ts'
 import type { Server } from '../../control-plane/main.ts'
 import { openStoreIn } from '../../control-plane/storage/open-store.ts'
-import { formatToken } from '../../shared/callers/token-text.ts'
 import { OWN_RELEASE } from '../../shared/features.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { makeOwnDirectory } from '../../shared/process/own-directory.ts'
@@ -44,11 +44,6 @@ export class Cluster {
     return (this.#dir ??= mkdtempSync(join(tmpdir(), 'raftway-nodes-')))
   }
 
-  /** The secret with which nodes vouch for their callers. */
-  get forwardingSecret(): string {
-    return this.node(0).state.access?.forwardingSecret ?? ''
-  }
-
   node(at: number): TestNode {
     const node = this.nodes[at]
     if (node === undefined) throw new RangeError(`there is no node ${at}`)
@@ -83,15 +78,15 @@ export class Cluster {
     return node
   }
 
-  /** Starts the founders n1, n2 and so on, without TLS. Does not wait for their first election. */
+  /** Starts the founders n1, n2 and so on. Does not wait for their first election. */
   async startFounders(count: number, options: FounderOptions = {}): Promise<readonly Server[]> {
     const founders: TestNode[] = []
     for (let n = 1; n <= count; n++) founders.push(await this.prepare(`n${n}`))
-    const secret = randomBytes(32).toString('base64url')
-    const joinToken = formatToken({ letter: 'f', name: 'founding', secret, fingerprint: '' })
-    const start = (node: TestNode): Promise<Server> => {
+    let joinToken: Promise<string> | undefined
+    const start = async (node: TestNode): Promise<Server> => {
       const own = typeof options === 'function' ? options(node) : options
-      return node.start(own.auth === 'on' && count > 1 ? { joinToken, ...own } : own)
+      if (own.auth !== 'on' || count === 1) return node.start(own)
+      return node.start({ joinToken: await (joinToken ??= makeFoundingToken()), ...own })
     }
     // The founder with the lowest id campaigns as soon as it starts, so the others must be listening by then.
     const [first, ...others] = count === 1 ? founders : await bootstrap(founders)

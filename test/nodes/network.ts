@@ -1,4 +1,8 @@
+import { once } from 'node:events'
+import { existsSync, readFileSync } from 'node:fs'
 import type { Socket } from 'node:net'
+import { join } from 'node:path'
+import { connect, createServer, type TLSSocket } from 'node:tls'
 import type { Message } from '../../control-plane/ports.ts'
 import { decodeMessage } from '../../control-plane/transport/message-codec.ts'
 import { FRAME } from '../../control-plane/transport/wire.ts'
@@ -94,12 +98,42 @@ export class Network {
   async #attach({ apiPort, peerPort }: NodeLocation): Promise<NodeOptions> {
     const [api, peer] = await Promise.all([Relay.to(apiPort), Relay.to(peerPort)])
     const to = this.#relays.push({ api, peer }) - 1
-    peer.onConnection = (near) => this.#carry(near, peer.dial(near), to)
+    peer.onConnection = (near) => void this.#accept(near, peer, to).catch(() => near.destroy())
     this.cluster.onClose(() => {
       api.close()
       peer.close()
     })
     return { advertiseApi: `http://127.0.0.1:${api.port}`, advertisePeer: `127.0.0.1:${peer.port}` }
+  }
+
+  /** Between nodes with TLS, the relay reads the messages with the keys from their disks. */
+  async #accept(near: Socket, relay: Relay, to: number): Promise<void> {
+    const pem = ({ dataDir }: NodeLocation, name = 'node.pem') =>
+      readFileSync(join(dataDir, 'tls', name))
+    const listener = this.cluster.node(to)
+    const hasTls = this.cluster.nodes.some(({ dataDir }) => existsSync(join(dataDir, 'tls')))
+    if (!hasTls) return this.#carry(near, relay.dial(near), to)
+    const optionsOf = (node: NodeLocation) => ({
+      key: pem(node),
+      cert: pem(node),
+      ca: pem(node, 'authority.crt'),
+      rejectUnauthorized: false,
+    })
+    const server = createServer({
+      ...optionsOf(listener),
+      requestCert: true,
+      ALPNCallback: ({ protocols }) => protocols[0],
+    })
+    const secured = once(server, 'secureConnection')
+    server.emit('connection', near)
+    const [inner] = (await secured) as [TLSSocket]
+    const dialler = this.cluster.nodes.find(
+      ({ name }) => name === inner.getPeerCertificate().subject.CN,
+    )
+    const ALPNProtocols = inner.alpnProtocol ? [inner.alpnProtocol] : []
+    const far = connect({ ...optionsOf(dialler!), ALPNProtocols, socket: relay.dial(near) })
+    for (const socket of [inner, far]) socket.on('error', () => near.destroy())
+    this.#carry(inner, far, to)
   }
 
   /** Raft messages flow only from the dialler: see `control-plane/transport/wire.ts`. */

@@ -58,7 +58,7 @@ function bearer(token: string): Record<string, string> {
 async function secured(count: number): Promise<{ admin: string; keyFile: string }> {
   const keyFile = join(fleet.dir, 'seal.key')
   await writeFile(keyFile, randomBytes(32).toString('base64'))
-  const founding = ['--tls', 'off', '--join-token', await makeFoundingToken()]
+  const founding = ['--join-token', await makeFoundingToken()]
   await fleet.form(count, ['--auth', 'on', '--seal-key', keyFile, ...founding])
   const admin = await until('the bootstrap token', () => {
     const found = fleet.nodes.flatMap((node) => TOKEN.exec(node.output)?.[1] ?? [])

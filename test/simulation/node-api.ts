@@ -189,7 +189,7 @@ export class NodeApi {
     from: string,
   ): Promise<ResponseContent> {
     const { method, target, body } = request
-    const { caller, vouchedBy } = await this.#authenticator.admit(
+    const { caller } = await this.#authenticator.admit(
       { method, url: target, headers: request.headers, socket: { remoteAddress: from } },
       { right: 'write' },
     )
@@ -207,9 +207,7 @@ export class NodeApi {
         async plan() {
           // Clients of the simulation send valid commands. The validation of bodies is tested elsewhere.
           const { operations, message } = JSON.parse(body.toString()) as WriteBody
-          // Before the cluster has a forwarding secret, a node acts as the client whose request it forwards.
-          const isKnown = vouchedBy !== null || !(FORWARDED_HEADER in headers)
-          assert(!isKnown || caller.address === clientOf(message), 'a write is its client’s')
+          assert(caller.address === clientOf(message), 'a write is its client’s')
           const action = { type: 'operations', operations } as const
           return { action, message, ifConfigRevision: null, answer: manyWritten }
         },

@@ -3,6 +3,7 @@ import type { Request } from 'express'
 import { otherWork } from '../../../shared/process/turns.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { API_CALL_BODY_BYTES_MAX, API_LINGER_MS_MAX } from '../../../shared/limits/limits.ts'
+import { isIdentified } from '../authenticator.ts'
 import type { IncomingBody } from './body-room.ts'
 import type { BodySyntax } from './body-syntax.ts'
 import type { ApiContext } from '../context.ts'
@@ -12,6 +13,9 @@ import { FastRequest } from '../fast-path/request.ts'
 const NOTHING = Buffer.alloc(0)
 /** Calls that write many definitions at once. */
 const CALLS_WITH_LONG_BODIES = new Set(['/v1/config', '/v1/transactions'])
+
+/** Callers that are not authenticated may send this much, and only JSON. */
+const ANONYMOUS_BODY_BYTES_MAX = 1024
 
 /** The body of a request before parsing. */
 export type RawBody = { readonly bytes: Buffer; readonly syntax: BodySyntax }
@@ -30,11 +34,14 @@ export async function withBody<T>(
   request: ApiRequest,
   use: (body: RawBody) => Promise<T>,
 ): Promise<T> {
-  const bytesMax = bodyBytesMax(api, request.path)
+  const isAnonymous = !isIdentified(api.authenticator.admitted(request))
+  const bytesMax = isAnonymous ? ANONYMOUS_BODY_BYTES_MAX : bodyBytesMax(api, request.path)
   const length = request.headers['content-length']
   if (Number(length ?? 0) > bytesMax) throw tooLarge(bytesMax)
   if (!hasBody(request)) return use({ bytes: NOTHING, syntax: 'json' })
   const syntax = syntaxOf(request)
+  if (isAnonymous && syntax !== 'json')
+    throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This call accepts only application/json.')
   if (request instanceof FastRequest) return use({ bytes: request.body, syntax })
   return collected(api, request, bytesMax, (bytes) => use({ bytes, syntax }))
 }

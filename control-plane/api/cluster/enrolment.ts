@@ -1,6 +1,8 @@
 import type { Request, Response } from 'express'
 import { fingerprintOf } from '../../../shared/callers/certificate.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
+import { transfersOfName } from '../../access/gateway-names.ts'
+import type { Admitted } from '../authenticator.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import type { Call } from '../calls.ts'
 import { withBody } from '../bodies/body.ts'
@@ -29,7 +31,15 @@ async function postEnrolment(api: ApiContext, request: Request, response: Respon
   new Query(request.url, []).finish()
   const admitted = api.authenticator.admitted(request)
   const enrol = async (body: unknown): Promise<ResponseContent> => {
+    const name = String((Object(body) as { readonly name?: unknown }).name)
+    const isTransfer =
+      admitted.caller.role === 'gateway' && checkName(api, admitted, name) === 'transfer'
     const enrolled = await certificateServiceOf(api).enrol(body, admitted)
+    const transfers = isTransfer
+      ? transfersOfName(api.plane.state.view('Token'), name, admitted.caller.name)
+      : []
+    for (const write of transfers)
+      await api.plane.write({ ...write, author: `enrolment of ${name}` })
     return { status: 201, revision: api.plane.state.revision, body: enrolled }
   }
   // A renewal writes nothing, so it needs no leader.
@@ -38,6 +48,24 @@ async function postEnrolment(api: ApiContext, request: Request, response: Respon
     ? await enrol(await withBody(api, request, ({ bytes, syntax }) => parseBody(bytes, syntax)))
     : await runOnLeader(api, request, enrol)
   sendResponse(response, answer)
+}
+
+/**
+ * Throws FORBIDDEN if a gateway's name belongs to another token. The gateway itself may take its name to a new token: it
+ * presents its certificate together with that token.
+ */
+function checkName(
+  { authenticator }: ApiContext,
+  { caller, enrolledWith }: Admitted,
+  name: string,
+): 'own' | 'transfer' {
+  const token = caller.via === 'token' ? caller.name : (enrolledWith?.name ?? null)
+  const taken = authenticator.refusalOfName(name, token)
+  if (taken === null) return 'own'
+  const { certified } = caller
+  if (certified?.name === name && authenticator.refusalOfName(name, certified.token) === null)
+    return 'transfer'
+  throw taken
 }
 
 function certificateServiceOf({ certificateService, plane }: ApiContext): CertificateService {

@@ -7,7 +7,7 @@ import {
 } from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
-import { CALLER_HEADER, encodeCaller, type CallHead, type Caller } from '../../access/caller.ts'
+import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, NodeAddress, NodeId } from '../../ports.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Metrics } from '../metrics.ts'
@@ -21,21 +21,6 @@ export const NOT_CONNECTED = 'NOT_CONNECTED'
 /** Whether another node has forwarded this call. */
 export function isForwarded(request: Pick<IncomingMessage, 'headers'>): boolean {
   return request.headers[FORWARDED_HEADER] !== undefined
-}
-
-/**
- * The header that names the caller to another node. With mutual TLS, the certificate identifies this node. Otherwise the
- * header is signed with the cluster's secret. While there is no secret, there are no tokens either, and the other node
- * treats the call as local or refuses it.
- */
-export function vouchFor(
-  { plane, isMutual }: Pick<ForwarderOptions, 'plane' | 'isMutual'>,
-  caller: Caller,
-  head: CallHead,
-): Record<string, string> {
-  const secret = plane.state.access?.forwardingSecret ?? null
-  if (secret === null && isMutual !== true) return {}
-  return { [CALLER_HEADER]: encodeCaller(caller, head, secret) }
 }
 
 /** How often a forwarded call checks whether its target still leads. */
@@ -114,8 +99,6 @@ export type ForwarderOptions = {
   readonly logger: Logger
   /** How long a call searches for a leader, in milliseconds: two election timeouts. */
   readonly leaderWaitMs: number
-  /** Whether this node presents its certificate to the leader. */
-  readonly isMutual?: boolean
 }
 
 /** Forwards calls to the leader, and repeats them if the leader changes. */
@@ -207,7 +190,7 @@ export class Forwarder {
       const { method, target, body } = call
       const headers = {
         ...call.headers,
-        ...this.#vouch(call),
+        [CALLER_HEADER]: encodeCaller(call.caller),
         [FORWARDED_HEADER]: plane.self.name,
       }
       const signal = under?.abort.signal ?? NEVER
@@ -243,11 +226,6 @@ export class Forwarder {
     this.#inFlight.add(under)
     this.#endLeaderCheck ??= this.#options.clock.every(LEADER_CHECK_MS, () => this.#checkLeaders())
     return under
-  }
-
-  #vouch({ caller, method, target, headers }: LeaderCall): Record<string, string> {
-    const head = { method, target, key: headers['idempotency-key'] ?? '' }
-    return vouchFor(this.#options, caller, head)
   }
 
   /**

@@ -133,7 +133,8 @@ function nodeConnector(
         return isMember ? undefined : new Error(`${name} is no member of this cluster`)
       },
     })
-    connect({ ...options, servername: NODE_SERVER_NAME }, (...outcome) => {
+    // A node on loopback advertises http for its clients. Its port accepts TLS too.
+    connect({ ...options, protocol: 'https:', servername: NODE_SERVER_NAME }, (...outcome) => {
       const [error] = outcome
       if (error === null) return callback(...outcome)
       const detail = `${options.hostname}: ${describeError(error)}`

@@ -1,9 +1,9 @@
 import { Agent, type Dispatcher } from 'undici'
 import { ERROR_CODES, RaftwayError, type ErrorCode } from '../../../shared/errors.ts'
 import { FORWARD_CONNECTIONS_MAX, FORWARD_MS_MAX } from '../../../shared/limits/limits.ts'
-import type { Caller } from '../../access/caller.ts'
+import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, MemberStatus } from '../../ports.ts'
-import { FORWARDED_HEADER, vouchFor } from './forward.ts'
+import { FORWARDED_HEADER } from './forward.ts'
 import { connectorToNodes, type LeaderClientOptions } from './leader-client.ts'
 
 /** How long a node that this one does not hear may take to respond. */
@@ -49,9 +49,8 @@ export class NodeCalls {
     node: Pick<MemberStatus, 'api' | 'healthy'>,
     call: NodeCall,
   ): Promise<Dispatcher.ResponseData['body']> {
-    const { plane, tls } = this.#options
+    const { plane } = this.#options
     const { method, target, caller, body, timeoutMs } = call
-    const head = { method, target, key: '' }
     const abort = new AbortController()
     const timer = setTimeout(
       () => abort.abort(),
@@ -63,7 +62,7 @@ export class NodeCalls {
         path: target,
         method,
         headers: {
-          ...vouchFor({ plane, isMutual: tls !== null }, caller, head),
+          [CALLER_HEADER]: encodeCaller(caller),
           [FORWARDED_HEADER]: plane.self.name,
           ...(body === undefined ? {} : { 'content-type': 'application/json' }),
         },

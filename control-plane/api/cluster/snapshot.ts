@@ -17,7 +17,7 @@ export function snapshotCalls(api: ApiContext): Call[] {
       isOpenEnded: true,
       methods: {
         get: {
-          // The backup contains token hashes, sealed secrets, and the secret for forwarding calls.
+          // The backup contains token hashes and sealed secrets.
           need: { right: 'operate' },
           handle: (_api, request, response) => service.serve(request, response),
         },

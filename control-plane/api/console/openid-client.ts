@@ -97,7 +97,11 @@ export class OpenIdClient {
       throw refused(`The ID token is not valid: ${describeError(error)}.`)
     })
     if (payload['nonce'] !== login.nonce) throw refused('The ID token belongs to another login.')
-    return this.#signedIn(payload)
+    // OpenID Connect Core 3.1.3.7: a token with several audiences must name the client that it was issued to.
+    const { azp = [payload.aud].flat().length === 1 ? this.#options.clientId : null } = payload
+    if (azp !== this.#options.clientId)
+      throw refused('The ID token was not issued to this client (azp).')
+    return this.#signedIn(withoutUnverified(payload))
   }
 
   #signedIn(claims: JWTPayload): SignedIn {
@@ -106,7 +110,9 @@ export class OpenIdClient {
       ({ claim, value }) => claim === null || valuesOf(claims, claim).includes(value),
     )
     if (found !== undefined) return { name, role: found.role }
-    throw refused(`${name} has no role here. An admin of the nodes gives roles by --openid-roles.`)
+    throw refused(
+      `${name} has no role here. An admin of the nodes gives roles by --openid-roles. An email address counts only if it is verified.`,
+    )
   }
 
   async #discover(): Promise<z.infer<typeof discoverySchema>> {
@@ -179,8 +185,15 @@ export function writeLogin(login: Login): string {
   return Buffer.from(JSON.stringify(login)).toString('base64url')
 }
 
-function nameOf({ email, email_verified: isVerified, sub = '' }: JWTPayload): string {
-  const name = typeof email === 'string' && isVerified !== false ? email : sub
+/** Users choose their own address and number. They count only if the provider has verified them (OpenID Connect Core 5.1). */
+function withoutUnverified(claims: JWTPayload): JWTPayload {
+  const isUnverified = (name: string): boolean =>
+    ['email', 'phone_number'].includes(name) && claims[`${name}_verified`] !== true
+  return Object.fromEntries(Object.entries(claims).filter(([name]) => !isUnverified(name)))
+}
+
+function nameOf({ email, sub = '' }: JWTPayload): string {
+  const name = typeof email === 'string' ? email : sub
   return name.slice(0, HOST_CHARS_MAX - 'openid/'.length)
 }
 

@@ -1,16 +1,14 @@
 import type { Request, Response } from 'express'
 import { ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import { URL_CHARS_MAX } from '../../../shared/limits/limits.ts'
-import { signSession } from '../../access/signed-session.ts'
 import { parametersOf, Query } from '../bodies/query.ts'
 import type { Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { readLogin, writeLogin, type OpenIdClient } from './openid-client.ts'
-import { readCookie, sessionCookies } from './session-cookie.ts'
+import { deliverSession, readCookie } from './session-cookie.ts'
 
 const LOGIN_COOKIE = 'raftway-login'
 const LOGIN_SECONDS_MAX = 600
-const SESSION_MS = 8 * 3_600_000
 
 /**
  * Login by OpenID: the console leads to `start`, the provider back to `/v1/openid`. The paths are chosen so that browsers
@@ -43,14 +41,19 @@ async function finish(api: ApiContext, request: Request, response: Response): Pr
     if (login === null)
       throw new RaftwayError('LOGIN_FAILED', 'The login took too long. Sign in again.')
     const { name, role } = await client.finish(login, parametersOf(request.url))
-    const secret = api.authenticator.sessionSecret()
-    if (secret === null) throw new RaftwayError('NOT_FORMED', 'The cluster is not formed yet.')
-    const untilMs = api.clock.now() + SESSION_MS
-    const { revision } = api.plane.state
-    const session = signSession({ name, role, revision, untilMs }, secret)
+    const { identity, state } = api.plane
+    const session = api.authenticator.beginSession({
+      type: 'login',
+      name,
+      role,
+      revision: state.revision,
+    })
     const isSecure = login.redirectUri.startsWith('https:')
-    response.setHeader('Set-Cookie', sessionCookies(api.plane.identity, session, isSecure))
-    redirect(response, `../console/${login.view.startsWith('#/') ? login.view : ''}`)
+    const key =
+      session === null ? '' : deliverSession(session, { request, response, identity, isSecure })
+    // Browsers send a fragment to no server. The page removes the key from it.
+    const view = login.view.startsWith('#/') ? login.view.slice(1) : '/'
+    redirect(response, `../console/#key=${key}${view}`)
   } catch (error) {
     if (!isRaftwayError(error)) throw error
     api.logger.info({ code: error.code, reason: error.message }, 'a login to the console failed')

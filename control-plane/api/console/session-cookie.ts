@@ -1,15 +1,43 @@
+import type { Request, Response } from 'express'
 import { RaftwayError } from '../../../shared/errors.ts'
+import {
+  CONSOLE_COOKIE_PREFIX,
+  SESSION_KEY_HEADER,
+} from '../../../shared/protocols/console-session.ts'
+import type { SignedSession } from '../../access/signed-session.ts'
 import type { Identity } from '../../ports.ts'
 import type { RequestHead } from '../gateways/exchange.ts'
 
 /**
- * Returns the text that the console's cookie holds, or null without one. Throws UNAUTHENTICATED if a page of another
- * origin sent the call: browsers add cookies to its calls too if its host is the same or near.
+ * Returns the session that a call presents, or null unless it has both parts. Throws UNAUTHENTICATED if a page of another
+ * origin sent the call.
  */
-export function sessionOf(request: RequestHead, identity: Identity | null): string | null {
-  const text = readCookie(request.headers.cookie, cookieName(identity))
-  if (text !== null) assertOwnPage(request)
-  return text
+export function sessionOf(request: RequestHead, identity: Identity | null): SignedSession | null {
+  const given = request.headers[SESSION_KEY_HEADER]
+  if (typeof given !== 'string') return null
+  const [key = '', text = readCookie(request.headers.cookie, cookieName(identity))] =
+    given.split('~')
+  if (text === null) return null
+  assertOwnPage(request)
+  return { text, key }
+}
+
+/**
+ * Sets the cookie of a new session, and returns what the page must send in SESSION_KEY_HEADER. A gateway in front of the
+ * node would remove the cookie, so there the page gets both parts.
+ */
+export function deliverSession(
+  { text, key }: SignedSession,
+  to: {
+    readonly request: Request
+    readonly response: Response
+    readonly identity: Identity | null
+    readonly isSecure: boolean
+  },
+): string {
+  if (/ raftway(,|$)/.test(to.request.headers.via ?? '')) return `${key}~${text}`
+  to.response.setHeader('Set-Cookie', sessionCookies(to.identity, text, to.isSecure))
+  return key
 }
 
 /** Throws UNAUTHENTICATED unless the console's own page, or no page at all, sent the call. */
@@ -50,7 +78,7 @@ export function sessionCookies(
 
 /** Browsers share cookies among the ports of a host, where several clusters may have nodes. */
 function cookieName(identity: Identity | null): string {
-  return `raftway-${(identity?.clusterId ?? 'none').replace(/[^\w-]/g, '').slice(0, 12)}`
+  return `${CONSOLE_COOKIE_PREFIX}${(identity?.clusterId ?? 'none').replace(/[^\w-]/g, '').slice(0, 12)}`
 }
 
 /** Returns the value of a cookie, or null. */

@@ -3,14 +3,16 @@ import { isRaftwayError } from '../../../shared/errors.ts'
 import { TOKEN_CHARS_MAX } from '../../../shared/limits/limits.ts'
 import type { Caller } from '../../access/caller.ts'
 import { missingRight, type Right } from '../../access/rights.ts'
+import { signOutWrite } from '../../access/signed-session.ts'
 import { withBody } from '../bodies/body.ts'
 import { parseBody } from '../bodies/body-syntax.ts'
 import { Query } from '../bodies/query.ts'
 import type { Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Envelope } from '../definitions/envelope.ts'
+import { runOnLeader } from '../definitions/writes.ts'
 import { sendResponse } from '../response.ts'
-import { assertOwnPage, sessionCookies, sessionOf } from './session-cookie.ts'
+import { assertOwnPage, deliverSession, sessionCookies, sessionOf } from './session-cookie.ts'
 
 /** Calls with which the console signs in and out. */
 export const SESSION_CALLS: readonly Call[] = [
@@ -47,17 +49,31 @@ async function signIn(api: ApiContext, request: Request, response: Response): Pr
   const token = envelope.requiredText('token', TOKEN_CHARS_MAX)
   envelope.finish('INVALID_REQUEST')
   const { caller } = await api.authenticator.admitToken(request, token.trim())
-  response.setHeader(
-    'Set-Cookie',
-    sessionCookies(api.plane.identity, token.trim(), isSecure(request)),
-  )
-  send(api, response, { caller, reason: null })
+  const session = api.authenticator.beginTokenSession(caller.name)
+  const to = { request, response, identity: api.plane.identity, isSecure: isSecure(request) }
+  send(api, response, {
+    caller,
+    reason: null,
+    ...(session && { key: deliverSession(session, to) }),
+  })
 }
 
-function signOut(api: ApiContext, request: Request, response: Response): void {
+async function signOut(api: ApiContext, request: Request, response: Response): Promise<void> {
   new Query(request.url, []).finish()
   assertOwnPage(request)
-  response.setHeader('Set-Cookie', sessionCookies(api.plane.identity, null, isSecure(request)))
+  const { plane } = api
+  const { caller } = await whoCalls(api, request)
+  if (caller?.session !== undefined) {
+    const write = signOutWrite(caller.name, caller.session)
+    const answer = await runOnLeader(api, request, async () => {
+      await plane.write(write)
+      return { status: 200, revision: plane.state.revision, body: {} }
+    })
+    if (answer.status >= 300) return sendResponse(response, answer)
+    await plane.waitForRevision(answer.revision, api.bounds.catchUpMs)
+  }
+  response.setHeader('Raftway-Revision', plane.state.revision)
+  response.setHeader('Set-Cookie', sessionCookies(plane.identity, null, isSecure(request)))
   response.statusCode = 204
   response.end()
 }
@@ -71,6 +87,8 @@ type Session = {
   readonly caller: Caller | null
   /** Why an earlier session ended, or why there can be none. */
   readonly reason: string | null
+  /** The key of a session that has just begun. */
+  readonly key?: string
 }
 
 async function whoCalls(api: ApiContext, request: Request): Promise<Session> {
@@ -92,7 +110,7 @@ function hasSession(api: ApiContext, request: Request): boolean {
   }
 }
 
-function send(api: ApiContext, response: Response, { caller, reason }: Session): void {
+function send(api: ApiContext, response: Response, { caller, reason, key }: Session): void {
   const { plane, version, openId } = api
   const body = {
     node: plane.self.name,
@@ -107,6 +125,7 @@ function send(api: ApiContext, response: Response, { caller, reason }: Session):
             rights: SHOWN_RIGHTS.filter((right) => missingRight(caller, { right }) === null),
           },
     reason,
+    key,
     openId: openId?.host ?? null,
   }
   sendResponse(response, { status: 200, revision: plane.state.revision, body })

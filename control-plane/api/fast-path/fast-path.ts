@@ -13,9 +13,13 @@ import type { Strangers } from '../../../shared/process/strangers.ts'
 import { takeTurn } from '../../../shared/process/turns.ts'
 
 const SWEEP_MS = 500
+/** The first byte of a TLS connection (RFC 8446 5.1). */
+const TLS_HANDSHAKE = 0x16
 
 export type FastPathOptions = {
   readonly server: Server
+  /** Whether an HTTPS server also accepts plain HTTP. */
+  readonly allowsPlainHttp?: boolean
   readonly strangers: Strangers
   readonly bodyBytesMax: number
   readonly takes: (request: FastRequest) => boolean
@@ -46,7 +50,14 @@ export class FastPath {
     this.#own = takeOver(server, isSecure ? 'secureConnection' : 'connection')
     if (isSecure) {
       const shakeHands = takeOver(server, 'connection')
-      server.on('connection', (socket: Socket) => onFirstBytes(socket, () => shakeHands(socket)))
+      server.on('connection', (socket: Socket) => {
+        onFirstBytes(socket, ([first]) => {
+          if (first === TLS_HANDSHAKE || options.allowsPlainHttp !== true) return shakeHands(socket)
+          // As on a server of node:http, a client may close its side before the response.
+          socket.allowHalfOpen = true
+          this.#take(socket)
+        })
+      })
     }
     server.on(isSecure ? 'secureConnection' : 'connection', (socket: Socket) => this.#take(socket))
     server.prependListener('connection', (socket: Socket) => strangers.add(socket))
@@ -118,7 +129,7 @@ function takeOver(
  * Calls `begin` after the client has sent data, which stays readable, and when this connection's turn comes. A TLS
  * handshake takes half a millisecond, and hundreds may start at once.
  */
-function onFirstBytes(socket: Socket, begin: () => void): void {
+function onFirstBytes(socket: Socket, begin: (bytes: Buffer) => void): void {
   const end = (): void => void socket.destroy()
   socket.on('error', end)
   socket.setTimeout(API_HEADERS_MS_MAX, end)
@@ -129,7 +140,7 @@ function onFirstBytes(socket: Socket, begin: () => void): void {
     takeTurn(() => {
       socket.setTimeout(0)
       socket.off('timeout', end).off('error', end)
-      if (!socket.destroyed) begin()
+      if (!socket.destroyed) begin(bytes)
     })
   })
 }

@@ -182,7 +182,7 @@ export class CountExchange {
 
   /** The same in the whole cluster, but secret, so that nobody can choose keys that collide. */
   #seed(): [number, number] | null {
-    const secret = this.#options.plane.state.access?.forwardingSecret
+    const secret = this.#options.plane.state.access?.clusterSecret
     if (secret === undefined) return null
     if (this.#knownSeed?.secret !== secret) {
       const digest = createHmac('sha256', secret).update('raftway counters').digest()

@@ -4,14 +4,17 @@ import { kindOf } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { FLEET_SIZE_HEADER } from '../../../shared/protocols/watch-format.ts'
 import { gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
+import { callerName } from '../../access/caller.ts'
+import { transfersOfName } from '../../access/gateway-names.ts'
 import type { GatewayStatus } from '../../ports.ts'
-import { sendResponse } from '../response.ts'
+import { sendResponse, type ResponseContent } from '../response.ts'
 import { pathName, type Call, type FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
 import { reachable, readReport, reporting } from './gateway-report.ts'
 import { Query } from '../bodies/query.ts'
 import { seenByName } from '../definitions/shown.ts'
+import { runOnLeader } from '../definitions/writes.ts'
 
 /** Calls for the list of gateways. */
 export const GATEWAY_CALLS: readonly Call[] = [
@@ -64,15 +67,29 @@ function alarmsOf(
   return [{ name: 'connection', reason, since: new Date(nowMs - lastReportMs).toISOString() }]
 }
 
-/** Removes a gateway that is gone permanently, so that `--wait` no longer lists it. */
-function forgetGateway(api: ApiContext, request: Request, response: Response): void {
-  const { name, node, connected } = namedGateway(api, request)
-  if (connected) {
-    const detail = `${name} is connected to ${node}: stop it, and it leaves the list by itself.`
+/** Removes a gateway that is gone permanently, so that `--wait` no longer lists it, and frees its name for other tokens. */
+async function forgetGateway(api: ApiContext, request: Request, response: Response): Promise<void> {
+  new Query(request.url, []).finish()
+  const { plane } = api
+  const name = pathName(request)
+  const releases = transfersOfName(plane.state.view('Token'), name, null)
+  const status = releases.length === 0 ? namedGateway(api, request) : api.gateways.status(name)
+  if (status?.connected === true) {
+    const detail = `${name} is connected to ${status.node}: stop it first.`
     throw new RaftwayError('GATEWAY_CONNECTED', detail)
   }
-  api.gateways.forget(name)
-  sendResponse(response, { status: 200, revision: api.plane.state.revision, body: { name } })
+  const release = async (): Promise<ResponseContent> => {
+    const author = callerName(api.authenticator.admitted(request).caller)
+    for (const write of releases) await plane.write({ ...write, author })
+    return { status: 200, revision: plane.state.revision, body: { name } }
+  }
+  // The list alone needs no leader.
+  const answer = await (releases.length === 0 ? release() : runOnLeader(api, request, release))
+  if (answer.status < 300) {
+    await plane.waitForRevision(answer.revision, api.bounds.catchUpMs)
+    api.gateways.forget(name)
+  }
+  sendResponse(response, answer)
 }
 
 /** Lets a gateway that serves the config of another cluster switch to this one. Other gateways ignore it. */

@@ -95,7 +95,7 @@ export const GATEWAY_OPERATIONS: Operations = {
   },
   'DELETE /v1/gateways/{name}': {
     id: 'forgetGateway',
-    summary: 'Take a gateway that is gone for good off the list',
+    summary: 'Remove a disconnected gateway from the list, and free its name for other tokens',
     tag: 'Gateways',
     answers: { 200: z.strictObject({ name: z.string() }) },
     errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_CONNECTED'],

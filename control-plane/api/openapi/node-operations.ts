@@ -144,6 +144,10 @@ const sessionSchema = z.strictObject({
     .nullable()
     .describe('Null if the caller has to sign in.'),
   reason: z.string().nullable().describe('Why an earlier session has ended.'),
+  key: z
+    .string()
+    .optional()
+    .describe('After signing in: send it in Raftway-Session-Key, with the cookie.'),
   openId: z.string().nullable().describe('The host where people can log in by OpenID.'),
 })
 
@@ -266,14 +270,14 @@ export const NODE_OPERATIONS: Operations = {
   },
   'POST /v1/session': {
     id: 'signIn',
-    summary: 'Sign in to the console: the token is kept in a cookie',
+    summary: 'Sign in to the console: sets a cookie, which is valid with the returned key',
     tag: 'Node',
     body: z.strictObject({ token: z.string() }),
     answers: { 200: sessionSchema },
   },
   'DELETE /v1/session': {
     id: 'signOut',
-    summary: 'Sign out of the console',
+    summary: 'Sign out of the console: ends the session on every node',
     tag: 'Node',
     answers: { 204: null },
   },

@@ -79,7 +79,7 @@ function viewOf(api: ApiContext, request: ApiRequest, gateway: string | undefine
 
 /** The key for sessions of clients, the same on all nodes. While the API is open to all, so is the cluster's id. */
 function affinityKeyOf({ plane }: ApiContext): string {
-  const secret = plane.state.access?.forwardingSecret ?? plane.identity?.clusterId ?? ''
+  const secret = plane.state.access?.clusterSecret ?? plane.identity?.clusterId ?? ''
   return createHmac('sha256', secret).update('raftway sessions of clients').digest('base64url')
 }
 

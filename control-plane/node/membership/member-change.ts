@@ -2,8 +2,6 @@ import { z } from 'zod'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { isSameRelease, releaseSchema } from '../../../shared/features.ts'
 import { MEMBERS_MAX } from '../../../shared/limits/limits.ts'
-import type { ShownToken } from '../../access/shown-token.ts'
-import { shownTokenSchema } from '../../cluster/join-pass.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 
 const addressSchema = z.strictObject({
@@ -46,31 +44,21 @@ export function decodeMemberContext(bytes: Uint8Array): MemberContext | null {
 
 const joinSchema = addressSchema.extend({
   replaces: z.int().min(1).optional(),
-  token: shownTokenSchema.optional(),
 })
 
-/** A request to join, with the node's proof. */
+/** A request to join. */
 export type Join = {
   readonly address: NodeAddress
   /** The member whose place the node asks for, or null. */
   readonly replaces: NodeId | null
-  readonly token: ShownToken | undefined
 }
 
 /** Returns null if the value is not a valid join request. */
 export function parseJoin(value: unknown): Join | null {
   const parsed = joinSchema.safeParse(value)
   if (!parsed.success) return null
-  const { replaces = null, token, ...address } = parsed.data
-  return { address, replaces, token }
-}
-
-const waitingSchema = z.object({ token: shownTokenSchema.optional() })
-
-/** The join token that a waiting node includes in its response to `hello`, if it has one. */
-export function shownIn(body: unknown): ShownToken | undefined {
-  const parsed = waitingSchema.safeParse(body)
-  return parsed.success ? parsed.data.token : undefined
+  const { replaces = null, ...address } = parsed.data
+  return { address, replaces }
 }
 
 /** The members listed in a response to `hello`; empty if the response is invalid. */

@@ -14,7 +14,7 @@ import type { Admission } from '../../cluster/admission.ts'
 import type { FeatureGate } from '../feature-gate.ts'
 import type { GatewayExchange } from '../gateway-exchange.ts'
 import type { Leadership } from '../leadership.ts'
-import { parseJoin, shownIn, type Join } from './member-change.ts'
+import { parseJoin, type Join } from './member-change.ts'
 import type { MembershipChanges } from './membership-changes.ts'
 
 export type MemberServiceOptions = {
@@ -66,13 +66,9 @@ export class MemberService {
       )
     }
     const address = addressOf(from)
-    const secret = await this.#checkAdmission(from, {
-      address,
-      replaces: null,
-      token: shownIn(body),
-    })
+    this.#checkAdmission(from, { address, replaces: null })
     const members = await membership.admit(address)
-    const invite = { type: 'invite', body: this.#invitation(address, members, secret) }
+    const invite = { type: 'invite', body: this.#invitation(address, members) }
     await transport.call(peer, invite, MEMBER_CALL_MS_MAX)
     return address
   }
@@ -210,18 +206,18 @@ export class MemberService {
     this.#assertMayAsk(from, address)
     if (!leadership.isLeading) {
       const leader = leadership.leader()
-      // The node asks the leader itself, and presents its token there.
+      // The node asks the leader itself.
       if (leader !== null) return { leader: leader.peer }
       if (!this.#options.state().members.has(address.id))
         throw new RaftwayError('NO_LEADER', 'no leader is known: try again')
       // The node was admitted before, but the response was lost. The cluster may need its vote to elect a leader.
-      const secret = await this.#checkAdmission(from, join)
-      return this.#invitation(address, this.#options.known(), secret)
+      this.#checkAdmission(from, join)
+      return this.#invitation(address, this.#options.known())
     }
     await leadership.untilWritable(4 * electionMs)
-    const secret = await this.#checkAdmission(from, join)
+    this.#checkAdmission(from, join)
     if (replaces !== null) await this.#replace(replaces, address)
-    return this.#invitation(address, await membership.admit(address), secret)
+    return this.#invitation(address, await membership.admit(address))
   }
 
   /**
@@ -237,31 +233,15 @@ export class MemberService {
     throw new RaftwayError('MEMBER_REMOVED', detail)
   }
 
-  /**
-   * Checks that the node may become a member, before its token use is counted. Returns what the node learns of the
-   * cluster's secret.
-   */
-  async #checkAdmission(
-    from: PeerIdentity,
-    { address, replaces, token }: Join,
-  ): Promise<string | undefined> {
+  /** Throws unless the node may become a member. */
+  #checkAdmission(from: PeerIdentity, { address, replaces }: Join): void {
     this.#options.gate.assertMayJoin(address)
     if (replaces === null) this.#options.membership.assertHasPlace(address)
-    const { id, name } = address
-    const isReturning = replaces !== null
-    return this.#options.admission?.admit({ id, name, from, token, isReturning })
+    this.#options.admission?.admit({ name: address.name, from, isReturning: replaces !== null })
   }
 
-  #invitation(
-    { id }: NodeAddress,
-    members: readonly NodeAddress[],
-    secret: string | undefined,
-  ): unknown {
-    return {
-      identity: { clusterId: this.#options.identity.clusterId, nodeId: id },
-      members,
-      secret,
-    }
+  #invitation({ id }: NodeAddress, members: readonly NodeAddress[]): unknown {
+    return { identity: { clusterId: this.#options.identity.clusterId, nodeId: id }, members }
   }
 
   /**

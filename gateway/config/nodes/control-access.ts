@@ -141,7 +141,8 @@ export class ControlAccess {
     this.#isRefused = false
     this.#isShown = true
     try {
-      await this.#enrol(origin, null)
+      // The certificate proves that this gateway may take its name from the old token to this one.
+      await this.#enrol(origin, { pair: standing, token: this.#parts.token })
     } catch (error) {
       if (standing === null) throw error
       const reason = describeError(error)
@@ -170,7 +171,10 @@ export class ControlAccess {
     try {
       if (pair !== null && this.#origin !== null && this.#isDue()) {
         // A valid certificate is enough for a renewal. The token may have expired.
-        await this.#enrol(this.#origin, isValid(pair, Date.now()) ? pair : null)
+        const by = isValid(pair, Date.now())
+          ? { pair, token: null }
+          : { pair: null, token: this.#parts.token }
+        await this.#enrol(this.#origin, by)
       }
       if (this.#isDue())
         throw new Error(
@@ -184,14 +188,17 @@ export class ControlAccess {
     this.#schedule(this.#isDue() ? RETRY_MS : CERTIFICATE_CHECK_MS)
   }
 
-  /** Requests a certificate, with a valid one or else with the token. */
-  async #enrol(origin: string, by: ClientPair | null): Promise<void> {
-    const { name, dataDir, token, logger } = this.#parts
+  /** Requests a certificate, with a valid one, with the token, or with both. */
+  async #enrol(
+    origin: string,
+    by: { readonly pair: ClientPair | null; readonly token: string | null },
+  ): Promise<void> {
+    const { name, dataDir, logger } = this.#parts
     const keys = newKey()
     const asked = { role: 'gateway' as const, name, nodeId: null, hosts: [] }
-    const agent = this.#agentOf(() => by, origin, { keepAlive: false })
+    const agent = this.#agentOf(() => by.pair, origin, { keepAlive: false })
     const response = await postJson(
-      { origin, agent, token: by === null ? token : null },
+      { origin, agent, token: by.token },
       {
         path: '/v1/enrolments',
         body: signEnrolment(asked, keys),

@@ -81,6 +81,10 @@ export const tokenSpecSchema = z
         z.strictObject({
           name: z.string().min(1).max(HOST_CHARS_MAX),
           key: z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits'),
+          forgotten: z
+            .literal(true)
+            .optional()
+            .describe('The gateway was forgotten, so other tokens may use its name.'),
         }),
       )
       .max(TOKEN_USES_MAX)
@@ -111,6 +115,17 @@ export const tokenSpecSchema = z
 
 export type TokenSpec = z.infer<typeof tokenSpecSchema>
 
+/** A Revocation lists this many sessions at most. If it is full, all sessions that expire earlier have ended too. */
+export const ENDED_SESSIONS_MAX = 32
+
+/** Identifies a session of the console. */
+export const sessionMarkSchema = z.strictObject({
+  id: z.string().max(64),
+  untilMs: z.int().describe('When the session expires, in milliseconds since 1970.'),
+})
+
+export type SessionMark = Readonly<z.infer<typeof sessionMarkSchema>>
+
 /** The spec of a Revocation: it disables a token or certificate everywhere, at once. */
 export const revocationSpecSchema = z
   .strictObject({
@@ -134,11 +149,19 @@ export const revocationSpecSchema = z
       .describe(
         'Who signed in to the console by OpenID, such as ada@example.com. Sessions that are older than this Revocation end.',
       ),
+    sessions: z
+      .array(sessionMarkSchema)
+      .max(ENDED_SESSIONS_MAX)
+      .optional()
+      .describe(
+        'Written by nodes: the console sessions that one token or login has signed out of.',
+      ),
     reason: descriptionSchema.optional(),
   })
   .refine(
-    ({ token, certificate, node, gateway, login }) =>
-      [token, certificate, node, gateway, login].filter((each) => each !== undefined).length === 1,
+    ({ token, certificate, node, gateway, login, sessions }) =>
+      [token, certificate, node, gateway, login, sessions].filter((each) => each !== undefined)
+        .length === 1,
     { message: 'must name one token, certificate, node, gateway or login' },
   )
 

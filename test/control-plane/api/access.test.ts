@@ -3,7 +3,7 @@
 // print their input, nor that expectRefusal asserts.
 /* oxlint-disable vitest/valid-expect, vitest/expect-expect */
 import { Agent, request } from 'undici'
-import { afterAll, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import { ATTEMPTS_BURST } from '../../../shared/limits/limits.ts'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
@@ -11,7 +11,7 @@ import { apiSpec, call, TestWatch, until, type Reply } from '../../conformance/a
 import { CALLS, EVERYBODY, MAY } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
-import { Network, startRelayed, type RelayedCluster } from '../../nodes/network.ts'
+import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 
 let running: RelayedCluster
 const tokens = { admin: '', editor: '', viewer: '', gateway: '', node: '' }
@@ -367,26 +367,17 @@ describe('headers between nodes', () => {
 
   test('a client that sends the headers of a node gains no rights', async () => {
     const target = '/v1/apis/forged'
-    const head = { method: 'PUT', target, key: 'k' }
     const json = { spec: apiSpec('forged') }
-    for (const header of [
-      encodeCaller(forged, head, null),
-      encodeCaller(forged, head, 'a guess'),
-      // Copied from another request: the signature does not fit this one.
-      encodeCaller(forged, { ...head, target: '/v1/apis/other' }, running.forwardingSecret),
-      encodeCaller(forged, { ...head, key: 'l' }, running.forwardingSecret),
-    ]) {
-      for (const token of [null, tokens.viewer]) {
-        for (const at of [0, 1]) {
-          const headers = {
-            'raftway-caller': header,
-            'raftway-forwarded': 'n2',
-            'idempotency-key': 'k',
-            ...(token === null ? {} : { authorization: `Bearer ${token}` }),
-          }
-          const reply = await call(running.url(at), `PUT ${target}`, { json, headers })
-          expect([401, 429], reply.text).toContain(reply.status)
+    for (const token of [null, tokens.viewer]) {
+      for (const at of [0, 1]) {
+        const headers = {
+          'raftway-caller': encodeCaller(forged),
+          'raftway-forwarded': 'n2',
+          'idempotency-key': 'k',
+          ...(token === null ? {} : { authorization: `Bearer ${token}` }),
         }
+        const reply = await call(running.url(at), `PUT ${target}`, { json, headers })
+        expect([401, 429], reply.text).toContain(reply.status)
       }
     }
     expect((await callAs(running.adminToken, running.url(0), `GET ${target}`)).status).toBe(404)
@@ -421,23 +412,6 @@ describe('headers between nodes', () => {
       { author: 'alice via token:the-editor', origin },
       { author: 'token:the-editor', origin },
     ])
-  })
-
-  test('a leader without the forwarding secret refuses with NOT_LEADER, so the node retries, and lets no caller in', async () => {
-    // The first leader cannot commit the secret.
-    const network = new Network()
-    network.drops = ({ type }) => type === 'app'
-    onTestFinished(() => network.cluster.close())
-    const servers = await network.cluster.startFounders(2, { auth: 'on' })
-    await until(() => servers.some(({ plane }) => plane.isLeader))
-    const early = servers.find(({ plane }) => plane.isLeader)?.apiUrl ?? ''
-    const head = { method: 'PUT', target: '/v1/apis/a', key: 'k' }
-    const headers = {
-      'raftway-caller': encodeCaller(forged, head, running.forwardingSecret),
-      'idempotency-key': 'k',
-    }
-    const reply = await call(early, 'PUT /v1/apis/a', { json: {}, headers })
-    expectRefusal(reply, 503, 'NOT_LEADER')
   })
 })
 
@@ -542,6 +516,18 @@ describe('an open API', () => {
     ]) {
       expect((await call(open.url(0), 'GET /v1/apis', { headers })).status).toBe(200)
     }
+  })
+
+  test('a page of another origin gains nothing with the headers of a node', async () => {
+    const caller = encodeCaller({
+      via: 'token',
+      name: 'root',
+      role: 'admin',
+      kinds: null,
+      address: '',
+    })
+    const headers = { host: 'evil.example', 'raftway-caller': caller, 'raftway-forwarded': 'n2' }
+    expectRefusal(await call(open.url(0), 'GET /v1/config', { headers }), 401, 'UNAUTHENTICATED')
   })
 
   test('a cross-site form changes nothing, whatever content type it claims', async () => {

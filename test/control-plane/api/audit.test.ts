@@ -1,6 +1,6 @@
 // Goal: no caller avoids the audit log, neither by closing the connection early nor by pretending to be a node.
 import { connect } from 'node:net'
-import { afterEach, beforeEach, expect, test } from 'vitest'
+import { afterEach, expect, test } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { apiSpec, call, TestWatch, until } from '../../conformance/api-client.ts'
@@ -8,51 +8,51 @@ import { startRelayed, type RelayedCluster } from '../../nodes/network.ts'
 
 let running: RelayedCluster
 let lines: Record<string, unknown>[]
-beforeEach(async () => {
+async function start(auth: 'on' | 'off'): Promise<void> {
   lines = []
   const note = (fields: object): void => {
     if ('audit' in fields) lines.push({ ...fields })
   }
   const logger: Logger = { ...SILENT, info: note, warn: note }
-  running = await startRelayed(2, { auth: 'on', logger })
+  running = await startRelayed(2, { auth, logger })
   lines.length = 0
-})
+}
 afterEach(() => running.close())
 
 const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '10.9.9.9' }
 
-/** The headers of an attacker who has read the forwarding secret of a cluster without TLS. */
-function forged(line: string): Record<string, string> {
-  const [method = '', target = ''] = line.split(' ')
-  const caller = encodeCaller(ROOT, { method, target, key: '' }, running.forwardingSecret)
-  return { 'raftway-caller': caller, 'raftway-forwarded': 'n7' }
-}
+/** Without TLS, any local user can send the headers of a node. */
+const FORGED = { 'raftway-caller': encodeCaller(ROOT), 'raftway-forwarded': 'n7' }
 
 const BY_N7 = { caller: 'token:root', vouchedBy: 'n7', vouchedFrom: '127.0.0.1' }
 
 test('a read that another node forwarded is in the audit log', async () => {
+  await start('off')
   const line = 'GET /v1/config'
-  const reply = await call(running.url(0), line, { headers: forged(line) })
+  const reply = await call(running.url(0), line, { headers: FORGED })
   expect(reply.status).toBe(200)
   expect(lines).toMatchObject([{ ...BY_N7, action: line }])
 })
 
 test('a forwarded watch is in the audit log when it begins', async () => {
-  const watch = await TestWatch.open(running.url(0), '', forged('GET /v1/watch'))
+  await start('off')
+  const watch = await TestWatch.open(running.url(0), '', FORGED)
   await watch.nextOf('snapshot-end')
   expect(lines).toMatchObject([{ ...BY_N7, action: 'GET /v1/watch' }])
   watch.close()
 })
 
 test('a forwarded request for a missing definition is in the audit log, so the first attempt of an attacker is visible', async () => {
+  await start('off')
   const line = 'DELETE /v1/apis/never-there'
-  const reply = await call(running.url(0), line, { headers: forged(line) })
+  const reply = await call(running.url(0), line, { headers: FORGED })
   expect(reply.status).toBe(404)
   await until(() => lines.length > 0)
   expect(lines).toMatchObject([{ ...BY_N7, status: 404 }])
 })
 
 test('a write whose client disconnects before the response is in the audit log', async () => {
+  await start('on')
   // Without its only follower, the leader cannot commit.
   await running.network.hold(1)
   const { log } = running.node(0).server.store

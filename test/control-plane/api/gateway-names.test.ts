@@ -1,7 +1,8 @@
 // Goal: a gateway can only use a name that its token allows, in every call with a gateway name.
-import { randomUUID } from 'node:crypto'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { generateKeyPairSync, randomUUID } from 'node:crypto'
+import { afterAll, afterEach, beforeAll, describe, expect, test } from 'vitest'
 import type { TokenSpec } from '../../../shared/definitions/consumers/access.ts'
+import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { TestWatch } from '../../conformance/api-client.ts'
 import { CALLS, GATEWAY_CALLS } from './rights-table.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
@@ -12,6 +13,20 @@ beforeAll(async () => {
   running = await startRelayed(2, { auth: 'on', electionMs: 500 })
 })
 afterAll(() => running.close())
+// A name belongs to its token, and the tests use the same names.
+afterEach(deleteTokens)
+
+async function deleteTokens(): Promise<void> {
+  const operations = [...running.node(0).state.view('Token')].map(({ kind, name }) => ({
+    op: 'delete',
+    kind,
+    name,
+  }))
+  await callAs(running.adminToken, running.url(0), 'POST /v1/transactions', {
+    json: { operations },
+  })
+  await running.settled()
+}
 
 /** `let in`, or the code and text of the refusal. The bodies are empty, so an authorized request fails later. */
 async function outcome(token: string, line: string, name: string, at = 0): Promise<string> {
@@ -74,6 +89,7 @@ test('two gateways that use one new token at the same time get one name', async 
     )
     expect(outcomes.filter((each) => each === 'let in')).toHaveLength(1)
     expect(await enrolledWith(`raced-${round}`)).toHaveLength(1)
+    await deleteTokens()
   }
 })
 
@@ -112,4 +128,62 @@ test('an admin may act as any gateway', async () => {
   for (const line of GATEWAY_CALLS)
     for (const name of ['gw1', 'gw2'])
       expect(await outcome(running.adminToken, line, name)).toBe('let in')
+})
+
+describe.each([
+  ['for one gateway', {}],
+  ['for any number of gateways', { names: ['held-*'] }],
+])('a name that a token %s has used', (_what, spec) => {
+  const REPORT = 'POST /v1/gateways/{name}/report'
+  const asAdmin = (line: string, json?: object) =>
+    callAs(running.adminToken, running.url(1), line, json === undefined ? {} : { json })
+
+  /** A gateway that watches the first node, and an unused token. */
+  async function held() {
+    const name = `held-${randomUUID()}`
+    const own = await addToken(running, 'owner', { role: 'gateway', ...spec })
+    const other = await addToken(running, 'other', { role: 'gateway' })
+    const watch = await TestWatch.open(running.url(0), `?gateway=${name}`, {
+      authorization: `Bearer ${own}`,
+    })
+    await watch.nextOf('snapshot-end')
+    const listed = async () =>
+      (await asAdmin('GET /v1/gateways')).body.items.find(
+        (item: { name: string }) => item.name === name,
+      )
+    await expect.poll(listed).toMatchObject({ token: 'owner' })
+    return { name, own, other, watch, listed }
+  }
+
+  test('is refused to other tokens in every call and on every node, until the token is revoked', async () => {
+    const { name, other, watch } = await held()
+    for (const at of [0, 1]) {
+      for (const line of GATEWAY_CALLS)
+        expect(await outcome(other, line, name, at)).toMatch(
+          /^(status 403|FORBIDDEN: .*belongs to the token owner)/,
+        )
+      const json = signEnrolment(
+        { role: 'gateway', name, nodeId: null, hosts: [] },
+        generateKeyPairSync('ed25519'),
+      )
+      expect((await callAs(other, running.url(at), 'POST /v1/enrolments', { json })).status).toBe(
+        403,
+      )
+    }
+    expect(await enrolledWith('other')).toEqual([])
+    await asAdmin('PUT /v1/revocations/owner', { spec: { token: 'owner' } })
+    expect(await outcome(other, REPORT, name, 1)).toBe('let in')
+    await asAdmin('DELETE /v1/revocations/owner')
+    watch.close()
+  })
+
+  test('stays taken while the gateway is away, and passes on when it is forgotten', async () => {
+    const { name, own, other, watch, listed } = await held()
+    watch.close()
+    await expect.poll(listed).toMatchObject({ connected: false })
+    expect(await outcome(other, REPORT, name, 1)).toMatch(/^FORBIDDEN/)
+    expect((await asAdmin(`DELETE /v1/gateways/${name}`)).status).toBe(200)
+    await expect.poll(() => outcome(other, REPORT, name, 0)).toBe('let in')
+    expect(await outcome(own, REPORT, name, 0)).toMatch(/belongs to the token other/)
+  })
 })

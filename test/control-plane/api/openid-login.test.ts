@@ -10,6 +10,7 @@ import {
 } from '../../gateway/support/openid-provider.ts'
 import type { OpenIdOptions } from '../../../control-plane/options.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
 
 let provider: OpenIdProvider
 let running: Cluster
@@ -23,6 +24,8 @@ beforeAll(async () => {
     roles: [
       { claim: 'groups', value: 'ops', role: 'admin' },
       { claim: 'realm.roles', value: 'reader', role: 'viewer' },
+      { claim: 'email', value: 'boss@example.com', role: 'admin' },
+      { claim: 'phone_number', value: '+1555', role: 'admin' },
     ],
   }
   running = await startCluster(2, { auth: 'on', openId })
@@ -34,7 +37,11 @@ afterAll(async () => {
 })
 
 beforeEach(() => {
-  provider.habits.claims = { groups: ['dev', 'ops'], email: 'ada@example.com' }
+  provider.habits.claims = {
+    groups: ['dev', 'ops'],
+    email: 'ada@example.com',
+    email_verified: true,
+  }
 })
 
 type Step = {
@@ -44,8 +51,8 @@ type Step = {
   readonly text: string
 }
 
-async function get(url: string, cookie = ''): Promise<Step> {
-  const { statusCode, headers, body } = await request(url, { headers: { cookie } })
+async function get(url: string, sent: Partial<SessionHeaders> = {}): Promise<Step> {
+  const { statusCode, headers, body } = await request(url, { headers: sent })
   return {
     status: statusCode,
     location: String(headers['location'] ?? ''),
@@ -56,6 +63,8 @@ async function get(url: string, cookie = ''): Promise<Step> {
 
 const pairOf = (cookies: readonly string[]): string => cookies.at(-1)?.split(';')[0] ?? ''
 
+const sessionOf = ({ cookies, location }: Step) => sessionOfLogin(pairOf(cookies), location)
+
 /** Goes to the provider and back. `change` tampers with the address that leads back. */
 async function logIn(change: (back: URL) => void = () => {}): Promise<Step> {
   const base = `${running.url(0)}/`
@@ -64,34 +73,39 @@ async function logIn(change: (back: URL) => void = () => {}): Promise<Step> {
   expect(started.cookies[0]).toMatch(/; HttpOnly; SameSite=Lax; Max-Age=600$/)
   const back = new URL((await get(started.location)).location)
   change(back)
-  return get(back.href, pairOf(started.cookies))
+  return get(back.href, { cookie: pairOf(started.cookies) })
 }
 
 describe('a login by OpenID', () => {
   test('leads back to the view, with the role of the first rule that fits', async () => {
     const done = await logIn()
-    expect([done.status, done.location]).toEqual([303, '../console/#/history?kind=Api'])
-    const cookie = pairOf(done.cookies)
+    expect(done.status).toBe(303)
+    expect(done.location).toMatch(/^\.\.\/console\/#key=[\w-]{43}\/history\?kind=Api$/)
+    const cookie = sessionOf(done)
     const session = await get(`${running.url(1)}/v1/session`, cookie)
     expect(JSON.parse(session.text)).toMatchObject({
       caller: { name: 'openid/ada@example.com', role: 'admin' },
     })
     expect((await get(`${running.url(1)}/v1/tokens`, cookie)).status).toBe(200)
-    const forged = cookie.replace(/.$/, (last) => (last === 'A' ? 'E' : 'A'))
+    expect((await get(`${running.url(1)}/v1/tokens`, { cookie: cookie.cookie })).status).toBe(401)
+    const forged = {
+      ...cookie,
+      cookie: cookie.cookie.replace(/.$/, (last) => (last === 'A' ? 'E' : 'A')),
+    }
     expect((await get(`${running.url(1)}/v1/tokens`, forged)).status).toBe(401)
   })
 
   test('ends on every node when it is revoked, and the next one works', async () => {
-    const cookie = pairOf((await logIn()).cookies)
-    const other = { claims: { groups: ['ops'], email: 'bob@example.com' } }
+    const cookie = sessionOf(await logIn())
+    const other = { claims: { groups: ['ops'], email: 'bob@example.com', email_verified: true } }
     Object.assign(provider.habits, other)
-    const otherCookie = pairOf((await logIn()).cookies)
-    const statusOf = async (node: number, pair: string): Promise<number> =>
+    const otherCookie = sessionOf(await logIn())
+    const statusOf = async (node: number, pair: SessionHeaders): Promise<number> =>
       (await get(`${running.url(node)}/v1/tokens`, pair)).status
     expect(await statusOf(1, cookie)).toBe(200)
     const { statusCode, body } = await request(`${running.url(1)}/v1/revocations/lost-laptop`, {
       method: 'PUT',
-      headers: { cookie, 'content-type': 'application/json' },
+      headers: { ...cookie, 'content-type': 'application/json' },
       body: JSON.stringify({ spec: { login: 'ada@example.com' } }),
     })
     await body.dump()
@@ -99,13 +113,13 @@ describe('a login by OpenID', () => {
     await expect.poll(() => statusOf(0, cookie)).toBe(401)
     expect(await statusOf(1, cookie)).toBe(401)
     expect(await statusOf(1, otherCookie)).toBe(200)
-    provider.habits.claims = { groups: ['ops'], email: 'ada@example.com' }
-    expect(await statusOf(1, pairOf((await logIn()).cookies))).toBe(200)
+    provider.habits.claims = { groups: ['ops'], email: 'ada@example.com', email_verified: true }
+    expect(await statusOf(1, sessionOf(await logIn()))).toBe(200)
   })
 
   test('takes roles from nested claims, and refuses somebody without one', async () => {
     provider.habits.claims = { realm: { roles: ['reader'] } }
-    const cookie = pairOf((await logIn()).cookies)
+    const cookie = sessionOf(await logIn())
     const session = await get(`${running.url(0)}/v1/session`, cookie)
     expect(JSON.parse(session.text)).toMatchObject({
       caller: { name: 'openid/ada', role: 'viewer' },
@@ -116,12 +130,32 @@ describe('a login by OpenID', () => {
     expect(refused.text).toContain('&#60;b&#62;eve&#60;/b&#62; has no role here')
   })
 
+  test.each([true, false, 'true', undefined])(
+    'takes an address or number only if it is verified, given %o',
+    async (isVerified) => {
+      for (const [claim, value] of [
+        ['email', 'boss@example.com'],
+        ['phone_number', '+1555'],
+      ] as const) {
+        provider.habits.claims = {
+          [claim]: value,
+          [`${claim}_verified`]: isVerified,
+          aud: [CLIENT_ID, 'x'],
+          azp: CLIENT_ID,
+        }
+        expect((await logIn()).status).toBe(isVerified === true ? 303 : 400)
+      }
+    },
+  )
+
   test.each<[string, object, (back: URL) => void]>([
     ['another state', {}, (back) => back.searchParams.set('state', 'x')],
     ['a used code', {}, (back) => back.searchParams.set('code', 'x')],
     ['a token for another login', { nonce: 'x' }, () => {}],
     ['a token for another client', { aud: 'x' }, () => {}],
     ['a token of another provider', { iss: 'https://x.example' }, () => {}],
+    ['a token that was issued to another client', { azp: 'x' }, () => {}],
+    ['a token for several clients without azp', { aud: [CLIENT_ID, 'x'] }, () => {}],
     ['an old token', { exp: 1 }, () => {}],
   ])('fails with %s', async (_what, claims, change) => {
     provider.habits.claims = { groups: ['ops'], ...claims }

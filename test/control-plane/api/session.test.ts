@@ -1,9 +1,12 @@
 // Goal: a session of the console has the rights of its token, for the console's own page alone. Method: real APIs that
 // ask for tokens, and the headers that browsers send.
+import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { request } from 'undici'
+import { ENDED_SESSIONS_MAX } from '../../../shared/definitions/consumers/access.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
-import { addToken, callAs } from '../../nodes/tokens.ts'
+import { signIn as signInAt } from '../../nodes/sessions.ts'
+import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
 
 let running: Cluster
 
@@ -17,21 +20,8 @@ afterAll(async () => {
 
 type Headers = Readonly<Record<string, string>>
 
-async function signIn(
-  token: string,
-  headers: Headers = {},
-): Promise<{ readonly status: number; readonly cookies: readonly string[] }> {
-  const response = await request(`${running.url(0)}/v1/session`, {
-    method: 'POST',
-    headers: { 'content-type': 'application/json', ...headers },
-    body: JSON.stringify({ token }),
-  })
-  await response.body.dump()
-  return {
-    status: response.statusCode,
-    cookies: [response.headers['set-cookie'] ?? []].flat(),
-  }
-}
+const signIn = (token: string, headers: Headers = {}) =>
+  signInAt(running.url(0), token, { headers })
 
 async function statusOf(line: string, headers: Headers, at = 0): Promise<number> {
   const [method = '', path = ''] = line.split(' ')
@@ -39,8 +29,6 @@ async function statusOf(line: string, headers: Headers, at = 0): Promise<number>
   await response.body.dump()
   return response.statusCode
 }
-
-const cookieOf = (cookies: readonly string[]): string => cookies.at(-1)?.split(';')[0] ?? ''
 
 describe('a session', () => {
   test('is kept in a cookie that scripts and other sites cannot use', async () => {
@@ -57,12 +45,13 @@ describe('a session', () => {
 
   test('counts on every node, until the token is revoked', async () => {
     const token = await addToken(running, 'eve', { role: 'viewer' })
-    const cookie = cookieOf((await signIn(token)).cookies)
-    expect(await statusOf('GET /v1/apis', { cookie })).toBe(200)
-    expect(await statusOf('GET /v1/apis', { cookie }, 1)).toBe(200)
-    expect(await statusOf('DELETE /v1/apis/x', { cookie })).toBe(403)
+    const { session } = await signIn(token)
+    await running.settled()
+    expect(await statusOf('GET /v1/apis', session)).toBe(200)
+    expect(await statusOf('GET /v1/apis', session, 1)).toBe(200)
+    expect(await statusOf('DELETE /v1/apis/x', session)).toBe(403)
     await callAs(running.adminToken, running.url(0), 'DELETE /v1/tokens/eve')
-    expect(await statusOf('GET /v1/apis', { cookie })).toBe(401)
+    expect(await statusOf('GET /v1/apis', session)).toBe(401)
   })
 
   test.each<[string, string, Headers, number]>([
@@ -74,13 +63,82 @@ describe('a session', () => {
     ['another origin, from an old browser', 'DELETE', { origin: 'http://evil.example' }, 401],
     ['no origin at all', 'DELETE', { origin: 'null' }, 401],
   ])('with a call by %s', async (_who, method, headers, status) => {
-    const cookie = cookieOf((await signIn(running.adminToken)).cookies)
-    expect(await statusOf(`${method} /v1/apis/none`, { cookie, ...headers })).toBe(status)
+    const { session } = await signIn(running.adminToken)
+    expect(await statusOf(`${method} /v1/apis/none`, { ...session, ...headers })).toBe(status)
+  })
+
+  test('does not reveal the token, and its cookie is useless without its own key', async () => {
+    const { session } = await signIn(running.adminToken)
+    const other = await signIn(running.adminToken)
+    const { cookie } = session
+    expect(JSON.stringify(session)).not.toContain(running.adminToken.split('.')[1])
+    expect(await statusOf('GET /v1/apis', { cookie })).toBe(401)
+    expect(await statusOf('GET /v1/apis', { ...other.session, cookie })).toBe(401)
+    expect(
+      await statusOf('GET /v1/apis', { authorization: `Bearer ${cookie.split('=')[1]}` }),
+    ).toBe(401)
+  })
+
+  test.each([0, 1])(
+    'ends on every node by signing out at node %i, and other sessions continue',
+    async (at) => {
+      const token = await addToken(running, `leaves-${at}`, { role: 'viewer' })
+      const [{ session }, other] = [await signIn(token), await signIn(token)]
+      await running.settled()
+      expect(await statusOf('DELETE /v1/session', session, at)).toBe(204)
+      expect(await statusOf('GET /v1/apis', session, at)).toBe(401)
+      await running.settled()
+      expect(await statusOf('GET /v1/apis', session, 1 - at)).toBe(401)
+      expect(await statusOf('GET /v1/apis', other.session, 1 - at)).toBe(200)
+    },
+  )
+
+  test('stays ended after more sign-outs than the cluster remembers', async () => {
+    const token = await addToken(running, 'restless', { role: 'viewer' })
+    const ended: Headers[] = []
+    for (let count = 0; count < ENDED_SESSIONS_MAX + 2; count++) {
+      const { session } = await signIn(token)
+      expect(await statusOf('DELETE /v1/session', session)).toBe(204)
+      ended.push(session)
+    }
+    for (const session of ended) expect(await statusOf('GET /v1/apis', session)).toBe(401)
+    expect(await statusOf('GET /v1/apis', (await signIn(token)).session)).toBe(200)
+  })
+
+  test('does not pass to a later token with the same name', async () => {
+    const { session } = await signIn(await addToken(running, 'reused', { role: 'viewer' }))
+    const json = { spec: makeToken('reused', { role: 'admin' }).spec }
+    await callAs(running.adminToken, running.url(0), 'PUT /v1/tokens/reused', { json })
+    expect(await statusOf('GET /v1/apis', session)).toBe(401)
+  })
+
+  test('needs no cookie behind a gateway, which would remove it', async () => {
+    const { cookies, session } = await signIn(running.adminToken, { via: '1.1 raftway' })
+    expect(cookies).toEqual([])
+    expect(await statusOf('GET /v1/apis', session)).toBe(200)
+  })
+
+  test('is started only with 1 KiB of JSON', async () => {
+    const post = async (type: string, body: string | Readable): Promise<number> => {
+      const headers = { 'content-type': type }
+      const response = await request(`${running.url(0)}/v1/session`, {
+        method: 'POST',
+        headers,
+        body,
+      })
+      await response.body.dump()
+      return response.statusCode
+    }
+    const json = JSON.stringify({ token: running.adminToken })
+    expect(await post('application/json', json.padEnd(1024))).toBe(200)
+    expect(await post('application/json', json.padEnd(1025))).toBe(413)
+    expect(await post('application/json', Readable.from([json.padEnd(1025)]))).toBe(413)
+    expect(await post('application/yaml', json)).toBe(415)
   })
 
   test('cannot be started by another page, or with a wrong token', async () => {
     expect((await signIn(running.adminToken, { 'sec-fetch-site': 'cross-site' })).status).toBe(401)
     const wrong = await signIn(`${running.adminToken.slice(0, -1)}_`)
-    expect(wrong).toEqual({ status: 401, cookies: [] })
+    expect(wrong).toMatchObject({ status: 401, cookies: [] })
   })
 })

@@ -1,10 +1,10 @@
 // A small simulation for forming: nodes with disks, a network that delays, loses and partitions, and one clock that
 // jumps from event to event. One seed decides everything. The network implements Transport['call'].
-import type { Notes } from '../../../control-plane/cluster/join-pass.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import { Random } from '../../../shared/random.ts'
 import { formOrJoin, FormingResponder } from '../../../control-plane/cluster/forming.ts'
+import type { Notes } from '../../../control-plane/cluster/forming-responder.ts'
 import type { Formation } from '../../../control-plane/cluster/formation-state.ts'
 import type { Clock } from '../../../control-plane/clock.ts'
 import type {

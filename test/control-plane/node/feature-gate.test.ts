@@ -62,7 +62,7 @@ test('every command of this release needs only the first feature level', () => {
   expect(levelOfCommand(write([{ ...del('Api', 'x'), kind: 'Token' } as never]))).toBe(
     FEATURES.base,
   )
-  const access = { bootstrapHash: 'h', forwardingSecret: 's', atMs: 1 }
+  const access = { bootstrapHash: 'h', clusterSecret: 's', atMs: 1 }
   expect(levelOfCommand({ type: 'access', access })).toBe(FEATURES.base)
   expect(levelOfCommand({ type: 'member', address: member(1, 1) })).toBe(FEATURES.base)
 })

@@ -245,7 +245,7 @@ test('a restored state continues with the same idempotency keys', () => {
 })
 
 test('the first access that a leader creates stays, whatever comes later', () => {
-  const first = { bootstrapHash: 'a'.repeat(64), forwardingSecret: 'one', atMs: 1 }
+  const first = { bootstrapHash: 'a'.repeat(64), clusterSecret: 'one', atMs: 1 }
   const state = stateWith(PETS)
   const { revision, hash } = state
   expect(state.access).toBeNull()

@@ -310,7 +310,7 @@ test('the feature level stays when a state becomes another cluster', async () =>
 })
 
 test('the access of the first admin survives a crash, and is part of a snapshot', async () => {
-  const access = { bootstrapHash: 'a'.repeat(64), forwardingSecret: 'secret', atMs: 7 }
+  const access = { bootstrapHash: 'a'.repeat(64), clusterSecret: 'secret', atMs: 7 }
   const dir = await temporaryDirectory()
   const from = await bootstrapped(dir)
   expect(from.restored.access).toBeNull()

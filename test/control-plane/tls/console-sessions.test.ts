@@ -1,8 +1,9 @@
-// Goal: the forwarding secret is in every backup, and must not be enough to sign a session of the console. Method: nodes
-// with tokens, a copy of their database, and a real login for comparison.
+// Goal: a session of the console is valid in the cluster that has signed it, and browsers can connect to its nodes.
+import type { X509Certificate } from 'node:crypto'
+import { once } from 'node:events'
+import { connect } from 'node:tls'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Agent, request } from 'undici'
-import { signSession } from '../../../control-plane/access/signed-session.ts'
 import type { ServerOptions } from '../../../control-plane/options.ts'
 import {
   CLIENT_ID,
@@ -10,8 +11,9 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
+import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
 import { call, tlsCluster, until } from './client.ts'
-import { lone, secretIn, two, type Lone } from './stolen-credentials.ts'
+import { lone, two, type Lone } from './stolen-credentials.ts'
 
 const nodes = tlsCluster()
 let provider: OpenIdProvider
@@ -31,8 +33,8 @@ function withOpenId(): Partial<ServerOptions> {
   return { openId: { issuer: provider.issuer, ...client, roles } }
 }
 
-/** Logs in as a browser does. Returns the session cookie as NAME=VALUE. */
-async function logIn({ node, ca }: Lone): Promise<string> {
+/** Logs in as a browser does. */
+async function logIn({ node, ca }: Lone): Promise<SessionHeaders> {
   const dispatcher = new Agent({ connect: { ca } })
   const follow = async (url: string, cookie = '') => {
     const { headers, body } = await request(url, { dispatcher, headers: { cookie } })
@@ -42,18 +44,18 @@ async function logIn({ node, ca }: Lone): Promise<string> {
   }
   const { apiUrl } = node.server
   const started = await follow(`${apiUrl}/v1/openid/start?base=${apiUrl}/`)
-  const { pair } = await follow((await follow(started.location)).location, started.pair)
+  const { pair, location } = await follow((await follow(started.location)).location, started.pair)
   await dispatcher.close()
-  return pair
+  return sessionOfLogin(pair, location)
 }
 
-async function isSignedIn(apiUrl: string, ca: string, cookie: string): Promise<boolean> {
-  const { status, body } = await call(`${apiUrl}/v1/session`, { ca, headers: { cookie } })
+async function isSignedIn(apiUrl: string, ca: string, headers: SessionHeaders): Promise<boolean> {
+  const { status, body } = await call(`${apiUrl}/v1/session`, { ca, headers })
   expect(status).toBe(200)
   return body['caller'] !== null
 }
 
-test('a login counts on every node, and a session that is signed with the secret in the database on none', async () => {
+test('a login counts on every node', async () => {
   const cluster = await lone(nodes, withOpenId())
   const { node, ca } = cluster
   const { second } = await two(nodes, cluster, withOpenId())
@@ -62,12 +64,6 @@ test('a login counts on every node, and a session that is signed with the secret
   await until('the second node has the authority', () =>
     isSignedIn(second.server.apiUrl, ca, cookie),
   )
-  await second.stop()
-  const secret = await secretIn(nodes, second.dataDir)
-  expect(secret).not.toBe('')
-  const session = { name: 'eve', role: 'admin', revision: 0, untilMs: 2 ** 50 } as const
-  const selfMade = cookie.replace(/=.*/, `=${signSession(session, secret)}`)
-  expect(await isSignedIn(node.server.apiUrl, ca, selfMade)).toBe(false)
 })
 
 test('a node without a login by OpenID takes no signed session', async () => {
@@ -83,4 +79,31 @@ test('a node without a login by OpenID takes no signed session', async () => {
     async () => (await call(`${server.apiUrl}/v1/tokens`, { ca, token: admin })).status === 200,
   )
   expect(await isSignedIn(server.apiUrl, ca, cookie)).toBe(false)
+})
+
+test('a client without Ed25519 gets an ECDSA certificate that outlasts a restart, and others that of the cluster', async () => {
+  const { node } = await lone(nodes)
+  const certificateFor = async (options: {
+    readonly sigalgs?: string
+    readonly maxVersion?: 'TLSv1.2'
+  }): Promise<X509Certificate> => {
+    const socket = connect({
+      host: '127.0.0.1',
+      port: node.apiPort,
+      rejectUnauthorized: false,
+      ...options,
+    })
+    await once(socket, 'secureConnect')
+    const certificate = socket.getPeerX509Certificate()!
+    socket.destroy()
+    return certificate
+  }
+  const browser = { sigalgs: 'ecdsa_secp256r1_sha256:rsa_pss_rsae_sha256' }
+  const first = await certificateFor(browser)
+  expect([first.verify(first.publicKey), first.checkIP('127.0.0.1')]).toEqual([true, '127.0.0.1'])
+  for (const options of [{}, { maxVersion: 'TLSv1.2' } as const])
+    expect((await certificateFor(options)).publicKey.asymmetricKeyType).toBe('ed25519')
+  await node.stop()
+  await node.start({ auth: 'on' })
+  expect((await certificateFor(browser)).fingerprint256).toBe(first.fingerprint256)
 })

@@ -2,20 +2,20 @@
 // row. Method: nodes with TLS and tokens. The status alone shows a refusal. The result of a call with an empty body
 // does not matter.
 import { generateKeyPairSync } from 'node:crypto'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { afterAll, afterEach, beforeAll, expect, test } from 'vitest'
 import { Agent, request } from 'undici'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
 import type { Role } from '../../../shared/definitions/consumers/access.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
+import { signIn } from '../../nodes/sessions.ts'
 import { CALLS, MAY } from '../api/rights-table.ts'
 import { aPair, anAuthority } from './certificates.ts'
-import { aToken, call, tlsCluster, until } from './client.ts'
+import { aToken, call, tlsCluster } from './client.ts'
 import {
   enrolled,
   joinToken,
   lone,
   pairOf,
-  secretIn,
   two,
   type Lone,
   type Pair,
@@ -27,7 +27,8 @@ import {
 type Guise = {
   readonly token?: string
   readonly pair?: Pair
-  readonly speaksForAdmin?: { readonly secret: string | null }
+  readonly speaksForAdmin?: true
+  readonly headers?: Readonly<Record<string, string>>
 }
 
 const nodes = tlsCluster()
@@ -42,23 +43,34 @@ afterAll(async () => {
   await nodes.close()
 })
 
+// A name belongs to the first token that uses it.
+afterEach(async () => {
+  const { node, ca, admin } = cluster
+  await call(`${node.url}/v1/gateways/some-name`, { ca, token: admin, method: 'DELETE' })
+})
+
 const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '10.9.9.9' }
 
 /** The calls that a caller is authorized for, without those that are open to everyone. */
-async function callsOf({ token, pair, speaksForAdmin }: Guise): Promise<readonly string[]> {
+async function callsOf({
+  token,
+  pair,
+  speaksForAdmin,
+  headers: more,
+}: Guise): Promise<readonly string[]> {
   const { ca, node } = cluster
   const agent = new Agent({ connect: { ca, ...pair }, connections: 16 })
   agents.push(agent)
   const mayCall = async (line: string): Promise<boolean> => {
     const [method = '', path = ''] = line.split(' ')
     const target = path.replace('{name}', 'some-name')
-    const head = { method, target, key: '' }
     const headers = {
+      ...more,
       ...(token === undefined ? {} : { authorization: `Bearer ${token}` }),
       ...(speaksForAdmin === undefined
         ? {}
         : {
-            'raftway-caller': encodeCaller(ROOT, head, speaksForAdmin.secret),
+            'raftway-caller': encodeCaller(ROOT),
             'raftway-forwarded': 'n1',
           }),
     }
@@ -194,37 +206,53 @@ test('join token: exactly the calls of its role', async () => {
 test('gateway: exactly the calls of its role, and no forwarded callers', async () => {
   const pair = await gatewayPair('some-name')
   expect(await callsOf({ pair })).toEqual(callsOfRole('gateway'))
-  expect(await callsOf({ pair, speaksForAdmin: { secret: null } })).toEqual([])
+  expect(await callsOf({ pair, speaksForAdmin: true })).toEqual([])
 })
 
-test('local user with read access to the data directory: no call with the forwarding secret', async () => {
-  let secret = ''
-  await until('the secret is in the database', async () => {
-    secret = await secretIn(nodes, cluster.node.dataDir)
-    return secret !== ''
-  })
-  expect(await callsOf({ speaksForAdmin: { secret } })).toEqual([])
+test('gateway token for a name that belongs to another token: no call under that name', async () => {
+  const token = await tokenOf({ role: 'gateway', names: ['some-*'] })
+  await gatewayPair('some-name')
+  const unnamed = callsOfRole('gateway').filter((line) => !line.includes('{name}'))
+  expect(await callsOf({ token })).toEqual(unnamed)
+})
+
+test('headers of a node without its certificate: no call', async () => {
+  expect(await callsOf({ speaksForAdmin: true })).toEqual([])
+})
+
+test('session of the console: the calls of its token; one of its parts alone, or after signing out: no call', async () => {
+  const { ca, node } = cluster
+  const dispatcher = new Agent({ connect: { ca } })
+  agents.push(dispatcher)
+  const token = await tokenOf({ role: 'editor', kinds: ['Api'] })
+  const { session } = await signIn(node.url, token, { dispatcher })
+  const { cookie, ...key } = session
+  expect(await callsOf({ headers: session })).toEqual(callsForApis('editor'))
+  expect(await callsOf({ headers: { cookie } })).toEqual([])
+  expect(await callsOf({ headers: key })).toEqual([])
+  await call(`${node.url}/v1/session`, { ca, method: 'DELETE', headers: session })
+  expect(await callsOf({ headers: session })).toEqual([])
 })
 
 test('node that enrolled but never joined: no forwarded callers', async () => {
   const token = await joinToken(cluster)
   const pair = await enrolled(cluster, token, { name: 'late', nodeId: 77 })
-  expect(await callsOf({ pair, speaksForAdmin: { secret: null } })).toEqual([])
+  expect(await callsOf({ pair, speaksForAdmin: true })).toEqual([])
 })
 
 test('member: forwards callers until it is removed', async () => {
   const { second } = await two(nodes, cluster)
   const pair = await pairOf(second)
   expect(await callsOf({ pair })).toEqual(callsOfRole('node'))
-  expect(await callsOf({ pair, speaksForAdmin: { secret: null } })).toEqual(callsOfRole('admin'))
+  expect(await callsOf({ pair, speaksForAdmin: true })).toEqual(callsOfRole('admin'))
   const { node, ca, admin } = cluster
   const url = `${node.server.apiUrl}/v1/cluster/members/n2`
   expect((await call(url, { ca, token: admin, method: 'DELETE' })).status).toBe(200)
   expect(await callsOf({ pair })).toEqual([])
-  expect(await callsOf({ pair, speaksForAdmin: { secret: null } })).toEqual([])
+  expect(await callsOf({ pair, speaksForAdmin: true })).toEqual([])
 })
 
 test('certificate of another authority: no call', async () => {
   const pair = await aPair(await anAuthority(), { name: 'n1' })
-  expect(await callsOf({ pair, speaksForAdmin: { secret: null } })).toEqual([])
+  expect(await callsOf({ pair, speaksForAdmin: true })).toEqual([])
 })

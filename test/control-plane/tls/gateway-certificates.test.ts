@@ -3,7 +3,7 @@ import { generateKeyPairSync } from 'node:crypto'
 import { readFile } from 'node:fs/promises'
 import { request as httpsRequest } from 'node:https'
 import { join } from 'node:path'
-import { afterAll, beforeAll, describe, expect, test } from 'vitest'
+import { afterAll, beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
 import { GATEWAY_CALLS } from '../api/rights-table.ts'
 import { aToken, call, tlsCluster, until, type Answer } from './client.ts'
@@ -126,8 +126,10 @@ describe('a certificate ends with its token', () => {
 })
 
 test.each(GATEWAY_CALLS)('%s: a certificate is valid only for its own name', async (line) => {
-  const { text } = await gatewayToken({ names: ['gw-own', 'gw-other'] })
+  const { name, text } = await gatewayToken({ names: ['gw-own', 'gw-other'] })
   const { pair } = await enrol('gw-own', { token: text })
+  // Frees the name for the next test.
+  onTestFinished(async () => void (await asAdmin(`DELETE /v1/tokens/${name}`)))
   // An accepted watch would never end.
   const asked = line.replace('GET', 'HEAD')
   const own = await as({ pair })(asked.replace('{name}', 'gw-own'))
@@ -137,4 +139,17 @@ test.each(GATEWAY_CALLS)('%s: a certificate is valid only for its own name', asy
   if (asked !== line) return
   expect(other.body).toMatchObject({ code: 'FORBIDDEN' })
   expect(other.body['detail']).toContain('is for the gateway gw-own, which may not act as gw-other')
+})
+
+test('only the certificate of a gateway takes its name to another token', async () => {
+  const [first, second, third] = [await gatewayToken(), await gatewayToken(), await gatewayToken()]
+  const old = await enrol('gw-moving', { token: first.text })
+  const neighbour = await enrol('gw-neighbour', { token: third.text })
+  expect((await enrol('gw-moving', { token: second.text })).status).toBe(403)
+  expect((await enrol('gw-moving', { token: second.text, pair: neighbour.pair })).status).toBe(403)
+  const moved = await enrol('gw-moving', { token: second.text, pair: old.pair })
+  expect([await follows('gw-moving', moved.pair), await follows('gw-moving', old.pair)]).toEqual([
+    200, 403,
+  ])
+  expect((await enrol('gw-moving', { token: first.text, pair: old.pair })).status).toBe(403)
 })

@@ -1,14 +1,12 @@
-// A cluster with TLS and tokens, and things an attacker may have obtained: a certificate, or a copy of a disk.
+// A cluster with TLS and tokens, and things an attacker may have obtained: a certificate, or a node's key.
 import { createPublicKey, generateKeyPairSync, type KeyObject } from 'node:crypto'
-import { cp, readFile } from 'node:fs/promises'
+import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect } from 'vitest'
 import type { ServerOptions } from '../../../control-plane/options.ts'
-import { openStoreIn } from '../../../control-plane/storage/open-store.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { openPinnedCalls } from '../../../control-plane/transport/call-client.ts'
 import { signEnrolment } from '../../../shared/protocols/enrolment.ts'
-import { SILENT } from '../../../shared/logger.ts'
 import { aToken, call, until } from './client.ts'
 import type { TestNode } from '../../nodes/node.ts'
 import type { Cluster } from '../../nodes/cluster.ts'
@@ -69,18 +67,6 @@ export async function enrolled(
   } finally {
     calls.close()
   }
-}
-
-/** The forwarding secret in a copy of the files of a running node. */
-export async function secretIn(nodes: Cluster, dataDir: string): Promise<string> {
-  const copy = await nodes.directory()
-  // Definition files may appear and disappear during the copy.
-  const filter = (path: string): boolean => path !== join(dataDir, 'definitions')
-  await cp(dataDir, copy, { recursive: true, filter })
-  const store = await openStoreIn(copy, SILENT)
-  const secret = store.restored.access?.forwardingSecret ?? ''
-  await store.close()
-  return secret
 }
 
 /** n1, and n2 that has joined it and votes. */

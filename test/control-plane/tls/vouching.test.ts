@@ -15,7 +15,6 @@ import {
   joinToken,
   lone,
   pairOf,
-  secretIn,
   two,
   type Lone,
   type Pair,
@@ -31,15 +30,14 @@ afterEach(async () => {
 
 const ROOT: Caller = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '10.9.9.9' }
 
-/** Writes in the name of an admin that does not exist. `secret` signs the header. */
+/** Writes in the name of an admin that does not exist. */
 function forge(
   { node, ca }: Lone,
-  how: { readonly pair?: Pair; readonly secret?: string; readonly name?: string },
+  how: { readonly pair?: Pair; readonly name?: string },
 ): Promise<Answer> {
   const target = `/v1/upstreams/${how.name ?? 'forged'}`
-  const head = { method: 'PUT', target, key: 'k' }
   const headers = {
-    'raftway-caller': encodeCaller(ROOT, head, how.secret ?? null),
+    'raftway-caller': encodeCaller(ROOT),
     'raftway-forwarded': 'n1',
     'idempotency-key': 'k',
   }
@@ -63,25 +61,6 @@ async function peerWith({ node }: Lone, pair: Pair, clusterId: string | null): P
 
 const ask = (peer: Peer, { node }: Lone, type: string, body: unknown = null) =>
   peer.transport.call(node.server.peer, { type, body }, 5_000)
-
-describe('the forwarding secret from a readable data directory', () => {
-  test('does not authorize forwarded callers where nodes have certificates', async () => {
-    const cluster = await lone(nodes)
-    let secret = ''
-    await until('the secret is in the database', async () => {
-      secret = await secretIn(nodes, cluster.node.dataDir)
-      return secret.length > 40
-    })
-    expect(await forge(cluster, { secret })).toMatchObject({
-      status: 401,
-      body: {
-        code: 'UNAUTHENTICATED',
-        detail: 'Only a member may forward requests of other callers.',
-      },
-    })
-    expect(cluster.node.log.has('"code":"UNAUTHENTICATED"')).toBe(true)
-  })
-})
 
 describe('a certificate whose holder never joined', () => {
   test('does not authorize forwarded callers', async () => {

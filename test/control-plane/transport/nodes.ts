@@ -10,7 +10,6 @@ import type {
   PeerNote,
 } from '../../../control-plane/ports.ts'
 import { TCP_LINKS, type LinkPort } from '../../../control-plane/transport/links.ts'
-import type { ClusterSecret } from '../../../control-plane/transport/secret-proof.ts'
 import { PROTOCOLS, type Protocols } from '../../../control-plane/transport/wire.ts'
 import { TcpTransport } from '../../../control-plane/transport/tcp-transport.ts'
 import { freePort } from '../../free-port.ts'
@@ -77,10 +76,9 @@ export class TestNodes {
       readonly onEnrol?: (call: PeerNote) => Promise<unknown>
       readonly logger?: Logger
       readonly protocols?: Protocols
-      readonly secret?: ClusterSecret
     } = {},
   ): Promise<TestNode> {
-    const { clusterId = 'one', links = TCP_LINKS, logger = SILENT, onEnrol, secret } = more
+    const { clusterId = 'one', links = TCP_LINKS, logger = SILENT, onEnrol } = more
     const { protocols = PROTOCOLS, port = await freePort() } = more
     const handler = new Recorder()
     let identity: PeerIdentity = { id, name: `n${id}`, api: `http://n${id}`, peer: '', clusterId }
@@ -93,7 +91,6 @@ export class TestNodes {
       links,
       protocols,
       ...(onEnrol === undefined ? {} : { onEnrol }),
-      ...(secret === undefined ? {} : { secret }),
       random: new Random(id),
     })
     identity = { ...identity, peer: transport.address }

@@ -380,7 +380,7 @@ describe('rights of peers', () => {
       { type: 'hello', body: null },
       60_000,
     )
-    expect(from).toEqual(b.address)
+    expect(from).toEqual({ ...b.address, isVerified: false })
     expect(body).toEqual({ youAre: null })
     a.transport.setPeers([b.address])
     await until('refused', () => a.handler.unreachable.includes(2))

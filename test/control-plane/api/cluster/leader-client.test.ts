@@ -72,7 +72,13 @@ test('without a connection the error says that nothing was sent', async () => {
 test('over TLS only a current member is accepted as the leader', async () => {
   const authority = await anAuthority()
   const credentials = new TestCredentials(authority, await aPair(authority, { nodeId: 1 }))
-  const tls = { credentials, revocations: new TestRevocations(), given: null }
+  const tls = {
+    credentials,
+    revocations: new TestRevocations(),
+    given: null,
+    forBrowsers: null,
+    allowsPlainHttp: false,
+  }
   const plane = {
     state: { membershipOf: (id: number) => (id === 2 ? 'member' : 'stranger') },
   } as const

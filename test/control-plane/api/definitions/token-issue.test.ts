@@ -25,7 +25,7 @@ test('a new token has the rights that were asked for, and is stored as a hash', 
   const made = await issue('ci', { role: 'viewer', description: 'status page' })
   expect(made.status).toBe(201)
   const token = String((made.body as { readonly token?: string }).token)
-  expect(token).toMatch(/^rwt_ci\.[\w-]{43}$/)
+  expect(token).toMatch(/^rwt_ci\.[\w-]{43}\.[0-9a-f]{40}$/)
   expect((await callAs(token, running.url(0), 'GET /v1/apis')).status).toBe(200)
   expect((await callAs(token, running.url(0), 'DELETE /v1/apis/x')).status).toBe(403)
   const stored = await callAs(running.adminToken, running.url(0), 'GET /v1/tokens/ci')

@@ -11,7 +11,7 @@ import { bootstrapped, openStore, temporaryDirectory } from '../../storage/sampl
 test('a crashed survivor keeps entries that only its log had: definitions, tokens, revocations and the first admin', async () => {
   const dataDir = await temporaryDirectory()
   const store = await bootstrapped(dataDir)
-  const access = { bootstrapHash: hashOfSecret('first'), forwardingSecret: 'secret', atMs: 1 }
+  const access = { bootstrapHash: hashOfSecret('first'), clusterSecret: 'secret', atMs: 1 }
   const token = checked({
     kind: 'Token',
     name: 'alice',

@@ -55,7 +55,7 @@ async function write(
 async function aGatewayToken(
   cluster: Cluster,
   letter: 't' | 'j',
-  more: { readonly expiresAt?: string } = {},
+  more: { readonly expiresAt?: string; readonly names?: readonly string[] } = {},
 ): Promise<string> {
   const token = aToken(letter, { role: 'gateway', ...more }, cluster.fingerprint)
   expect((await write(cluster, `/v1/tokens/${token.name}`, 'PUT', token.spec)).status).toBe(201)
@@ -189,20 +189,26 @@ describe('a gateway whose token was revoked', () => {
     expect(refusals()).toHaveLength(2)
   })
 
-  test('keeps working if it already uses another token', async () => {
-    const cluster = await aCluster()
-    const token = await aGatewayToken(cluster, 'j')
-    const first = await aGateway(cluster, { token })
-    await until('it watches', () => isWatching(first))
-    first.follower.stop()
-    const { dataDir } = first
-    const second = await aGateway(cluster, { token: await aGatewayToken(cluster, 'j'), dataDir })
-    await until('it watches with another certificate', () => isWatching(second))
-    expect((await revoke(cluster, token)).status).toBe(201)
-    const { body } = await write(cluster, '/v1/apis/none', 'DELETE')
-    expect(body['code']).toBe('DEFINITION_NOT_FOUND')
-    expect(second.ended).toBe(0)
-  })
+  test.each([{}, { names: ['gw*'] }])(
+    'keeps working if it already uses another token: %o',
+    async (spec) => {
+      const cluster = await aCluster()
+      const token = await aGatewayToken(cluster, 'j', spec)
+      const first = await aGateway(cluster, { token })
+      await until('it watches', () => isWatching(first))
+      first.follower.stop()
+      const { dataDir } = first
+      const second = await aGateway(cluster, {
+        token: await aGatewayToken(cluster, 'j', spec),
+        dataDir,
+      })
+      await until('it watches with another certificate', () => isWatching(second))
+      expect((await revoke(cluster, token)).status).toBe(201)
+      const { body } = await write(cluster, '/v1/apis/none', 'DELETE')
+      expect(body['code']).toBe('DEFINITION_NOT_FOUND')
+      expect(second.ended).toBe(0)
+    },
+  )
 })
 
 test('a valid certificate is used if the new token is invalid', async () => {

@@ -1,0 +1,74 @@
+import 'reflect-metadata'
+import { createPrivateKey, KeyObject, webcrypto, X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
+import * as x509 from '@peculiar/x509'
+import { readCertificate, validityFault } from '../../shared/callers/certificate.ts'
+import { CERTIFICATE_BACKDATE_MS } from '../../shared/limits/limits.ts'
+import type { Logger } from '../../shared/logger.ts'
+import type { Clock } from '../clock.ts'
+import { alternativeNames } from './authority.ts'
+import type { CredentialFiles, KeyPair } from './credential-files.ts'
+
+const ALGORITHM = { name: 'ECDSA', namedCurve: 'P-256', hash: 'SHA-256' } as const
+/** Apple's systems reject certificates that are valid for more than 825 days. */
+const LIFETIME_MS = 800 * 24 * 3_600_000
+
+/**
+ * Returns the API's certificate for clients without Ed25519, such as browsers. It is self-signed, because they cannot
+ * verify a signature of the cluster authority either. It is kept across restarts, so that a browser's exception for it
+ * lasts. A start replaces it if half of its lifetime has passed, or if it lacks one of `hosts`.
+ */
+export async function openBrowserPair(
+  hosts: readonly string[],
+  {
+    files,
+    clock,
+    logger,
+  }: { readonly files: CredentialFiles; readonly clock: Clock; readonly logger: Logger },
+): Promise<KeyPair> {
+  // A damaged file is replaced: only the exceptions in browsers depend on it.
+  let pair = await files.readPair('browser.pem').catch(() => null)
+  if (pair === null || !isUsable(pair, hosts, clock.now())) {
+    pair = await createPair(hosts, clock.now())
+    await files.writePair(pair, 'browser.pem')
+  }
+  const { fingerprint256: sha256 } = new X509Certificate(pair.cert)
+  logger.info({ sha256 }, 'browsers get a self-signed certificate')
+  return pair
+}
+
+function isUsable({ key, cert }: KeyPair, hosts: readonly string[], nowMs: number): boolean {
+  const certificate = readCertificate(cert)
+  if (certificate === null) return false
+  const isValid = (ms: number) => validityFault(certificate, ms) === null
+  const covers = (host: string) =>
+    isIP(host) === 0 ? certificate.checkHost(host) : certificate.checkIP(host)
+  try {
+    const isFresh = isValid(nowMs) && isValid(nowMs + LIFETIME_MS / 2)
+    return isFresh && hosts.every(covers) && certificate.checkPrivateKey(createPrivateKey(key))
+  } catch {
+    return false // The key is damaged.
+  }
+}
+
+async function createPair(hosts: readonly string[], nowMs: number): Promise<KeyPair> {
+  const keys = await webcrypto.subtle.generateKey(ALGORITHM, true, ['sign', 'verify'])
+  const made = await x509.X509CertificateGenerator.createSelfSigned(
+    {
+      name: [{ CN: ['Raftway console'] }],
+      notBefore: new Date(nowMs - CERTIFICATE_BACKDATE_MS),
+      notAfter: new Date(nowMs + LIFETIME_MS),
+      signingAlgorithm: ALGORITHM,
+      keys,
+      extensions: [
+        new x509.BasicConstraintsExtension(false, undefined, true),
+        new x509.KeyUsagesExtension(x509.KeyUsageFlags.digitalSignature, true),
+        new x509.ExtendedKeyUsageExtension([x509.ExtendedKeyUsage.serverAuth]),
+        ...alternativeNames(hosts),
+      ],
+    },
+    webcrypto,
+  )
+  const key = KeyObject.from(keys.privateKey).export({ type: 'pkcs8', format: 'pem' })
+  return { key, cert: `${made.toString('pem')}\n` }
+}

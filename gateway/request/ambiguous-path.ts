@@ -50,7 +50,7 @@ export function refuseMethodOverride(
   if (route === null || (!hasField && (exchange.method !== 'POST' || query === '')))
     return undefined
   const values = [...queryValues(query, '_method')]
-  for (let i = 0; hasField && i < fields.count; i++) {
+  for (let i = 0; i < fields.count; i++) {
     if (fields.isNamed(i, METHOD_OVERRIDES)) values.push(...fields.valueAt(i).split(','))
   }
   const methods = new Set(values.map((value) => value.trim().toUpperCase()))

@@ -8,7 +8,7 @@ import {
   type Header,
 } from '../../gateway/request/forward/mcp/messages.ts'
 import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import { allowedUpgrade } from '../../gateway/request/rewrite.ts'
 import { readLines } from '../../shared/http1/read-lines.ts'
@@ -27,13 +27,7 @@ const REFUSE: BodyFilter = { bytesMax: 0, whole: () => BAD_RESPONSE }
 /** Refuses calls of tools that a caller may not call, and leaves them out of lists. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { bucket }) => {
   const mayCall = accessOf(options)
-  const limits = (options.limits ?? []).map(({ tools, limits: limited }) => ({
-    isMeant: toolMatcher(tools),
-    check: rateLimit(
-      { limits: limited, headers: 'none', bucket: `${bucket} tools`, isAlone: true },
-      services,
-    ),
-  }))
+  const limits = limitsOf(options, services, bucket)
   const filters = new WeakMap<RequestContext, BodyFilter>()
   /** Requests whose response cannot hold a list of tools. */
   const listless = new WeakSet<RequestContext>()
@@ -104,6 +98,16 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     },
     responseBody: (context) => filters.get(context) ?? null,
   }
+}
+
+function limitsOf({ limits = [] }: McpToolsOptions, services: PluginServices, bucket: string) {
+  return limits.map(({ tools, limits: own }) => ({
+    isMeant: toolMatcher(tools),
+    check: rateLimit(
+      { limits: own, headers: 'none', bucket: `${bucket} tools`, isAlone: true },
+      services,
+    ),
+  }))
 }
 
 type MayCall = (tool: string, context: RequestContext) => boolean

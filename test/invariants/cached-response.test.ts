@@ -60,7 +60,9 @@ test('with every pair of plugins, no client gets a response that was meant for a
     // A cache that stores nothing would pass too. With two authentication plugins, the unused credential prevents storing.
     const { authorization, cookie } = pairs.received(pair).at(-1)?.headers ?? {}
     if ((authorization ?? cookie) !== undefined) return
-    expect((await pairs.send(pair)).headers['cache-status']).toBe('raftway; hit')
+    // The store is small, so other pairs may evict the entry.
+    const status = async () => (await pairs.send(pair)).headers['cache-status']
+    await expect.poll(status).toBe('raftway; hit')
   })
 })
 

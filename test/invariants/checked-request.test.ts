@@ -46,11 +46,12 @@ test('through every pair of plugins, the target gets only what the route and the
     expect(pairs.received(pair).length).toBeGreaterThan(0)
     for (const received of pairs.received(pair)) {
       const { path, method } = lenientReading(received)
-      expect(path).toMatch(/^\/v1\//)
+      expect(path).toMatch(
+        pair.plugins.includes('model') ? /^\/v1\/(models|chat\/completions)$/ : /^\/v1\//,
+      )
       expect(['GET', 'POST']).toContain(method)
       // The sample of `headers` copies X-Given to X-Added.
       expect(received.headers['x-added']).toBe(received.headers['x-given'])
-      if (pair.plugins.includes('model')) expect([GET.path, POST.path]).toContain(path)
       if (!pair.plugins.includes('mcp-tools') || received.body === '') continue
       expect(received.body).not.toContain('delete')
       expect(received.headers['content-type']).toBe('application/json')

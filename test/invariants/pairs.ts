@@ -62,7 +62,7 @@ export type Received = {
   readonly body: string
 }
 
-export type TestResponse = {
+type TestResponse = {
   readonly status: number
   readonly headers: IncomingHttpHeaders
   readonly body: string

@@ -21,7 +21,7 @@ export const CALLERS = ['ada', 'bob'] as const
 export type Caller = (typeof CALLERS)[number]
 
 export const ISSUER = 'https://login.example.com'
-export const JWT_SECRET = 'the secret that signs the tokens of both callers'
+const JWT_SECRET = 'the secret that signs the tokens of both callers'
 
 /** The parts of a request that a credential may cover. */
 export type Signed = { readonly caller: Caller; readonly method: string; readonly path: string }

@@ -1,5 +1,4 @@
 import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
-import { queryValues } from '../../shared/routing/match/query-parameters.ts'
 import {
   isStricter,
   matchRoute,
@@ -14,6 +13,9 @@ import type { SharedServices } from './phases/plugin.ts'
 const AMBIGUOUS_PATH = errorReply('AMBIGUOUS_PATH')
 const AMBIGUOUS_METHOD = errorReply('AMBIGUOUS_PATH.method')
 const OVERRIDE_SIZES = METHOD_OVERRIDES.reduce((bits, { length }) => bits | (1 << length), 0)
+/** PHP trims a name, and reads a dot as `_`. */
+const METHOD_PARAMETER = /^ *[._]method$/
+const MAY_NAME_METHOD = /method|%[67]/
 /** Each one costs a search of the routing table. */
 const OVERRIDES_MAX = 4
 
@@ -47,9 +49,9 @@ export function refuseMethodOverride(
 ): Reply | undefined {
   const { fields, host, path, query } = exchange
   const hasField = fields.hasAny(METHOD_OVERRIDES, OVERRIDE_SIZES)
-  if (route === null || (!hasField && (exchange.method !== 'POST' || query === '')))
-    return undefined
-  const values = [...queryValues(query, '_method')]
+  if (route === null || (!hasField && !MAY_NAME_METHOD.test(query))) return undefined
+  const pairs = [...new URLSearchParams(query)]
+  const values = pairs.filter(([name]) => METHOD_PARAMETER.test(name)).map(([, value]) => value)
   for (let i = 0; i < fields.count; i++) {
     if (fields.isNamed(i, METHOD_OVERRIDES)) values.push(...fields.valueAt(i).split(','))
   }

@@ -82,7 +82,7 @@ export class RequestContext {
   readonly isGrpc: boolean
   /** The request that an Api continues in this internal one. Null: the request comes from a client. */
   calledBy: RequestContext | null = null
-  /** An internal API that continues this request tells its target something about the caller that this one does not know. */
+  /** An internal API that continues this request has made the response depend on a credential, a header or the client's address. */
   isCheckedInside = false
   /** Set by `matchStage`. A request keeps its route when the config changes. */
   route: CompiledRoute | null = null

@@ -40,6 +40,7 @@ export function matchStage(context: RequestContext, services: RequestServices): 
     return NOT_FOUND
   }
   context.route = route
+  if (context.calledBy !== null && isChosenByHeader(context, route, table)) context.markAsPersonal()
   const { ownPlugins, traits, upstreamKey } = route
   const { bodyBytesMax, mirror, split, varyLine } = traits
   if (varyLine !== null) context.responseLines = varyLine
@@ -80,4 +81,21 @@ function routeOfOptions(context: RequestContext, table: RoutingTable): CompiledR
     return matchRoute(table, exchange)
   context.isPreflight = true
   return route
+}
+
+/** Whether another value of a header could have led to another route or branch. */
+function isChosenByHeader(
+  { exchange }: RequestContext,
+  route: CompiledRoute,
+  table: RoutingTable,
+): boolean {
+  let isRead = false
+  const header = (name: string): string | undefined => {
+    isRead = true
+    return exchange.header(name)
+  }
+  const { method, host, path, query } = exchange
+  matchRoute(table, { method, host, path, query, header })
+  const branches = route.traits.split?.branches ?? []
+  return isRead || branches.some(({ cookies, headers }) => cookies.length + headers.length > 0)
 }

@@ -1,6 +1,8 @@
 import type { Identity } from '../../gateway/callers/consumers/identity.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
+import { pluginsOf } from '../../shared/routing/table.ts'
 import { OWN_NAMES } from '../own.ts'
 import type { PluginSet } from '../schema.ts'
 import { digest } from './policy/variant.ts'
@@ -27,8 +29,11 @@ const HANDLED = [
  * Returns the function that identifies the caller of a request: by its credentials, and by every header that plugins have added or
  * removed, here or in an API that has called this one. A script may turn a cookie into a user name, and remove the cookie.
  */
-export function compileCaller(plugins: PluginSet): (context: RequestContext) => string | null {
-  const ignored = [...HANDLED, ...requestIdFields(plugins)]
+export function compileCaller(
+  plugins: PluginSet,
+  { current }: Pick<PluginServices, 'current'>,
+): (context: RequestContext) => string | null {
+  const ignored = ignoredBy(plugins)
   const runsCode = ['script', ...OWN_NAMES].some((name) => Object.hasOwn(plugins, name))
   // Most requests of a route get the same headers.
   let last = { edits: '', hash: '' }
@@ -37,24 +42,26 @@ export function compileCaller(plugins: PluginSet): (context: RequestContext) => 
     const { added, calledBy, identity } = context
     const isUnedited = added === (identity?.told?.text ?? '') && !runsCode
     if (isUnedited && calledBy === null) return caller
-    const given = editsOf(context, ignored)
+    let given = editsOf(context, ignored)
+    for (let outer = calledBy; outer?.route; outer = outer.calledBy) {
+      given += editsOf(outer, ignoredBy(pluginsOf(current.table.defaults, outer.route) ?? {}))
+    }
     const edits = context.secrets?.hashed(given) ?? given
     if (edits !== last.edits) last = { edits, hash: digest(edits) }
     return `${caller ?? ''}+${last.hash}`
   }
 }
 
-function editsOf({ added, calledBy, dropped }: RequestContext, ignored: readonly string[]): string {
-  const removed = dropped?.filter((name) => !ignored.includes(name)).join() ?? ''
-  return `${without(added, ignored)}${removed}\n${calledBy === null ? '' : editsOf(calledBy, ignored)}`
+function editsOf({ added, dropped }: RequestContext, ignored: readonly string[]): string {
+  return `${without(added, ignored)}${dropped?.filter((name) => !ignored.includes(name)).join()}\n`
 }
 
-/** Lower-case names of the headers that `headers` sets from the request id alone. They differ for every request. */
-function requestIdFields({ headers }: PluginSet): readonly string[] {
+/** Lower-case names of the headers that do not identify a caller. Those that `headers` sets from the request id always differ. */
+function ignoredBy({ headers }: PluginSet): readonly string[] {
   const { add, default: usual, set } = headers?.request ?? {}
   const templates = [add, usual, set].flatMap((each) => Object.entries(each ?? {}))
   const names = templates.filter(([, text]) => /^[^{]*\{\{\s*request\.id\s*\}\}[^{]*$/.test(text))
-  return names.map(([name]) => name.toLowerCase())
+  return [...HANDLED, ...names.map(([name]) => name.toLowerCase())]
 }
 
 /**

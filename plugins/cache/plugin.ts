@@ -31,7 +31,7 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
     key,
     nobody,
     told: toldBy(plugins),
-    callerOf: compileCaller(plugins),
+    callerOf: compileCaller(plugins, services),
   }
   return {
     serve(context, forwarder) {

@@ -12,9 +12,6 @@ const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')
 const REFUSED =
   'requests are refused: a Secret in `headers.request` is missing, or cannot be decrypted'
 
-/** Template variables that differ between callers of one URL, and that a calling API does not know. */
-const OF_CALLER = /\{\{\s*(?:header|client)\./
-
 /** Edits headers in the order remove, replace, set, add, default. */
 export const compile: CompilePlugin<typeof declaration> = (
   { request, response, success },
@@ -24,11 +21,9 @@ export const compile: CompilePlugin<typeof declaration> = (
   const ofRequest = request === undefined ? null : compileEdits(request, services)
   const ofResponse = response === undefined ? null : compileEdits(response, services)
   const ofSuccess = success === undefined ? null : compileEdits(success, services)
-  const isPersonal = OF_CALLER.test(JSON.stringify(request ?? {}))
   return {
     ...(ofRequest !== null && {
       requestHead(head, context) {
-        if (isPersonal) context.markAsPersonal()
         if (ofRequest(head, context)) return undefined
         const upstream = context.upstream?.key
         services.warn({ plugin: 'headers', api, upstream }, REFUSED)

@@ -1,3 +1,5 @@
+import type { CompiledRoute } from '../../shared/routing/types.ts'
+
 /** Whose API a call speaks. */
 export type Format = 'openai' | 'anthropic'
 
@@ -60,10 +62,22 @@ export function withDeployment(path: string, model: string): string {
 }
 
 /**
- * Whether a path is `prefix` or its beginning, then a standard base, then the endpoint. With any other text before the endpoint,
- * a client could use the provider's key for calls that the gateway does not count.
+ * Whether the route fixes everything in the target's path except a standard base and the endpoint. With any other text before the
+ * endpoint, a client could use the provider's key for calls that the gateway does not count.
  */
-export function hasFixedBase(path: string, endpoint: Endpoint, prefix: string): boolean {
-  if (!path.endsWith(endpoint.path)) return false
-  return prefix.startsWith(path.slice(0, -endpoint.path.length).replace(BASE, ''))
+export function hasFixedBase(
+  route: CompiledRoute,
+  endpoint: Endpoint,
+  paths: { readonly client: string; readonly target: string },
+): boolean {
+  const rootOf = (path: string): string | null =>
+    path.endsWith(endpoint.path) ? path.slice(0, -endpoint.path.length).replace(BASE, '') : null
+  const { match, rewrite } = route.traits
+  const to = rewrite?.to ?? null
+  const isConstant = to?.regex === null && to.path.every((part) => typeof part === 'string')
+  if (isConstant || rootOf(paths.target) === '') return true
+  const root = rootOf(paths.client) ?? paths.client
+  if (match !== 'template') return route.path.startsWith(root)
+  // Each parameter of a template is one segment that the operator has left to the client.
+  return root.split('/').length <= route.path.replace(/\/[^/]*\*\}$/, '').split('/').length
 }

@@ -106,9 +106,8 @@ export class ModelCall implements ModelRequest {
     context.upgrade = null
     this.#prepared = { lines: context.lines, path: context.targetPath }
     this.#choices = this.#choicesFor(this.name ?? '')
-    const isFixed =
-      hasFixedBase(context.exchange.path, this.endpoint, context.route?.path ?? '') ||
-      hasFixedBase(pathOf(context.targetPath), this.endpoint, '')
+    const paths = { client: context.exchange.path, target: pathOf(context.targetPath) }
+    const isFixed = context.route !== null && hasFixedBase(context.route, this.endpoint, paths)
     // Only the route's upstream gets the client's path.
     if (!isFixed && this.#choices.some(({ provider }) => provider.named === null))
       return NO_ENDPOINT

@@ -13,6 +13,7 @@ export const compile: CompilePlugin<typeof declaration> = ({ source }, services,
   const script = new RouteScript(source, api, services)
   return {
     async request(context) {
+      context.markAsPersonal()
       const fault = await script.ready()
       if (fault !== null) return fault
       const changed = await script.call(context, ['request', 'requestHead'])
@@ -28,7 +29,6 @@ export const compile: CompilePlugin<typeof declaration> = ({ source }, services,
       }
       const { changes, facts } = script.courseOf(context)
       if (changes === null) return
-      if (script.has('request') || script.has('requestHead')) context.markAsPersonal()
       for (const change of changes.headers) editHead(head, change)
       context.chosenTarget = chosenTarget(changes, facts)
     },

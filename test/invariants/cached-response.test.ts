@@ -2,7 +2,7 @@
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import type { PluginSet } from '../../plugins/schema.ts'
-import type { RouteSpec } from '../../shared/definitions/api.ts'
+import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { clockBench, readAll, type ClockBench } from '../plugins/cache/support.ts'
@@ -132,4 +132,61 @@ test.each([
   for (const response of open) response.end()
   await Promise.all(streams.map(readAll))
   expect(bench.reached).toHaveLength(3)
+})
+
+const USER = '{{header.x-user}}'
+
+test.each<[string, Partial<ApiSpec>]>([
+  ['a path template', { routes: [{ path: '/', rewrite: { to: `/users/${USER}` } }] }],
+  ['a query template', { routes: [{ path: '/', rewrite: { query: { set: { user: USER } } } }] }],
+  [
+    'a route condition',
+    {
+      routes: [{ path: '/', headers: { 'X-User': 'ann' }, rewrite: { to: '/ann' } }, { path: '/' }],
+    },
+  ],
+  ['a response header', { plugins: { headers: { response: { set: { 'X-For': USER } } } } }],
+  [
+    'a response script',
+    {
+      plugins: {
+        script: {
+          source:
+            "function responseBody(response, request) { response.body = request.headers.get('x-user') }",
+        },
+      },
+    },
+  ],
+])('a cache does not share what an internal API has made personal by %s', async (_name, spec) => {
+  const target = await startTarget(({ url }, response) =>
+    response.writeHead(200, { 'Cache-Control': 'max-age=60' }).end(url),
+  )
+  const bench = await clockBench(
+    {},
+    api('outer', '/outer', { api: 'inner' }, { plugins: { cache: {} } }),
+    api('inner', '/', targets(target.url), { internal: true, ...spec }),
+  )
+  const seen = []
+  for (const user of ['eve', 'ann', 'eve']) {
+    const { body, headers } = await bench.get('/outer', { 'x-user': user })
+    seen.push(`${body} ${String(headers['x-for'])}`.includes('ann'))
+  }
+  await target.close()
+  expect(seen).toEqual([false, true, false])
+})
+
+test('a request id that the calling API adds does not prevent hits', async () => {
+  const target = await startTarget((_request, response) =>
+    response.writeHead(200, { 'Cache-Control': 'max-age=60' }).end(),
+  )
+  const headers = { request: { set: { 'X-Trace': '{{request.id}}' } } }
+  const bench = await clockBench(
+    {},
+    api('outer', '/outer', { api: 'inner' }, { plugins: { headers } }),
+    api('inner', '/', targets(target.url), { internal: true, plugins: { cache: {} } }),
+  )
+  await bench.get('/outer')
+  await bench.get('/outer')
+  await target.close()
+  expect(target.requests).toHaveLength(1)
 })

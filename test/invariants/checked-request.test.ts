@@ -92,6 +92,9 @@ test.each([
   ['POST / HTTP/1.1\r\nX_HTTP_Method: DELETE\r\n', 400],
   ['POST / HTTP/1.1\r\nX-Method-Override: PATCH, DELETE\r\n', 400],
   ['POST /?a=1&_method=DELETE HTTP/1.1\r\n', 400],
+  ['PATCH /?%5Fmethod=DELETE HTTP/1.1\r\n', 400],
+  ['POST /?+.method=DELETE HTTP/1.1\r\n', 400],
+  ['POST /?method=DELETE HTTP/1.1\r\n', 200],
   ['POST / HTTP/1.1\r\nX-HTTP-Method-Override: PUT\r\n', 400],
   ['POST / HTTP/1.1\r\nX-HTTP-Method-Override: PATCH\r\n', 200],
 ])('a method override may name only a method with the same checks: %j', async (head, status) => {

@@ -240,3 +240,25 @@ test('a response to a request with a Secret is cached until the Secret changes',
   expect(await send(worker, 'GET /a')).toContain('fwd=miss')
   expect(occurrences(keptBy(worker))).toEqual([])
 })
+
+test.each([
+  (url: string) => encodeURI(decodeURIComponent(url)),
+  (url: string) => encodeURIComponent(url),
+  (url: string) => decodeURIComponent(url).replaceAll(' ', '+'),
+])(
+  'a redirect does not reveal a Secret that the target has encoded differently: %s',
+  async (recode) => {
+    const target = await startTarget(({ url = '' }, response) =>
+      response.writeHead(302, { location: `/login?next=${recode(url)}` }).end(),
+    )
+    onTestFinished(() => target.close())
+    const source = "function requestHead(request) { request.path = '/' + secret('s') }"
+    const worker = await workerWith(
+      { kind: 'Secret', name: 's', spec: { value: 'QQQQ/RRRR+SS TT=' } },
+      api('shop', '/', targets(target.url), { plugins: { script: { source } } }),
+    )
+    const response = await send(worker, 'GET /')
+    expect(response).toContain('HTTP/1.1 302')
+    expect(response).not.toContain('QQQQ')
+  },
+)

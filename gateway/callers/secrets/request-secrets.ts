@@ -51,16 +51,29 @@ export class RequestSecrets {
     return this.placeholders.open(text, (value) => hash('sha256', `cache key ${value}`, 'hex'))
   }
 
-  /** Removes Secrets from the response headers that repeat the URL, as a redirect to the same path with a slash does. */
+  /**
+   * Removes Secrets from the response headers that repeat the URL, as a redirect to the same path with a slash does. If the target
+   * has encoded a Secret in another way, the whole header is removed.
+   */
   redact(fields: Fields): Fields {
     if (this.inUrl.size === 0) return fields
     const forms = [...this.inUrl]
-    const pattern = new RegExp(forms.map((form) => RegExp.escape(form)).join('|'), 'gi')
     let lines = ''
     for (let at = 0; at < fields.count; at++) {
-      const [name, value] = [fields.nameAt(at), fields.valueAt(at)]
-      lines += `${name}: ${URL_FIELDS.test(name) ? value.replace(pattern, 'redacted') : value}\r\n`
+      const [name, given] = [fields.nameAt(at), fields.valueAt(at)]
+      const secrets = URL_FIELDS.test(name) ? forms : []
+      const value = secrets.reduce((text, form) => text.replaceAll(form, 'redacted'), given)
+      if (!secrets.some((form) => decoded(value).includes(decoded(form))))
+        lines += `${name}: ${value}\r\n`
     }
     return readLines(lines)
   }
+}
+
+/** Undoes percent-encoding, also repeated, and the differences between the encodings of paths and forms. */
+function decoded(text: string): string {
+  const bytes = text.replaceAll(/%(?:25)*([\da-f]{2})/gi, (_all, hex: string) =>
+    String.fromCharCode(Number.parseInt(hex, 16)),
+  )
+  return bytes.replaceAll('+', ' ').toLowerCase()
 }

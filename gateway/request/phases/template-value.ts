@@ -56,6 +56,7 @@ function partOf(variable: Variable, services: Services): Part {
 /** Returns the value of a variable, except for Secrets. Null: the request has none. */
 export function variableValue({ name, of }: Variable, context: RequestContext): string | null {
   const { exchange, identity, route } = context
+  if (name === 'header' || name === 'client.address') context.markAsPersonal()
   switch (name) {
     case 'client.address':
       return exchange.clientAddress

@@ -243,7 +243,13 @@ describe('a call', () => {
       (await call(one, 'server/discover', discover, { text: 'x'.repeat(20_000) })).status,
     ).toBe(429)
     const send = async (body: string): Promise<number> =>
-      (await fetch(one.url, { method: 'POST', headers: discover, body })).status
+      (
+        await fetch(one.url, {
+          method: 'POST',
+          headers: { ...discover, 'Content-Type': 'application/json' },
+          body,
+        })
+      ).status
     expect(await send('')).toBe(429)
     expect(await send('{"method":"server/discover","Method":"tools/call"}')).toBe(400)
     // This server takes the last of two members, as the gateway does. Others take the first.

@@ -1,6 +1,8 @@
 // A provider must read the same endpoint and model as the gateway, and bill no more than the gateway estimates.
 import { expect, test } from 'vitest'
 import { estimateInput } from '../../../plugins/model/usage.ts'
+import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import { api } from '../../gateway/support/definitions.ts'
 import { MESSAGES, modelBench } from './bench.ts'
 
 const CALL = { model: 'small', messages: MESSAGES }
@@ -30,6 +32,21 @@ test('a deployment must be one of `models`, and gets the name of the provider', 
   expect((await bench.post('/openai/deployments/big/chat/completions', CALL)).status).toBe(404)
   await (await bench.post('/openai/deployments/small/chat/completions', CALL)).text()
   expect(bench.first.calls).toMatchObject([{ path: '/openai/deployments/mini/chat/completions' }])
+})
+
+test.each<[RouteSpec, string]>([
+  [{ path: '/t/{tenant}/v1/chat/completions', match: 'template' }, '/t/a/v1/chat/completions'],
+  [{ path: '/t/{tenant}/{rest*}', match: 'template' }, '/t/a/v1/chat/completions'],
+  [
+    { path: '/t', rewrite: { to: '/v1beta/openai/chat/completions' } },
+    '/v1beta/openai/chat/completions',
+  ],
+])('a route may fix the base: %j', async (route, path) => {
+  const bench = await modelBench({})
+  bench.worker.adopt(api('models', '/', 'first', { routes: [route], plugins: { model: {} } }))
+  await (await bench.post('/t/a/v1/chat/completions', CALL)).text()
+  await (await bench.post('/t/a/files/chat/completions', CALL)).text()
+  expect([...new Set(bench.first.calls.map((call) => call.path))]).toEqual([path])
 })
 
 const WORDS = 'word_'.repeat(20_000)

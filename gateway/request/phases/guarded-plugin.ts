@@ -1,3 +1,5 @@
+import type { AsyncResource } from 'node:async_hooks'
+import { OWN_NAMES } from '../../../plugins/own.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
 import type { Check, Forwarder, PluginPhases, RequestContext } from '../context.ts'
@@ -5,7 +7,7 @@ import type { ExchangeHandler, ResponseWriter } from '../exchange.ts'
 import type { FetchTaker } from '../fetch-taker.ts'
 import { errorReply, type Reply } from '../reply.ts'
 import { isWhole, type BodyFilter } from './body-filter.ts'
-import { PLUGIN_SCOPE, type PluginScope } from './plugin-scope.ts'
+import { PLUGIN_SCOPE, sharedScope, type PluginScope } from './plugin-scope.ts'
 import type { Authenticator, CompiledPlugin, PluginServices } from './plugin.ts'
 
 type Reporting = Pick<PluginServices, 'warn' | 'metrics'>
@@ -21,6 +23,9 @@ type Wrappers = {
 }
 
 const FAILED = errorReply('INTERNAL.plugin')
+
+/** In these phases, built-in plugins return a promise for everything that the request waits for. So all requests can share one scope. */
+const FREQUENT = new Set(['request', 'around', 'authenticator', 'requestHead', 'responseHead'])
 
 /**
  * Compiles a plugin so that an exception fails one request and not the worker. Every plugin passes through here. The exception
@@ -38,8 +43,9 @@ export function guarded(
       const given = plugin[phase as keyof Wrappers]
       if (given === undefined) return []
       const report = reporter({ plugin: name, phase }, services)
+      const shared = FREQUENT.has(phase) && !OWN_NAMES.includes(name) ? sharedScope(report) : null
       // Each wrapper gets the phase of its own name.
-      return [[phase, wrap(given as never, (context) => new Scope(context, report))]]
+      return [[phase, wrap(given as never, (context) => new Scope(context, report, shared))]]
     })
     return Object.fromEntries(phases)
   } catch (error) {
@@ -110,9 +116,15 @@ function reporter(
 class Scope implements PluginScope {
   readonly report: (error: unknown) => void
   readonly #context: RequestContext
+  readonly #shared: AsyncResource | null
   #hasFailed = false
 
-  constructor(context: RequestContext, report: (error: unknown) => void) {
+  constructor(
+    context: RequestContext,
+    report: (error: unknown) => void,
+    shared: AsyncResource | null = null,
+  ) {
+    this.#shared = shared
     this.#context = context
     this.report = report
   }
@@ -120,7 +132,9 @@ class Scope implements PluginScope {
   /** Returns the result of `code`, or `fallback` if it throws. */
   run<T, F>(code: () => T, fallback: F): T | F {
     try {
-      return PLUGIN_SCOPE.run(this, code)
+      return this.#shared === null
+        ? PLUGIN_SCOPE.run(this, code)
+        : this.#shared.runInAsyncScope(code)
     } catch (error) {
       this.report(error)
       return fallback

@@ -1,4 +1,4 @@
-import { AsyncLocalStorage } from 'node:async_hooks'
+import { AsyncLocalStorage, AsyncResource } from 'node:async_hooks'
 
 /** The plugin and the request that the running code belongs to. */
 export type PluginScope = {
@@ -10,6 +10,14 @@ export type PluginScope = {
 
 /** Timers, promises and I/O callbacks inherit the scope of the phase that scheduled them. */
 export const PLUGIN_SCOPE = new AsyncLocalStorage<PluginScope>()
+
+/**
+ * Returns a scope that belongs to no request: an exception in a callback is only reported. Entering it takes 40 ns, and entering a
+ * new scope 550 ns, which costs a route with an API key and limits over a tenth of its throughput (test/bench/access.ts).
+ */
+export function sharedScope(report: PluginScope['report']): AsyncResource {
+  return PLUGIN_SCOPE.run({ report, fail() {} }, () => new AsyncResource('plugin'))
+}
 
 /**
  * Keeps this thread alive when a callback of a plugin throws, or when a plugin leaves a rejection unhandled. Only the plugin's

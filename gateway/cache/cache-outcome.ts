@@ -24,6 +24,8 @@ export const NOT_STORED = [
   'no-end',
   'no-disk',
   'event-stream',
+  'type',
+  'signed',
 ] as const
 
 export type CacheOutcome = {

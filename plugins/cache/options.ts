@@ -5,6 +5,7 @@ import {
   CACHE_SECONDS_MAX,
   CACHED_BODY_BYTES_MAX,
 } from '../../shared/limits/access-limits.ts'
+import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
 import { declarePlugin } from '../declare.ts'
 import { errors } from './errors.ts'
 
@@ -14,7 +15,20 @@ const cacheSchema = z.strictObject({
   defaultSeconds: secondsSchema
     .optional()
     .describe(
-      'How long a response is fresh that says nothing about it. Default 0: it is not stored. A response with 5xx never is.',
+      'How long a response without caching headers is fresh. It applies to `statuses`, or to 200, 203 and 204. Default 0: such a response is not stored.',
+    ),
+  statuses: z
+    .array(z.int().min(200).max(599))
+    .min(1)
+    .max(400)
+    .optional()
+    .describe(
+      'Store only responses with these status codes. Omitted: any status, if the response allows it.',
+    ),
+  types: typePatternsSchema
+    .optional()
+    .describe(
+      'Store only responses with these content types, such as image/* or application/json. Omitted: any type.',
     ),
   methods: z
     .array(z.enum(['GET', 'HEAD', 'POST']))

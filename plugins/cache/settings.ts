@@ -1,14 +1,23 @@
 import { CACHED_BODY_BYTES_DEFAULT } from '../../shared/limits/access-limits.ts'
+import { typeMatcher } from '../../shared/text/type-patterns.ts'
 import type { CacheOptions } from './options.ts'
 
 /** The options of the plugin, with the defaults for what they leave out. */
 export type CacheSettings = {
-  readonly [Name in keyof CacheOptions]-?: NonNullable<CacheOptions[Name]>
+  readonly [Name in Exclude<keyof CacheOptions, 'statuses' | 'types'>]-?: NonNullable<
+    CacheOptions[Name]
+  >
+} & {
+  /** Null: any. */
+  readonly statuses: readonly number[] | null
+  readonly isStoredType: (contentType: string) => boolean
 }
 
 export function settingsOf(options: CacheOptions): CacheSettings {
   return {
     defaultSeconds: options.defaultSeconds ?? 0,
+    statuses: options.statuses ?? null,
+    isStoredType: options.types === undefined ? () => true : typeMatcher(options.types),
     methods: options.methods ?? ['GET', 'HEAD'],
     key: options.key ?? [],
     bodyBytesMax: options.bodyBytesMax ?? CACHED_BODY_BYTES_DEFAULT,

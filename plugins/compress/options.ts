@@ -1,23 +1,10 @@
 import { z } from 'zod'
-import {
-  COMPRESSED_BYTES_MIN_MAX,
-  COMPRESSED_TYPES_MAX,
-} from '../../shared/limits/access-limits.ts'
+import { COMPRESSED_BYTES_MIN_MAX } from '../../shared/limits/access-limits.ts'
+import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
 import { declarePlugin } from '../declare.ts'
 
-const typeSchema = z
-  .string()
-  .max(128)
-  .regex(
-    /^(?:\*|[\w!#$&^.+-]+)\/[\w!#$&^.+-]*\*?[\w!#$&^.+-]*$/,
-    'must be a media type without parameters, such as text/html, text/* or application/*+json',
-  )
-
 const compressSchema = z.strictObject({
-  types: z
-    .array(typeSchema)
-    .min(1)
-    .max(COMPRESSED_TYPES_MAX)
+  types: typePatternsSchema
     .optional()
     .describe(
       'Content types to compress, such as text/* or application/*+json. Omitted: text, JSON, XML, JavaScript, WebAssembly and SVG.',

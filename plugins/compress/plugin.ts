@@ -1,6 +1,7 @@
 import type { HeadEdits, RequestContext } from '../../gateway/request/context.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import { targetTags } from '../../shared/http1/entity-tags.ts'
+import { typeMatcher } from '../../shared/text/type-patterns.ts'
 import { accepts, parseAcceptEncoding } from './accept-encoding.ts'
 import { compressedReply } from './compressed-reply.ts'
 import { CompressedResponse } from './compressed-response.ts'
@@ -26,7 +27,10 @@ export const compile: CompilePlugin<typeof declaration> = (
   _services,
   { plugins },
 ) => {
-  const rules = { isCompressible: typeMatcher(types), bytesMin }
+  const isListed = typeMatcher(types)
+  // gRPC has its own compression.
+  const isCompressible = (type: string) => isListed(type) && !/^application\/grpc/i.test(type)
+  const rules = { isCompressible, bytesMin }
   // The cache keeps one plain copy for all clients.
   const wantsPlain = plugins.cache !== undefined
   return {
@@ -70,17 +74,4 @@ function restore(
 ): void {
   const restored = targetTags(value, isMeant)
   if (restored !== value) head.set(name, restored)
-}
-
-/** Returns a test for lower-case media types. gRPC has its own compression. */
-function typeMatcher(patterns: readonly string[]): (type: string) => boolean {
-  const sources = patterns.map((pattern) =>
-    pattern
-      .toLowerCase()
-      .split('*')
-      .map((text) => text.replace(/[^\w/]/g, String.raw`\$&`))
-      .join('[^/]*'),
-  )
-  const expression = new RegExp(`^(?!application/grpc)(?:${sources.join('|')})$`)
-  return (type) => expression.test(type)
 }

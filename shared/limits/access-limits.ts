@@ -75,8 +75,7 @@ export const SCHEMA_REGEX_SIZE_MAX = 20_000
 export const SCHEMA_PARTS_MAX = 30_000
 /** The text of one `script`. */
 export const SCRIPT_CHARS_MAX = 64 * 1_024
-/** Content types that `compress` may name, and the highest value of its `bytesMin`. */
-export const COMPRESSED_TYPES_MAX = 100
+/** The highest value of `bytesMin` of `compress`. */
 export const COMPRESSED_BYTES_MIN_MAX = 1_024 * 1_024
 /** Complete bodies up to this size are compressed at once. Larger ones are streamed through the thread pool. */
 export const COMPRESSED_AT_ONCE_BYTES_MAX = 16 * 1_024

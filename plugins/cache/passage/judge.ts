@@ -77,10 +77,11 @@ export function judge(question: Question, fetched: FetchedHead, nowMs: number): 
   const lines = rewriteResponse(fields, httpDate)
   const ownLines = without(lines, OF_ONE_CLIENT) + fetched.stickyLine
   const decision = decide(asked, response)
-  if (decision.type === 'pass')
-    return { type: 'own', status, lines: ownLines, reason: decision.reason }
+  // The next cache needs the age of a response that this one does not store.
+  const passed = { type: 'own', status, lines: ownLines + only(lines, ['age']) } as const
+  if (decision.type === 'pass') return { ...passed, reason: decision.reason }
   const reason = reasonOfBody(asked, fetched)
-  if (reason !== null) return { type: 'own', status, lines: ownLines, reason }
+  if (reason !== null) return { ...passed, reason }
   const { rules, dropped } = decision
   return {
     type: 'store',
@@ -134,7 +135,7 @@ function refreshed(
   const { asked } = question
   const decision = decide(asked, { ...response, status, get })
   const hasRules = RULES.some((name) => response.get(name) !== undefined)
-  const aged = { ...stale.rules, bornAtMs: bornAt(response) ?? stale.rules.bornAtMs }
+  const aged = { ...stale.rules, bornAtMs: bornAt(response) }
   const rules = hasRules && decision.type === 'store' ? decision.rules : aged
   const refusal = hasRules && decision.type === 'pass' ? decision.reason : null
   const head = headOf(question, { status, rules, lines, get })

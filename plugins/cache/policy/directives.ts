@@ -36,7 +36,7 @@ const TARGETED = ['raftway-cache-control', 'cdn-cache-control']
 export const CONSUMED: readonly string[] = ['raftway-cache-control', 'surrogate-control']
 
 /** The largest number of seconds that counts; larger ones mean the same (RFC 9111 1.2.2). */
-const SECONDS_MAX = 2_147_483_648
+export const SECONDS_MAX = 2_147_483_648
 
 /**
  * The directives of a response, and whether Expires counts beside them. A valid targeted field takes the place of Cache-Control

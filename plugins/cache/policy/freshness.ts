@@ -1,4 +1,4 @@
-import type { Directives } from './directives.ts'
+import { SECONDS_MAX, type Directives } from './directives.ts'
 import { parseDate } from './http-date.ts'
 import type { PolicyOptions, TargetResponse } from './types.ts'
 
@@ -6,9 +6,9 @@ import type { PolicyOptions, TargetResponse } from './types.ts'
 export function freshnessOf(
   { status, get, epochMs }: TargetResponse,
   { directives, isTargeted }: { readonly directives: Directives; readonly isTargeted: boolean },
-  { defaultSeconds }: PolicyOptions,
+  { defaultSeconds, statuses }: PolicyOptions,
 ): number | null {
-  const { isPublic, maxAge, noCache, sMaxage } = directives
+  const { maxAge, noCache, sMaxage } = directives
   if (noCache) return 0
   const seconds = sMaxage ?? maxAge
   if (seconds !== null) return seconds * 1_000
@@ -19,19 +19,19 @@ export function freshnessOf(
     if (until === null) return 0
     return Math.max(0, until - (parseDate(get('date') ?? '') ?? epochMs))
   }
-  const mayAssume = status < 500 && (isPublic || ASSUMED.has(status))
-  return mayAssume && defaultSeconds > 0 ? defaultSeconds * 1_000 : null
+  return (statuses ?? SUCCESSFUL).includes(status) && defaultSeconds > 0
+    ? defaultSeconds * 1_000
+    : null
 }
 
-/** Statuses whose responses may be stored though they do not say so, but for errors of servers (RFC 9110 15.1). */
-const ASSUMED: ReadonlySet<number> = new Set([200, 203, 204, 300, 301, 308, 404, 405, 410, 414])
+/** The successful statuses that a cache may store without explicit freshness (RFC 9110 15.1). */
+const SUCCESSFUL: readonly number[] = [200, 203, 204]
 
 /**
  * When a response had the age 0, on the clock of the store. It counts the time in caches before this one and the time of the
- * request, but not the clock of the target (RFC 9111 4.2.3). Null: Age makes no sense, and the response is stale (5.1).
+ * request, but not the clock of the target (RFC 9111 4.2.3). Only the first member of Age counts, and an invalid one is ignored (5.1).
  */
-export function bornAt({ get, requestedAtMs }: TargetResponse): number | null {
-  const age = get('age')
-  if (age === undefined) return requestedAtMs
-  return /^\d{1,10}$/.test(age) ? requestedAtMs - Number(age) * 1_000 : null
+export function bornAt({ get, requestedAtMs }: TargetResponse): number {
+  const seconds = /^(\d+)\s*(?:,|$)/.exec(get('age') ?? '')?.[1] ?? 0
+  return requestedAtMs - Math.min(Number(seconds), SECONDS_MAX) * 1_000
 }

@@ -1,14 +1,8 @@
 const DAYS = '(?:mon|tue|wed|thu|fri|sat|sun)'
 const MONTHS = ['jan', 'feb', 'mar', 'apr', 'may', 'jun', 'jul', 'aug', 'sep', 'oct', 'nov', 'dec']
 const TIME = String.raw`(\d\d):(\d\d):(\d\d)`
-const CURRENT = new RegExp(
-  String.raw`^${DAYS}, (\d\d) ([a-z]{3}) (\d{4}) ${TIME} (?:gmt|utc)$`,
-  'i',
-)
-const RFC_850 = new RegExp(
-  String.raw`^${DAYS}[a-z]*, (\d\d)-([a-z]{3})-(\d\d) ${TIME} (?:gmt|utc)$`,
-  'i',
-)
+const CURRENT = new RegExp(String.raw`^${DAYS}, (\d\d) ([a-z]{3}) (\d{4}) ${TIME} gmt$`, 'i')
+const RFC_850 = new RegExp(String.raw`^${DAYS}[a-z]*, (\d\d)-([a-z]{3})-(\d\d) ${TIME} gmt$`, 'i')
 const ASCTIME = new RegExp(String.raw`^${DAYS} ([a-z]{3}) ([ \d]\d) ${TIME} (\d{4})$`, 'i')
 
 /** Parses a date of HTTP, in all three forms (RFC 9110 5.6.7). Null: it is none. In milliseconds since 1970. */

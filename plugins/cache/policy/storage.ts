@@ -34,10 +34,9 @@ export function mayStore(
   if (vary === null) return { type: 'pass', reason: 'vary' }
   const lifetimeMs = freshnessOf(response, said, options)
   if (lifetimeMs === null) return { type: 'pass', reason: 'no-freshness' }
-  const born = bornAt(response)
   const rules = {
-    bornAtMs: born ?? response.requestedAtMs,
-    freshMs: born === null ? 0 : lifetimeMs,
+    bornAtMs: bornAt(response),
+    freshMs: lifetimeMs,
     ...staleTimes(directives),
     owner: isForAll(directives) ? null : ownerOf(request, options),
     vary,
@@ -61,7 +60,9 @@ function refusal(
   if (clientSays(request.get, 'no-store')) return 'request-no-store'
   if (isStreamType(get('content-type'))) return 'event-stream'
   if (status === 206) return 'partial'
-  if (status < 200 || status === 304) return 'status'
+  if (status < 200 || status === 304 || options.statuses?.includes(status) === false)
+    return 'status'
+  if (!options.isStoredType(get('content-type') ?? '')) return 'type'
   const { isPrivate, mustUnderstand, noStore } = directives
   if (mustUnderstand && !UNDERSTOOD.has(status)) return 'not-understood'
   // RFC 9111 5.2.2.3: who understands the status may ignore the no-store beside it.

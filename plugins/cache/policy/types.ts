@@ -6,7 +6,7 @@ export type FieldReader = (name: string) => string | undefined
 /** The options of the plugin that the policy needs. */
 export type PolicyOptions = Pick<
   CacheSettings,
-  'defaultSeconds' | 'perCaller' | 'staleIfErrorSeconds'
+  'defaultSeconds' | 'statuses' | 'isStoredType' | 'perCaller' | 'staleIfErrorSeconds'
 > & { readonly methods: readonly string[] }
 
 /** A request as the target gets it: with the fields that the gateway sets, and without those that it drops. */
@@ -79,6 +79,8 @@ export type NotStored =
   | 'no-freshness'
   | 'not-understood'
   | 'event-stream'
+  | 'type'
+  | 'signed'
 
 /** Whether a response may be stored, and under which rules. */
 export type StorageDecision =

@@ -105,7 +105,7 @@ describe('what is stored: the second request reaches the target or not', () => {
     ['no-store', '/plain/', cacheControl('max-age=60, no-store'), {}, 2],
     ['nothing about freshness', '/plain/', {}, {}, 2],
     ['nothing about freshness, with defaultSeconds', '/default/', {}, {}, 1],
-    ['404 with defaultSeconds', '/default/', { status: 404 }, {}, 1],
+    ['404 with defaultSeconds', '/default/', { status: 404 }, {}, 2],
     ['500 with defaultSeconds', '/default/', { status: 500 }, {}, 2],
     ['Set-Cookie', '/plain/', cacheControl(MINUTE, { 'Set-Cookie': 'a=b' }), {}, 2],
     ['a cookie of the client', '/plain/', cacheControl(MINUTE), { Cookie: 'a=b' }, 2],

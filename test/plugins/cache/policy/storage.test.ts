@@ -1,4 +1,5 @@
 import { describe, expect, test } from 'vitest'
+import { settingsOf } from '../../../../plugins/cache/settings.ts'
 import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
 import { DATE, fate, NOW, OPTIONS, request, response } from './support.ts'
 
@@ -55,7 +56,7 @@ describe('Expires', () => {
       inHour,
     ],
     ['RFC 9111 4.2', 'Expires: THU, 01 JAN 2026 13:00:00 gmt', inHour],
-    ['RFC 9111 4.2', 'Expires: Thu, 01 Jan 2026 13:00:00 UTC', inHour],
+    ['RFC 9111 4.2', 'Expires: Thu, 01 Jan 2026 13:00:00 UTC', 'no-freshness'],
     ['RFC 9111 4.2', 'Expires: Thu, 01 Jan 2026 13:00:00 CET | ETag: "a"', 'needs validation'],
     ['RFC 9110 5.6.7', 'Expires: Thursday, 01-Jan-26 13:00:00 GMT', inHour],
     ['RFC 9110 5.6.7', 'Expires: Thu Jan  1 13:00:00 2026', inHour],
@@ -77,9 +78,11 @@ describe('age', () => {
     ['RFC 9111 4.2.3', 'Cache-Control: max-age=60 | Age: 50', 'fresh for 10 s'],
     ['RFC 9111 4.2.3', 'Cache-Control: max-age=60 | Age: 60', 'no-freshness'],
     ['RFC 9111 4.2.3', 'Cache-Control: max-age=60 | Age: 70 | ETag: "a"', 'needs validation'],
-    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: x | ETag: "a"', 'needs validation'],
-    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: -5 | ETag: "a"', 'needs validation'],
-    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: 0, 5 | ETag: "a"', 'needs validation'],
+    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: x | ETag: "a"', 'fresh for 60 s'],
+    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: -5 | ETag: "a"', 'fresh for 60 s'],
+    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: 0, 5 | ETag: "a"', 'fresh for 60 s'],
+    ['RFC 9111 5.1', 'Cache-Control: max-age=60 | Age: 50, 0', 'fresh for 10 s'],
+    ['RFC 9111 1.2.2', 'Cache-Control: max-age=60 | Age: 99999999999999', 'no-freshness'],
     // The clock of a target may be wrong: only Age counts.
     [
       'RFC 9111 4.2.3',
@@ -174,13 +177,30 @@ describe('statuses', () => {
     expect(fate({ response: response(text, status) })).toBe(expected)
   })
 
-  const known = [200, 203, 204, 300, 301, 308, 404, 405, 410, 414]
+  test.each([
+    [404, 'Content-Type: image/png', 'fresh for 5 s'],
+    [200, 'Content-Type: Application/JSON; charset=utf-8', 'fresh for 5 s'],
+    [204, 'Content-Type: image/png | Cache-Control: max-age=60', 'status'],
+    [200, 'Content-Type: text/html | Cache-Control: max-age=60', 'type'],
+    [200, '', 'type'],
+  ])('with `statuses` and `types`: %i, %s → %s', (status, text, expected) => {
+    const options = settingsOf({
+      defaultSeconds: 5,
+      statuses: [200, 404],
+      types: ['image/*', 'application/json'],
+    })
+    expect(fate({ response: response(text, status), options })).toBe(expected)
+  })
+
+  const known = [200, 203, 204]
   test.each(known)('RFC 9110 15.1: %i is stored for defaultSeconds', (status) => {
     const options = { defaultSeconds: 5 }
     expect(fate({ response: response('', status), options })).toBe('fresh for 5 s')
   })
 
-  const unknown = [201, 202, 302, 303, 307, 400, 401, 403, 429, 500, 501, 502, 503, 504]
+  const unknown = [
+    201, 202, 301, 302, 303, 307, 400, 401, 403, 404, 410, 414, 429, 500, 501, 502, 503, 504,
+  ]
   test.each(unknown)('RFC 9110 15.1: %i is not stored for defaultSeconds', (status) => {
     expect(fate({ response: response('', status), options: { defaultSeconds: 5 } })).toBe(
       'no-freshness',
@@ -188,7 +208,7 @@ describe('statuses', () => {
   })
 
   test.each([
-    ['RFC 9111 4.2.2', 302, 'Cache-Control: public', 'fresh for 5 s'],
+    ['RFC 9111 4.2.2', 302, 'Cache-Control: public', 'no-freshness'],
     ['RFC 9111 4.2.2', 503, 'Cache-Control: public', 'no-freshness'],
     ['RFC 9111 4.2.2', 200, 'Cache-Control: max-age=60', 'fresh for 60 s'],
     ['RFC 9111 4.2.2', 200, 'Expires: 0', 'no-freshness'],

@@ -1,0 +1,11 @@
+/** Returns a test for Content-Type values. Patterns are media types in which `*` matches any text, such as `text/*`. */
+export function typeMatcher(patterns: readonly string[]): (contentType: string) => boolean {
+  const sources = patterns.map((pattern) =>
+    pattern
+      .split('*')
+      .map((text) => RegExp.escape(text))
+      .join('[^/;]*'),
+  )
+  const expression = new RegExp(`^(?:${sources.join('|')})\\s*(?:;|$)`, 'i')
+  return (contentType) => expression.test(contentType)
+}

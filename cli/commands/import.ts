@@ -1,9 +1,5 @@
-import { withJsonDocuments } from '../../shared/openapi/json-text.ts'
-import { parseDefinition, withRevision } from '../../shared/definitions/parse.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
-import type { Issue } from '../../shared/errors.ts'
 import { replaceFile } from '../../shared/process/files.ts'
-import { compileTable } from '../../shared/routing/table.ts'
 import {
   CONTROL_OPTION,
   OUTPUT_OPTION,
@@ -17,6 +13,7 @@ import { ALLOW_FILES_OPTION } from '../documents/allowed-files.ts'
 import type { FileArguments } from '../documents/load-definitions.ts'
 import { listedVariables } from '../documents/variables.ts'
 import { readOriginal } from '../import/read-original.ts'
+import { repairRefused } from '../import/repair.ts'
 import {
   ImportFault,
   type ImportedDefinition,
@@ -25,6 +22,7 @@ import {
   type Loss,
 } from '../import/source.ts'
 import { SOURCES } from '../import/sources.ts'
+import { validate } from '../import/validate.ts'
 import { importWithDocuments } from '../import/with-documents.ts'
 import { importedYaml } from '../import/yaml.ts'
 import { checkAgainst, oldGateway } from '../import/check/report.ts'
@@ -140,7 +138,7 @@ async function runImporter(
   const { env, withheld } = listedVariables(args.env, variables)
   const importer = await source.load()
   const input = { ...original, env, options }
-  const output = await faultAsFailure(() => importWithDocuments(importer, input))
+  const output = repairRefused(await faultAsFailure(() => importWithDocuments(importer, input)))
   // An importer reports a missing file itself, but cannot know that a pattern matches more files.
   const unread = [...denied.pattern].map((text): Loss => ({ place: args.path, kind: 'lost', text }))
   const unlisted = [...withheld].map(
@@ -164,28 +162,13 @@ function sayRemarks({ losses, notes }: ImportOutput, terminal: Pick<Terminal, 's
   for (const note of notes) terminal.say(`note: ${note}`)
 }
 
-/** Checks definitions as a node does. Throws InvalidInput: then the original holds what no importer can say. */
+/** Checks definitions as a node does. Throws InvalidInput. */
 export function checkImported(definitions: readonly ImportedDefinition[]): readonly Definition[] {
-  const issues: (Issue & { readonly place: string })[] = []
-  const parsed = definitions.flatMap((definition) => {
-    const { kind, name, labels, spec } = definition
-    // Documents may be YAML here, as in files that people write.
-    const { value } = withJsonDocuments(
-      labels === undefined ? { kind, name, spec } : { kind, name, labels, spec },
-    )
-    const result = parseDefinition(value)
-    if (result.ok) return [withRevision(result.value, { revision: 1, createdRevision: 1 })]
-    issues.push(...result.issues.map((issue) => ({ ...issue, place: `${kind} ${name}` })))
-    return []
-  })
-  if (issues.length === 0) {
-    const compiled = compileTable(parsed)
-    if (!compiled.ok) {
-      issues.push(...compiled.issues.map((issue) => ({ ...issue, place: 'the definitions' })))
-    }
-  }
-  if (issues.length > 0) throw new InvalidInput(issues)
-  return parsed
+  const { issues, parsed } = validate(definitions)
+  if (issues.length === 0) return parsed
+  throw new InvalidInput(
+    issues.map(({ kind, name, ...issue }) => ({ ...issue, place: `${kind} ${name}` })),
+  )
 }
 
 /** Refuses an import of Defaults if the cluster has some, because they would be replaced. */

@@ -31,7 +31,7 @@ export type ImportInput = {
 }
 
 /** One definition as a person would write it. */
-export type ImportedDefinition = {
+export type ImportedDefinition = WithPlace & {
   readonly kind: string
   readonly name: string
   readonly labels?: Readonly<Record<string, string>>
@@ -75,3 +75,11 @@ export class ImportFault extends Error {
     this.place = place
   }
 }
+
+/**
+ * Key under which a definition or a route may record its place in the original, as in `Loss`. It is a symbol so that it survives
+ * copying, and is neither compared nor printed.
+ */
+export const PLACE = Symbol('place')
+
+export type WithPlace = { readonly [PLACE]?: string | undefined }

@@ -3,12 +3,13 @@ import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstrea
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
-import type {
-  ImportedComment,
-  ImportedDefinition,
-  ImportInput,
-  ImportOutput,
-  Loss,
+import {
+  PLACE,
+  type ImportedComment,
+  type ImportedDefinition,
+  type ImportInput,
+  type ImportOutput,
+  type Loss,
 } from '../source.ts'
 import { apiOf } from './backend.ts'
 import { readBackend } from './read-backend.ts'
@@ -197,6 +198,7 @@ function apisOnHosts(
       name,
       spec: whole,
       comments: commentsOn(routes),
+      [PLACE]: backend.place,
     }
   })
 }

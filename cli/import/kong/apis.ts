@@ -4,7 +4,7 @@ import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'
-import type { ImportedComment, ImportedDefinition } from '../source.ts'
+import { PLACE, type ImportedComment, type ImportedDefinition } from '../source.ts'
 import { headerEdits, queryEdits } from './draft.ts'
 import { readable } from './read/placeholders.ts'
 import { textAt } from './read/fields.ts'
@@ -81,7 +81,11 @@ function apiOf(
   const upstreams = entries.map(({ plan }) => upstreamOf(plan))
   const routes = entries.map((entry, at) => {
     const plugins = shared.routes[at] ?? {}
-    return { ...routeOf(entry, remarks), ...(Object.keys(plugins).length > 0 && { plugins }) }
+    return {
+      ...routeOf(entry, remarks),
+      ...(Object.keys(plugins).length > 0 && { plugins }),
+      [PLACE]: entry.plan.route.place,
+    }
   })
   const upstream = upstreams.find((each) => each !== undefined)
   const spec = {
@@ -96,7 +100,14 @@ function apiOf(
     ...(Object.keys(shared.api).length > 0 && { plugins: shared.api }),
   }
   const comments = commentsOf(entries)
-  const definition = { kind: 'Api', name, spec, ...(comments.length > 0 && { comments }) }
+  const route = entries[0]?.plan.route
+  const definition = {
+    kind: 'Api',
+    name,
+    spec,
+    ...(comments.length > 0 && { comments }),
+    [PLACE]: (route?.service ?? route)?.place,
+  }
   return { definition, plans: entries.map(({ plan }) => plan) }
 }
 

@@ -32,8 +32,15 @@ export const importKong: ImportSource = (input) => {
     return planRoute(route, target, { config, callers, buckets, remarks })
   })
   const entries = orderedEntries(plans, {
-    onHidden: ({ route }, by) =>
-      remarks.lost(route.place, `it asks for the same requests as ${by.route.place}, which wins`),
+    onHidden: ({ draft, route }, by) => {
+      const text = `it matches the same requests as ${by.route.place}, which wins`
+      // Kong chooses between duplicates by their ids, so it may have chosen the stricter one.
+      const checksOf = ({ closedBy, plugins }: typeof draft): unknown => [closedBy, plugins]
+      const isPlain = draft.closedBy === null && Object.keys(draft.plugins).length === 0
+      if (isPlain || sameJson(checksOf(draft), checksOf(by.draft)))
+        return remarks.note(`${route.place}: ${text}`)
+      remarks.lost(route.place, `${text}, although their plugins differ. Delete one of them`)
+    },
     onClosed: ({ route }, other) =>
       remarks.lost(
         route.place,

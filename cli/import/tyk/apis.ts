@@ -1,7 +1,7 @@
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { Names } from '../parts/names.ts'
-import type { ImportedDefinition } from '../source.ts'
+import { PLACE, type ImportedDefinition } from '../source.ts'
 import { closedApi, hostsOf, makeApi, unknownVersions, type MadeApi, type Unit } from './api.ts'
 import { classicApi } from './classic/classic.ts'
 import type { Context } from './context.ts'
@@ -50,7 +50,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
       const wanted = choice === null ? api.name : `${name}-${draft.version.name}`
       const one = apiOf(draft, names.take(wanted, 'api'), { files, context, inner })
       made.push(one)
-      definitions.push(one.definition)
+      definitions.push({ ...one.definition, [PLACE]: field.place || undefined })
     }
     if (choice === null || choice.fallsBack) continue
     const errors = context.input.options.keepErrors ? refusedWith(UNKNOWN_VERSION) : undefined

@@ -10,7 +10,6 @@ losses:
   - consumers.0.keyauth_credentials.1
   - upstreams.0.hash_on
   - services.0.plugins.0
-  - services.1.routes.1
   - services.1.routes.2
   - services.1.routes.3.hosts.0
   - services.2.routes.2

@@ -132,6 +132,15 @@ export const claimUse = {
         .describe(
           'The Plan for each scope, besides those of the Consumer. Without `default`, tokens with none of these scopes are refused.',
         ),
+      plansByIssuer: z
+        .record(
+          z.string().min(1).max(URL_CHARS_MAX),
+          z.record(z.string().min(1).max(SUBJECT_CHARS_MAX), nameSchema),
+        )
+        .optional()
+        .describe(
+          'Replaces `plans` for the tokens of an issuer. For issuers that use the same scope names.',
+        ),
       default: nameSchema.optional().describe('The Plan for tokens with none of these scopes.'),
       others: z
         .enum(['default', 'refuse'])

@@ -26,9 +26,16 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
   const required = options.scopes?.required ?? []
   const usual = options.scopes?.default
   const refusesOthers = options.scopes?.others === 'refuse'
-  const planOf = new Map(Object.entries(options.scopes?.plans ?? {}))
+  const ofAnyIssuer = Object.entries(options.scopes?.plans ?? {})
+  const byIssuer = new Map<unknown, typeof ofAnyIssuer>(
+    Object.entries(options.scopes?.plansByIssuer ?? {}).map(([iss, own]) => [
+      iss,
+      Object.entries(own),
+    ]),
+  )
+  const planned = new Set([ofAnyIssuer, ...byIssuer.values()].flat().map(([scope]) => scope))
   const lacksScope = insufficientScope(required)
-  const lacksPlan = insufficientScope([...planOf.keys()])
+  const lacksPlan = insufficientScope([...planned])
   const { claim = 'sub', by = 'subject' } = options.consumer ?? {}
   const needsConsumer = options.consumer !== undefined && options.consumer.required !== false
 
@@ -55,11 +62,12 @@ export function identifier(options: ClaimUseOptions, consumers: Consumers): Iden
     }
     const scopes = scopesOf(claims, options.scopes?.claim)
     if (!required.every((scope) => scopes.has(scope))) return lacksScope
-    const named = Array.from(planOf).flatMap(([scope, plan]) => (scopes.has(scope) ? [plan] : []))
+    const planOf = byIssuer.get(claims['iss']) ?? ofAnyIssuer
+    const named = planOf.flatMap(([scope, plan]) => (scopes.has(scope) ? [plan] : []))
     if (named.length === 0 && scopes.size > 0 && refusesOthers) return lacksPlan
     const plans = named.length === 0 && usual !== undefined ? [usual] : named
     // Without any Plan a client would have full access. A token must not gain that by having no scope.
-    if (planOf.size > 0 && plans.length === 0) return lacksPlan
+    if (planned.size > 0 && plans.length === 0) return lacksPlan
     const consumer = consumerOf(claims)
     const isNeeded = needsConsumer || claims[KEY_OWNER] !== undefined
     if (consumer === null && isNeeded) return TOKEN_REPLIES.noConsumer

@@ -48,6 +48,12 @@ export async function verifyToken(
   for (const source of sources) {
     if (!isSourceFor(source, read)) continue
     const keys = await keysFor(source, read)
+    if (keys === 'unknown') {
+      // The issuer may have published the key since the last load, unless it is another issuer's.
+      const others = sources.filter((other) => other !== source && !isSourceFor(other, read))
+      if (!(await isSignedBy(others, token, read))) failure = 'unavailable'
+      continue
+    }
     if (typeof keys === 'string') {
       failure = keys
       continue
@@ -104,14 +110,27 @@ function readUnverified(token: string): (Wanted & Addressed) | null {
   }
 }
 
-async function keysFor(
-  source: KeySource,
-  wanted: Wanted,
-): Promise<readonly TokenKey[] | 'unavailable' | 'unusable'> {
+/** `unknown`: the source has no such key, and cannot be loaded again now. */
+async function keysFor(source: KeySource, wanted: Wanted): Promise<FoundKeys | 'unknown'> {
   const loads = source.document?.loads ?? 0
   const found = select(await source.find(), wanted)
   if (source.findNewer === null || typeof found === 'string' || found.length > 0) return found
-  return select(await source.findNewer(loads), wanted)
+  const newer = select(await source.findNewer(loads), wanted)
+  return typeof newer === 'string' ? 'unknown' : newer
+}
+
+async function isSignedBy(
+  sources: readonly KeySource[],
+  token: string,
+  wanted: Wanted,
+): Promise<boolean> {
+  for (const source of sources) {
+    const keys = select(await source.find(), wanted)
+    for (const { key } of typeof keys === 'string' ? [] : keys) {
+      if ((await tryKey(token, key, { algorithms: [wanted.alg] })) !== null) return true
+    }
+  }
+  return false
 }
 
 function select(found: FoundKeys, { alg, kid }: Wanted): FoundKeys {

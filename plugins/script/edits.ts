@@ -38,13 +38,17 @@ export function editLines(
   return edited
 }
 
-/** Path and query that a script has chosen, encoded. Null: it has chosen none. */
+/** Path and query that a script has chosen, encoded. Null: it has chosen none. A new query keeps the path of the route's `rewrite`. */
 export function chosenTarget(
   { path, query }: Changes,
-  given: { readonly path: string; readonly query: string },
+  given: { readonly query: string },
+  targetPath: string,
 ): string | null {
   if (path === undefined && query === undefined) return null
-  const chosen = encoded(path ?? given.path).replace(/[?#]/g, encodeURIComponent)
+  const chosen = encoded(path ?? targetPath.replace(/\?.*/s, '')).replace(
+    /[?#]/g,
+    encodeURIComponent,
+  )
   const search = encoded(query ?? given.query).replaceAll('#', '%23')
   return `${chosen.startsWith('/') ? '' : '/'}${chosen}${search === '' ? '' : `?${search}`}`
 }

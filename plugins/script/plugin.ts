@@ -30,7 +30,7 @@ export const compile: CompilePlugin<typeof declaration> = ({ source }, services,
       const { changes, facts } = script.courseOf(context)
       if (changes === null) return
       for (const change of changes.headers) editHead(head, change)
-      context.chosenTarget = chosenTarget(changes, facts)
+      context.chosenTarget = chosenTarget(changes, facts, context.targetPath)
     },
     requestBody: (context) =>
       script.has('requestBody') && !context.isGrpc ? bodyFilter(script, context) : null,
@@ -57,7 +57,7 @@ function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
       const { body, changes } = changed
       context.lines = editLines(context.lines, changes.headers, body)
       const { facts } = script.courseOf(context)
-      context.targetPath = chosenTarget(changes, facts) ?? context.targetPath
+      context.targetPath = chosenTarget(changes, facts, context.targetPath) ?? context.targetPath
       return body === null ? given : Buffer.from(body)
     },
   }

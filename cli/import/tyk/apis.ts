@@ -1,6 +1,5 @@
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
-import { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import { closedApi, hostsOf, makeApi, unknownVersions, type MadeApi, type Unit } from './api.ts'
 import { classicApi } from './classic/classic.ts'
@@ -9,7 +8,7 @@ import { EndpointPath } from './routes/endpoint-path.ts'
 import { errorsFor, EXPIRED_VERSION, refusedWith, UNKNOWN_VERSION } from './errors.ts'
 import type { Field } from './field.ts'
 import { missingVariables, type TykFiles } from './files.ts'
-import type { Plugins, TykApi } from './model.ts'
+import type { Endpoint, Plugins, TykApi } from './model.ts'
 import { oasApi, oasVersions } from './oas/oas.ts'
 import { idOf } from './callers/policies.ts'
 import { Report } from './report.ts'
@@ -28,7 +27,7 @@ type Draft = Pick<Unit, 'api' | 'version' | 'choice'>
 
 /** Turns the definitions of Tyk into Apis. */
 export function apisOf(files: TykFiles, context: Context): ReadApis {
-  const names = new Names()
+  const { names } = context.loops
   const made: MadeApi[] = []
   const definitions: ImportedDefinition[] = []
   const all = files.definitions.map((field) => ({ field, api: readApi(field, context) }))
@@ -56,7 +55,58 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
     const errors = context.input.options.keepErrors ? refusedWith(UNKNOWN_VERSION) : undefined
     definitions.push(unknownVersions(api, choice, { name, isStrict, errors }))
   }
+  for (const { definition, name } of context.loops.all) {
+    const api = all.find(({ field }) => field === definition)?.api
+    const one = api && internalApi(api, name, { files, context, inner: [] })
+    if (one === undefined) continue
+    made.push(one)
+    definitions.push(one.definition)
+  }
+  for (const { field, api } of all) {
+    // Tyk serves an inactive API, so the API around it never got these requests.
+    const isHiding =
+      stateOf(field).at('active').value === false &&
+      !stateOf(field).at('internal').isOn &&
+      served.some((outer) => isWithin(api, outer.api))
+    if (isHiding)
+      definitions.push(
+        closedApi({ ...api, refusals: ['an inactive API'] }, names.take(api.name, 'api'), isStrict),
+      )
+  }
   return { read: all.map(({ api }) => api), made, definitions }
+}
+
+/** Returns an API as `tyk://` addresses reach it: on any host, and with its internal endpoints. */
+function internalApi(given: TykApi, name: string, shared: Shared): MadeApi {
+  const api = { ...given, host: '' }
+  const [version] = api.versions
+  const internal = (definition: ImportedDefinition): ImportedDefinition => ({
+    ...definition,
+    spec: { internal: true, ...definition.spec },
+  })
+  if (version === undefined || api.refusals.length > 0) {
+    return {
+      definition: internal(closedApi(api, name, false)),
+      id: api.id,
+      version: '',
+      routes: [],
+    }
+  }
+  const endpoints = version.endpoints.flatMap((each): Endpoint[] => {
+    const { effect } = each
+    if (effect.type === 'block' && effect.cause === 'internal') return []
+    // An Api cannot lead to itself.
+    const isCircle =
+      effect.type === 'rewrite' &&
+      effect.rewrites.some(({ upstream }) => typeof upstream === 'object' && upstream.api === name)
+    return [isCircle ? { ...each, effect: { type: 'block', cause: 'lost' } } : each]
+  })
+  const made = apiOf({ api, version: { ...version, endpoints }, choice: null }, name, shared)
+  return { ...made, definition: internal(made.definition) }
+}
+
+function stateOf(field: Field): Field {
+  return isOas(field) ? field.at('x-tyk-api-gateway', 'info', 'state') : field
 }
 
 const BY_ID = 'Tyk also serves each API below /API_ID/. Here it has only its listen path'
@@ -127,8 +177,8 @@ function readApi(field: Field, context: Context): TykApi {
 }
 
 /** Reports definitions that are left out. */
-function isServed(field: Field, isOnlyVersion: boolean, { report }: Context): boolean {
-  const state = isOas(field) ? field.at('x-tyk-api-gateway', 'info', 'state') : field
+function isServed(field: Field, isOnlyVersion: boolean, { loops, report }: Context): boolean {
+  const state = stateOf(field)
   if (state.at('active').value === false) {
     report.changed(
       state.at('active'),
@@ -137,8 +187,10 @@ function isServed(field: Field, isOnlyVersion: boolean, { report }: Context): bo
     return false
   }
   if (state.at('internal').isOn) {
-    if (!isOnlyVersion)
-      report.lost(state.at('internal'), 'an internal API is left out: see `internal` of Apis')
+    if (!isOnlyVersion && !loops.all.some(({ definition }) => definition === field))
+      report.note(
+        `${state.at('internal').place}: no imported API leads to this internal API, so it is left out`,
+      )
     return false
   }
   const protocol = field.at('protocol').text
@@ -206,11 +258,17 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
     context.report.changed(field, text)
   }
   if (version.endpoints.some(({ effect }) => effect.type === 'allow')) context.report.note(ALLOWED)
+  if (version.endpoints.some(({ effect, path }) => effect.type === 'plugins' && !path.isAnchored)) {
+    context.report.note(SETTINGS)
+  }
   const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
   const made = makeApi(unit)
   if (!context.input.options.keepErrors) return made
   return makeApi({ ...unit, errors: errorsOf(made, version.endsAt, context.nowMs) })
 }
+
+const SETTINGS =
+  'Limits, checks and transforms of an endpoint apply to it and to what lies below it. Tyk also applies them to other paths that contain the text'
 
 const ALLOWED =
   'Allowed paths are the endpoint and what lies below it. Tyk also allows other paths that contain the text'

@@ -1,6 +1,7 @@
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { networkOf } from '../parts/network.ts'
+import { refusal } from '../parts/refusal.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
 import type { Report } from './report.ts'
@@ -70,6 +71,9 @@ export function addressLists(
 /** Refuses every request with 403, before the login. */
 export const REFUSE = { 'ip-deny': { networks: ['0.0.0.0/0', '::/0'] } } satisfies Plugins
 
+/** Closes an endpoint whose protection did not carry over. */
+export const CLOSED = refusal('a setting of this endpoint') satisfies { reply: object }
+
 function networksOf(list: Field | null, report: Report): string[] {
   return (list?.items ?? []).flatMap(({ place, text }) => {
     const network = networkOf(text)
@@ -97,11 +101,21 @@ export function limitOf(
   return { name, limit: 1, windowMs: Math.round(windowMs / rate) }
 }
 
-/** Returns the plugin for a cache that stores responses without any word about it. */
-export function cacheFor(seconds: number, headers: readonly string[]): Plugins {
+/** Returns the plugin for a cache that stores responses without any word about it. `codes`: the only statuses to store, if any. */
+export function cacheFor(seconds: number, headers: readonly string[], codes: Field): Plugins {
+  const statuses = codes.items
+    .map(({ number }) => number)
+    .filter((code) => code >= 200 && code < 600)
+  if (statuses.length === 0 && codes.items.length > 0) return { cache: false }
   const key = headers.map((name) => `{{header.${name.toLowerCase()}}}`)
   const defaultSeconds = Math.min(Math.max(1, Math.round(seconds)), YEAR_SECONDS)
-  return { cache: { defaultSeconds, ...(key.length === 0 ? {} : { key }) } }
+  return {
+    cache: {
+      defaultSeconds,
+      ...(key.length === 0 ? {} : { key }),
+      ...(statuses.length > 0 && { statuses }),
+    },
+  }
 }
 
 /** Reads seconds, or a text such as `1h30m`, `10s` or `500ms`. 0 if there is nothing. */

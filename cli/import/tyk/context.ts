@@ -1,5 +1,6 @@
 import type { ImportInput } from '../source.ts'
 import type { Policies } from './callers/policies.ts'
+import type { Loops } from './loops.ts'
 import type { Report } from './report.ts'
 import type { TykSettings } from './settings.ts'
 
@@ -13,6 +14,9 @@ export type Context = {
   readonly nowMs: number
   /** Metadata of keys that headers send to targets. They become labels of Consumers. */
   readonly labels: Set<string>
+  readonly loops: Loops
+  /** Fingerprints of the client certificates that APIs list, by the role that admits them. */
+  readonly certificates: Map<string, readonly string[]>
   /** Values of Secrets by name. */
   readonly secrets: Map<string, string>
 }

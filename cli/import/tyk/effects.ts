@@ -4,6 +4,7 @@ import type { Issue } from '../../../shared/errors.ts'
 import { parseBodyTemplate } from '../../../shared/text/body-template/parse.ts'
 import { parseValueTemplate } from '../../../shared/text/value-template.ts'
 import { isEditable } from '../parts/editable.ts'
+import { redirectOf } from '../parts/redirect.ts'
 import { cacheFor, isLimit, limitOf } from './common-plugins.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
@@ -20,6 +21,16 @@ export type GivenReply = {
   readonly isOpen: boolean
 }
 
+/** Reports a setting that may have hidden or refused something, and closes every path that it applied to. */
+export function lostEffect(
+  field: Field,
+  text: string,
+  { report }: Pick<Context, 'report'>,
+): Effect {
+  report.lost(field, `${text}. The endpoint responds with 503`)
+  return { type: 'block', cause: 'lost' }
+}
+
 /** Returns the effect of a fixed response. */
 export function replyEffect(given: GivenReply, field: Field, { report }: Context): Effect {
   const { isOpen, body } = given
@@ -30,6 +41,8 @@ export function replyEffect(given: GivenReply, field: Field, { report }: Context
   }
   const status = given.status >= 200 && given.status < 600 ? given.status : 200
   const headers = Object.fromEntries(given.headers.filter(([name]) => isEditable(name)))
+  const redirect = redirectOf(status, headers)
+  if (redirect !== null) return { type: 'reply', isOpen, reply: redirect }
   const reply = {
     status,
     ...(Object.keys(headers).length === 0 ? {} : { headers }),
@@ -38,22 +51,20 @@ export function replyEffect(given: GivenReply, field: Field, { report }: Context
   return { type: 'reply', isOpen, reply }
 }
 
-/** Returns the effect of a template for bodies, or null if it has no counterpart. */
+/** Returns the effect of a template for bodies. */
 export function transformEffect(
   part: 'request' | 'response',
   { template, isXml }: { readonly template: string | null; readonly isXml: boolean },
   { field, context }: { readonly field: Field; readonly context: Context },
-): Effect | null {
+): Effect {
   if (template === null) {
-    context.report.lost(field, `the template for bodies of the ${part} cannot be read`)
-    return null
+    return lostEffect(field, `the template for bodies of the ${part} cannot be read`, context)
   }
   // Tyk leaves the content type alone, so the template itself says what it writes.
   const writesXml = /^\s*</.test(template) || (isXml && !/^\s*[{[]/.test(template))
   const parsed = parseBodyTemplate(template, writesXml ? 'xml' : 'json')
   if (!parsed.ok) {
-    context.report.lost(field, `the template for bodies of the ${part} ${parsed.reason}`)
-    return null
+    return lostEffect(field, `the template for bodies of the ${part} ${parsed.reason}`, context)
   }
   const options = writesXml ? { template, contentType: 'application/xml' } : { template }
   const plugins: Plugins = { transform: { [part]: options } }
@@ -72,8 +83,7 @@ export function validateEffect(validate: Validate, field: Field, { report }: Con
     return { type: 'plugins', name: 'validate', plugins: { validate: readable } }
   }
   const reason = `${issue.path} ${issue.message}`.trim()
-  report.lost(field, `requests cannot be checked: ${reason}. The endpoint responds with 503`)
-  return { type: 'reply', isOpen: false, reply: { status: 503 } }
+  return lostEffect(field, `requests cannot be checked: ${reason}`, { report })
 }
 
 function issuesOf(validate: Validate): readonly Issue[] {
@@ -101,9 +111,18 @@ export function limitEffect(rate: number, perSeconds: number): Effect | null {
 /** Returns the effect of the cache for one endpoint. `seconds` 0: as long as the API says. */
 export function cacheEffect(
   seconds: number,
-  api: { readonly cacheSeconds: number; readonly cacheHeaders: readonly string[] },
+  api: {
+    readonly cacheSeconds: number
+    readonly cacheHeaders: readonly string[]
+    readonly cacheCodes: Field
+  },
+  codes: Field = api.cacheCodes,
 ): Effect {
-  const plugins = cacheFor(seconds || api.cacheSeconds, api.cacheHeaders)
+  const plugins = cacheFor(
+    seconds || api.cacheSeconds,
+    api.cacheHeaders,
+    codes.isEmpty ? api.cacheCodes : codes,
+  )
   return { type: 'plugins', name: 'cache', plugins }
 }
 

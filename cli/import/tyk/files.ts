@@ -51,7 +51,7 @@ const TYK_WORDS = /"(?:listen_path|listenPath|access_rights|apply_policies|liste
 
 function parsed(name: string, text: string): unknown {
   try {
-    return JSON.parse(text.replace(/^\uFEFF/, ''))
+    return JSON.parse(firstValue(text.replace(/^\uFEFF/, '')))
   } catch (error) {
     const [, missing] = /\$\{([A-Za-z_]\w*)\}/.exec(text) ?? []
     const cure =
@@ -60,6 +60,16 @@ function parsed(name: string, text: string): unknown {
         : `. Set the environment variable ${missing}, and add --env ${missing}`
     throw new ImportFault(name, `is no JSON: ${describeError(error)}${cure}`)
   }
+}
+
+/** Tyk decodes the first JSON value of a file, and ignores the rest. */
+function firstValue(text: string): string {
+  let depth = 0
+  for (const { 0: token, index } of text.matchAll(/"(?:[^"\\]+|\\.)*"?|[[\]{}]/g)) {
+    if (token === '{' || token === '[') depth++
+    if ((token === '}' || token === ']') && --depth === 0) return text.slice(0, index + 1)
+  }
+  return text
 }
 
 /** Teams fill in `${HOST}` when they deploy; Tyk itself reads `env://HOST`. */

@@ -15,6 +15,9 @@ import {
   type MadeApis,
 } from './callers/plans.ts'
 import { Policies, type Policy } from './callers/policies.ts'
+import { certificateConsumers } from './callers/certificates.ts'
+import { webhooksOf } from './events.ts'
+import { Loops } from './loops.ts'
 import { Report } from './report.ts'
 import { settingsOf } from './settings.ts'
 
@@ -32,6 +35,8 @@ export function importTyk(input: ImportInput): ImportOutput {
     nowMs: Date.now(),
     labels: new Set(),
     secrets: new Map(),
+    loops: new Loops(files.definitions),
+    certificates: new Map(),
   }
   const apis = apisOf(files, context)
   const listenPaths = new Map(apis.read.map(({ id, listenPath }) => [id, listenPath]))
@@ -46,11 +51,15 @@ export function importTyk(input: ImportInput): ImportOutput {
   }))
   reportRights(files, context)
   const plans = plansOf(apis, made, { files, context })
-  const consumers = consumersOf(files.sessions, made, context)
+  const consumers = consumersOf(files.sessions, { ...made, plans }, context)
+  const others = [
+    ...certificateConsumers(context, consumers),
+    ...webhooksOf(files.definitions, apis.made, context),
+  ]
   const shared = shareUpstreams(apis.definitions)
   const served = input.options.defaults ? liftDefaults(shared) : shared
   return {
-    definitions: [...secrets, ...served, ...plans, ...consumers],
+    definitions: [...secrets, ...served, ...plans, ...consumers, ...others],
     losses: report.losses,
     notes: [...report.notes],
   }

@@ -80,7 +80,9 @@ export type Endpoint = {
 }
 
 export type Effect =
-  | { readonly type: 'open' | 'block' | 'allow' }
+  | { readonly type: 'open' | 'allow' }
+  /** An open endpoint overrides a block, unless that has a `cause`. `lost`: a setting that did not carry over. */
+  | { readonly type: 'block'; readonly cause?: 'internal' | 'lost' }
   /** `isOpen`: Tyk responds before the login. */
   | { readonly type: 'reply'; readonly isOpen: boolean; readonly reply: ReplyOptions }
   | { readonly type: 'plugins'; readonly name: string; readonly plugins: Plugins }

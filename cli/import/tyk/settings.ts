@@ -10,6 +10,8 @@ export type TykSettings = {
   /** A listen path `/x` takes whole segments only. */
   readonly isStrict: boolean
   readonly reading: PathReading
+  /** Tags may decide which gateways serve an API. Otherwise they are only labels. */
+  readonly mayBeSegmented: boolean
 }
 
 /** Reads `tyk.conf`. Null: there is none. */
@@ -19,6 +21,10 @@ export function settingsOf(conf: Field | null): TykSettings {
     hasDomains: conf === null || conf.at('enable_custom_domains').isOn,
     keyHash: conf?.at('hash_key_function').text || 'murmur64',
     isStrict: http?.at('enable_strict_routes').isOn === true,
+    mayBeSegmented:
+      conf === null ||
+      (conf.at('db_app_conf_options', 'node_is_segmented').isOn &&
+        (conf.at('use_db_app_configs').isOn || conf.at('slave_options', 'use_rpc').isOn)),
     reading: {
       isPrefix: http?.at('enable_path_prefix_matching').isOn === true,
       isSuffix: http?.at('enable_path_suffix_matching').isOn === true,

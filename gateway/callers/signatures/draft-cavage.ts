@@ -13,7 +13,8 @@ export function readDraftCavage(request: SignedRequest, dateHeader: string | nul
   if (field === undefined || scheme === null) return 'none'
   const parameters = readParameters(field, scheme[0].length)
   const keyId = parameters?.get('keyid')
-  const signature = parameters?.get('signature')
+  // Clients of Tyk percent-encode the signature.
+  const signature = parameters?.get('signature')?.replaceAll(/%(?:2b|2f|3d)/gi, decodeURIComponent)
   if (parameters === null || keyId === undefined || signature === undefined) return 'malformed'
   if (!/^[A-Za-z0-9+/]+={0,2}$/.test(signature)) return 'malformed'
   const covered = (parameters.get('headers') ?? 'date').toLowerCase().split(' ')

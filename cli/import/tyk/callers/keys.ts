@@ -2,15 +2,21 @@ import { METADATA_CHARS_MAX, METADATA_MAX } from '../../../../shared/limits/limi
 import { labelsSchema } from '../../../../shared/definitions/common.ts'
 import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../../../shared/definitions/consumers/consumer.ts'
+import type { AccessRule } from '../../../../shared/definitions/consumers/access-rule.ts'
+import type { PlanSpec } from '../../../../shared/definitions/consumers/plan.ts'
 import { Names } from '../../parts/names.ts'
 import type { ImportedDefinition } from '../../source.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
 import { bestAllowance } from './best-allowance.ts'
-import { accessOf, allowanceOf, type MadeApis } from './plans.ts'
+import { accessOf, allowanceOf, NOTHING, type MadeApis } from './plans.ts'
+import { idOf, type Policy } from './policies.ts'
 
 /** A key as Tyk's API shows it, with its session. */
 export type Session = { readonly key: string; readonly field: Field }
+
+/** The Apis, and the Plans of policies. */
+type Made = MadeApis & { readonly plans: readonly ImportedDefinition[] }
 
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
@@ -27,7 +33,7 @@ export function policiesOf({ field }: Session): readonly string[] {
 /** Turns keys into Consumers. A key without a policy for its rights gets a Plan of its own. */
 export function consumersOf(
   sessions: readonly Session[],
-  made: MadeApis,
+  made: Made,
   context: Context,
 ): readonly ImportedDefinition[] {
   const names = new Names()
@@ -45,19 +51,27 @@ export function consumersOf(
         `the password of ${name} cannot be read: set a new one`,
       )
     }
-    if (field.at('hmac_enabled').isOn || !field.at('jwt_data', 'secret').isEmpty) {
-      const secret = field.at(field.at('hmac_enabled').isOn ? 'hmac_string' : 'jwt_data')
-      context.report.lost(secret, `the secret of ${name} does not sign requests here`)
+    if (!field.at('jwt_data', 'secret').isEmpty) {
+      context.report.lost(field.at('jwt_data'), `the secret of ${name} does not sign tokens here`)
     }
-    const { spec, plan } = rightsOf(session, name, { made, context })
+    const { spec, own } = rightsOf(session, name, { made, context })
     // The key of a user with a password is only the name.
     const keys = password.isEmpty ? spellings.map((each) => keyOf(each, field, context)) : []
+    const secret = field.at('hmac_enabled').isOn ? field.at('hmac_string').text : ''
+    const hmac = secret === '' ? [] : spellings.map((each) => ({ keyId: each.key, secret }))
+    // A signing secret has no state of its own, so the Consumer gets that of the key.
+    const { enabled, expiresAt } = keyOf({ name, key }, field, context)
+    const state = hmac.length > 0 && {
+      ...(enabled === false && { enabled }),
+      ...(expiresAt && { expiresAt }),
+    }
     const labels = labelsOf(field, context)
     const metadata = metadataOf(field)
     const consumer: ConsumerSpec = {
       ...spec,
+      ...state,
       ...(Object.keys(metadata).length === 0 ? {} : { metadata }),
-      ...(keys.length === 0 ? {} : { credentials: { keys } }),
+      ...(keys.length === 0 ? {} : { credentials: { keys, ...(hmac.length > 0 && { hmac }) } }),
     }
     const definition: ImportedDefinition = {
       kind: 'Consumer',
@@ -65,15 +79,15 @@ export function consumersOf(
       ...(Object.keys(labels).length === 0 ? {} : { labels }),
       spec: consumer,
     }
-    return plan === null ? [definition] : [plan, definition]
+    return [...own, definition]
   })
 }
 
 function rightsOf(
   session: Session,
   name: string,
-  { made, context }: { readonly made: MadeApis; readonly context: Context },
-): { readonly spec: ConsumerSpec; readonly plan: ImportedDefinition | null } {
+  { made, context }: { readonly made: Made; readonly context: Context },
+): { readonly spec: ConsumerSpec; readonly own: readonly ImportedDefinition[] } {
   const { field } = session
   // Without any file of policies, the session says what they gave the key.
   const policies = context.policies.all === null ? [] : policiesOf(session)
@@ -84,7 +98,7 @@ function rightsOf(
       field.at('apply_policies'),
       `${name} has a policy that is in no file. Its requests are refused`,
     )
-    return { spec: { enabled: false }, plan: null }
+    return { spec: { enabled: false }, own: [] }
   }
   // A session repeats what its policies say, but for the parts that they leave to it.
   const partitions = known.map((policy) => policy.field.at('partitions'))
@@ -101,14 +115,49 @@ function rightsOf(
     access === undefined
       ? null
       : { kind: 'Plan', name: context.policies.names.take(name, 'caller'), spec: { access } }
-  const plans = [...known.map((policy) => policy.plan), ...(plan === null ? [] : [plan.name])]
+  const narrowed = narrowedPlans(known, made, context)
+  const plans = [
+    ...known.map((policy) => narrowed.get(policy.id)?.name ?? policy.plan),
+    ...(plan === null ? [] : [plan.name]),
+  ]
   const spec: ConsumerSpec = {
     ...(plans.length === 0 ? {} : { plans: [...new Set(plans)] }),
     ...bestAllowance(known, made),
     ...((isFree || leaves('rate_limit')) && limits !== undefined ? { limits } : {}),
     ...((isFree || leaves('quota')) && quotas !== undefined ? { quotas } : {}),
   }
-  return { spec, plan }
+  return { spec, own: [...narrowed.values(), ...(plan === null ? [] : [plan])] }
+}
+
+/**
+ * Returns copies of Plans that must not open a whole API to a key, by the id of their policy. Tyk joins the lists of paths of a key's
+ * policies, so a policy without a list adds nothing to one with a list. Source: Tyk, `MergeAllowedURLs`.
+ */
+function narrowedPlans(
+  policies: readonly Policy[],
+  { apis, plans }: Made,
+  { policies: { names } }: Context,
+): ReadonlyMap<string, ImportedDefinition> {
+  const limited = policies
+    .flatMap(({ field }) => field.at('access_rights').members)
+    .flatMap(([key, right]) => (right.at('allowed_urls').isEmpty ? [] : idOf(key, right)))
+  const isTooWide = ({ api, routes }: AccessRule): boolean =>
+    routes === undefined &&
+    apis.some(({ id, definition }) => definition.name === api && limited.includes(id))
+  return new Map(
+    policies.flatMap(({ id, plan }) => {
+      const spec: PlanSpec = plans.find(({ name }) => name === plan)?.spec ?? {}
+      if (spec.access?.some(isTooWide) !== true) return []
+      const rules = spec.access.filter((rule) => !isTooWide(rule))
+      const access = rules.length === 0 ? NOTHING : rules
+      return [
+        [
+          id,
+          { kind: 'Plan', name: names.take(`${plan}-limited`, 'plan'), spec: { ...spec, access } },
+        ],
+      ]
+    }),
+  )
 }
 
 /** One way to write a key. */

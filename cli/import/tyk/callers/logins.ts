@@ -1,3 +1,4 @@
+import { SIGNATURE_AGE_SECONDS_MAX } from '../../../../shared/limits/access-limits.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { Context } from '../context.ts'
 import { fromBase64 } from '../effects.ts'
@@ -40,6 +41,34 @@ export const WITHOUT_USERS =
 export function basicLogin(keep: boolean): Login {
   return { type: 'login', plugins: { 'basic-auth': keep ? { keep } : {} }, policies: null }
 }
+
+/** Returns the login by signed requests, and reports the signatures that it no longer accepts. */
+export function hmacLogin(
+  given: { readonly algorithms: Field; readonly skew: Field; readonly keep: boolean },
+  { report }: Context,
+): Login | string {
+  const wanted = given.algorithms.texts
+  const algorithms = HMAC_ALGORITHMS.filter((name) => wanted.length === 0 || wanted.includes(name))
+  if (algorithms.length === 0) return `the login by signatures with ${wanted.join(', ')}`
+  if (algorithms.length !== wanted.length) {
+    report.changed(given.algorithms, `clients must sign with ${algorithms.join(', ')}`)
+  }
+  const seconds = Math.min(Math.ceil(given.skew.number / 1_000), SIGNATURE_AGE_SECONDS_MAX)
+  if (seconds <= 0)
+    report.changed(given.skew, 'signatures expire after 5 minutes: see hmac.maxAgeSeconds')
+  const plugins: Plugins = {
+    hmac: {
+      forms: ['draft-cavage'],
+      algorithms,
+      components: ['date'],
+      ...(seconds > 0 && { maxAgeSeconds: seconds, skewSeconds: seconds }),
+      ...(given.keep && { keep: true }),
+    },
+  }
+  return { type: 'login', plugins, policies: null }
+}
+
+const HMAC_ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
 
 type Jwt = Exclude<Plugins['jwt'], false | undefined>
 type TokenKey = Jwt['keys'][number]
@@ -85,6 +114,16 @@ export function openIdLogin(
     }
     keys.push(providers.length === 1 ? { jwks: uri } : { jwks: uri, issuer: issuer.text })
   }
+  const byIssuer = Map.groupBy(providers, ({ issuer }) => issuer.text)
+  const plansByIssuer = Object.fromEntries(
+    Array.from(byIssuer, ([issuer, same]) => {
+      const own = plansOf(
+        same.flatMap(({ clients }) => clients),
+        context,
+      )
+      return [issuer, typeof own === 'string' ? {} : own.plans]
+    }),
+  )
   if (keys.length === 0 || named.ids.length === 0) return 'a login without providers or clients'
   const jwt: Jwt = {
     ...tokenPlaces(places),
@@ -92,7 +131,7 @@ export function openIdLogin(
     issuers: providers.map(({ issuer }) => issuer.text),
     // Tyk's clients send ID tokens.
     otherTypes: ['id'],
-    scopes: { claim: 'aud', plans: named.plans },
+    scopes: { claim: 'aud', ...(byIssuer.size > 1 ? { plansByIssuer } : { plans: named.plans }) },
   }
   return { type: 'login', plugins: { jwt }, policies: { ids: named.ids, callerClaim: 'sub' } }
 }
@@ -135,6 +174,8 @@ export type GivenJwt = {
   readonly scopes: { readonly claim: string; readonly policies: Readonly<Record<string, string>> }
   readonly defaultPolicies: readonly string[]
   readonly skewSeconds: number
+  /** Conditions on claims, which only the OpenAPI form has. */
+  readonly checks?: Pick<Jwt, 'issuers' | 'audiences' | 'claims'>
 }
 
 /** Returns the login by signed tokens. A text says why there is none. */
@@ -162,6 +203,7 @@ export function jwtLogin(
   const jwt: Jwt = {
     ...tokenPlaces(places),
     keys,
+    ...given.checks,
     scopes: {
       ...(named.ids.length === 0 ? {} : { claim, plans: named.plans }),
       ...(byDefault === undefined ? {} : { default: byDefault }),

@@ -43,10 +43,10 @@ function rulesFor(id: string, right: Field, { apis, pathFor }: MadeApis): readon
   return served.flatMap(({ definition, routes }) =>
     urls.flatMap((each): readonly AccessRule[] => {
       const path = pathFor(id, each.at('url').text)
-      const paths = routes.flatMap(({ route, samples }) =>
-        samples.every((each) => path.fits(each)) && route.plugins?.['ip-deny'] !== REFUSE['ip-deny']
-          ? route.path
-          : [],
+      // A Plan names routes by their path, so every route with that path must be within the right.
+      const open = routes.filter(({ route }) => route.plugins?.['ip-deny'] !== REFUSE['ip-deny'])
+      const paths = [...Map.groupBy(open, ({ route }) => route.path)].flatMap(([name, same]) =>
+        same.every(({ samples }) => samples.every((sample) => path.fits(sample))) ? name : [],
       )
       const methods = each.at('methods').texts.filter((method) => /^[A-Z]+$/.test(method))
       if (!path.isReadable || paths.length === 0 || methods.length === 0) return []

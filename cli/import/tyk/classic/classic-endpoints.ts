@@ -6,6 +6,7 @@ import {
   cacheEffect,
   fromBase64,
   limitEffect,
+  lostEffect,
   replyEffect,
   sizeEffect,
   templateFile,
@@ -16,7 +17,7 @@ import { EndpointPath, type PathReading } from '../routes/endpoint-path.ts'
 import type { Field } from '../field.ts'
 import { headerEdits } from '../headers.ts'
 import type { Effect, Endpoint } from '../model.ts'
-import { urlRewrites, type GivenTrigger, type RewritePlace } from '../routes/url-rewrite.ts'
+import { rewriteEffect, type GivenTrigger, type RewritePlace } from '../routes/url-rewrite.ts'
 
 /** What endpoints need to know of their API. */
 export type EndpointPlace = RewritePlace & {
@@ -28,6 +29,8 @@ export type EndpointPlace = RewritePlace & {
   readonly processors: ReadonlyMap<string, Field>
   /** Requests share a stored response only if these headers are equal. */
   readonly cacheHeaders: readonly string[]
+  /** The only statuses that are stored. Empty: any. */
+  readonly cacheCodes: Field
 }
 
 /** Makes the effect of an entry, or null if it does nothing here. */
@@ -42,8 +45,7 @@ const LISTS: Readonly<Record<string, Reader>> = {
       to: entry.at('rewrite_to'),
       triggers: entry.at('triggers').items.map(triggerOf),
     }
-    const rewrites = urlRewrites(given, place, place.context)
-    return rewrites.length === 0 ? null : { type: 'rewrite', rewrites }
+    return rewriteEffect(given, place, place.context)
   },
   method_transforms: (entry) => {
     const method = entry.at('to_method').text.toUpperCase()
@@ -51,14 +53,21 @@ const LISTS: Readonly<Record<string, Reader>> = {
   },
   transform_headers: (entry, { context }) => headersEffect('request', entry, context),
   transform_response_headers: (entry, { context, processors }) =>
-    processors.has('header_injector')
+    processors.has('header_injector') || !entry.at('delete_headers').isEmpty
       ? headersEffect('response', entry, context)
-      : noteProcessor(entry, 'header_injector', context),
+      : noteProcessor(entry, context),
   transform: (entry, place) => bodyEffect('request', entry, place),
-  transform_response: (entry, place) =>
-    place.processors.has('response_body_transform')
-      ? bodyEffect('response', entry, place)
-      : noteProcessor(entry, 'response_body_transform', place.context),
+  transform_response: (entry, place) => {
+    if (!place.processors.has('response_body_transform')) {
+      place.context.report.note(
+        `${entry.place}: the template applies without response_processors, as in later versions of Tyk`,
+      )
+    }
+    return bodyEffect('response', entry, place)
+  },
+  transform_jq: lostBodies,
+  transform_jq_response: lostBodies,
+  persist_graphql: lostBodies,
   size_limits: (entry) => {
     const bytes = entry.at('size_limit').number
     return bytes > 0 ? sizeEffect(bytes) : null
@@ -79,14 +88,24 @@ const LISTS: Readonly<Record<string, Reader>> = {
       entry.at('return_to_service_after').number,
     ),
   advance_cache_config: (entry, place) =>
-    place.cacheSeconds > 0 ? cacheEffect(entry.at('timeout').number, place) : null,
+    place.cacheSeconds > 0
+      ? cacheEffect(entry.at('timeout').number, place, entry.at('cache_response_codes'))
+      : null,
   rate_limit: (entry) => limitEffect(entry.at('rate').number, entry.at('per').number),
   mock_response: (entry, { context }) => {
     const headers = entry.at('headers').members.map(([name, { text }]) => [name, text] as const)
     const given = { status: entry.at('code').number, body: entry.at('body').text, headers }
     return replyEffect({ ...given, isOpen: true }, entry, context)
   },
-  internal: () => ({ type: 'block' }),
+  internal: () => ({ type: 'block', cause: 'internal' }),
+}
+
+function lostBodies(entry: Field, { context }: EndpointPlace): Effect {
+  return lostEffect(
+    entry,
+    'this change of bodies has no counterpart: see the plugin transform',
+    context,
+  )
 }
 
 /** Lists that decide who may call, in the order in which Tyk looks through them. */
@@ -178,10 +197,10 @@ function bodyEffect(
   return transformEffect(part, { template, isXml }, { field: entry, context })
 }
 
-/** Says that changes of responses do nothing without their processor. */
-export function noteProcessor({ place }: Field, name: string, { report }: Context): null {
+/** Says that headers are not added without their processor. Edits that remove a header always apply, as in later versions. */
+export function noteProcessor({ place }: Field, { report }: Context): null {
   report.note(
-    `${place}: Tyk up to 5.2 changes responses only with ${name} in response_processors, and so does the import`,
+    `${place}: Tyk up to 5.2 changes responses only with header_injector in response_processors, and so does the import`,
   )
   return null
 }

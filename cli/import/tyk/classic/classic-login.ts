@@ -2,6 +2,7 @@ import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
 import {
   basicLogin,
+  hmacLogin,
   jwtLogin,
   keyLogin,
   openIdLogin,
@@ -13,8 +14,6 @@ import type { Login } from '../model.ts'
 /** Logins that have no counterpart, by the member that switches them on. */
 const WITHOUT_COUNTERPART: Readonly<Record<string, string>> = {
   use_oauth2: 'the OAuth 2.0 server',
-  use_mutual_tls_auth: 'the login by client certificates',
-  enable_signature_checking: 'the login by signed requests',
   enable_coprocess_auth: 'the login by a plugin',
   use_go_plugin_auth: 'the login by a plugin',
   custom_plugin_auth_enabled: 'the login by a plugin',
@@ -33,9 +32,13 @@ export function classicLogin(field: Field, context: Context): Login | string {
   }
   if (external.isOn) return refused(external, 'the login by an OAuth server', context)
   if (first !== undefined) return refused(field.at(first[0]), first[1], context)
-  const chosen = ['enable_jwt', 'use_openid', 'use_basic_auth', 'use_standard_auth'].filter(
-    (name) => field.at(name).isOn,
-  )
+  const chosen = [
+    'enable_jwt',
+    'use_openid',
+    'use_basic_auth',
+    'enable_signature_checking',
+    'use_standard_auth',
+  ].filter((name) => field.at(name).isOn)
   const [only = 'use_standard_auth', other] = chosen
   if (other !== undefined) return refused(field.at(other), 'a second login of one API', context)
   const login = loginBy(only, field, context)
@@ -60,6 +63,13 @@ function loginBy(method: string, field: Field, context: Context): Login | string
           .members.map(([id, policy]) => [decoded(id), policy.text] as const),
       }))
       return openIdLogin(providers, placesOf('oidc', field), context)
+    }
+    case 'enable_signature_checking': {
+      const [algorithms, skew] = [
+        field.at('hmac_allowed_algorithms'),
+        field.at('hmac_allowed_clock_skew'),
+      ]
+      return hmacLogin({ algorithms, skew, keep: !field.at('strip_auth_data').isOn }, context)
     }
     case 'use_basic_auth':
       if (field.at('basic_auth', 'extract_from_body').isOn)

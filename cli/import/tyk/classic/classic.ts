@@ -2,6 +2,7 @@ import { addressLists, cacheFor, corsOf, isLimit, limitOf } from '../common-plug
 import { classicEndpoints, noteProcessor, type EndpointPlace } from './classic-endpoints.ts'
 import { unknownFields } from './classic-fields.ts'
 import { classicLogin } from './classic-login.ts'
+import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
 import { sizeEffect } from '../effects.ts'
 import type { Field } from '../field.ts'
@@ -19,7 +20,15 @@ export function classicApi(field: Field, context: Context): TykApi {
   const listenPath = proxy.at('listen_path').text || '/'
   const login = classicLogin(field, context)
   if (typeof login === 'string') refusals.push(login)
-  const target = classicTarget(proxy, context)
+  const certificates = field.at('use_mutual_tls_auth').isOn
+    ? certificatePlugins(
+        field.at('client_certificates'),
+        { hasLogin: !field.at('use_keyless').isOn },
+        context,
+      )
+    : {}
+  if (typeof certificates === 'string') refusals.push(certificates)
+  const target = classicTarget(field, context)
   if (typeof target === 'string') refusals.push(target)
   const api = {
     id: field.at('api_id').text || field.at('id').text || field.at('slug').text,
@@ -29,11 +38,15 @@ export function classicApi(field: Field, context: Context): TykApi {
     host: field.at('domain_disabled').isOn ? '' : field.at('domain').text,
     target: typeof target === 'string' ? NOWHERE : target,
     login: typeof login === 'string' ? NO_LOGIN : login,
-    plugins: commonPlugins(field, login, context),
+    plugins: {
+      ...commonPlugins(field, login, context),
+      ...(typeof certificates !== 'string' && certificates),
+    },
     reading: context.settings.reading,
   }
   const cache = field.at('cache_options')
   const place: VersionPlace = {
+    definition: field,
     refusals,
     traits: targetTraits(proxy),
     listenPath,
@@ -43,6 +56,7 @@ export function classicApi(field: Field, context: Context): TykApi {
     context,
     cacheSeconds: cache.at('enable_cache').isOn ? cache.at('cache_timeout').number || 60 : 0,
     cacheHeaders: cache.at('cache_by_headers').texts,
+    cacheCodes: cache.at('cache_response_codes'),
     processors: new Map(
       field.at('response_processors').items.map((each) => [each.at('name').text, each]),
     ),
@@ -66,12 +80,12 @@ function pluginsThatMayRefuse(field: Field, { report }: Context): string[] {
   const refuse = (at: Field, what: string): void => {
     report.lost(
       at,
-      `${what} may have refused requests. The API responds with 503 until you replace it`,
+      `${what} may have refused requests or hidden data. The API responds with 503 until you replace it`,
     )
     refusals.push(what)
   }
   const custom = field.at('custom_middleware')
-  for (const list of ['pre', 'post_key_auth', 'post']) {
+  for (const list of ['pre', 'post_key_auth', 'post', 'response']) {
     for (const each of custom.at(list).items) {
       if (!each.at('disabled').isOn && !each.isEmpty)
         refuse(each, `the plugin ${each.at('name').text}`)
@@ -81,11 +95,15 @@ function pluginsThatMayRefuse(field: Field, { report }: Context): string[] {
   if (bundle.text !== '' && !field.at('custom_middleware_bundle_disabled').isOn) {
     refuse(bundle, `the bundle ${bundle.text}`)
   }
-  for (const each of custom.at('response').items) {
-    if (!each.at('disabled').isOn && !each.isEmpty) {
-      report.lost(each, `the plugin ${each.at('name').text} does not change responses here`)
-    }
-  }
+  const graphql = field.at('graphql')
+  const isPlain =
+    graphql.at('execution_mode').text === 'proxyOnly' &&
+    !graphql.at('introspection', 'disabled').isOn
+  if (graphql.at('enabled').isOn && !isPlain) refuse(graphql, 'the GraphQL engine')
+  const pins = field.at('pinned_public_keys')
+  // Without verification, the pins were the only check of the target.
+  if (!pins.isEmpty && targetTraits(field.at('proxy')).isUnverified)
+    refuse(pins, 'the pinning of keys')
   for (const [, version] of field.at('version_data', 'versions').members) {
     if (!version.at('use_extended_paths').isOn) continue
     for (const list of ['virtual', 'go_plugin']) {
@@ -112,13 +130,15 @@ function unknown(field: Field, { report }: Context): readonly string[] {
 }
 
 /** What refuses nobody, and has no counterpart. */
-function reportOthers(field: Field, { report }: Context): void {
+function reportOthers(field: Field, { report, settings }: Context): void {
   const lost = (at: Field, text: string): void => {
     if (!at.isEmpty) report.lost(at, text)
   }
-  lost(field.at('event_handlers'), 'no events are sent: see the kind Webhook')
-  if (!field.at('tags_disabled').isOn) {
-    lost(field.at('tags'), 'every gateway serves the API: tags have no counterpart')
+  if (settings.mayBeSegmented && !field.at('tags_disabled').isOn) {
+    lost(
+      field.at('tags'),
+      'every gateway serves the API. If tags were only labels, import tyk.conf too',
+    )
   }
   lost(field.at('enable_batch_request_support'), 'there are no batch requests')
   lost(field.at('analytics_plugin', 'enable'), 'the plugin does not see access records')
@@ -127,20 +147,12 @@ function reportOthers(field: Field, { report }: Context): void {
   lost(field.at('pinned_public_keys'), 'write upstream.tls.ca: the keys of targets are not pinned')
   lost(field.at('request_signing', 'is_enabled'), 'requests to the target are not signed')
   lost(field.at('upstream_auth', 'enabled'), 'the gateway does not log in at the target')
-  const graphql = field.at('graphql')
-  if (graphql.at('enabled').isOn && graphql.at('execution_mode').text !== 'proxyOnly') {
-    report.lost(graphql, 'GraphQL is passed on, and not executed')
-  }
   if (!field.at('uptime_tests', 'check_list').isEmpty) {
     report.note(
       `${field.at('uptime_tests').place}: write \`health\` of the upstream for these tests`,
     )
   }
   for (const [name, version] of field.at('version_data', 'versions').members) {
-    for (const list of ['transform_jq', 'transform_jq_response', 'persist_graphql']) {
-      if (!version.at('use_extended_paths').isOn) break
-      lost(version.at('extended_paths', list), 'bodies pass as they are: see the plugin transform')
-    }
     if (version.at('use_extended_paths').isOn || version.at('extended_paths').isEmpty) continue
     report.note(
       `${version.place}: Tyk ignores extended_paths of version ${name} without use_extended_paths, and so does the import`,
@@ -152,7 +164,8 @@ function reportOthers(field: Field, { report }: Context): void {
   }
 }
 
-function classicTarget(proxy: Field, { report }: Context): Target | string {
+function classicTarget(field: Field, { loops, report }: Context): Target | string {
+  const proxy = field.at('proxy')
   const isBalanced = proxy.at('enable_load_balancing').isOn
   const list = proxy.at('target_list')
   const given = isBalanced && list.texts.length > 0 ? list : proxy.at('target_url')
@@ -162,7 +175,10 @@ function classicTarget(proxy: Field, { report }: Context): Target | string {
     return 'service discovery'
   }
   const urls = (given === list ? list.texts : [given.text]).map((url) => ({ url, weight: 1 }))
-  return reportedTarget(given, { urls, ...targetTraits(proxy) }, report)
+  return (
+    loops.target(given.text, field) ??
+    reportedTarget(given, { urls, ...targetTraits(proxy) }, report)
+  )
 }
 
 function targetTraits(proxy: Field): Pick<GivenTargets, 'keepsHost' | 'isUnverified'> {
@@ -203,7 +219,11 @@ function commonPlugins(field: Field, login: Login | string, { report }: Context)
     ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name), report) : {}),
     ...(isLimited ? { 'rate-limit': { limits } } : {}),
     ...(isCached
-      ? cacheFor(cache.at('cache_timeout').number || 60, cache.at('cache_by_headers').texts)
+      ? cacheFor(
+          cache.at('cache_timeout').number || 60,
+          cache.at('cache_by_headers').texts,
+          cache.at('cache_response_codes'),
+        )
       : {}),
     ...(hasCallers && field.at('disable_quota').isOn ? { quota: { cost: 0 } } : {}),
   }
@@ -233,7 +253,11 @@ function versionsOf(
     fallsBack: definition.at('fallback_to_default').isOn,
     isStripped: definition.at('strip_path').isOn || definition.at('strip_versioning_data').isOn,
   }
-  return { versions, choice }
+  const last = endOf(field.at('expiration').text)
+  const ending = versions.map((each) =>
+    last !== null && (each.endsAt ?? last) >= last ? { ...each, endsAt: last } : each,
+  )
+  return { versions: ending, choice }
 }
 
 function versionOf(name: string, version: Field, place: VersionPlace): TykVersion {
@@ -281,8 +305,8 @@ function responseEdits(version: Field, place: VersionPlace): ReturnType<typeof h
   ] as const
   const [set, remove] = isOn ? [own[0].members, own[1].items] : [[], []]
   if (options === undefined) {
-    if (set.length + remove.length > 0) noteProcessor(version, 'header_injector', place.context)
-    return null
+    if (set.length > 0) noteProcessor(version, place.context)
+    return headerEdits({ set: [], remove }, place.context)
   }
   const given = {
     set: [...set, ...options.at('add_headers').members],

@@ -18,14 +18,14 @@ import type { Field } from '../field.ts'
 import { headerEdits } from '../headers.ts'
 import type { Effect, Endpoint } from '../model.ts'
 import { documentFor, validateOptions, type Operation } from './oas-validate.ts'
-import { urlRewrites, type GivenTrigger } from '../routes/url-rewrite.ts'
+import { rewriteEffect, type GivenTrigger } from '../routes/url-rewrite.ts'
 
 type Reader = (entry: Field, place: EndpointPlace, operation: Operation) => Effect | null
 
 const READERS: Readonly<Record<string, Reader>> = {
   ignoreAuthentication: () => ({ type: 'open' }),
   block: () => ({ type: 'block' }),
-  internal: () => ({ type: 'block' }),
+  internal: () => ({ type: 'block', cause: 'internal' }),
   allow: () => ({ type: 'allow' }),
   transformRequestMethod: (entry) => {
     const method = entry.at('toMethod').text.toUpperCase()
@@ -42,12 +42,13 @@ const READERS: Readonly<Record<string, Reader>> = {
       to: entry.at('rewriteTo'),
       triggers: entry.at('triggers').items.map(triggerOf),
     }
-    const rewrites = urlRewrites(given, place, place.context)
-    return rewrites.length === 0 ? null : { type: 'rewrite', rewrites }
+    return rewriteEffect(given, place, place.context)
   },
   cache: (entry, place) => {
     const seconds = entry.at('timeout').number
-    return seconds + place.cacheSeconds > 0 ? cacheEffect(seconds, place) : null
+    return seconds + place.cacheSeconds > 0
+      ? cacheEffect(seconds, place, entry.at('cacheResponseCodes'))
+      : null
   },
   enforceTimeout: (entry) => {
     const seconds = secondsOf(entry.at('duration')) || secondsOf(entry.at('value'))

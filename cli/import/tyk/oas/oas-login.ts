@@ -2,6 +2,7 @@ import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
 import {
   basicLogin,
+  hmacLogin,
   jwtLogin,
   keyLogin,
   openIdLogin,
@@ -23,7 +24,7 @@ export function oasLogin(document: Field, context: Context): Login | string {
   }
   for (const [name, what] of [
     ['custom', 'the login by a plugin'],
-    ['hmac', 'the login by signed requests'],
+    ['certificateAuth', 'the login by client certificates'],
   ] as const) {
     if (given.at(name, 'enabled').isOn) return refused(given.at(name), what)
   }
@@ -38,6 +39,13 @@ export function oasLogin(document: Field, context: Context): Login | string {
   ]
   const [only, other] = all
   const keep = !given.at('stripAuthorizationData').isOn
+  const hmac = given.at('hmac')
+  if (hmac.at('enabled').isOn) {
+    if (only !== undefined) return refused(hmac, 'a second login of one API')
+    const [algorithms, skew] = [hmac.at('allowedAlgorithms'), hmac.at('allowedClockSkew')]
+    const signed = hmacLogin({ algorithms, skew, keep }, context)
+    return typeof signed === 'string' ? refused(hmac, signed) : signed
+  }
   if (only === undefined) return keyLogin({ header: 'Authorization', query: '', cookie: '', keep })
   if (other !== undefined) return refused(other.scheme, 'a second login of one API')
   const login = loginBy(only, keep, { document, context })
@@ -74,6 +82,7 @@ function loginBy(
     return basicLogin(keep)
   }
   if (kind !== 'http bearer') return 'the OAuth 2.0 server'
+  if (!scheme.at('customClaimValidation').isEmpty) return 'the custom validation of claims'
   const api = document.at('x-tyk-api-gateway', 'info', 'id').text
   return jwtLogin(oasJwt(scheme), api, { places, context })
 }
@@ -81,7 +90,18 @@ function loginBy(
 function oasJwt(scheme: Field): Parameters<typeof jwtLogin>[0] {
   const scopes = scheme.at('scopes')
   const skews = ['expiresAtValidationSkew', 'notBeforeValidationSkew', 'issuedAtValidationSkew']
+  const allowed = (name: string): string[] => [...scheme.at(`allowed${name}`).texts]
+  const [issuers, audiences, sub] = [allowed('Issuers'), allowed('Audiences'), allowed('Subjects')]
+  const claims = {
+    ...(sub.length > 0 && { sub }),
+    ...(scheme.at('jtiValidation', 'enabled').isOn && { jti: { present: true as const } }),
+  }
   return {
+    checks: {
+      ...(issuers.length > 0 && { issuers }),
+      ...(audiences.length > 0 && { audiences }),
+      ...(Object.keys(claims).length > 0 && { claims }),
+    },
     source: scheme.at('source'),
     jwksUris: scheme.at('jwksURIs').items.map((each) => each.at('url').text),
     signing: scheme.at('signingMethod').text,

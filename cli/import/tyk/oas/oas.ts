@@ -1,6 +1,7 @@
 import { addressLists, cacheFor, corsOf, isLimit, limitOf, secondsOf } from '../common-plugins.ts'
 import { endOf, NO_LOGIN, NOWHERE, reportedTarget } from '../classic/classic.ts'
 import type { EndpointPlace } from '../classic/classic-endpoints.ts'
+import { certificatePlugins } from '../callers/certificates.ts'
 import type { Context } from '../context.ts'
 import { sizeEffect } from '../effects.ts'
 import type { Field } from '../field.ts'
@@ -17,14 +18,25 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   const refuse = (at: Field, what: string): void => {
     context.report.lost(
       at,
-      `${what} may have refused requests. The API responds with 503 until you replace it`,
+      `${what} may have refused requests or hidden data. The API responds with 503 until you replace it`,
     )
     refusals.push(what)
   }
   reportPlugins(tyk, context, refuse)
   const login = oasLogin(field, context)
   if (typeof login === 'string') refusals.push(login)
-  const target = oasTarget(tyk.at('upstream'), context)
+  const clients = server.at('clientCertificates')
+  const certificates = clients.at('enabled').isOn
+    ? certificatePlugins(
+        clients.at('allowlist'),
+        { hasLogin: server.at('authentication', 'enabled').isOn },
+        context,
+      )
+    : {}
+  if (typeof certificates === 'string') refusals.push(certificates)
+  const target =
+    context.loops.target(tyk.at('upstream', 'url').text, field) ??
+    oasTarget(tyk.at('upstream'), context)
   if (typeof target === 'string') refusals.push(target)
   const found = typeof target === 'string' ? NOWHERE : target
   const listen = base.at('x-tyk-api-gateway', 'server', 'listenPath')
@@ -40,6 +52,8 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     context,
     cacheSeconds: cache.at('enabled').isOn ? cache.at('timeout').number || 60 : 0,
     cacheHeaders: cache.at('cacheByHeaders').texts,
+    cacheCodes: cache.at('cacheResponseCodes'),
+    definition: field,
     processors: new Map(),
   }
   const version: TykVersion = {
@@ -61,7 +75,10 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
         : server.at('customDomain', 'name').text || server.at('customDomain').text,
     target: found,
     login: typeof login === 'string' ? NO_LOGIN : login,
-    plugins: commonPlugins(tyk, context),
+    plugins: {
+      ...commonPlugins(tyk, context),
+      ...(typeof certificates !== 'string' && certificates),
+    },
     reading: place.reading,
     versions: [version],
     choice: null,
@@ -69,7 +86,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   }
 }
 
-const GLOBAL_PLUGINS = ['prePlugin', 'postAuthenticationPlugin', 'postPlugin']
+const GLOBAL_PLUGINS = ['prePlugin', 'postAuthenticationPlugin', 'postPlugin', 'responsePlugin']
 
 /** Members that are read here, or that refuse nobody. */
 const KNOWN = {
@@ -85,7 +102,7 @@ const KNOWN = {
 /** Reports plugins of the users' own, and what has no counterpart. */
 function reportPlugins(
   tyk: Field,
-  { report }: Context,
+  { report, settings }: Context,
   refuse: (field: Field, what: string) => void,
 ): void {
   const [server, global] = [tyk.at('server'), tyk.at('middleware', 'global')]
@@ -96,14 +113,8 @@ function reportPlugins(
   for (const name of GLOBAL_PLUGINS) {
     for (const each of pluginsIn(name)) refuse(each, `the plugin ${each.at('functionName').text}`)
   }
-  for (const each of pluginsIn('responsePlugin')) {
-    report.lost(each, `the plugin ${each.at('functionName').text} does not change responses here`)
-  }
   const bundle = global.at('pluginConfig', 'bundle')
   if (bundle.at('enabled').isOn) refuse(bundle, `the bundle ${bundle.at('path').text}`)
-  if (server.at('clientCertificates', 'enabled').isOn) {
-    refuse(server.at('clientCertificates'), 'the check of client certificates')
-  }
   for (const [part, names] of [
     [server, KNOWN.server],
     [global, KNOWN.global],
@@ -117,11 +128,19 @@ function reportPlugins(
   const lost = (field: Field, text: string): void => {
     if (field.at('enabled').isOn) report.lost(field, text)
   }
-  lost(server.at('gatewayTags'), 'every gateway serves the API: tags have no counterpart')
+  if (settings.mayBeSegmented)
+    lost(
+      server.at('gatewayTags'),
+      'every gateway serves the API. If tags were only labels, import tyk.conf too',
+    )
   lost(server.at('batchProcessing'), 'there are no batch requests')
-  for (const each of server.at('eventHandlers').items)
-    lost(each, 'no events are sent: see the kind Webhook')
   const upstream = tyk.at('upstream')
+  if (
+    upstream.at('certificatePinning', 'enabled').isOn &&
+    upstream.at('tlsTransport', 'insecureSkipVerify').isOn
+  ) {
+    refuse(upstream.at('certificatePinning'), 'the pinning of keys')
+  }
   lost(upstream.at('mutualTLS'), 'write upstream.tls.clientCertificate')
   lost(
     upstream.at('certificatePinning'),
@@ -181,7 +200,11 @@ function commonPlugins(tyk: Field, context: Context): Plugins {
     ...(isOn('cors') ? corsOf((name) => cors.at(camelCase(name)), context.report) : {}),
     ...(limit.at('enabled').isOn && isLimit(rate, per) ? { 'rate-limit': { limits } } : {}),
     ...(isCached
-      ? cacheFor(cache.at('timeout').number || 60, cache.at('cacheByHeaders').texts)
+      ? cacheFor(
+          cache.at('timeout').number || 60,
+          cache.at('cacheByHeaders').texts,
+          cache.at('cacheResponseCodes'),
+        )
       : {}),
   }
   return effects.reduce<Plugins>(

@@ -41,10 +41,12 @@ export function blockedPaths(
     }
     const isOpenEnded = region.end === 'text' && front.length === region.segments.length - 1
     const whole = isOpenEnded ? longer(here, next) : here
-    const both = next.isDeep ? whole : intersection(whole, next, at === last)
+    const both = next.isDeep
+      ? whole
+      : intersection(whole, next, { isPrefix: at === last, ignoresCase })
     if (both === null) return
     if (next.isDeep) walk([...front, both], at, isNarrower)
-    walk([...front, both], at + 1, isNarrower || both !== here)
+    walk([...front, both], at + 1, isNarrower || both !== here || here.text === null)
   }
   for (const start of starts) {
     if (start <= region.segments.length) walk(region.segments.slice(0, start), 0, false)
@@ -57,12 +59,18 @@ export function blockedPaths(
 }
 
 /** Returns a segment for texts that fit both, or a wider one. Null: there are none. */
-function intersection(here: Segment, wanted: Segment, isPrefix: boolean): Segment | null {
+function intersection(
+  here: Segment,
+  wanted: Segment,
+  { isPrefix, ignoresCase }: Readonly<Record<'isPrefix' | 'ignoresCase', boolean>>,
+): Segment | null {
   if (here === wanted) return here
   // An open end has been written out, and says more than the endpoint does.
   if (here.text === null)
     return isAnySegment(wanted) || here.source.endsWith('[^/]*') ? here : wanted
-  const compiled = compileRegex(`^(?:${wanted.source})${isPrefix ? '' : '$'}`)
+  const compiled = compileRegex(
+    `^(?${ignoresCase ? 'i' : ''}:${wanted.source})${isPrefix ? '' : '$'}`,
+  )
   return !compiled.ok || compiled.regex.test(here.text) ? here : null
 }
 
@@ -71,5 +79,6 @@ function longer(here: Segment, wanted: Segment): Segment {
   if (here.text === null) return here
   // Without any text, the segment is whatever the endpoint wants.
   if (here.text === '' || wanted.text?.startsWith(here.text) === true) return wanted
+  if (wanted.text !== null) return here
   return { source: `${here.source}[^/]*`, text: null, isDeep: false }
 }

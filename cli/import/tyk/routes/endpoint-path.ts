@@ -145,7 +145,7 @@ function segmentOf(source: string): Segment {
   const plain = source.replaceAll(/\\([^A-Za-z0-9])/g, '$1')
   const isText = !/[\\^$*+?()[\]{}|]/.test(source.replaceAll(/\\[^A-Za-z0-9]/g, ''))
   if (isText) return { source, text: plain, isDeep: false }
-  const isDeep = /\.[*+{]|\/|\\[DSW]|\[\^(?![^\]]*\/)/.test(bare)
+  const isDeep = /\.[*+{]|\/|\\[DSW]|\[\^(?![^\]]*\/)/.test(bare.replaceAll('[^/]', ''))
   return { source: bare, text: null, isDeep }
 }
 

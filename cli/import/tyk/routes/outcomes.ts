@@ -13,8 +13,8 @@ export type Rules = {
 
 /** What Tyk does with requests to a path. */
 export type Outcome = {
-  /** `refused`: the path is in no list of allowed ones. */
-  readonly type: 'served' | 'blocked' | 'refused'
+  /** `refused`: the path is in no list of allowed ones. `closed`: a setting did not carry over. */
+  readonly type: 'served' | 'blocked' | 'refused' | 'closed'
   readonly isOpen: boolean
   /** The endpoints whose settings hold, one of each kind. */
   readonly endpoints: readonly Endpoint[]
@@ -29,7 +29,10 @@ export type Samples = readonly [string, ...string[]]
 export function outcomeAt(paths: Samples, method: string | null, rules: Rules): Outcome {
   const fitting = rules.endpoints.filter((each) => fits(each, paths, method))
   const kinds = new Set(fitting.map(({ effect }) => effect.type))
-  const isOpen = kinds.has('open')
+  const causes = fitting.flatMap(({ effect }) => (effect.type === 'block' && effect.cause) || [])
+  if (causes.includes('lost'))
+    return { type: 'closed', isOpen: false, endpoints: [], key: 'closed' }
+  const isOpen = kinds.has('open') && causes.length === 0
   const isBlocked = kinds.has('block')
   const hasAllowed = rules.endpoints.some(({ effect }) => effect.type === 'allow')
   const isAllowed = !hasAllowed || kinds.has('allow') || kinds.has('reply')

@@ -33,7 +33,8 @@ export function regionsOf(path: EndpointPath, listen: Region): readonly Region[]
   if (path.isEnded) return [{ segments, end: 'alone' }]
   if (segments.length === listen.segments.length) return []
   return [
-    { segments, end: 'below' },
+    // After a final slash, any text may follow.
+    { segments, end: segments.at(-1)?.text === '' ? 'text' : 'below' },
     { segments, end: 'alone' },
   ]
 }

@@ -1,6 +1,6 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'
-import { REFUSE } from '../common-plugins.ts'
+import { CLOSED, REFUSE } from '../common-plugins.ts'
 import { blockedPaths } from './blocked-paths.ts'
 import type { Endpoint, Plugins } from '../model.ts'
 import { EndpointPath } from './endpoint-path.ts'
@@ -141,13 +141,17 @@ function routesOfGroup(
   const { region, samples } = each
   const hasBlocks = served.endpoints.some(({ effect }) => effect.type === 'block')
   const precedence = precedenceOf(each, written)
-  const mayBeTemplate = outcome.isOpen || (!hasBlocks && !precedence.hasPeers)
+  const hasCauses = served.endpoints.some(
+    ({ effect }) => effect.type === 'block' && effect.cause !== undefined,
+  )
+  const mayBeTemplate = (outcome.isOpen && !hasCauses) || (!hasBlocks && !precedence.hasPeers)
   const path = pathOf(region, mayBeTemplate, { served, written })
   const priority = precedence.priority === 0 ? {} : { priority: precedence.priority }
   const named =
     methods === null && precedence.methods.length > 0 ? [null, precedence.methods] : [methods]
   return named.flatMap((only): readonly PlacedRoute[] => {
     const taken = { ...path, ...(only === null ? {} : { methods: [...only] }), ...priority }
+    if (outcome.type === 'closed') return [{ route: { ...taken, plugins: CLOSED }, samples }]
     if (outcome.type !== 'served') return [{ route: { ...taken, plugins: REFUSE }, samples }]
     const isReplied = outcome.endpoints.some(({ effect }) => effect.type === 'reply')
     const bare = { ...taken, ...(isReplied ? {} : addressOf(region, path, served)) }
@@ -206,6 +210,7 @@ type Block = {
   readonly samples: Samples
   /** Whether expressions come before the routes of the region anyway. */
   readonly isFirst: boolean
+  readonly plugins: Plugins
 }
 
 /** Returns routes that refuse what is blocked. Each region needs its own, since longer paths win. */
@@ -215,14 +220,15 @@ function blocks(written: readonly Written[], served: Served): readonly PlacedRou
     const { expression, methods } = block
     const id = JSON.stringify([expression, methods === null])
     const before = found.get(id)?.methods ?? []
-    found.set(id, { ...block, methods: methods && [...new Set([...before, ...methods])] })
+    const isFirst = block.isFirst && found.get(id)?.isFirst !== false
+    found.set(id, { ...block, isFirst, methods: methods && [...new Set([...before, ...methods])] })
   }
   const top = 1 + Math.max(...written.map((each) => precedenceOf(each, written).priority))
-  return [...found.values()].map(({ expression, methods, samples, isFirst }) => {
+  return [...found.values()].map(({ expression, methods, samples, isFirst, plugins }) => {
     const only = methods === null ? {} : { methods: [...methods] }
     const priority = isFirst ? {} : { priority: top }
     const path = { path: expression, match: 'regex' } as const
-    return { route: { ...path, ...only, ...priority, plugins: REFUSE }, samples }
+    return { route: { ...path, ...only, ...priority, plugins }, samples }
   })
 }
 
@@ -232,14 +238,21 @@ function blocksOf(
   listen: Region,
 ): readonly Block[] {
   if (effect.type !== 'block') return []
+  const plugins = effect.cause === 'lost' ? CLOSED : REFUSE
   return written.flatMap(({ region, groups, samples }) => {
     const isFirst = isLiteral(region)
     // Whether a single path is blocked is known already.
     const isKnown = region.end === 'alone' && isFirst
-    const all = isKnown ? [] : methodsToBlock(groups, method, isFirst)
+    const all = isKnown
+      ? []
+      : methodsToBlock(
+          groups.filter(({ outcome }) => !outcome.isOpen || effect.cause !== undefined),
+          method,
+          isFirst,
+        )
     const expressions = all.length === 0 ? [] : blockedPaths(path, region, listen)
     return all.flatMap((methods) =>
-      expressions.map((expression) => ({ expression, methods, samples, isFirst })),
+      expressions.map((expression) => ({ expression, methods, samples, isFirst, plugins })),
     )
   })
 }
@@ -256,7 +269,6 @@ function methodsToBlock(
   const served = groups.filter(
     ({ methods, outcome }) =>
       outcome.type === 'served' &&
-      !outcome.isOpen &&
       (method === null || methods === null || methods.includes(method)),
   )
   if (served.length === 0) return []

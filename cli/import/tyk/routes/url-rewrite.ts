@@ -3,7 +3,8 @@ import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
 import type { Context } from '../context.ts'
 import type { Field } from '../field.ts'
 import { valueTemplate } from '../headers.ts'
-import type { UrlRewrite } from '../model.ts'
+import { lostEffect } from '../effects.ts'
+import type { Effect, UrlRewrite } from '../model.ts'
 import { expressionOfSegments, listenRegion } from './region.ts'
 
 /** A rewrite as both forms of definitions have it. */
@@ -32,17 +33,18 @@ export type GivenTrigger = {
 
 /** How the API sends paths on. */
 export type RewritePlace = {
+  readonly definition: Field
   readonly listenPath: string
   readonly strips: boolean
   readonly targetPath: string
 }
 
-/** Returns the new addresses for an endpoint. Reports those that have no counterpart. */
-export function urlRewrites(
+/** Returns the effect of a rewrite. One without a counterpart closes the endpoint: Tyk never sent its paths to the target. */
+export function rewriteEffect(
   { endpoint, pattern: given, to, triggers }: GivenRewrite,
   place: RewritePlace,
   context: Context,
-): readonly UrlRewrite[] {
+): Effect | null {
   const pattern = anchored(given, endpoint, place.listenPath)
   const rewrites: UrlRewrite[] = []
   for (const { field, to: other, needsAll, conditions } of triggers) {
@@ -50,16 +52,15 @@ export function urlRewrites(
       ? null
       : oneRewrite(pattern, other, { place, context })
     if (rewrite === null || conditions.length === 0) {
-      context.report.lost(field, 'a rewrite with these conditions has no counterpart')
-      continue
+      return lostEffect(field, 'a rewrite with these conditions has no counterpart', context)
     }
     const cases = needsAll ? [conditions] : conditions.map((each) => [each])
     for (const all of cases) rewrites.push({ ...rewrite, when: withConditions(rewrite.when, all) })
   }
-  if (to.text === '') return rewrites
+  if (to.text === '') return rewrites.length === 0 ? null : { type: 'rewrite', rewrites }
   const usual = oneRewrite(pattern, to, { place, context })
-  if (usual === null) context.report.lost(to, 'a rewrite to this address has no counterpart')
-  return usual === null ? rewrites : [...rewrites, usual]
+  if (usual === null) return lostEffect(to, 'a rewrite to this address has no counterpart', context)
+  return { type: 'rewrite', rewrites: [...rewrites, usual] }
 }
 
 function withConditions(
@@ -92,14 +93,20 @@ function oneRewrite(
     const name = parameters[Number(number) - compiled.regex.groupCount - 1]
     return name === undefined ? group : `{{query.${name}}}`
   })
-  const address = text === undefined ? null : addressOf(text, place)
+  const address =
+    text === undefined ? null : (loopOf(text, place, context) ?? addressOf(text, place))
   if (address === null) return null
   const remove = droppedParameters(pattern, to.text, parameters)
   const when: RouteSpec['query'] = Object.fromEntries(
     parameters.map((name) => [name, { present: true }]),
   )
   return {
-    rewrite: { regex, to: address.path, ...(remove.length > 0 && { query: { remove } }) },
+    rewrite: {
+      regex,
+      to: address.path,
+      ...(address.method !== undefined && { method: address.method }),
+      ...(remove.length > 0 && { query: { remove } }),
+    },
     when: parameters.length === 0 ? {} : { query: when },
     upstream: address.upstream,
   }
@@ -149,10 +156,30 @@ function parametersIn(query: string): readonly string[] | null {
   return isWhole ? pairs.flatMap(([, name]) => name ?? []) : null
 }
 
-function addressOf(
-  to: string,
-  { listenPath, strips, targetPath }: RewritePlace,
-): { readonly path: string; readonly upstream: UrlRewrite['upstream'] } | null {
+type Address = {
+  readonly path: string
+  readonly upstream: UrlRewrite['upstream']
+  readonly method?: string | undefined
+}
+
+/** Reads `tyk://API/PATH`. Tyk removes the parameters that control the loop. */
+function loopOf(to: string, { definition }: RewritePlace, { loops }: Context): Address | null {
+  const [front = '', query = ''] = to.split('?', 2)
+  const found = loops.resolve(front, definition)
+  if (found === null) return null
+  const pairs = query.split('&')
+  const kept = pairs.filter((pair) => !/^$|^(?:method|loop_limit|check_limits)=/.test(pair))
+  return {
+    path: `${found.path || '/'}${kept.length === 0 ? '' : `?${kept.join('&')}`}`,
+    upstream: { api: found.api },
+    method: pairs
+      .find((pair) => pair.startsWith('method='))
+      ?.slice('method='.length)
+      .toUpperCase(),
+  }
+}
+
+function addressOf(to: string, { listenPath, strips, targetPath }: RewritePlace): Address | null {
   const [, origin, rest = ''] = /^(https?:\/\/[^/?$]+)(.*)$/.exec(to) ?? []
   if (origin !== undefined) {
     const upstream = {

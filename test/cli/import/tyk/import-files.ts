@@ -6,12 +6,13 @@ import { parseDefinition } from '../../../../shared/definitions/parse.ts'
 export function importFiles(
   files: Readonly<Record<string, unknown>>,
   options: { readonly keepErrors?: boolean; readonly defaults?: boolean } = {},
+  document: (url: string) => unknown = () => undefined,
 ): readonly DefinitionInput[] {
   const { definitions } = importTyk({
     files: Object.entries(files).map(([name, json]) => ({ name, text: JSON.stringify(json) })),
     isFolder: true,
     read: () => undefined,
-    document: () => undefined,
+    document,
     env: {},
     options: { defaults: false, keepErrors: false, ...options },
   })

@@ -1,13 +1,17 @@
 /**
  * Goal: what Tyk refuses, the imported Apis refuse too. Method: random definitions, policies and requests. A small model of Tyk says
  * what it refuses, and a real gateway gets the same request. The model reads paths as Tyk's source does.
+ * Imports with losses are served as with `--partial`. IMPORT_RUNS=3000 tries more definitions.
  */
 import * as fc from 'fast-check'
-import { afterAll, beforeAll, expect, test } from 'vitest'
+import { exportJWK, generateKeyPair, SignJWT } from 'jose'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { startOneWorker, type OneWorker } from '../../../gateway/support/one-worker.ts'
 import { startTarget, type TestTarget } from '../../../gateway/support/target.ts'
 import { importFiles } from './import-files.ts'
+
+const RUNS = Number(process.env['IMPORT_RUNS'] ?? 150)
 
 let worker: OneWorker
 let target: TestTarget
@@ -39,8 +43,13 @@ type Given = {
   readonly white: readonly Entry[]
   readonly headers: readonly Entry[]
   readonly limits: readonly Entry[]
-  /** Null: the policy gives the whole API. */
-  readonly rights: readonly Right[] | null
+  readonly internal: readonly Entry[]
+  /** Endpoints whose responses are filtered in a way that does not carry over. */
+  readonly filtered: readonly Entry[]
+  /** Of each policy of the key. Null: the policy names no paths. */
+  readonly rights: readonly (readonly Right[] | null)[]
+  readonly needsCertificate: boolean
+  readonly isSuffix: boolean
   readonly isPrefix: boolean
 }
 
@@ -48,16 +57,23 @@ type Asked = { readonly path: string; readonly method: string; readonly hasKey: 
 
 const anyPath = fc
   .tuple(
-    fc.constantFrom('', '', '^'),
-    fc.array(fc.constantFrom(...SEGMENTS, '{id}', '[0-9]+'), { minLength: 1, maxLength: 3 }),
-    fc.constantFrom('', '', '$', '/(.*)', '/.*'),
+    fc.constantFrom('/', '/', '/', '^/', ''),
+    fc.array(fc.constantFrom(...SEGMENTS, '{id}', '[0-9]+'), {
+      minLength: 1,
+      maxLength: 3,
+      size: 'xsmall',
+    }),
+    fc.constantFrom('', '', '$', '/', '/', '/(.*)', '/.*', '/*'),
   )
-  .map(([start, segments, end]) => `${start}/${segments.join('/')}${end}`)
+  .map(([start, segments, end]) => `${start}${segments.join('/')}${end}`)
 
 const anyEntry = fc.record({ path: anyPath, method: fc.constantFrom(...METHODS) })
 
 const some = (maxLength: number): fc.Arbitrary<readonly Entry[]> =>
   fc.array(anyEntry, { maxLength })
+
+const rarely = <T>(arbitrary: fc.Arbitrary<T>, usual: T): fc.Arbitrary<T> =>
+  fc.oneof({ arbitrary: fc.constant(usual), weight: 3 }, arbitrary)
 
 const anyRights = fc.array(
   fc.record({ url: anyPath, methods: fc.subarray([...METHODS], { minLength: 1 }) }),
@@ -73,7 +89,11 @@ const anyGiven: fc.Arbitrary<Given> = fc.record({
   white: fc.oneof(fc.constant([]), some(2)),
   headers: some(2),
   limits: some(1),
-  rights: fc.option(anyRights),
+  internal: rarely(some(1), []),
+  filtered: rarely(some(1), []),
+  rights: fc.array(fc.option(anyRights), { minLength: 1, maxLength: 2 }),
+  needsCertificate: rarely(rarely(fc.constant(true), false), false),
+  isSuffix: rarely(fc.constant(true), false),
   isPrefix: fc.boolean(),
 })
 
@@ -85,7 +105,7 @@ const anyAsked: fc.Arbitrary<Asked> = fc.record({
     )
     .map(([segments, end]) => `${segments.join('/')}${segments.length === 0 ? '' : end}`),
   method: fc.constantFrom(...METHODS),
-  hasKey: fc.boolean(),
+  hasKey: rarely(fc.constant(false), true),
 })
 
 test('what Tyk refuses, the gateway refuses', async () => {
@@ -93,12 +113,12 @@ test('what Tyk refuses, the gateway refuses', async () => {
   await fc.assert(
     fc.asyncProperty(
       anyGiven,
-      fc.array(anyAsked, { minLength: 8, maxLength: 16 }),
+      fc.array(anyAsked, { minLength: 6, maxLength: 10 }),
       async (given, requests) => {
         const inputs = imported(given)
         worker.adopt(...inputs)
         try {
-          for (const asked of requests) {
+          for (const asked of [...requests, ...combinations(given)]) {
             const path = `${given.listen.replace(/\/$/, '')}/${asked.path}`
             const seen = target.requests.length
             const { status } = await ask(path, asked)
@@ -115,11 +135,101 @@ test('what Tyk refuses, the gateway refuses', async () => {
         }
       },
     ),
-    { numRuns: 150 },
+    { numRuns: RUNS },
   )
   // An import that refuses everything must not pass.
   expect(passed).toBeGreaterThan(refused / 10)
 })
+
+/** Requests in which a refused path follows another path of the definition. Random ones rarely have both. */
+function combinations({ black, internal, filtered, white, headers, rights }: Given): Asked[] {
+  const written = (path: string): string =>
+    path.replaceAll(/\{id\}|\[0-9\]\+/g, '7').replaceAll(/^\^?\/|[$(.*)]/g, '')
+  const fronts = [
+    ...rights.flatMap((urls) => urls ?? []).map(({ url }) => url),
+    ...[...white, ...headers].map(({ path }) => path),
+  ]
+  return [...black, ...internal, ...filtered].flatMap(({ path, method }) =>
+    fronts.flatMap((front) =>
+      ['/', '/c/'].map((between) => ({
+        path: `${written(front)}${between}${written(path)}`.replaceAll('//', '/'),
+        method,
+        hasKey: true,
+      })),
+    ),
+  )
+}
+
+test('a token gets the policy of its own provider and client', async () => {
+  const pairs = { a: await generateKeyPair('ES256'), b: await generateKeyPair('ES256') }
+  const sets = new Map<string, string>()
+  for (const [kid, { publicKey }] of Object.entries(pairs)) {
+    sets.set(`/${kid}/keys`, JSON.stringify({ keys: [{ ...(await exportJWK(publicKey)), kid }] }))
+  }
+  const issuers = await startTarget(({ url }, response) => response.end(sets.get(url ?? '')))
+  onTestFinished(() => issuers.close())
+  const anyProvider = fc.constantFrom('a', 'b')
+  const anyClient = fc.constantFrom('web', 'app')
+  const anyClients = fc.dictionary(anyClient, fc.constantFrom('read', 'write'), { minKeys: 1 })
+  const anyToken = fc.record({
+    issuer: anyProvider,
+    signer: anyProvider,
+    client: anyClient,
+    policy: fc.constantFrom('read', 'write'),
+  })
+  const property = fc.asyncProperty(
+    fc.record({ a: anyClients, b: anyClients }),
+    fc.array(anyToken, { minLength: 12, maxLength: 12 }),
+    async (clients, tokens) => {
+      const inputs = importedOpenId(clients, issuers.url)
+      worker.adopt(...inputs)
+      try {
+        for (const { issuer, signer, client, policy } of tokens) {
+          const token = await new SignJWT({
+            iss: `${issuers.url}/${issuer}`,
+            aud: client,
+            sub: 'x',
+          })
+            .setProtectedHeader({ alg: 'ES256', kid: signer })
+            .setExpirationTime('1h')
+            .sign(pairs[signer].privateKey)
+          const headers = { authorization: `Bearer ${token}` }
+          const response = await fetch(`${worker.url}/x/${policy}`, { headers })
+          await response.arrayBuffer()
+          const isAllowed = clients[issuer][client] === policy
+          expect(response.status).toBe(signer === issuer ? (isAllowed ? 200 : 403) : 401)
+        }
+      } finally {
+        for (const { kind, name } of inputs) worker.remove(kind, name)
+      }
+    },
+  )
+  await fc.assert(property, { numRuns: Math.ceil(RUNS / 20) })
+})
+
+/** Each policy allows the path of its own name. */
+function importedOpenId(
+  clients: Readonly<Record<string, Readonly<Record<string, string>>>>,
+  base: string,
+): readonly DefinitionInput[] {
+  const providers = Object.entries(clients).map(([name, own]) => ({
+    issuer: `${base}/${name}`,
+    client_ids: Object.fromEntries(Object.entries(own).map(([id, policy]) => [btoa(id), policy])),
+  }))
+  const policy = (name: string): object => ({
+    access_rights: { shop: { allowed_urls: [{ url: `/${name}`, methods: ['GET'] }] } },
+  })
+  const files = {
+    'apps/shop.json': {
+      api_id: 'shop',
+      use_openid: true,
+      openid_options: { providers },
+      proxy: { listen_path: '/x/', target_url: target.url },
+    },
+    'policies.json': { read: policy('read'), write: policy('write') },
+  }
+  return importFiles(files, {}, (url) => ({ jwks_uri: url.replace(/\.well-known.*/, 'keys') }))
+}
 
 async function ask(path: string, { method, hasKey }: Asked): Promise<Response> {
   const headers = hasKey ? { authorization: KEY } : undefined
@@ -139,6 +249,8 @@ function imported(given: Given): readonly DefinitionInput[] {
     api_id: 'shop',
     org_id: 'org',
     use_keyless: isKeyless,
+    use_mutual_tls_auth: given.needsCertificate,
+    client_certificates: [`org${'0'.repeat(64)}`],
     version_data: {
       not_versioned: true,
       versions: {
@@ -153,6 +265,11 @@ function imported(given: Given): readonly DefinitionInput[] {
               ...each,
               add_headers: { 'X-A': 'a' },
             })),
+            internal: given.internal,
+            transform_response: given.filtered.map((each) => ({
+              ...each,
+              template_data: { template_mode: 'file', template_source: 'missing.tmpl' },
+            })),
             hard_timeouts: given.limits.map((each) => ({ ...each, timeout: 5 })),
           },
         },
@@ -161,14 +278,21 @@ function imported(given: Given): readonly DefinitionInput[] {
     proxy: { listen_path: listen, target_url: target.url, strip_listen_path: strips },
     active: true,
   }
-  const access = { shop: { api_id: 'shop', versions: ['Default'], allowed_urls: rights } }
+  const policies = rights.map((urls, at) => {
+    const shop = { api_id: 'shop', versions: ['Default'], allowed_urls: urls }
+    return [`p${at}`, { rate: 0, per: 0, quota_max: -1, access_rights: { shop } }] as const
+  })
+  const matching = {
+    enable_path_prefix_matching: isPrefix,
+    enable_path_suffix_matching: given.isSuffix,
+  }
   const files = {
     'apps/shop.json': definition,
-    'keys.json': { [KEY]: { org_id: 'org', apply_policies: ['all'], expires: 0 } },
-    'policies.json': {
-      all: { active: true, rate: 0, per: 0, quota_max: -1, access_rights: access },
+    'keys.json': {
+      [KEY]: { org_id: 'org', apply_policies: policies.map(([id]) => id), expires: 0 },
     },
-    'tyk.conf': { http_server_options: { enable_path_prefix_matching: isPrefix } },
+    'policies.json': Object.fromEntries(policies),
+    'tyk.conf': { http_server_options: matching },
   }
   return importFiles(files)
 }
@@ -176,19 +300,23 @@ function imported(given: Given): readonly DefinitionInput[] {
 function refusedByTyk(given: Given, { path, method, hasKey }: Asked): boolean {
   const rest = `/${path.slice(given.listen.length).replace(/^\//, '')}`
   const fits = (expression: string): boolean => {
-    const source = expression.replaceAll('{id}', '([^/]+)')
+    const source = expression
+      .replaceAll('{id}', '([^/]+)')
+      .replace(/\/\*$/, '/.*')
+      .replace(/(?<!\$)$/, given.isSuffix ? '$' : '')
     const regex = new RegExp(given.isPrefix && source.startsWith('/') ? `^${source}` : source)
     return regex.test(rest) || regex.test(path)
   }
   const has = (list: readonly Entry[]): boolean =>
     list.some((entry) => entry.method === method && fits(entry.path))
+  // No request has a certificate, and no client may see an unfiltered response.
+  if (given.needsCertificate || has(given.internal) || has(given.filtered)) return true
   if (has(given.ignored)) return false
   if (has(given.black)) return true
   if (given.white.length > 0 && !has(given.white)) return true
   if (given.isKeyless) return false
   if (!hasKey) return true
-  return (
-    given.rights !== null &&
-    !given.rights.some(({ url, methods }) => methods.includes(method) && fits(url))
-  )
+  // Tyk joins the lists of all policies, and only an empty result allows every path.
+  const urls = given.rights.flatMap((each) => each ?? [])
+  return urls.length > 0 && !urls.some(({ url, methods }) => methods.includes(method) && fits(url))
 }

@@ -5,7 +5,6 @@ targets:
 env: { PORT_DOMAIN: harbour.example }
 losses:
   - apps/cranes.json#event_handlers
-  - apps/cranes.json#tags
 requests:
   - send:
       {

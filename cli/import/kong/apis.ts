@@ -2,7 +2,7 @@ import { stringify } from 'yaml'
 import type { PluginSet } from '../../../plugins/schema.ts'
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import { Names } from '../parts/names.ts'
+import type { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'
 import { PLACE, type ImportedComment, type ImportedDefinition } from '../source.ts'
 import { headerEdits, queryEdits } from './draft.ts'
@@ -11,7 +11,6 @@ import { textAt } from './read/fields.ts'
 import type { Entry } from './order.ts'
 import { ANY_PATH, rewriteOf, rewriteTo } from './paths.ts'
 import { sharePlugins } from './plugin-sets.ts'
-import type { Remarks } from './read/remarks.ts'
 import type { RoutePlan } from './routes.ts'
 
 /** An Api whose upstreams are not written yet: `upstreams.ts` decides which ones become definitions. */
@@ -26,8 +25,7 @@ export type ApiDraft = {
 const PREFIX_FIELD = 'X-Forwarded-Prefix'
 
 /** Writes an Api for each service, and one more where its routes have other hosts. */
-export function apisOf(entries: readonly Entry[], remarks: Remarks): readonly ApiDraft[] {
-  const names = new Names()
+export function apisOf(entries: readonly Entry[], names: Names): readonly ApiDraft[] {
   const services = Map.groupBy(entries, ({ plan: { route } }) => (route.service ?? route).place)
   return [...services.values()].flatMap((ofService) => {
     const routes = Map.groupBy(ofService, (entry) => routeKey(entry))
@@ -35,7 +33,7 @@ export function apisOf(entries: readonly Entry[], remarks: Remarks): readonly Ap
     return Array.from(apis, ([hosts, groups], at) => {
       const first = groups.flatMap(([entry]) => entry ?? [])
       const name = names.take(titleOf(first, apis.size > 1 && at > 0), 'api')
-      return apiOf(name, JSON.parse(hosts) as string[], first, remarks)
+      return apiOf(name, JSON.parse(hosts) as string[], first)
     })
   })
 }
@@ -70,19 +68,14 @@ function titleOf(entries: readonly Entry[], isFurther: boolean): string {
   return isFurther ? ofRoute || ofService : ofService || ofRoute
 }
 
-function apiOf(
-  name: string,
-  hosts: readonly string[],
-  entries: readonly Entry[],
-  remarks: Remarks,
-): ApiDraft {
+function apiOf(name: string, hosts: readonly string[], entries: readonly Entry[]): ApiDraft {
   const sets = entries.map((entry) => pluginsOf(entry))
   const shared = sharePlugins(sets)
   const upstreams = entries.map(({ plan }) => upstreamOf(plan))
   const routes = entries.map((entry, at) => {
     const plugins = shared.routes[at] ?? {}
     return {
-      ...routeOf(entry, remarks),
+      ...routeOf(entry),
       ...(Object.keys(plugins).length > 0 && { plugins }),
       [PLACE]: entry.plan.route.place,
     }
@@ -111,20 +104,14 @@ function apiOf(
   return { definition, plans: entries.map(({ plan }) => plan) }
 }
 
-function routeOf(
-  { own, place, plan, methods, headers, priority, origin }: Entry,
-  remarks: Remarks,
-): RouteSpec {
+function routeOf({ own, place, plan, methods, headers, priority, origin }: Entry): RouteSpec {
   const { draft } = plan
   const isClosed = draft.closedBy !== null || draft.plugins.reply !== undefined
   const ofUri = draft.uri === null ? undefined : rewriteTo(draft.uri, own, place)
-  if (ofUri === null && draft.uri !== null) {
-    remarks.lost(
-      draft.uri.place,
-      `the path ${draft.uri.text}, which has other expressions than \`uri_captures\``,
-    )
-  }
-  const path = ofUri ?? rewriteOf(own, { place, origin }, plan.rule)
+  const path =
+    draft.internal === null
+      ? (ofUri ?? rewriteOf(own, { place, origin }, plan.rule))
+      : { to: draft.internal.path }
   const query = queryEdits(draft.query)
   const rewrite = {
     ...path,
@@ -164,6 +151,7 @@ function pluginsOf({ plan, own }: Entry): PluginSet {
 
 /** Returns the upstream of a route with the Host that its targets get. Undefined: no target is asked. */
 export function upstreamOf({ target, draft, keepsHost }: RoutePlan): UpstreamSpec | undefined {
+  if (draft.internal !== null) return { api: draft.internal.api }
   if (target === null) return undefined
   const { upstream, hostHeader } = target
   const host = draft.hostHeader ?? (keepsHost ? undefined : hostHeader)

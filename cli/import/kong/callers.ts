@@ -76,6 +76,17 @@ export class Callers {
     return this.#names.get(place) ?? ''
   }
 
+  /** Returns the values that consumers have in these fields, each with the name of its Consumer. */
+  namesBy(fields: readonly string[]): readonly (readonly [value: string, consumer: string])[] {
+    return fields
+      .flatMap((field) =>
+        this.#config.consumers.map(
+          (each) => [textAt(each.value, field), this.nameOf(each)] as const,
+        ),
+      )
+      .filter(([value]) => value !== '')
+  }
+
   isEnded({ place }: KongConsumer): boolean {
     return this.#ended.has(place)
   }

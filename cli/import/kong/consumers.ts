@@ -39,7 +39,7 @@ export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySe
     const { allow, deny } = addressListsOf(fields)
     const isDenied = name === 'ip-restriction' && (deny.length > 0 || !allow.every(isNetwork))
     if (isLimiter(name) || (isSimple && !isDenied && name !== 'request-termination')) continue
-    if (isHarmless(name)) {
+    if (isHarmless(plugin)) {
       remarks.lost(place, `${name} for single consumers`)
       continue
     }

@@ -10,6 +10,7 @@ import { Callers } from './callers.ts'
 import { certificateDefinitions } from './certificates.ts'
 import { consumerDefinitions, endedConsumers } from './consumers.ts'
 import { kongErrors } from './errors.ts'
+import { Extras } from './extras.ts'
 import { Fields } from './read/fields.ts'
 import { bucketsOf } from './limits.ts'
 import { orderedEntries } from './order.ts'
@@ -26,10 +27,11 @@ export const importKong: ImportSource = (input) => {
   const remarks = new Remarks()
   const config = readKong(input, remarks)
   const callers = new Callers(config, endedConsumers(config, remarks), remarks)
+  const extras = new Extras()
   const buckets = bucketsOf(config)
   const plans = routesOf(config).flatMap((route) => {
     const target = route.service === null ? null : targetOf(route.service, config, remarks)
-    return planRoute(route, target, { config, callers, buckets, remarks })
+    return planRoute(route, target, { config, callers, extras, buckets, remarks })
   })
   const entries = orderedEntries(plans, {
     onHidden: ({ draft, route }, by) => {
@@ -47,7 +49,7 @@ export const importKong: ImportSource = (input) => {
         `it shares requests with ${other.route.place}; they respond with 503 until the paths differ`,
       ),
   })
-  const apis = apisOf(entries, remarks)
+  const apis = apisOf(entries, extras.apiNames)
   const named = namedUpstreams(plans)
   for (const service of config.services) checkService(service, remarks)
   const consumers = consumerDefinitions(config, {
@@ -68,6 +70,7 @@ export const importKong: ImportSource = (input) => {
       (spec) => named.get(JSON.stringify(spec)) ?? null,
     ),
     ...streamDefinitions(config, remarks),
+    ...extras.definitions,
     ...consumers,
     ...callers.tokens.definitions,
     ...certificateDefinitions(config, remarks),

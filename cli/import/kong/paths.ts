@@ -133,7 +133,10 @@ export function rewriteTo(
   const text = uri.text.startsWith('/') ? uri.text : `/${uri.text}`
   if (match === 'template') {
     const names = parameterNames(own)
-    const to = pathWithCaptures(text, (name) => (names.has(name) ? `{{path.${name}}}` : null))
+    const to = pathWithCaptures(text, (capture) => {
+      const name = [...names][Number(capture) - 1] ?? capture
+      return names.has(name) ? `{{path.${name}}}` : null
+    })
     return to === null ? null : { to }
   }
   const groups = own.isExpression ? groupsOf(own.text) : []

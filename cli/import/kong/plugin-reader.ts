@@ -1,7 +1,8 @@
 import type { Callers } from './callers.ts'
 import type { RouteDraft } from './draft.ts'
+import type { Extras } from './extras.ts'
 import type { Fields } from './read/fields.ts'
-import type { KongPlugin } from './read/entities.ts'
+import type { KongConfig, KongPlugin } from './read/entities.ts'
 import type { Remarks } from './read/remarks.ts'
 
 /** Where a plugin runs, and what it may ask. */
@@ -13,6 +14,9 @@ export type PluginSite = {
   /** The name of the count of each plugin that limits requests, by its place. */
   readonly buckets: ReadonlyMap<string, string>
   readonly callers: Callers
+  readonly extras: Extras
+  /** The trusted authorities of the file. */
+  readonly authorities: KongConfig['authorities']
   readonly remarks: Remarks
 }
 

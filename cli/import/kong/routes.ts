@@ -2,7 +2,9 @@ import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
-import { newDraft, type RouteDraft } from './draft.ts'
+import type { Extras } from './extras.ts'
+import { redirectOf } from '../parts/redirect.ts'
+import { newDraft, queryEdits, scriptFor, type RouteDraft } from './draft.ts'
 import { readExpression } from './read/expression.ts'
 import { Fields } from './read/fields.ts'
 import { finishLogins, withoutLogin } from './login.ts'
@@ -12,6 +14,7 @@ import {
   parameterNames,
   placesOf,
   readPath,
+  rewriteTo,
   type KongPath,
   type PathRule,
 } from './paths.ts'
@@ -42,6 +45,7 @@ export type RoutePlan = {
 type Parts = {
   readonly config: KongConfig
   readonly callers: Callers
+  readonly extras: Extras
   readonly buckets: ReadonlyMap<string, string>
   readonly remarks: Remarks
 }
@@ -54,7 +58,7 @@ export function planRoute(
   target: ServiceTarget | { readonly fault: string } | null,
   parts: Parts,
 ): readonly RoutePlan[] {
-  const { config, callers, buckets, remarks } = parts
+  const { config, callers, remarks } = parts
   const fields = new Fields(route)
   const draft = newDraft()
   const isFaulty = target !== null && 'fault' in target
@@ -75,11 +79,18 @@ export function planRoute(
   const [firstPath = ANY_PATH] = paths
   const pathNames = paths.length === 1 ? parameterNames(firstPath) : new Set<string>()
   for (const plugin of pluginsOf(route, config)) {
-    readPlugin(draft, { plugin, place: plugin.place, pathNames, buckets, callers, remarks })
+    readPlugin(draft, {
+      ...parts,
+      plugin,
+      place: plugin.place,
+      pathNames,
+      authorities: config.authorities,
+    })
   }
+  finishEdits(draft, { paths, place: route.place }, remarks)
   requireHttps(fields, draft, remarks)
   finishLogins(draft, callers, remarks)
-  if (usable === null && draft.plugins.reply === undefined) {
+  if (usable === null && draft.plugins.reply === undefined && draft.internal === null) {
     if (!isFaulty) remarks.lost(route.place, 'the route has no service')
     draft.closedBy ??= 'the service of the route'
   }
@@ -99,6 +110,49 @@ export function planRoute(
     ...(isOnlyLost ? [] : withPreflight(plan)),
     ...lost.map((regex) => closedHost(plan, regex)),
   ]
+}
+
+/** Combines what several plugins have noted. */
+function finishEdits(
+  draft: RouteDraft,
+  { paths, place }: { readonly paths: readonly KongPath[]; readonly place: string },
+  remarks: Remarks,
+): void {
+  const { plugins, response, uri } = draft
+  Object.assign(plugins, scriptFor(draft))
+  if (
+    draft.computed.some(({ field }) => field === 'querystring') &&
+    queryEdits(draft.query) !== undefined
+  ) {
+    remarks.lost(
+      place,
+      'a script and `rewrite` cannot both change the query; the route responds with 503',
+    )
+    draft.closedBy ??= 'the query for the target'
+  }
+  const redirect = redirectOf(plugins.reply?.status ?? 0, {
+    ...response.add,
+    ...response.default,
+    ...response.set,
+  })
+  if (redirect !== null && plugins.reply?.redirect === undefined) {
+    plugins.reply = { status: redirect.status, redirect: redirect.redirect }
+    for (const values of [response.add, response.default, response.set]) {
+      for (const name of Object.keys(values))
+        if (name.toLowerCase() === 'location') delete values[name]
+    }
+  }
+  if (
+    uri === null ||
+    paths.every((own) => rewriteTo(uri, own, { path: '', match: 'regex' }) !== null)
+  )
+    return
+  // Kong never sent the client's own path to the target.
+  remarks.lost(
+    uri.place,
+    `the path ${uri.text} has other expressions than its \`uri_captures\`; the route responds with 503`,
+  )
+  draft.closedBy ??= 'the path for the target'
 }
 
 type Conditions = Pick<RoutePlan, 'hosts' | 'methods' | 'headers' | 'rank'>

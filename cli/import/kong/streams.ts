@@ -34,7 +34,7 @@ export function streamDefinitions(
     if (protocols.includes('tls')) return lose('gateways do not end TLS for streams')
     const { sources } = route.value
     if (Array.isArray(sources) && sources.length > 0) return lose('a stream is for all clients')
-    const refusing = pluginsForStream(route, config).find(({ name }) => !isHarmless(name))
+    const refusing = pluginsForStream(route, config).find((plugin) => !isHarmless(plugin))
     if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
     const ports = destinationsOf(route).flatMap(({ port }) =>
       port === undefined || port === null ? [] : Number(port),

@@ -1,6 +1,7 @@
 import { BODY_BYTES_BOUND_MAX, TOKEN_KEYS_MAX } from '../../../../shared/limits/limits.ts'
 import { networkOf } from '../../parts/network.ts'
-import type { Fields } from '../read/fields.ts'
+import type { Login } from '../draft.ts'
+import { textAt, type Fields } from '../read/fields.ts'
 import type { PluginReader } from '../plugin-reader.ts'
 
 const BYTES: Readonly<Record<string, number>> = {
@@ -79,12 +80,51 @@ export const readJwt: PluginReader = (config, draft, site) => {
   }
 }
 
+/** `mtls-auth`: client certificates of some authorities, whose names are those of consumers. */
+export const readMtlsAuth: PluginReader = (config, draft, site) => {
+  const { authorities, callers, place, remarks } = site
+  const wanted = config.texts('ca_certificates')
+  const pems = authorities.flatMap(({ value }) =>
+    wanted.includes(textAt(value, 'id')) ? textAt(value, 'cert').trim() : [],
+  )
+  const by = config.names.includes('consumer_by')
+    ? config.texts('consumer_by')
+    : ['username', 'custom_id']
+  const rules = callers
+    .namesBy(by)
+    .flatMap(([value, consumer]) =>
+      (['common-name', 'dns', 'email'] as const).map((field) => ({ field, value, consumer })),
+    )
+  addLogin('mtls', config, draft, site)
+  config.ignore(
+    'cache_ttl',
+    'cert_cache_ttl',
+    'http_timeout',
+    'authenticated_group_by',
+    'send_ca_dn',
+  )
+  const isStrict = config.text('revocation_check_mode') === 'STRICT'
+  if (pems.length === 0 || rules.length === 0 || isStrict) {
+    remarks.lost(
+      place,
+      'it needs its authorities, consumers and no strict check of revocations; the paths respond with 503 until you write `mtls`',
+    )
+    draft.closedBy ??= 'the plugin mtls-auth'
+    return
+  }
+  remarks.changed(
+    place,
+    'revocations are not checked. Add `clients` with the authorities to the Certificate of the host; until then, clients get 401',
+  )
+  draft.plugins.mtls = { authorities: `${pems.join('\n')}\n`, rules }
+}
+
 function keepOf(config: Fields): { readonly keep?: true } {
   return config.flag('hide_credentials') === true ? {} : { keep: true }
 }
 
 function addLogin(
-  plugin: 'key-auth' | 'basic-auth' | 'jwt',
+  plugin: Login['plugin'],
   config: Fields,
   draft: Parameters<PluginReader>[1],
   { callers, place }: Parameters<PluginReader>[2],

@@ -139,16 +139,23 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
       `${place}: \`Cache-Control\` of targets decides now what is stored, and for how long`,
     )
   }
-  config.ignore(
-    'response_code',
-    'request_method',
-    'content_type',
-    'strategy',
-    'memory',
-    'storage_ttl',
+  const listOf = (name: string, usual: readonly string[]): readonly string[] =>
+    config.names.includes(name) ? config.texts(name) : usual
+  const statuses = listOf('response_code', ['200', '301', '404'])
+    .map(Number)
+    .filter((status) => status >= 200 && status < 600)
+  const types = listOf('content_type', ['text/plain', 'application/json']).map((type) =>
+    type.replace(/\s*;.*/, '').toLowerCase(),
   )
+  const given = listOf('request_method', ['GET', 'HEAD'])
+  const methods = (['GET', 'HEAD'] as const).filter((method) => given.includes(method))
+  config.ignore('strategy', 'memory', 'storage_ttl')
   config.ignore('ignore_uri_case', 'response_headers')
+  if (statuses.length === 0 || types.length === 0 || methods.length === 0) return
   draft.plugins.cache = {
+    statuses,
+    types: [...new Set(types)],
+    ...(methods.length === 1 && { methods }),
     ...(!heedsTarget && { defaultSeconds: seconds }),
     ...(key.length > 0 && { key }),
   }

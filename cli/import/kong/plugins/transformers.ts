@@ -1,44 +1,103 @@
 import { isEditable } from '../../parts/editable.ts'
-import type { Edits } from '../draft.ts'
+import type { Computed, Edits, RouteDraft } from '../draft.ts'
 import type { Fields } from '../read/fields.ts'
 import { templatesOf, type Alternatives } from '../read/lua.ts'
-import type { PluginReader } from '../plugin-reader.ts'
+import { scriptOf } from '../read/lua-script.ts'
+import { missingIn } from '../read/placeholders.ts'
+import type { PluginReader, PluginSite } from '../plugin-reader.ts'
 
 const STEPS = ['remove', 'rename', 'replace', 'add', 'append'] as const
 const NO_NAMES: ReadonlySet<string> = new Set()
-const BODIES = 'changes of bodies; the plugin transform has templates for them'
 
 type Steps = Readonly<Record<(typeof STEPS)[number], Fields>>
 
 /** `request-transformer`: headers, the query, the path and the method of requests. */
-export const readRequestTransformer: PluginReader = (
-  config,
-  draft,
-  { place, pathNames, remarks },
-) => {
+export const readRequestTransformer: PluginReader = (config, draft, site) => {
+  const { extras, place, pathNames, remarks } = site
   const steps = stepsOf(config)
   const lose = (text: string): void => remarks.lost(place, text)
   const host = pairsIn(steps.replace, 'headers').find(([name]) => name.toLowerCase() === 'host')
   if (host !== undefined && /^[\w.-]+(:\d+)?$/.test(host[1])) draft.hostHeader = host[1]
   else if (host !== undefined) lose(`the value of Host: ${host[1]}`)
-  editHeaders(steps, draft.request, { pathNames, lose, variable: headerVariable })
+  const compute: Editing['compute'] = (target, values) => {
+    const [ifPresent, ifAbsent] = values.map((text) =>
+      text === undefined
+        ? undefined
+        : scriptOf(text, (value) => extras.add('Secret', 'header-value', { value })),
+    )
+    if (ifPresent === null || ifAbsent === null) return false
+    draft.computed.push({ ...target, ifPresent, ifAbsent })
+    return true
+  }
+  editHeaders(steps, draft.request, { pathNames, lose, compute, variable: headerVariable })
   const parameter = (name: string): string => `{{query.${name}}}`
-  const query = { field: 'querystring', pathNames, lose, variable: parameter }
+  const query = { field: 'querystring', pathNames, lose, compute, variable: parameter } as const
   edit(steps, draft.query, query)
   if (pairsIn(steps.append, 'querystring').length > 0) lose('second values of parameters')
   const uri = steps.replace.text('uri')
   if (uri !== undefined) draft.uri = { text: uri, place }
-  if (STEPS.some((step) => steps[step].texts('body').length > 0)) lose(BODIES)
+  reportBodies(steps, 'body', draft, site)
   draft.method = config.text('http_method')?.toUpperCase() ?? draft.method
   config.ignore('dots_in_keys')
 }
 
 /** `response-transformer`: headers of responses. */
-export const readResponseTransformer: PluginReader = (config, draft, { place, remarks }) => {
+export const readResponseTransformer: PluginReader = (config, draft, site) => {
+  const { place, remarks } = site
   const steps = stepsOf(config)
   const lose = (text: string): void => remarks.lost(place, text)
-  editHeaders(steps, draft.response, { pathNames: NO_NAMES, lose, variable: null })
-  if (STEPS.some((step) => steps[step].texts('json').length > 0)) lose(BODIES)
+  editHeaders(steps, draft.response, {
+    pathNames: NO_NAMES,
+    lose,
+    compute: () => false,
+    variable: null,
+  })
+  reportBodies(steps, 'json', draft, site)
+}
+
+/** Added fields are only lost. Removed, renamed and replaced ones were hidden from somebody, so the route closes. */
+function reportBodies(
+  steps: Steps,
+  field: string,
+  draft: RouteDraft,
+  { place, plugin, remarks }: PluginSite,
+): void {
+  const used = STEPS.filter((step) => steps[step].texts(field).length > 0)
+  const names = ['headers', 'querystring'].flatMap((each) => steps.remove.texts(each))
+  const isUnknown =
+    names.some((name) => missingIn(name).length > 0) ||
+    STEPS.some((step) => steps[step].unknown.length > 0)
+  if (isUnknown || used.some((step) => step !== 'add' && step !== 'append')) {
+    remarks.lost(
+      place,
+      'what it removes or replaces would pass; the paths respond with 503 until you write a `transform` or `script`',
+    )
+    draft.closedBy ??= `a part of the plugin ${plugin.name}`
+  } else if (used.length > 0) {
+    remarks.lost(place, 'fields are not added to bodies: write a `transform` or `script`')
+  }
+}
+
+/** Matches a function that only removes a blank header, as Supabase has one. */
+const REMOVES_BLANK =
+  /^local (\w+) = kong\.request\.get_header\("([\w-]+)"\) if \1 == nil or \1 == ""(?: or \1:find\("\^%s\*\$"\))? then kong\.service\.request\.clear_header\("\2"\) end$/
+
+/** `post-function`. Any other Lua may have refused requests. */
+export const readPostFunction: PluginReader = (config, draft, { place, remarks }) => {
+  for (const source of config.texts('access')) {
+    const plain = source
+      .replaceAll(/^\s*--(?!\[).*$/gm, '')
+      .replaceAll(/\s+/g, ' ')
+      .trim()
+    const [, , name] = REMOVES_BLANK.exec(plain) ?? []
+    if (name === undefined) {
+      remarks.lost(
+        place,
+        'post-function has no counterpart, and may have refused requests: the paths respond with 503 until you decide',
+      )
+      draft.closedBy ??= 'the plugin post-function'
+    } else draft.blank.push(name)
+  }
 }
 
 /** `correlation-id`: an id that the client may have sent. */
@@ -65,6 +124,11 @@ function stepsOf(config: Fields): Steps {
 type Editing = {
   readonly pathNames: ReadonlySet<string>
   readonly lose: (text: string) => void
+  /** Has a script compute a value from the Lua of `replace` and of `add`. Returns false if that is not possible either. */
+  readonly compute: (
+    target: Pick<Computed, 'field' | 'name'>,
+    values: readonly (string | undefined)[],
+  ) => boolean
   /** Returns the template for what the client sent. Null: these are edits of a response, which templates cannot read. */
   readonly variable: ((name: string) => string) | null
 }
@@ -81,7 +145,7 @@ function editHeaders(steps: Steps, edits: Edits, editing: Editing): void {
 }
 
 /** Kong removes, renames, replaces and adds in this order. So do our edits. */
-function edit(steps: Steps, edits: Edits, given: Editing & { readonly field: string }): void {
+function edit(steps: Steps, edits: Edits, given: Editing & Pick<Computed, 'field'>): void {
   const { field, pathNames, lose, variable } = given
   const isKnown = (name: string): boolean => field !== 'headers' || isEditable(name)
   const idOf = (name: string): string => (field === 'headers' ? name.toLowerCase() : name)
@@ -111,7 +175,15 @@ function edit(steps: Steps, edits: Edits, given: Editing & { readonly field: str
     const own = variable?.(name) ?? null
     const isRead = ofReplace !== null && ofAdd !== null
     if (isRead && put(edits, name, { replace: ofReplace, add: ofAdd, own })) continue
-    lose(`the value of ${name}: ${replace ?? add ?? ''}`)
+    const isRenamed = pairsIn(steps.rename, field)
+      .flat()
+      .some((each) => idOf(each) === id)
+    if (!isRenamed && given.compute({ field, name }, [isRemoved(name) ? add : replace, add])) {
+      for (const each of removed) if (idOf(each) === id) edits.remove.delete(each)
+      continue
+    }
+    // The value may contain a token.
+    lose(`the value of ${name} has no counterpart: see the plugin script`)
     // Kong overwrote it, so the target may trust it.
     if (replace !== undefined) edits.remove.add(name)
   }
@@ -133,9 +205,10 @@ function put(
   const add = given.add?.filter((value) => value !== given.own)
   if (replace !== undefined && replace.join('\n') === add?.join('\n')) {
     const [first, second, third] = replace
+    if (third !== undefined) return false
     edits.set[name] = first
     if (second !== undefined) edits.default[name] = second
-    return third === undefined
+    return true
   }
   if ((replace?.length ?? 0) > 1 || (add?.length ?? 0) > 1) return false
   if (replace !== undefined) edits.replace[name] = replace[0]

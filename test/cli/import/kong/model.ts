@@ -28,7 +28,11 @@ export type Service = {
   readonly plugins?: readonly Plugin[]
 }
 
-type Config = { readonly services: readonly Service[]; readonly plugins: readonly Plugin[] }
+type Config = {
+  readonly services: readonly Service[]
+  readonly plugins: readonly Plugin[]
+  /** Plugins of the consumer ada. */ readonly ofAda?: readonly Plugin[]
+}
 
 export type Call = {
   readonly method: string
@@ -65,6 +69,9 @@ export function decide(config: Config, call: Call): Decision {
   const plugins = new Map<string, Options>()
   for (const plugin of own.flat()) {
     if (plugin.enabled !== false) plugins.set(plugin.name, plugin.config)
+  }
+  if (plugins.has('key-auth') && call.key === 'key-of-ada') {
+    for (const plugin of config.ofAda ?? []) plugins.set(plugin.name, plugin.config)
   }
   const passes = mayPass(plugins, call)
   if (passes !== true) return passes === null ? 'unclear' : 'none'
@@ -109,6 +116,8 @@ const GROUPS: Readonly<Record<string, string>> = {
 /** Null: we are stricter, and say so. */
 function mayPass(plugins: ReadonlyMap<string, Options>, { key }: Call): boolean | null {
   if (plugins.has('own-check') || plugins.has('request-termination')) return false
+  // Raftway cannot remove these fields of bodies, so such a request must not pass.
+  if (plugins.has('jq') || plugins.values().some((options) => 'remove' in options)) return false
   const addresses = plugins.get('ip-restriction')
   // All calls come from 127.0.0.1, which each of the lists refuses.
   if (addresses !== undefined) return false

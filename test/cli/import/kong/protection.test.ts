@@ -1,6 +1,7 @@
 /**
  * Goal: what Kong refused does not reach a target after the import, and what it let pass reaches the same one. Method: random
- * configurations and requests, a small model of Kong, and a real gateway with what was imported.
+ * configurations and requests, a small model of Kong, and a real gateway with what was imported, as with `--partial`.
+ * IMPORT_RUNS=1000 tries more configurations.
  */
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -28,7 +29,10 @@ const anyPlugin: fc.Arbitrary<Plugin> = fc.oneof(
   plugin('request-termination', { status_code: 403 }),
   plugin('own-check', { level: 1 }),
   plugin('cors', {}),
-  plugin('request-transformer', { add: { headers: ['x-a:1'] } }),
+  plugin('response-transformer', { remove: { json: ['salary'] } }, { add: { json: ['a:1'] } }),
+  plugin('response-transformer-advanced', { remove: { json: ['salary'] } }),
+  plugin('jq', { response_jq_program: 'del(.salary)' }),
+  plugin('request-transformer', { add: { headers: ['x-a:1'] } }, { remove: { body: ['role'] } }),
 )
 const anyPlugins = fc
   .uniqueArray(anyPlugin, { maxLength: 2, selector: ({ name }) => name })
@@ -84,6 +88,9 @@ const anyConfig = fc.record({
   services: fc.array(anyService, { minLength: 1, maxLength: 3 }),
   // Groups count only behind a login.
   plugins: fc.oneof(anyPlugins, fc.tuple(plugin('key-auth', {}), anyGroups)),
+  ofAda: fc.subarray<Plugin>([
+    { name: 'response-transformer', config: { remove: { json: ['a'] } } },
+  ]),
 })
 
 const anyCall: fc.Arbitrary<Call> = fc.record({
@@ -152,12 +159,16 @@ test('each request takes the route that it took in Kong', () => {
 test('nobody gets further than in Kong, and all others as far', async () => {
   const calls = fc.array(anyCall, { minLength: 20, maxLength: 30 })
   await fc.assert(
-    fc.asyncProperty(anyConfig, calls, async (config, all) => {
+    fc.asyncProperty(anyConfig, calls, async ({ ofAda, ...config }, all) => {
       const services = named(config.services)
-      const original = { ...config, services, consumers: CONSUMERS, _format_version: '3.0' }
+      const consumers = CONSUMERS.map((each) => ({
+        ...each,
+        plugins: each.username === 'ada' ? ofAda : [],
+      }))
+      const original = { ...config, services, consumers, _format_version: '3.0' }
       const targets = Object.fromEntries(services.map(({ name }) => [`http://${name}:80`, name]))
       const known = all.flatMap((call): KnownCall[] => {
-        const decision = decide(original, call)
+        const decision = decide({ ...original, ofAda }, call)
         if (decision === 'unclear') return []
         const headers = {
           ...(call.key !== null && { apikey: call.key }),
@@ -175,6 +186,6 @@ test('nobody gets further than in Kong, and all others as far', async () => {
         )
       expect(differences.filter((difference) => !isRefused(difference))).toEqual([])
     }),
-    { numRuns: 30 },
+    { numRuns: Number(process.env['IMPORT_RUNS'] ?? 30) },
   )
 })

@@ -34,7 +34,14 @@ export function headersOptions(
   authorization: string | null,
 ): HeadersOptions | null {
   const edits = (list: keyof typeof LISTS): readonly Edit[] =>
-    (settings[list] ?? []).flatMap((header) => LISTS[list](header) ?? [])
+    (settings[list] ?? []).flatMap((header): Edit | readonly Edit[] => {
+      // API Umbrella overwrote the header, so the value of the sender must not pass.
+      const isOverwritten = list !== 'default_response_headers' && isTaken(header.key, '')
+      return (
+        LISTS[list](header) ??
+        (isOverwritten ? { type: 'remove', name: header.key, value: '' } : [])
+      )
+    })
   const credentials: readonly Edit[] =
     authorization === null ? [] : [{ type: 'set', name: 'Authorization', value: authorization }]
   const request = editsOf([...edits('headers'), ...credentials])

@@ -7,7 +7,7 @@ import { hostOf, takesHost } from './hosts.ts'
 
 // What `api-umbrella.yml` says about hosts and about all requests.
 
-/** Returns the Certificates of `hosts`, and names what else of them does not carry over. */
+/** Returns the Certificates of `hosts`. */
 export function certificatesOf(
   { hosts }: Original,
   input: Pick<ImportInput, 'read'>,
@@ -16,13 +16,6 @@ export function certificatesOf(
   const names = new Names()
   const known = new Set<string>()
   return hosts.flatMap(({ place, value }) => {
-    if ((value.rewrites ?? []).length > 0) {
-      say({
-        place: `${place}.rewrites`,
-        kind: 'lost',
-        text: 'write routes with `reply: {redirect}` for these',
-      })
-    }
     const { ssl_cert: file, ssl_cert_key: keyFile } = value
     if (!file) return []
     const [certificate, key] = [input.read(file), input.read(keyFile ?? file)]

@@ -24,6 +24,7 @@ import {
 } from './documents.ts'
 import { errorsOf } from './errors.ts'
 import { certificatesOf, withHostOptions } from './host-options.ts'
+import { hostRedirects } from './host-redirects.ts'
 import { hostOf, placesOf, servedHosts, takesHost, type Entry } from './hosts.ts'
 import { keyPlacesOf, timeoutsOf } from './options.ts'
 import type { PluginParts } from './plugins.ts'
@@ -41,21 +42,25 @@ export function importApiUmbrella(input: ImportInput): ImportOutput {
     keyPlaces: keyPlacesOf(original, say),
     secretFor: (value) => secrets.nameFor(value),
   }
-  const context: Context = { original, input, names, parts, say, ...placedOf(original) }
+  const notes: string[] = []
+  const context: Context = { notes, original, input, names, parts, say, ...placedOf(original) }
   const certificates = certificatesOf(original, input, say)
   const apis = shareUpstreams(
-    [...backendApis(context), ...websiteApis(context)].map((api) => withHostOptions(api, original)),
+    [...backendApis(context), ...websiteApis(context), ...hostRedirects(context)].map((api) =>
+      withHostOptions(api, original),
+    ),
   )
   const users = consumersOf(original.users, say)
   const definitions = [...certificates, ...secrets.definitions(), ...apis, ...users]
   return {
     definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
     losses: [...losses.values()],
-    notes: notesOf(original),
+    notes: [...notes, ...notesOf(original)],
   }
 }
 
 type Context = {
+  readonly notes: string[]
   readonly entries: readonly BackendEntry[]
   readonly sites: readonly Site[]
   readonly original: Original
@@ -124,7 +129,7 @@ function placedOf({ backends, hosts, websites }: Original): Pick<Context, 'entri
 }
 
 function backendApis(context: Context): readonly ImportedDefinition[] {
-  const { entries, original, say, sites } = context
+  const { entries, notes, original, say, sites } = context
   const places = placesOf(
     entries,
     sites.map(({ host }) => host),
@@ -143,7 +148,7 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
     for (const { at } of own) {
       if (reached.some((entry) => entry.at === at)) continue
       const text = 'an older backend has the same prefix, and takes its requests'
-      say({ place: `${backend.place}.url_matches.${at}`, kind: 'lost', text })
+      notes.push(`${backend.place}.url_matches.${at}: ${text}`)
     }
     // Prefixes that stand on the same hosts are one Api. Nearly always that is the whole backend.
     const byHosts = Map.groupBy(reached, (entry) => [...(places.get(entry) ?? [])].sort().join())
@@ -245,8 +250,8 @@ function serversOf({ servers }: Backend): readonly string[] {
 function websiteApis({
   entries,
   names,
+  notes,
   original,
-  say,
   sites,
 }: Context): readonly ImportedDefinition[] {
   const wholeHosts = entries.flatMap(({ host, prefix, isExact }) =>
@@ -261,7 +266,7 @@ function websiteApis({
           takesHost(other, host) && (other.length > host.length || (other === host && by < at)),
       )
     if (isHidden) {
-      say({ place, kind: 'lost', text: 'a backend or another website takes all of its requests' })
+      notes.push(`${place}: a backend or another website takes all of its requests`)
       return []
     }
     const spec: ApiSpec = {

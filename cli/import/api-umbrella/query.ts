@@ -12,3 +12,9 @@ export function queryEdits(text: string | null | undefined): Query | null {
   )
   return isPlain && Object.keys(set).length === pairs.length ? { query: { set } } : null
 }
+
+/** Like `queryEdits`. Parameters that cannot be set are removed, because API Umbrella replaced those of the client. */
+export function safeQueryEdits(text: string | null | undefined): Query {
+  const names = new Set(new URLSearchParams(text ?? '').keys())
+  return queryEdits(text) ?? { query: { remove: [...names].filter((name) => name !== '') } }
+}

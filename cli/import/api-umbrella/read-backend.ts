@@ -62,13 +62,19 @@ function sayLost(
   const lost = (member: string, text: string): void =>
     say({ place: `${place}.${member}`, kind: 'lost', text })
   for (const member of lostHeaders(settings)) {
-    lost(member, 'the header is not set: its name or template has no counterpart')
+    lost(
+      member,
+      'the header is not set, and that of the sender is removed: its name or template has no counterpart',
+    )
   }
   if (settings.pass_api_key_query_param === true) {
     lost('pass_api_key_query_param', 'the target gets the key where the client sent it')
   }
   if (queryEdits(settings.append_query_string) === null) {
-    lost('append_query_string', 'the query repeats a name, or has braces: nothing is appended')
+    lost(
+      'append_query_string',
+      'the query repeats a name, or has braces: these parameters are not sent',
+    )
   }
   for (const member of unknownMembers(settings)) {
     lost(member, 'is unknown here, and may protect something: the backend responds with 503')

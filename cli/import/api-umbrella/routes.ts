@@ -4,7 +4,7 @@ import { refusal } from '../parts/refusal.ts'
 import type { ReadBackend } from './read-backend.ts'
 import { pluginsOf, type PluginParts, type Plugins } from './plugins.ts'
 import { bothOf, covers, type Protection } from './protection.ts'
-import { queryEdits } from './query.ts'
+import { safeQueryEdits } from './query.ts'
 import type { RewriteRoute } from './rewrites.ts'
 import { areApart, headOf, quoted, type PlannedRule, type RulePlan } from './rules.ts'
 import type { Settings } from './settings.ts'
@@ -70,7 +70,7 @@ function rewriteOf(
       : by === 'prefix'
         ? { prefix: backend }
         : { regex: `^${quoted(frontend)}`, to: backend }
-  const query = queryEdits(settings.append_query_string) ?? {}
+  const query = safeQueryEdits(settings.append_query_string)
   const rewrite = { ...path, ...query }
   return Object.keys(rewrite).length === 0 ? {} : { rewrite }
 }
@@ -170,7 +170,7 @@ function rewriteRoute(
     (each) => each.protection && protection && covers(each.protection, protection),
   )
   // Templates replace the whole address, with what was appended.
-  const query = route.match === 'regex' ? queryEdits(first.settings.append_query_string) : null
+  const query = route.match === 'regex' ? safeQueryEdits(first.settings.append_query_string) : null
   return {
     route: { ...route, rewrite: { ...route.rewrite, ...query } },
     plugins: pluginsOfRule(

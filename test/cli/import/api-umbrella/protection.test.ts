@@ -4,11 +4,11 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { importApiUmbrella } from '../../../../cli/import/api-umbrella/import.ts'
+import { SEED } from '../../../seed.ts'
 import { runCalls, type KnownCall } from '../support/run-calls.ts'
 
-// More of them: UMBRELLA_HOSTS=300 UMBRELLA_SEED=12 vitest run test/cli/import/api-umbrella/protection.test.ts
-const HOSTS = Number(process.env['UMBRELLA_HOSTS'] ?? 40)
-const SEED = Number(process.env['UMBRELLA_SEED'] ?? 7)
+// More of them: IMPORT_RUNS=300 vitest run test/cli/import/api-umbrella/protection.test.ts
+const HOSTS = Number(process.env['IMPORT_RUNS'] ?? 40)
 
 type Settings = {
   readonly disable_api_key?: boolean
@@ -16,6 +16,8 @@ type Settings = {
   readonly required_roles_override?: boolean
   readonly allowed_ips?: readonly string[]
   readonly require_https?: string
+  readonly allowed_referers?: readonly string[]
+  readonly api_key_verification_level?: string
 }
 
 const settings = fc.constantFrom<Settings>(
@@ -29,6 +31,8 @@ const settings = fc.constantFrom<Settings>(
   { allowed_ips: ['10.0.0.0/8'] },
   { allowed_ips: ['127.0.0.0/8'] },
   { require_https: 'required_return_error' },
+  { allowed_referers: ['https://app.example/*'] },
+  { api_key_verification_level: 'required_email' },
 )
 const rule = fc.record({
   http_method: fc.constantFrom('any', 'any', 'GET', 'POST'),
@@ -129,6 +133,9 @@ function original(
       (role) => ROLES[key ?? '']?.includes(role) !== true,
     ) ||
     all.allowed_ips?.includes('127.0.0.0/8') === false ||
+    // No request has a Referer, and only the staff has a verified address.
+    all.allowed_referers !== undefined ||
+    (all.api_key_verification_level === 'required_email' && key === 'key-of-a-guest') ||
     all.require_https === 'required_return_error'
   if (isRefused) return null
   const change = found.rewrites.find(fits)
@@ -155,7 +162,12 @@ test('no target gets a request that API Umbrella refuses', async () => {
       settings: { ...USUAL, ...each.settings },
     })),
   )
-  const users = Object.entries(ROLES).map(([key, roles]) => ({ id: key, api_key: key, roles }))
+  const users = Object.entries(ROLES).map(([key, roles]) => ({
+    id: key,
+    api_key: key,
+    roles,
+    email_verified: roles.length > 0,
+  }))
   const { definitions, losses } = importApiUmbrella({
     files: [{ name: 'export.json', text: JSON.stringify({ apis, users }) }],
     read: () => undefined,
@@ -180,6 +192,6 @@ test('no target gets a request that API Umbrella refuses', async () => {
     ...difference,
     backends: JSON.stringify(hosts[Number(/\.h(\d+)\./.exec(difference.send)?.[1])]),
   }))
-  expect(shown).toEqual([])
+  expect(shown, `SEED=${SEED}`).toEqual([])
   expect(new Set(calls.map(({ target }) => target === 'none'))).toEqual(new Set([true, false]))
 })

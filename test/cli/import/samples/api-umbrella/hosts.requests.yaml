@@ -7,8 +7,6 @@ targets:
   http://second.internal:8080: second
   http://north.internal:8080: north
   http://towns.internal:8080: towns
-losses:
-  - apis.data.4.url_matches.0
 requests:
   - send: { url: 'https://any.example/status/now' }
     target: { name: everywhere, url: /everywhere/now }

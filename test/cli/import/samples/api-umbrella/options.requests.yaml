@@ -2,7 +2,7 @@ about: An api-umbrella.yml with a default host, bans, rewrites and a website
 targets:
   http://data.internal: data
   http://site.internal: site
-losses: [hosts.0.rewrites, hosts.0.ssl_cert]
+losses: [hosts.0.ssl_cert]
 requests:
   - send: { url: 'https://api.agency.example/data/old/7' }
     target: { name: data, url: /v2/new/7 }

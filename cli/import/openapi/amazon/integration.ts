@@ -25,6 +25,10 @@ export function integrationOf(
       type === '' ? 'there is no integration' : `an integration of type ${type} is no HTTP target`
     return { place, text }
   }
+  if (Object.keys(membersOf(given['responseParameters'])).length > 0) {
+    const text = 'may remove headers of responses, and is not read: write the plugin `headers`'
+    return { place: `${place}.responseParameters`, text }
+  }
   const uri = textOf(given['uri'])
   const parameters = parametersOf(membersOf(given['requestParameters']), path)
   if (parameters === null) {

@@ -63,16 +63,12 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     plugins: {},
     endpoints: oasEndpoints(field, place, refuse),
   }
-  const info = tyk.at('info')
   return {
-    id: info.at('id').text,
-    name: info.at('name').text || field.at('info', 'title').text,
+    id: tyk.at('info', 'id').text,
+    name: tyk.at('info', 'name').text || field.at('info', 'title').text,
     listenPath,
     stripsListenPath: place.strips,
-    host:
-      server.at('customDomain', 'enabled').value === false
-        ? ''
-        : server.at('customDomain', 'name').text || server.at('customDomain').text,
+    host: hostOf(server.at('customDomain')),
     target: found,
     login: typeof login === 'string' ? NO_LOGIN : login,
     plugins: {
@@ -84,6 +80,10 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
     choice: null,
     refusals,
   }
+}
+
+function hostOf(domain: Field): string {
+  return domain.at('enabled').value === false ? '' : domain.at('name').text || domain.text
 }
 
 const GLOBAL_PLUGINS = ['prePlugin', 'postAuthenticationPlugin', 'postPlugin', 'responsePlugin']

@@ -176,3 +176,12 @@ test('with --keep-errors, clients of Google’s gateway see its statuses', () =>
   expect(errors?.statuses).toMatchObject({ API_KEY_INVALID: 400 })
   expect(routes).toMatchObject([{ methods: ['GET'] }, { plugins: { reply: { status: 405 } } }])
 })
+
+test('an Amazon integration that edits responses is closed', () => {
+  const responseParameters = { 200: { 'remove:header.x-debug': "''" } }
+  const integration = { type: 'http_proxy', uri: 'http://x.example/a', responseParameters }
+  const paths = { '/a': { get: { 'x-amazon-apigateway-integration': integration } } }
+  const output = imported({ ...V3, paths })
+  expect(output.losses).toMatchObject([{ place: expect.stringContaining('responseParameters') }])
+  expect(JSON.stringify(specOf(output))).toContain('"status":503')
+})

@@ -270,6 +270,7 @@ function imported(given: Given): readonly DefinitionInput[] {
               ...each,
               template_data: { template_mode: 'file', template_source: 'missing.tmpl' },
             })),
+            size_limits: given.limits.map((each) => ({ ...each, size_limit: 1_000 })),
             hard_timeouts: given.limits.map((each) => ({ ...each, timeout: 5 })),
           },
         },

@@ -41,6 +41,15 @@ requests:
     reply: { headers: { x-debug: secret } }
     response: { status: 200, headers: { x-debug: null } }
     why: later versions of Tyk need no response_processors
+  - send: { url: 'http://gw.example/tickets/seats.json' }
+    reply: { headers: { x-debug: secret } }
+    target: { url: /seats.json }
+    response: { status: 200, headers: { x-debug: null } }
+  - send: { method: POST, url: 'http://gw.example/tickets/7/photo', body: too large }
+    target: none
+    why: Tyk finds the path of an endpoint anywhere
+  - send: { method: POST, url: 'http://gw.example/tickets/7/photo', body: ok }
+    target: { url: /7/photo }
   - send: { url: 'http://gw.example/news/2' }
     target: { name: news }
   - send: { url: 'http://gw.example/news/2' }

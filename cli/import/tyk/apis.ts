@@ -258,7 +258,10 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
     context.report.changed(field, text)
   }
   if (version.endpoints.some(({ effect }) => effect.type === 'allow')) context.report.note(ALLOWED)
-  if (version.endpoints.some(({ effect, path }) => effect.type === 'plugins' && !path.isAnchored)) {
+  if (
+    version.endpoints.length > 1 &&
+    version.endpoints.some(({ effect, path }) => effect.type === 'plugins' && !path.isAnchored)
+  ) {
     context.report.note(SETTINGS)
   }
   const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
@@ -268,7 +271,7 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
 }
 
 const SETTINGS =
-  'Limits, checks and transforms of an endpoint apply to it and to what lies below it. Tyk also applies them to other paths that contain the text'
+  'Where a path contains the text of two endpoints, Tyk applies the limits, checks and transforms of both. Here only those of one may apply'
 
 const ALLOWED =
   'Allowed paths are the endpoint and what lies below it. Tyk also allows other paths that contain the text'

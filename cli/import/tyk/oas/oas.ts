@@ -128,24 +128,15 @@ function reportPlugins(
   const lost = (field: Field, text: string): void => {
     if (field.at('enabled').isOn) report.lost(field, text)
   }
-  if (settings.mayBeSegmented)
-    lost(
-      server.at('gatewayTags'),
-      'every gateway serves the API. If tags were only labels, import tyk.conf too',
-    )
+  const tags = 'every gateway serves the API. If tags were only labels, import tyk.conf too'
+  if (settings.mayBeSegmented) lost(server.at('gatewayTags'), tags)
   lost(server.at('batchProcessing'), 'there are no batch requests')
   const upstream = tyk.at('upstream')
-  if (
-    upstream.at('certificatePinning', 'enabled').isOn &&
-    upstream.at('tlsTransport', 'insecureSkipVerify').isOn
-  ) {
-    refuse(upstream.at('certificatePinning'), 'the pinning of keys')
-  }
+  const pinning = upstream.at('certificatePinning')
+  const isUnverified = upstream.at('tlsTransport', 'insecureSkipVerify').isOn
+  if (pinning.at('enabled').isOn && isUnverified) refuse(pinning, 'the pinning of keys')
   lost(upstream.at('mutualTLS'), 'write upstream.tls.clientCertificate')
-  lost(
-    upstream.at('certificatePinning'),
-    'write upstream.tls.ca: the keys of targets are not pinned',
-  )
+  lost(pinning, 'write upstream.tls.ca: the keys of targets are not pinned')
   lost(upstream.at('authentication'), 'the gateway does not log in at the target')
 }
 

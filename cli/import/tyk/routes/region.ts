@@ -39,6 +39,18 @@ export function regionsOf(path: EndpointPath, listen: Region): readonly Region[]
   ]
 }
 
+/** Returns the other regions in which Tyk finds an endpoint: `/users` is also in `/users.json` and in `/7/users`. */
+export function widerRegionsOf(path: EndpointPath, listen: Region): readonly Region[] {
+  const [own] = regionsOf(path, listen)
+  if (own === undefined) return []
+  const end = path.isEnded ? 'alone' : 'text'
+  const between = { source: '.+', text: null, isDeep: true }
+  const further = { segments: [...listen.segments, between, ...path.meant], end } as const
+  // After a parameter, any text fits anyway.
+  const longer = own.segments.at(-1)?.text === null ? [] : [{ ...own, end } as const]
+  return path.isAnchored ? longer : [...longer, further]
+}
+
 /**
  * Returns paths in the region that stand for all of them. Below a region, the first one has an empty segment. So it is in no region
  * such as `/books/{id}`.
@@ -47,7 +59,8 @@ export function samplesOf({ segments, end }: Region): readonly [string, ...strin
   const path = segments.map((segment) => `/${sampleOf(segment)}`).join('')
   if (end === 'alone') return [path === '' ? '/' : path]
   const below = path.endsWith('/') ? path : `${path}/`
-  return [`${below}/${OTHER}`, below, `${below}${OTHER}`, `${below}${OTHER}/${OTHER}/`]
+  const longer = end === 'text' ? [`${path}${OTHER}`] : []
+  return [`${below}/${OTHER}`, below, `${below}${OTHER}`, `${below}${OTHER}/${OTHER}/`, ...longer]
 }
 
 function sampleOf({ text, source }: Segment): string {

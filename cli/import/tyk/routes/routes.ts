@@ -13,6 +13,7 @@ import {
   pathOfRegion,
   regionsOf,
   samplesOf,
+  widerRegionsOf,
   type Region,
 } from './region.ts'
 import { addressOf, routesWith, type TargetPath } from './route-settings.ts'
@@ -78,12 +79,20 @@ function allRegions({ listen, listenPath, endpoints, ruled }: Served): readonly 
     return [path, ...Array.from(expressions, (each) => new EndpointPath(each, reading, listenPath))]
   })
   const found = new Map([[idOf(listen), listen]])
-  for (const path of [...paths, ...ruled]) {
-    for (const region of regionsOf(path, listen)) {
-      if (!found.has(idOf(region))) found.set(idOf(region), region)
-    }
-  }
+  const regions = [
+    ...[...paths, ...ruled].flatMap((path) => regionsOf(path, listen)),
+    ...endpoints.filter(isGuard).flatMap(({ path }) => widerRegionsOf(path, listen)),
+  ]
+  for (const region of regions) if (!found.has(idOf(region))) found.set(idOf(region), region)
   return [...found.values()]
+}
+
+/** Whether an endpoint refuses some requests or hides a part of them, so that other spellings of its path must not avoid it. */
+function isGuard({ effect }: Endpoint): boolean {
+  if (effect.type !== 'plugins') return false
+  const { cache, headers } = effect.plugins
+  if (!headers) return cache === undefined
+  return (headers.request ?? headers.response)?.remove !== undefined
 }
 
 function idOf({ segments, end }: Region): string {

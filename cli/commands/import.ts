@@ -19,7 +19,6 @@ import {
   type ImportedDefinition,
   type ImportOutput,
   type ImportInput,
-  type Loss,
 } from '../import/source.ts'
 import { SOURCES } from '../import/sources.ts'
 import { validate } from '../import/validate.ts'
@@ -130,22 +129,20 @@ async function runImporter(
   args: FileArguments & { readonly path: string },
   { options, variables }: Pick<ImportInput, 'options'> & { readonly variables: ImportInput['env'] },
 ): Promise<ImportOutput> {
-  const denied = { name: new Set<string>(), pattern: new Set<string>() }
+  const denied = new Set<string>()
   const original = await readOriginal(args.path, source.files, {
     allowFiles: args['allow-files'],
-    onDenied: (reason, by) => void denied[by].add(reason),
+    onDenied: (reason) => void denied.add(reason),
   })
   const { env, withheld } = listedVariables(args.env, variables)
   const importer = await source.load()
   const input = { ...original, env, options }
   const output = repairRefused(await faultAsFailure(() => importWithDocuments(importer, input)))
-  // An importer reports a missing file itself, but cannot know that a pattern matches more files.
-  const unread = [...denied.pattern].map((text): Loss => ({ place: args.path, kind: 'lost', text }))
   const unlisted = [...withheld].map(
     (name) => `$${name} is set, but is read only with --env ${name}`,
   )
-  const notes = [...denied.name, ...unlisted, ...output.notes]
-  return { ...output, losses: [...unread, ...output.losses], notes }
+  const notes = [...denied, ...unlisted, ...output.notes]
+  return { ...output, notes }
 }
 
 async function faultAsFailure<T>(work: () => Promise<T>): Promise<T> {

@@ -21,7 +21,7 @@ export async function readOriginal(
     onDenied,
   }: {
     readonly allowFiles: string | undefined
-    readonly onDenied: (reason: string, by: 'name' | 'pattern') => void
+    readonly onDenied: (reason: string) => void
   },
 ): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find'>> {
   if (/^https?:\/\//.test(path)) {
@@ -37,14 +37,14 @@ export async function readOriginal(
     )
     const folder = isFolder ? path : dirname(path)
     const allowed = new AllowedFiles([path], allowFiles)
-    const isAllowed = (name: string, by: 'name' | 'pattern'): boolean => {
+    const isAllowed = (name: string): boolean => {
       const file = resolve(folder, name)
       try {
         allowed.check(file)
         return true
       } catch (error) {
         // Importers try several places for one file.
-        if (existsSync(file)) onDenied(describeError(error), by)
+        if (existsSync(file)) onDenied(describeError(error))
         return false
       }
     }
@@ -59,11 +59,8 @@ export async function readOriginal(
     return {
       files,
       isFolder,
-      read: (name) => (isAllowed(name, 'name') ? readBeside(folder, name) : undefined),
-      find: (pattern) =>
-        globSync(pattern, { cwd: folder })
-          .filter((name) => isAllowed(name, 'pattern'))
-          .toSorted(),
+      read: (name) => (isAllowed(name) ? readBeside(folder, name) : undefined),
+      find: (pattern) => globSync(pattern, { cwd: folder }).toSorted(),
     }
   } catch (error) {
     throw error instanceof UnreadableInput ? new UsageError(error.message) : error

@@ -11,7 +11,7 @@ export type ImportInput = {
    * file, or at the named folder. Undefined if it cannot be read, or lies outside that folder and `--allow-files`.
    */
   read(name: string): string | undefined
-  /** Returns the names of the files that fit a pattern such as `conf.d/*.conf`, sorted. Names are as in \`read\`. */
+  /** Returns the files and folders that match a pattern such as `conf.d/*.conf`, sorted, including those that `read` refuses. */
   find?(pattern: string): readonly string[]
   /**
    * Returns a JSON or YAML document from the network. Undefined if it is not here yet, or not to be had. The command fetches

@@ -55,6 +55,8 @@ export type CompiledUpstream = {
   readonly hostHeader: string
   /** Whether addresses of targets in responses are translated into those that clients call. */
   readonly redirects: 'translate' | 'absolute' | 'keep'
+  /** Attributes for the cookies of targets, such as `Secure` or `SameSite=Lax`. */
+  readonly cookieFlags: readonly string[]
   /** Sent before the only request of each connection. */
   readonly proxyProtocol: ProxyHeaderSent
   readonly responses: ResponseOptions

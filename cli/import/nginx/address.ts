@@ -19,8 +19,12 @@ export function rewriteOf(
   const names = from?.groups ?? []
   const write = (value: Value): string =>
     value
-      .map((part) => {
-        if (typeof part === 'string') return part.replaceAll('$', '%24')
+      .map((part, at) => {
+        if (typeof part === 'string') {
+          const text = part.replaceAll('$', '%24')
+          // Raftway would read `$10` as the tenth group.
+          return typeof value[at - 1] === 'object' ? text.replace(/^\d/, '%3$&') : text
+        }
         const { variable } = part
         const group = /^\d$/.test(variable) ? Number(variable) : names.indexOf(variable) + 1
         if (from !== null && group > 0 && group <= names.length) return `$${group}`
@@ -74,69 +78,95 @@ export type Redirect =
   | { readonly type: 'https' }
   | { readonly type: 'to'; readonly redirect: string; readonly rewrite?: Rewrite | undefined }
 
-/** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may name. Null: it is no address. */
-export function redirectTo(
-  value: Value,
-  captured: Expression | null,
-  { known, place }: { readonly known: Known; readonly place: string },
-): Redirect | null {
-  const text = writtenValue(value).replaceAll('$server_name', known.serverName)
-  const [, scheme, host, rest = ''] =
-    /^(?:(https?|\$scheme|\$http_x_forwarded_proto):\/\/([^/?$]+|\$\w+(?::\$?\w+)?))?([^]*)$/.exec(
-      text,
-    ) ?? []
-  if (scheme === undefined && !rest.startsWith('/') && !/^\$(?:request_)?uri/.test(rest))
-    return null
-  const origin = originOf(scheme, host, known, place)
-  const isSame = /^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(rest)
-  if (origin === 'https') {
-    if (isSame) return { type: 'https' }
-    return target(`https://${namedHost(known, place)}`, rest, captured, { known, place })
-  }
-  return target(origin, rest, captured, { known, place })
+/** Scheme and host of an address. A variable may follow the host without a slash: `https://www.$host$1`. */
+const ORIGIN =
+  /^(?:https?|\$scheme|\$http_x_forwarded_proto):\/\/(?:[^/?#$]|(?<=[/.:-])\$(?:\{\w+\}|\d|\w+)|\$\{?(?:(?:http_)?host|server_name)\b\}?)+/
+
+/** `origin` is empty if the address has none. */
+export function splitOrigin(text: string): { readonly origin: string; readonly rest: string } {
+  const origin = ORIGIN.exec(text)?.[0] ?? ''
+  return { origin, rest: text.slice(origin.length) }
 }
 
-/** The host for a redirect to another scheme. Clients that call an unknown host go to the first name of the server. */
-export function namedHost({ host, serverName }: Known, place: string): string {
+type Site = { readonly known: Known; readonly place: string }
+
+/** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may name. Null: it is no address. */
+export function redirectTo(value: Value, captured: Expression | null, site: Site): Redirect | null {
+  const { origin, rest } = splitOrigin(writtenValue(value))
+  if (origin === '' && !rest.startsWith('/') && !/^\$(?:request_)?uri/.test(rest)) return null
+  const isSame = /^\$(?:request_uri|uri(?:\$is_args\$args)?)$/.test(rest)
+  if (isSame && originOf(origin, site) === 'https') return { type: 'https' }
+  const filled = rest.replaceAll(
+    /\$(?:scheme|(?:http_)?host|server_name)\b/g,
+    (name) => textOf([{ variable: name.slice(1) }], site.known) ?? name,
+  )
+  const [, start, uri] = /^([^$]*)(\$(?:request_uri|uri(?:\$is_args\$args)?))?$/.exec(filled) ?? []
+  if (start === undefined)
+    return redirectToAddress(origin, addressIn(filled, captured, false), site)
+  const redirect = `${fixedOrigin(origin, site)}${start}${uri === undefined ? '' : '{{request.uri}}'}`
+  return { type: 'to', redirect, ...(uri === '$uri' && { rewrite: { query: { remove: ['*'] } } }) }
+}
+
+/** Returns the redirect of a `rewrite`, or of a `return` with groups. */
+export function redirectToAddress(origin: string, address: Address, site: Site): Redirect {
+  const others = address.path.slice(1)
+  // `rewrite` of a route cannot contain a fragment, so the redirect gets everything up to the path within the fragment.
+  const [, front = '', rest = ''] = /^([^#]*#[^/]*)(.*)$/s.exec(beginning(address.path)) ?? []
+  if (front !== '' && rest === '' && others.length === 0)
+    return { type: 'to', redirect: `${fixedOrigin(origin, site)}${front}` }
+  const isOwnPath = front !== '' && rest === '' && OWN_PATH.test(writtenValue(others).slice(1))
+  const path = rest === '' ? (isOwnPath ? others : address.path) : [rest, ...others]
+  if (writtenValue([...path, ...address.query]).includes('#'))
+    throw new Untold(site.place, 'redirects to a fragment that depends on the request')
+  const rewrite = rewriteOf({ ...address, path }, site.known, site.place)
+  if (rewrite === undefined && front === '' && originOf(origin, site) === 'https')
+    return { type: 'https' }
+  return { type: 'to', redirect: `${fixedOrigin(origin, site)}${front}{{request.uri}}`, rewrite }
+}
+
+/** The fixed text with which a value begins. */
+export function beginning([first]: Value): string {
+  return typeof first === 'string' ? first : ''
+}
+
+/** The value of `$host` in a redirect. Clients that call an unknown host go to the first name of the server. */
+function namedHost({ known: { host, isUnknownHost, serverName }, place }: Site): string {
   if (host !== null) return host
-  if (/^[a-z\d][a-z\d.-]*$/i.test(serverName)) return serverName
-  throw new Untold(place, 'redirects any host to another scheme and path. Name the host')
+  if (isUnknownHost && /^[a-z\d][a-z\d.-]*$/i.test(serverName)) return serverName
+  throw new Untold(
+    place,
+    'builds a redirect from any host that the client calls. List the hosts in server_name',
+  )
+}
+
+function fixedOrigin(origin: string, site: Site): string {
+  const found = originOf(origin, site)
+  return found === 'https' ? `https://${namedHost(site)}` : found
 }
 
 /** `https`: the host that the client called, over TLS. */
-function originOf(
-  scheme: string | undefined,
-  host: string | undefined,
-  known: Known,
-  place: string,
-): string {
+function originOf(origin: string, site: Site): string {
+  const { known, place } = site
   const called = '{{request.origin}}'
-  if (scheme === undefined || host === undefined) return called
+  if (origin === '') return called
+  const [scheme, authority = ''] = origin
+    .replaceAll('$server_name', known.serverName)
+    .replaceAll('$server_port', String(known.port))
+    .split('://')
   const isTls = scheme === 'https' || (scheme !== 'http' && known.isTls)
-  const isCalled = /^\$(?:http_)?host\b/.test(host) || host.toLowerCase() === known.host
-  if (isCalled)
-    return isTls === known.isTls ? called : isTls ? 'https' : `http://${namedHost(known, place)}`
+  const [, host = '', port] = /^(.*?)(?::(\d+))?$/.exec(authority) ?? []
+  const ownPorts = isTls ? [443, ...known.tlsPorts] : [80, known.port]
+  const isCalled =
+    (/^\$(?:http_)?host$/.test(host) || host.toLowerCase() === known.host) &&
+    (port === undefined || ownPorts.includes(Number(port)))
+  if (isCalled && isTls === known.isTls) return called
+  if (isCalled && isTls) return 'https'
   // Such as `$1` for the host without `www`.
-  if (host.startsWith('$') && known.isUnknownHost && /^\$\d$/.test(host))
-    return `${isTls ? 'https' : 'http'}://${namedHost(known, place)}`
-  if (host.startsWith('$'))
-    throw new Untold(place, `leads to a host that the request decides: ${host}`)
-  return `${isTls ? 'https' : 'http'}://${host}`
-}
-
-function target(
-  origin: string,
-  rest: string,
-  captured: Expression | null,
-  { known, place }: { readonly known: Known; readonly place: string },
-): Redirect {
-  const [, start, uri] = /^([^$]*)(\$(?:request_uri|uri(?:\$is_args\$args)?))?$/.exec(rest) ?? []
-  if (start !== undefined) {
-    const redirect = `${origin}${start}${uri === undefined ? '' : '{{request.uri}}'}`
-    return { type: 'to', redirect }
-  }
-  const rewrite = rewriteOf(addressIn(rest, captured, false), known, place)
-  return { type: 'to', redirect: `${origin}{{request.uri}}`, rewrite }
+  const variables = known.isUnknownHost ? /\$(?:http_)?host\b|^\$\d$/g : /\$(?:http_)?host\b/g
+  const named = authority.replaceAll(variables, () => namedHost(site))
+  if (named.includes('$'))
+    throw new Untold(place, `leads to a host that the request decides: ${authority}`)
+  return `${isTls ? 'https' : 'http'}://${named}`
 }
 
 /** Reads an address such as `/people/$1?full=1$is_args$args`. `keepsQuery`: also without `$args`. */

@@ -1,6 +1,7 @@
 import type { PluginSet } from '../../../plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { Names } from '../parts/names.ts'
+import { PLACE, type WithPlace } from '../source.ts'
 import { same } from './conditions.ts'
 import type { Piece } from './content.ts'
 import { covers, type HostKey } from './read/listeners.ts'
@@ -17,10 +18,11 @@ export type DraftApi = {
   readonly routes: readonly DraftRoute[]
 }
 
-export type DraftRoute = Omit<RouteSpec, 'upstream' | 'plugins'> & {
-  readonly plugins?: PluginSet
-  readonly upstream?: NamedUpstream
-}
+export type DraftRoute = Omit<RouteSpec, 'upstream' | 'plugins'> &
+  WithPlace & {
+    readonly plugins?: PluginSet
+    readonly upstream?: NamedUpstream
+  }
 
 /** Hosts that are served alike. */
 type Group = { readonly keys: readonly HostKey[]; readonly site: Site }
@@ -225,6 +227,7 @@ function routeOf(
     ...(plugins && { plugins }),
     ...(upstream && { upstream }),
     ...(nested && { upstream: callOf(parts.take(nested, name)).upstream }),
+    [PLACE]: value[PLACE],
   }
 }
 

@@ -2,7 +2,8 @@ import type { PluginSet } from '../../../plugins/schema.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { unreachable } from '../../../shared/assert.ts'
 import { refusal } from '../parts/refusal.ts'
-import { namedHost, redirectTo, rewriteOf } from './address.ts'
+import type { WithPlace } from '../source.ts'
+import { redirectTo, redirectToAddress, writtenValue } from './address.ts'
 import { Untold } from './conditions.ts'
 import { meaningOf } from './read/directives.ts'
 import { responseHeaders, savings, templateOf } from './headers.ts'
@@ -16,7 +17,7 @@ import type { NamedUpstream } from './upstreams.ts'
 import type { Run, Value } from './values.ts'
 
 /** What a route does with its requests. */
-export type Piece = {
+export type Piece = WithPlace & {
   readonly rewrite?: RouteSpec['rewrite']
   readonly plugins?: PluginSet
   readonly upstream?: NamedUpstream
@@ -67,14 +68,9 @@ function redirectPiece(
   run: Run,
   server: Server,
 ): Piece {
-  const { known } = run
-  const rewrite = rewriteOf(address, known, place)
-  const to = redirectTo([...origin, { variable: 'request_uri' }], null, { known, place })
-  if (to?.type === 'to')
-    return reply({ redirect: to.redirect, status }, scope, run, server, rewrite)
-  if (rewrite === undefined) return { special: 'https' }
-  const redirect = `https://${namedHost(known, place)}{{request.uri}}`
-  return reply({ redirect, status }, scope, run, server, rewrite)
+  const to = redirectToAddress(writtenValue(origin), address, { known: run.known, place })
+  if (to.type === 'https') return { special: 'https' }
+  return reply({ redirect: to.redirect, status }, scope, run, server, to.rewrite)
 }
 
 type Reply = NonNullable<PluginSet['reply']>
@@ -182,22 +178,21 @@ function servedPiece(
   server: Server,
 ): Piece {
   const { scope } = decision
-  const internal = ofLocation(scope, (name) => name === 'internal')
-  if (internal !== undefined && decision.address === null && !server.isRewritten) {
-    return { special: 'missing', plugins: { reply: { status: 404 } } }
-  }
   const unknown = unknownIn(scope, server)
   if (unknown !== null) return closed(unknown)
   const protection = protectionOf(scope, server)
+  sayErrorPages(scope, protection, server)
   if (protection === 'nobody') return reply({ status: 403 }, scope, run, server)
   const handler = ofLocation(scope, (name) => HANDLERS.test(name))
-  if (handler === undefined) return filesPiece(decision, protection, server)
-  if (!/^(?:proxy|grpc)_pass$/.test(handler.name)) {
+  const isProxied = /^(?:proxy|grpc)_pass$/.test(handler?.name ?? '')
+  if (handler === undefined || (isProxied && triedFiles(scope) !== undefined))
+    return filesPiece(decision, protection, server)
+  if (!isProxied) {
     server.remarks.lost(handler.place, `${handler.name} has no counterpart`)
     return { ...closed(handler.name), isUnserved: true }
   }
   const { rewrite: address, upstream, request } = proxied(handler, decision, region, run, server)
-  const method = methodOf(scope, server)
+  const method = methodOf(scope)
   const rewrite = method === null ? address : { ...address, method }
   const headers = {
     ...(Object.keys(request).length > 0 && { request }),
@@ -215,12 +210,24 @@ function servedPiece(
   }
 }
 
-/** Returns the method that `proxy_method` names. Reports the other changes of requests, which have no counterpart. */
-function methodOf(scope: Scope, { remarks }: Server): string | null {
+/** `error_page 403 = @app` sends refused requests elsewhere. */
+function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks }: Server): void {
+  const canRefuse = protection === 'nobody' || Object.keys(protection).length > 0
+  for (const { args, place } of canRefuse ? closest(scope, 'error_page') : []) {
+    if (args.some((arg) => /^40[13]$/.test(arg)) && args.some((arg) => /^[=@]/.test(arg)))
+      remarks.changed(place, `refused requests get the error, and no longer go to ${args.at(-1)}`)
+  }
+}
+
+/** Returns the method that `proxy_method` names. Throws Untold for the other changes of requests, which have no counterpart. */
+function methodOf(scope: Scope): string | null {
   for (const part of ['headers', 'body']) {
     const [passed] = closest(scope, `proxy_pass_request_${part}`)
     if (passed?.args[0] === 'off')
-      remarks.changed(passed.place, `targets get the ${part} of requests`)
+      throw new Untold(
+        passed.place,
+        `hides the ${part} of requests from targets, which no route can do`,
+      )
   }
   const [given] = closest(scope, 'proxy_method')
   const method = given?.args[0] ?? '$request_method'
@@ -251,23 +258,35 @@ function unknownIn(scope: Scope, { remarks, unverified }: Server): string | null
   return first
 }
 
+const NO_FILE = /^\/?(?:dev\/null|_*|none|non[_-]?exist[ae]nt|(?:does[_-]?)?not[_-]?exists?)$/i
+
+/** The blocks of `if` and `limit_except` do not inherit `try_files`. */
+function triedFiles(scope: Scope): Directive | undefined {
+  const isInBlock = scope.isPart && scope.directives.length > 0
+  return isInBlock ? undefined : ofLocation(scope, (name) => name === 'try_files')
+}
+
 /** Files do not carry over. If others serve what is no file, they get all requests. */
 function filesPiece(
   { address, scope }: Extract<Decision, { type: 'serve' }>,
   protection: PluginSet,
   { remarks, search }: Server,
 ): Piece {
-  // The blocks of `if` and `limit_except` do not inherit it.
-  const isInBlock = scope.isPart && scope.directives.length > 0
-  const tried = isInBlock ? undefined : ofLocation(scope, (name) => name === 'try_files')
+  const tried = triedFiles(scope)
   const last = tried?.args.at(-1) ?? ''
   const page = tried === undefined ? errorPage(404, scope) : undefined
   const named = last.startsWith('@') ? last : page
   if (named !== undefined) {
-    if (tried !== undefined && tried.args.length > 1) {
-      remarks.note(`${tried.place}: files are no longer looked for; ${named} gets all requests`)
-    }
     const place = (tried ?? closest(scope, 'error_page')[0])?.place ?? ''
+    // People write a file that cannot exist to jump to a named location.
+    const hasFiles =
+      tried?.args.slice(0, -1).some((file) => !NO_FILE.test(file)) ??
+      closest(scope, 'root', 'alias').length > 0
+    if (hasFiles)
+      remarks.changed(
+        place,
+        `Raftway serves no files, so ${named} also gets the requests for files that exist`,
+      )
     const piece = search.location(named, address, place)
     if (piece.special !== undefined) return piece
     // nginx checks the size in the first location only.
@@ -277,5 +296,10 @@ function filesPiece(
       plugins: { ...bothProtections(protection, inner, place), ...sizeLimit(scope) },
     }
   }
+  if (tried !== undefined && ofLocation(scope, (name) => HANDLERS.test(name)) !== undefined)
+    throw new Untold(
+      tried.place,
+      'lets only requests for existing files reach the target, and Raftway does not look for files',
+    )
   return { special: 'missing' }
 }

@@ -3,7 +3,7 @@ import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { Names } from '../parts/names.ts'
 import { reachableRoutes } from '../parts/reachable-routes.ts'
-import type { ImportedDefinition } from '../source.ts'
+import { PLACE, type ImportedDefinition } from '../source.ts'
 import type { DraftApi, DraftRoute } from './apis.ts'
 import { same } from './conditions.ts'
 import { withErrors } from './errors.ts'
@@ -20,11 +20,12 @@ export function definitionsOf(
   const apis = settled.map((draft) => ({ draft, ...written(draft, shared) }))
   nameBuckets(apis.map(({ spec }) => spec))
   return [
-    ...shared.map(({ name, spec }) => ({ kind: 'Upstream', name, spec })),
-    ...apis.map(({ draft, spec }) => ({
+    ...shared.map((upstream) => ({ kind: 'Upstream', ...upstream })),
+    ...apis.map(({ draft, spec, place }) => ({
       kind: 'Api',
       name: draft.name,
       spec: errors === null ? spec : withErrors(spec, errors),
+      [PLACE]: place,
     })),
   ]
 }
@@ -40,15 +41,15 @@ function sharedUpstreams(drafts: readonly DraftApi[]): readonly NamedUpstream[] 
       const users = all.filter((list) => list.some((other) => same(other.spec, spec)))
       return spec.api === undefined && (users.length > 1 || users.some((list) => list.length > 1))
     })
-    .map(({ name, spec }) => ({ name: names.take(name, 'target'), spec }))
+    .map((upstream) => ({ ...upstream, name: names.take(upstream.name, 'target') }))
 }
 
 /** Where only some routes replace a prefix, their way to treat redirects is good for all. */
 function withOneWay(drafts: readonly DraftApi[]): readonly DraftApi[] {
   const all = drafts.flatMap(({ routes }) => routes.flatMap(({ upstream }) => upstream?.spec ?? []))
   const absolute = all.filter(({ redirects }) => redirects === 'absolute')
-  const settle = ({ name, spec }: NamedUpstream): NamedUpstream => ({
-    name,
+  const settle = ({ spec, ...rest }: NamedUpstream): NamedUpstream => ({
+    ...rest,
     spec:
       absolute.find((other) => same(sorted(other), sorted({ ...spec, redirects: 'absolute' }))) ??
       spec,
@@ -72,12 +73,12 @@ function withOwnTimeouts(drafts: readonly DraftApi[]): readonly DraftApi[] {
   const usual = new Map([...alike].map(([key, specs]) => [key, mostCommon(specs)]))
   const settle = (route: DraftRoute): DraftRoute => {
     if (route.upstream === undefined) return route
-    const { name, spec: own } = route.upstream
+    const { spec: own } = route.upstream
     const spec = usual.get(JSON.stringify(rest(own))) ?? own
     const { connectMs: _, ...timeouts } = own.timeouts ?? {}
     return {
       ...route,
-      upstream: { name, spec },
+      upstream: { ...route.upstream, spec },
       ...(!same(spec.timeouts, own.timeouts) && { timeouts }),
     }
   }
@@ -97,13 +98,16 @@ function different(upstreams: readonly NamedUpstream[]): readonly NamedUpstream[
 function written(
   { hosts, isHttpsOnly, isInternal, routes }: DraftApi,
   shared: readonly NamedUpstream[],
-): { readonly spec: ApiSpec } {
+): { readonly spec: ApiSpec; readonly place: string | undefined } {
   const of = ({ spec }: NamedUpstream): string | UpstreamSpec =>
     shared.find((other) => same(other.spec, spec))?.name ?? spec
   const upstreams = routes.flatMap(({ upstream }) => (upstream === undefined ? [] : [of(upstream)]))
   const main = mostCommon(upstreams)
   const plugins = sharedPlugins(routes)
+  // The settings of the Api come from this route, among others.
+  const typical = routes.find(({ upstream }) => upstream !== undefined && same(of(upstream), main))
   return {
+    place: [typical, ...routes].find((route) => route?.[PLACE])?.[PLACE],
     spec: {
       ...(isInternal && { internal: true }),
       ...(hosts !== null && { hosts: [...hosts] }),

@@ -1,3 +1,5 @@
+import { STATUS_CODES } from 'node:http'
+import type { CacheOptions } from '../../../plugins/cache/options.ts'
 import type { HeadersOptions } from '../../../plugins/headers/options.ts'
 import type { PluginSet } from '../../../plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
@@ -53,9 +55,13 @@ const OWN: Readonly<Record<string, readonly string[]>> = {
   'x-request-id': ['request_id', 'http_x_request_id'],
 }
 
-/** Variables that targets only record. */
+/** Response headers with which browsers and caches protect users. */
+const PROTECTIVE =
+  /^(?:content-security-policy|strict-transport-security|x-(?:frame|content-type|download)-options|x-xss-protection|x-robots-tag|x-permitted-cross-domain-policies|(?:referrer|permissions|feature)-policy|cross-origin-[\w-]+|cache-control|vary|content-disposition|clear-site-data|set-cookie)$/i
+
+/** Variables that are only recorded. */
 const FOR_STATISTICS =
-  /\$\{?(?:msec|time_\w+|request_time|remote_port|connection|hostname|server_addr)\b/
+  /\$\{?(?:msec|time_\w+|request_time|remote_port|connection|hostname|server_addr|upstream_(?:cache_status|addr|status|\w+_time))\b/
 
 /** What targets get: the Host header as an Upstream says it, and changes of other headers. */
 export type ForTarget = {
@@ -137,7 +143,10 @@ export function responseHeaders(
     const template = responseValue(text, run, place)
     if (template === '' || !isEditable(name) || without.includes(name.toLowerCase())) continue
     if (template === null) {
-      remarks.note(`${place}: clients no longer get ${name}: no variable of Raftway has its value`)
+      const remark = `clients no longer get ${name}, because Raftway cannot compute ${text}`
+      if (PROTECTIVE.test(name)) throw new Untold(place, `${remark}. Write a fixed value`)
+      if (FOR_STATISTICS.test(text)) remarks.note(`${place}: ${remark}`)
+      else remarks.lost(place, remark)
       continue
     }
     const list = always === 'always' ? response : success
@@ -150,7 +159,7 @@ export function responseHeaders(
   const hidden = closest(scope, 'proxy_hide_header', 'grpc_hide_header')
     .map(({ args }) => args[0] ?? '')
     .filter(isEditable)
-  const age = expiryOf(scope)
+  const age = expiryOf(scope, run, remarks)
   return {
     ...((Object.keys(response).length > 0 || hidden.length > 0) && {
       response: {
@@ -167,7 +176,7 @@ export function responseHeaders(
   }
 }
 
-/** Null: the value depends on something that no route knows, such as a header of the response. The path works without it. */
+/** Null: the value depends on something that no route knows, such as a header of the response. */
 function responseValue(text: string, run: Run, place: string): string | null {
   try {
     return templateOf(expand(text, run, place), run.known)
@@ -177,11 +186,18 @@ function responseValue(text: string, run: Run, place: string): string | null {
   }
 }
 
-function expiryOf(scope: Scope): string | null {
-  const args = closest(scope, 'expires').at(-1)?.args
-  const text = args?.at(-1)
-  if (text === undefined || text === 'off' || text.includes('$') || text.startsWith('@'))
-    return null
+function expiryOf(scope: Scope, run: Run, remarks: Remarks): string | null {
+  const directive = closest(scope, 'expires').at(-1)
+  if (directive === undefined) return null
+  const text = responseValue(directive.args.at(-1) ?? '', run, directive.place)
+  if (text === 'off' || text === '') return null
+  if (text === null || /^@|\{\{/.test(text)) {
+    remarks.changed(
+      directive.place,
+      'Raftway cannot compute this time, so responses get Cache-Control: no-cache',
+    )
+    return 'no-cache'
+  }
   if (text === 'max') return 'max-age=315360000'
   const time = milliseconds(text.replace(/^\+/, ''))
   return time === null || text === 'epoch' ? 'no-cache' : `max-age=${time / 1_000}`
@@ -220,18 +236,49 @@ function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] |
     )
     return null
   }
-  const valid = closest(scope, 'proxy_cache_valid').find(
-    ({ args }) => args.length === 1 || args.includes('200') || args.includes('any'),
-  )
-  const time = milliseconds(valid?.args.at(-1) ?? '')
   const stale = setting(scope, 'proxy_cache_use_stale')
   const isStaleUsed = stale !== undefined && stale !== 'off'
   return {
-    ...(time !== null && time > 0 && { defaultSeconds: Math.round(time / 1_000) }),
+    ...validityOf(scope, remarks),
     ...(key.length > 0 && { key }),
     // nginx drops what nobody asked for in ten minutes.
     ...(isStaleUsed && { staleIfErrorSeconds: 600 }),
   }
+}
+
+/** What `proxy_cache_valid any` stands for. nginx stores neither partial nor conditional responses. */
+const ANY_STATUS = Object.keys(STATUS_CODES)
+  .map(Number)
+  .filter((status) => status >= 200 && status !== 206 && status !== 304)
+
+/** A cache has one time for all statuses: that of 200. Statuses with a shorter time are not stored. */
+function validityOf(
+  scope: Scope,
+  remarks: Remarks,
+): Pick<CacheOptions, 'defaultSeconds' | 'statuses'> {
+  const times = new Map<number, { readonly seconds: number; readonly place: string }>()
+  for (const { args, place } of closest(scope, 'proxy_cache_valid')) {
+    const seconds = Math.floor((milliseconds(args.at(-1) ?? '') ?? 0) / 1_000)
+    const listed = args.length === 1 ? [200, 301, 302] : args.slice(0, -1).map(Number)
+    for (const status of args.includes('any') ? ANY_STATUS : listed) {
+      if (!times.has(status)) times.set(status, { seconds, place })
+    }
+  }
+  const stored = [...times].filter(([, { seconds }]) => seconds > 0)
+  const defaultSeconds = (stored.find(([status]) => status === 200) ?? stored[0])?.[1].seconds
+  if (defaultSeconds === undefined) return {}
+  for (const [, { place, seconds }] of stored) {
+    if (seconds === defaultSeconds) continue
+    const outcome =
+      seconds < defaultSeconds ? 'are not cached' : `are cached for ${defaultSeconds} seconds`
+    remarks.note(
+      `${place}: these responses ${outcome}, because a cache has one time for all statuses`,
+    )
+  }
+  const statuses = stored.flatMap(([status, { seconds }]) =>
+    seconds < defaultSeconds ? [] : status,
+  )
+  return { defaultSeconds, statuses }
 }
 
 /** Every key of the cache has these. */

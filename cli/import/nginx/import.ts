@@ -3,7 +3,7 @@ import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { ImportFault, type ImportInput, type ImportOutput } from '../source.ts'
 import { apisOf } from './apis.ts'
-import { certificatesOf } from './certificates.ts'
+import { CERTIFIED_CLIENTS, certificatesOf } from './certificates.ts'
 import { readConfig } from './read/config.ts'
 import { definitionsOf } from './definitions.ts'
 import { errorsOf } from './errors.ts'
@@ -41,7 +41,12 @@ export function importNginx(input: ImportInput): ImportOutput {
     const errors: ApiSpec['errors'] | null = input.options.keepErrors
       ? errorsOf(outer, servers)
       : null
-    const definitions = [...certificates.definitions, ...definitionsOf(drafts, errors)]
+    const hasMtls = drafts.some(({ routes }) => routes.some(({ plugins }) => plugins?.mtls))
+    const definitions = [
+      ...certificates.definitions,
+      ...(hasMtls ? [CERTIFIED_CLIENTS] : []),
+      ...definitionsOf(drafts, errors),
+    ]
     return {
       definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
       losses: remarks.losses,

@@ -37,10 +37,13 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
   const rules = closest(scope, 'allow', 'deny')
   const access = accessOf(rules)
   if (access === null) throw new Untold(rules[0]?.place ?? '', 'has an address that cannot be read')
-  if (access.type === 'nobody') return 'nobody'
-  const limits = [...rates(scope, context), ...connections(scope, context)]
-  const login = loginOf(scope, context)
   const satisfy = closest(scope, 'satisfy').at(-1)
+  if (access.type === 'nobody' && satisfy?.args[0] !== 'any') return 'nobody'
+  const login = loginOf(scope, context)
+  const limits = [...rates(scope, context), ...connections(scope, context)]
+  const limited = limits.length > 0 && { 'rate-limit': { limits } }
+  if (access.type === 'nobody')
+    return login === null ? 'nobody' : { 'basic-auth': login, ...limited }
   if (satisfy?.args[0] === 'any' && login !== null && rules.length > 0) {
     context.remarks.changed(satisfy.place, 'callers need both an allowed address and a password')
   }
@@ -48,7 +51,7 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
     ...(access.denied.length > 0 && { 'ip-deny': { networks: [...access.denied] } }),
     ...(access.allowed.length > 0 && { 'ip-allow': { networks: [...access.allowed] } }),
     ...(login !== null && { 'basic-auth': login }),
-    ...(limits.length > 0 && { 'rate-limit': { limits } }),
+    ...limited,
   }
 }
 
@@ -142,7 +145,10 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
     }
     if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     if (burst > 0 && !args.includes('nodelay')) {
-      remarks.note(`${place}: requests within the burst pass at once; nginx let them wait`)
+      remarks.changed(
+        place,
+        'requests within the burst pass at once, whereas nginx delayed them. Add nodelay to accept this',
+      )
     }
     return {
       name: allowedName(name) || 'requests',

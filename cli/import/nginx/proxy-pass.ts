@@ -1,10 +1,11 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { addressIn, rewriteOf, writtenValue } from './address.ts'
+import { PLACE } from '../source.ts'
+import { addressIn, beginning, rewriteOf, writtenValue } from './address.ts'
 import { Untold } from './conditions.ts'
 import type { ForTarget } from './headers.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from './read/remarks.ts'
-import { beginning, type Address, type Decision, type Region } from './script.ts'
+import type { Address, Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'
 
@@ -13,6 +14,7 @@ type Surroundings = {
   readonly blocks: ReadonlyMap<string, Directive>
   readonly isRewritten: boolean
   readonly remarks: Remarks
+  readonly read: (name: string) => string | undefined
 }
 
 type Proxied = {
@@ -27,18 +29,22 @@ export function proxied(
   decision: Extract<Decision, { type: 'serve' }>,
   region: Region,
   run: Run,
-  { blocks, isRewritten, remarks }: Surroundings,
+  { blocks, isRewritten, read, remarks }: Surroundings,
 ): Proxied {
   const { scheme, host, path } = targetOf(expand(url, run, place), decision.captured, run, place)
   if (isRewritten && url.includes('$request_uri'))
     throw new Untold(place, 'needs the address from before a rewrite')
   const isVariable = url.includes('$')
   const rewrite = pathFor({ path, isVariable, place }, decision, region, run)
+  const prefix =
+    rewrite?.prefix === undefined || region.type === 'matching'
+      ? null
+      : { from: region.text || '/', to: rewrite.prefix }
   const { name, request, spec } = upstreamFor(
     { scheme, host, place },
-    { scope: decision.scope, run, remarks, blocks, isPathChanged: rewrite?.prefix !== undefined },
+    { scope: decision.scope, run, remarks, blocks, read, prefix },
   )
-  return { ...(rewrite && { rewrite }), upstream: { name, spec }, request }
+  return { ...(rewrite && { rewrite }), upstream: { name, spec, [PLACE]: place }, request }
 }
 
 /** Takes the value of `proxy_pass` apart. `path` is empty if it has none. */

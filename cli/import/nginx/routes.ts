@@ -1,8 +1,11 @@
-import { rewriteOf, wholePath } from './address.ts'
+import { PLACE } from '../source.ts'
+import { beginning, rewriteOf, wholePath } from './address.ts'
+import { certificateCheck } from './certificates.ts'
 import { casesOf, same, Untold, type Case } from './conditions.ts'
 import { closed, pieceOf, type Piece, type Search, type Server } from './content.ts'
 import {
   expressionsFor,
+  isIncomplete,
   locate,
   locationsOf,
   longestPrefix,
@@ -12,7 +15,7 @@ import type { Directive } from './read/parse.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
 import { holding, partOf, type Scope } from './read/scope.ts'
-import { beginning, runScript, type Address, type Decision, type Region } from './script.ts'
+import { forgetGroups, runScript, type Address, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 
 /** What all servers of a configuration share. */
@@ -23,6 +26,7 @@ export type Shared = Context & {
   readonly declared: ReadonlySet<string>
 }
 
+const NOT_FOUND: Piece = { special: 'missing', plugins: { reply: { status: 404 } } }
 const SEARCHES_MAX = 10
 /** Each level is an Api that calls the next one. */
 const NESTED_MAX = 3
@@ -35,12 +39,14 @@ export class ServerRoutes {
   readonly #locations: readonly Location[]
   readonly #pages: ReadonlySet<string>
   #depth = 0
+  /** The variables that requests had when they were rewritten. Null: they were not. */
+  #inherited: Run['variables'] | null = null
 
   constructor(scope: Scope, known: Known, shared: Shared) {
     this.#scope = scope
     this.#known = known
     this.#shared = shared
-    this.#locations = locationsOf(scope)
+    this.#locations = locationsOf(scope, shared.remarks)
     this.#pages = new Set(errorPagesIn(scope.directives))
   }
 
@@ -48,6 +54,10 @@ export class ServerRoutes {
   front(): readonly Case<Piece>[] {
     const region: Region = { type: 'below', text: '' }
     return this.#cases(this.#scope.directives[0]?.place ?? '', (run, server) => {
+      if (this.#scope.directives.some(({ name }) => name === 'missing_file'))
+        return closed('a missing file')
+      // The script runs its `set` directives itself.
+      run.variables.clear()
       const decision = runScript(this.#scope, region, run)
       if (decision.type !== 'serve' && decision.type !== 'search') {
         return pieceOf(decision, region, run, server)
@@ -73,11 +83,15 @@ export class ServerRoutes {
   /** The routes for a new address. */
   #after(address: Address, run: Run, at: string): readonly Placed<Piece>[] {
     if (this.#depth >= NESTED_MAX) throw new Untold(at, 'leads to ever new locations')
+    const outer = this.#inherited
+    this.#inherited = new Map(run.variables)
+    forgetGroups(this.#inherited)
     this.#depth++
     try {
       return this.locations(textOf(address.path, run.known) ?? beginning(address.path))
     } finally {
       this.#depth--
+      this.#inherited = outer
     }
   }
 
@@ -93,17 +107,22 @@ export class ServerRoutes {
   }
 
   /** `/x` leads to `/x/` where a target serves `/x/`. */
-  #withSlash({ text, scope }: Location): readonly Placed<Piece>[] {
+  #withSlash(location: Location): readonly Placed<Piece>[] {
+    const { outer, scope, text } = location
     const short = text.slice(0, -1)
     const isProxied = scope.directives.some(({ name }) =>
       /^(?:proxy|grpc|fastcgi|uwsgi|scgi|memcached)_pass$/.test(name),
     )
     const isTaken = this.#locations.some(
-      (other) => (other.kind === 'exact' || other.kind === 'prefix') && other.text === short,
+      (other) =>
+        other.text === short &&
+        (other.kind === 'exact' || (other.kind === 'prefix' && other.outer === outer)),
     )
     if (!text.endsWith('/') || short === '' || !isProxied || isTaken) return []
+    // The location around it may not get this path.
+    if (outer !== null && !short.startsWith(outer.text)) return []
     const spot = { path: short, match: 'exact' } as const
-    if (scope.directives.some(({ name }) => name === 'internal')) {
+    if (isInternal(location) && this.#depth === 0) {
       return [{ spot, value: { plugins: { reply: { status: 404 } } } }]
     }
     const reply = { redirect: '{{request.origin}}{{request.uri}}', status: 301 }
@@ -122,11 +141,20 @@ export class ServerRoutes {
         at,
         'the expression has parts that RE2 does not know; other paths may be closed with it',
       )
-      return [{ path: expression, conditions: {}, value: closed('this location'), place: at }]
+      return [
+        {
+          path: expression,
+          conditions: {},
+          value: { ...closed('this location'), [PLACE]: at },
+          place: at,
+        },
+      ]
     }
     const cases = withOwnRewrite(
       this.#cases(at, (run, server) =>
-        this.#serve(location, { region, address: null }, run, server),
+        isInternal(location) && !server.isRewritten
+          ? NOT_FOUND
+          : this.#serve(location, { region, address: null }, run, server),
       ),
     )
     const items = cases.map(({ conditions: { path, ...conditions }, value }) => {
@@ -138,7 +166,7 @@ export class ServerRoutes {
     // Two expressions for one path need two steps.
     const both = [...inner.flatMap((each) => this.#items(each)), ...cases.map(asItem)]
     const nested = place('', both, () => true)
-    return [{ path: expression, conditions: {}, value: { nested }, place: at }]
+    return [{ path: expression, conditions: {}, value: { nested, [PLACE]: at }, place: at }]
   }
 
   #serve(
@@ -147,6 +175,7 @@ export class ServerRoutes {
     run: Run,
     server: Server,
   ): Piece {
+    if (isIncomplete(location)) return closed('a missing file')
     const except = exceptionFor(location, run)
     // Then nginx runs no script of the location.
     const decision: Decision =
@@ -170,14 +199,14 @@ export class ServerRoutes {
     const { remarks } = this.#shared
     if (directive !== null && this.#pages.has(text)) {
       remarks.note(`${directive.place}: pages for errors are left out; see \`errors\` of an Api`)
-      return { special: 'missing', plugins: { reply: { status: 404 } } }
+      return NOT_FOUND
     }
     const root = [...holding(scope)].find(({ args, name }) =>
       name === 'try_files'
         ? args.at(-1)?.startsWith('@') !== true
         : (directive === null ? /^root$/ : /^(?:root|alias|index|autoindex)$/).test(name),
     )
-    if (root === undefined) return { special: 'missing', plugins: { reply: { status: 404 } } }
+    if (root === undefined) return NOT_FOUND
     remarks.lost((directive ?? root).place, 'Raftway serves no files. Name a target that does')
     return closed('files')
   }
@@ -190,15 +219,16 @@ export class ServerRoutes {
           known: this.#known,
           maps: this.#shared.maps,
           declared: this.#shared.declared,
-          variables: new Map(),
+          variables: new Map(this.#inherited),
+          remarks: this.#shared.remarks,
+          stale: new Set(this.#depth > 0 ? ['request_uri'] : []),
+          needsCertificate: false,
         }
         try {
-          runScript(
-            partOf(this.#scope, onlySets(this.#scope.directives)),
-            { type: 'below', text: '' },
-            run,
-          )
-          return decide(run, this.#server(this.#search(run)))
+          const sets = this.#inherited === null ? onlySets(this.#scope.directives) : []
+          runScript(partOf(this.#scope, sets), { type: 'below', text: '' }, run)
+          const piece = decide(run, this.#server(this.#search(run)))
+          return { ...this.#withCertificate(piece, run, at), [PLACE]: at }
         } catch (error) {
           return this.#lost(error)
         }
@@ -208,6 +238,17 @@ export class ServerRoutes {
     }
   }
 
+  #withCertificate(piece: Piece, { known, needsCertificate }: Run, at: string): Piece {
+    // A Certificate covers one label of a wildcard, and a server of nginx any number.
+    const isUncovered = known.requiresCertificate && known.host === null && !known.isUnknownHost
+    if ((!needsCertificate && !isUncovered) || piece.special !== undefined) return piece
+    const check = certificateCheck(this.#scope, this.#shared.read, at)
+    // Two authentication plugins of one route are alternatives.
+    if (piece.plugins?.['basic-auth'] !== undefined)
+      return { plugins: check, nested: [{ spot: { path: '/' }, value: piece }] }
+    return { ...piece, plugins: { ...piece.plugins, ...check } }
+  }
+
   #server(search: Search): Server {
     return { ...this.#shared, search, isRewritten: this.#depth > 0 }
   }
@@ -215,7 +256,7 @@ export class ServerRoutes {
   #lost(error: unknown): Piece {
     if (!(error instanceof Untold)) throw error
     this.#shared.remarks.lost(error.place, error.message)
-    return closed('a part of this path')
+    return { ...closed('a part of this path'), [PLACE]: error.place }
   }
 
   #search(run: Run): Search {
@@ -243,7 +284,10 @@ export class ServerRoutes {
         const path = textOf(address.path, run.known)
         const start = path ?? beginning(address.path)
         const location = locate(start, path !== null, this.#locations)
-        if (location === null) {
+        if (
+          location === null ||
+          (location !== undefined && readsAddress(location, address, path))
+        ) {
           const nested = this.#after(address, run, at)
           return { rewrite: rewriteOf(address, run.known, at), nested }
         }
@@ -253,6 +297,31 @@ export class ServerRoutes {
     }
     return search
   }
+}
+
+/** Nested locations inherit `internal`. */
+function isInternal(location: Location | null): boolean {
+  if (location === null) return false
+  return (
+    location.scope.directives.some(({ name }) => name === 'internal') || isInternal(location.outer)
+  )
+}
+
+/** Whether a location compares or takes apart a rewritten address. Only the routes of an internal Api see that address. */
+function readsAddress(
+  { expression, scope }: Location,
+  { query, keepsQuery }: Address,
+  path: string | null,
+): boolean {
+  if (expression !== null && expression.groups.length > 0) return true
+  const isQueryChanged = query.length > 0 || !keepsQuery
+  const reads = ({ args, block, name }: Directive): boolean =>
+    (name === 'rewrite' && path === null) ||
+    (name === 'if' &&
+      ((path === null && /\$(?:document_)?uri\b/.test(args.join())) ||
+        (isQueryChanged && args.join().includes('$arg_')) ||
+        (block ?? []).some(reads)))
+  return scope.directives.some(reads)
 }
 
 /** Requests with other methods than those of `limit_except` get what is in its block. Null: all others. */
@@ -266,7 +335,7 @@ function exceptionFor({ scope }: Location, run: Run): Scope | null {
 
 /** A case as a line of a list for all paths. */
 export function asItem({ conditions: { path, ...conditions }, value }: Case<Piece>): Item<Piece> {
-  return { path: path ?? null, conditions, value, place: '' }
+  return { path: path ?? null, conditions, value, place: value[PLACE] ?? '' }
 }
 
 /** `rewrite` of a route leaves other paths alone. So two cases that only differ in it are one. */

@@ -1,7 +1,9 @@
+import { beginning, splitOrigin } from './address.ts'
 import { Untold } from './conditions.ts'
 import { below, parseExpression, type Expression } from './paths/expression.ts'
 import type { Directive } from './read/parse.ts'
 import { partOf, type Scope } from './read/scope.ts'
+import { isInvalidReferer } from './referers.ts'
 import { expand, isEqual, scriptPattern, textOf, type Run, type Value } from './values.ts'
 
 /** The paths for which some directives run. */
@@ -118,10 +120,15 @@ function runOne(directive: Directive, state: State): Ended | null {
   }
 }
 
-function returned({ args, place }: Directive, { captured, run, scope }: State): Decision {
+function returned({ args, place }: Directive, { address, captured, run, scope }: State): Decision {
   const [first = '', text] = args
   const isStatus = /^\d+$/.test(first)
   const body = isStatus ? text : first
+  if (address !== null && /\$\{?(?:(?:document_)?uri|args|query_string)\b/.test(body ?? ''))
+    throw new Untold(
+      place,
+      'uses an address that was rewritten before. Redirect with the rewrite itself',
+    )
   return {
     type: 'return',
     status: isStatus ? Number(first) : 302,
@@ -138,6 +145,16 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
   if (!takes(expression, state, place)) return null
   const { address: before, region, run, scope } = state
   for (const name of run.variables.keys()) if (/^\d$/.test(name)) run.variables.delete(name)
+  // A replacement without groups of its own may use those of the location, by name or through `set`.
+  const hasOwnGroups =
+    /\$\{?\d/.test(to) || expression.groups.some((name) => name !== null && to.includes(name))
+  const isOfEarlier =
+    !hasOwnGroups &&
+    before === null &&
+    state.captured !== null &&
+    hasGroups(expand(to, run, place), state.captured)
+  const earlier = isOfEarlier ? state.captured : null
+  if (!isOfEarlier) capture(expression, state)
   const isKnown = before !== null || region.type === 'exact'
   const isRedirect =
     /^(?:https?|\$scheme):\/\//.test(to) || flag === 'redirect' || flag === 'permanent'
@@ -146,17 +163,20 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
   }
   const written = isRedirect && !isKnown ? withOwnPath(source, to) : to
   const target = isKnown ? filledIn(written, expression, state, place) : written
-  const [, origin = '', rest = ''] = ORIGIN.exec(target) ?? []
+  const { origin, rest } = splitOrigin(target)
   const question = rest.indexOf('?')
   const path = question < 0 ? rest : rest.slice(0, question)
-  const query = question < 0 ? '' : rest.slice(question + 1)
+  const query = expand(question < 0 ? '' : rest.slice(question + 1).replace(/\?$/, ''), run, place)
+  const dropsQuery = rest.endsWith('?')
+  const older = dropsQuery ? [] : (before?.query ?? [])
   const address: Address = {
-    from: isKnown ? (before?.from ?? null) : expression,
+    from: earlier ?? (isKnown ? (before?.from ?? null) : expression),
     path: expand(path, run, place),
-    query: expand(query.replace(/\?$/, ''), run, place),
-    keepsQuery: !rest.endsWith('?'),
+    query: [...query, ...(query.length > 0 && older.length > 0 ? ['&'] : []), ...older],
+    keepsQuery: !dropsQuery && before?.keepsQuery !== false,
   }
-  state.captured = expression
+  run.stale.add('uri')
+  if (question >= 0) run.stale.add('arg')
   if (isRedirect) {
     const status = flag === 'permanent' ? 301 : 302
     return { type: 'redirect', status, origin: expand(origin, run, place), address, scope, place }
@@ -166,8 +186,26 @@ function rewritten({ args, place }: Directive, state: State): Ended | null {
   return flag === 'break' ? 'break' : null
 }
 
-/** Scheme and host of an address, and the rest. A variable may follow the host without a slash: `https://$host$1`. */
-const ORIGIN = /^((?:https?|\$scheme):\/\/(?:\$\{?\w+\}?)?[^/?$]*(?:(?<=:)\$\w+)?)?([^]*)$/
+function hasGroups(value: Value, { groups }: Expression): boolean {
+  return value.some(
+    (part) =>
+      typeof part === 'object' && (/^\d$/.test(part.variable) || groups.includes(part.variable)),
+  )
+}
+
+/** From now on, `$1` refers to this expression. */
+function capture(expression: Expression, state: State): void {
+  if (state.captured?.source !== expression.source) forgetGroups(state.run.variables)
+  state.captured = expression
+}
+
+/** Variables that `set` has filled with `$1` become unknown, so that they never get the group of a later expression. */
+export function forgetGroups(variables: Run['variables']): void {
+  for (const [variable, value] of variables) {
+    if (value.some((part) => typeof part === 'object' && /^\d$/.test(part.variable)))
+      variables.set(variable, [{ variable }])
+  }
+}
 
 /** Writes a group that takes the whole path as `$uri`. */
 function withOwnPath(source: string, to: string): string {
@@ -209,13 +247,8 @@ function takes(expression: Expression, { address, region, run }: State, place: s
   return run.choose(`path ${expression.source}`, [{ path: expression }, {}]) === 0
 }
 
-/** The fixed text with which a value begins. */
-export function beginning([first]: Value): string {
-  return typeof first === 'string' ? first : ''
-}
-
 /** Whether the condition of an `if` is met. */
-function isMet({ args, place }: Directive, state: State): boolean {
+function isMet({ args, block, place }: Directive, state: State): boolean {
   const words = args.map((word, at) => {
     const text = at === 0 ? word.replace(/^\(\s*/, '') : word
     return at === args.length - 1 ? text.replace(/\s*\)$/, '') : text
@@ -224,9 +257,23 @@ function isMet({ args, place }: Directive, state: State): boolean {
     (word, at) => word !== '' || (at > 1 && at < 3),
   )
   const { run } = state
-  // Files do not carry over, so none is there.
-  if (/^!?-[fdex]$/.test(subject)) return subject.startsWith('!')
+  if (/^!?-[fdex]$/.test(subject)) {
+    run.remarks.changed(
+      place,
+      'Raftway does not look for files, and acts as if this one did not exist',
+    )
+    return subject.startsWith('!')
+  }
+  if (subject === '$invalid_referer')
+    run.variables.set('invalid_referer', isInvalidReferer(state.scope, run) ? ['1'] : [])
   const value = expand(subject, run, place)
+  const isCertificateCheck =
+    subject === '$ssl_client_verify' && operator === '!=' && text === 'SUCCESS' && isRefusal(block)
+  if (isCertificateCheck && textOf(value, run.known) === null) {
+    run.needsCertificate = true
+    run.variables.set('ssl_client_verify', ['SUCCESS'])
+    return false
+  }
   if (operator === undefined) return isEqual(value, { type: 'true' }, run, place)
   const isNot = operator.startsWith('!')
   if (operator === '=' || operator === '!=') {
@@ -241,12 +288,16 @@ function isMet({ args, place }: Directive, state: State): boolean {
     ['uri', 'document_uri'].includes(value[0].variable)
   if (isPath) {
     const isTaken = takes(expression, state, place)
-    if (isTaken && expression.groups.length > 0) state.captured = expression
+    if (isTaken && expression.groups.length > 0) capture(expression, state)
     return isTaken !== isNot
   }
   const known = textOf(value, run.known)
   if (known !== null) keepGroups(scriptPattern(expression, place).exec(known), run)
   return isEqual(value, { type: 'matches', expression }, run, place) !== isNot
+}
+
+function isRefusal(block: Directive['block']): boolean {
+  return (block ?? []).some(({ args, name }) => name === 'return' && Number(args[0]) >= 400)
 }
 
 /** The groups of a match in a known text are variables, until the next `rewrite` matches. */

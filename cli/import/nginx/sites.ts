@@ -1,16 +1,19 @@
-import { same, type Case } from './conditions.ts'
-import type { Piece } from './content.ts'
+import { same, Untold, type Case } from './conditions.ts'
+import { closed, type Piece } from './content.ts'
 import {
   ANY,
   covers,
   defaultOf,
   isSameKey,
+  reachOf,
   serverFor,
   type HostKey,
+  type Reach,
   type ServerBlock,
 } from './read/listeners.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from './read/remarks.ts'
+import { setting } from './read/scope.ts'
 import { place, type Placed } from './paths/placement.ts'
 import { asItem, ServerRoutes, type Shared } from './routes.ts'
 import type { Known } from './values.ts'
@@ -61,9 +64,13 @@ function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): re
   if (main === undefined) return []
   const bodyOf = (found: Chosen, isTls: boolean): Body => {
     among.used.add(found.server)
-    const known = knownOf(key, { ...found, isTls }, among.named)
-    const body = bodyFor(new ServerRoutes(found.server.scope, known, among.shared))
-    return isLocal(found.server) && !servers.every(isLocal) ? onlyLocal(body) : body
+    const known = knownOf(key, { ...found, isTls }, among.named, servers)
+    const body = bodyFor(
+      new ServerRoutes(found.server.scope, known, among.shared),
+      among.shared.remarks,
+    )
+    const reach = widestReach([found.server])
+    return reach === widestReach(servers) ? body : onlyFrom(reach, body)
   }
   const site = { key, server: main.server, isHttpsOnly: false, plain: [] }
   if (plain === undefined) return [{ ...site, isHttpsOnly: true, body: bodyOf(main, true) }]
@@ -104,6 +111,7 @@ function knownOf(
   key: HostKey,
   { server, port, isTls }: Chosen & { readonly isTls: boolean },
   named: readonly HostKey[],
+  servers: readonly ServerBlock[],
 ): Known {
   const isExact = key.type === 'exact'
   const otherHosts = isExact
@@ -115,6 +123,10 @@ function knownOf(
     isUnknownHost: key.type === 'any',
     isTls,
     port,
+    tlsPorts: servers.flatMap(({ ports }) =>
+      ports.flatMap((each) => (each.isTls ? each.port : [])),
+    ),
+    requiresCertificate: isTls && setting(server.scope, 'ssl_verify_client') === 'on',
     serverName: server.firstName,
   }
 }
@@ -124,16 +136,25 @@ function isMeantFor(key: HostKey, { names }: ServerBlock): boolean {
   return key.type === 'any' ? names.length === 0 : names.some((name) => covers(name, key))
 }
 
-function isLocal({ ports }: ServerBlock): boolean {
-  return ports.every((port) => port.isLocal)
+const REACHES: readonly Reach[] = ['loopback', 'private', 'public']
+const LOOPBACK = ['127.0.0.0/8', '::1']
+const PRIVATE = ['10.0.0.0/8', '100.64.0.0/10', '172.16.0.0/12', '192.168.0.0/16', 'fc00::/7']
+
+function widestReach(servers: readonly ServerBlock[]): Reach {
+  const ports = servers.flatMap((server) => server.ports)
+  return REACHES.findLast((reach) => ports.some((port) => port.reach === reach)) ?? 'public'
 }
 
-/** A server on loopback shares the port of the gateway now. So its routes allow clients on loopback only. */
-function onlyLocal(body: Body): Body {
+function isLocal(server: ServerBlock): boolean {
+  return widestReach([server]) === 'loopback'
+}
+
+/** A server on a loopback or private address shares the port of the gateway now. So its routes allow only such clients. */
+function onlyFrom(reach: Reach, body: Body): Body {
   return body.map(({ spot, value }) => {
     if (value.special !== undefined) return { spot, value }
-    const allowed = value.plugins?.['ip-allow']?.networks ?? ['127.0.0.0/8', '::1']
-    const networks = allowed.filter((network) => /^(?:127\.|::1$)/.test(network))
+    const allowed = value.plugins?.['ip-allow']?.networks ?? [...LOOPBACK, ...PRIVATE]
+    const networks = allowed.filter((network) => [reach, 'loopback'].includes(reachOf(network)))
     if (networks.length === 0) return { spot, value: { plugins: { reply: { status: 403 } } } }
     return { spot, value: { ...value, plugins: { ...value.plugins, 'ip-allow': { networks } } } }
   })
@@ -159,7 +180,12 @@ function withOwnRedirects(
       value.plugins?.reply?.redirect ?? '',
     )?.[1]
     if (host === undefined || value.rewrite !== undefined) return { spot, value }
-    if (key.type === 'any') {
+    if (key.type !== 'any' && host.includes(':')) {
+      remarks.changed(
+        plain.server.directive.place,
+        `http://${key.text} now leads to https://${key.text}, not to ${host}`,
+      )
+    } else if (key.type === 'any') {
       const isOwn = isMeantFor({ type: 'exact', text: host.toLowerCase() }, main.server)
       if (!isOwn) return { spot, value }
     } else {
@@ -261,9 +287,10 @@ function chosen(key: HostKey, isTls: boolean, servers: readonly ServerBlock[]): 
 
 /** A firewall may have kept clients away from some ports. A gateway serves all Apis on the same ones. */
 function sayPorts(servers: readonly ServerBlock[], remarks: Remarks): void {
-  if (servers.every(isLocal)) {
+  const reach = widestReach(servers)
+  if (reach !== 'public') {
     remarks.note(
-      'nginx listened on loopback only. Let gateways do the same, with --http 127.0.0.1:8080',
+      `nginx listened on ${reach} addresses only. Let gateways do the same, with --http ADDRESS:8080`,
     )
   }
   const isUsual = ({ ports }: ServerBlock): boolean =>
@@ -302,7 +329,11 @@ function sayUnused(
   if (used.has(server)) return
   const isReached = ports.some(({ port }) => defaultOf(port, servers) === server)
   if (names.length > 0 && names.every(({ type }) => type === 'expression')) return
-  if (isReached || names.length > 0) {
+  // nginx ignores a name that an earlier server of the same port has.
+  const isNamed = names.some((name) =>
+    ports.some(({ port }) => serverFor(name, port, servers) === server),
+  )
+  if (isReached || isNamed) {
     remarks.lost(
       directive.place,
       `the server on port ${ports[0]?.port}: an Api has no port, and another server has the same hosts`,
@@ -311,18 +342,28 @@ function sayUnused(
 }
 
 /** Joins what happens before a location is found with the locations. */
-function bodyFor(server: ServerRoutes): Body {
+function bodyFor(server: ServerRoutes, remarks: Remarks): Body {
   const fronts = server.front()
   const { nested, ...others } = fronts[0]?.value ?? {}
   const isAll = fronts.length === 1 && nested !== undefined && Object.keys(others).length === 0
-  return isAll ? nested : place('', fronts.map(inlined).map(asItem), () => true)
+  try {
+    return isAll ? nested : place('', fronts.map(inlined).map(asItem), () => true)
+  } catch (error) {
+    if (!(error instanceof Untold)) throw error
+    remarks.lost(error.place, error.message)
+    return [{ spot: { path: '/' }, value: closed('the conditions of this server') }]
+  }
 }
 
 /** A single location for all paths needs no Api of its own. */
 function inlined({ conditions, value }: Case<Piece>): Case<Piece> {
   const [only, second] = value.nested ?? []
   const isPlain = only !== undefined && second === undefined && same(only.spot, { path: '/' })
-  if (!isPlain || (value.rewrite !== undefined && only.value.rewrite !== undefined))
+  if (
+    !isPlain ||
+    value.plugins !== undefined ||
+    (value.rewrite !== undefined && only.value.rewrite !== undefined)
+  )
     return { conditions, value }
   return { conditions, value: { ...(value.rewrite && { rewrite: value.rewrite }), ...only.value } }
 }

@@ -1,13 +1,16 @@
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
+import type { WithPlace } from '../source.ts'
 import { Untold } from './conditions.ts'
+import { cookiesOf, type ReplacedPrefix } from './cookies.ts'
 import { hostNamedLike, requestHeaders, type ForTarget } from './headers.ts'
+import type { Context } from './protection.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from './read/remarks.ts'
 import { closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import type { Run } from './values.ts'
 
 /** An upstream of a route, and how it would be called if several routes share it. */
-export type NamedUpstream = { readonly name: string; readonly spec: UpstreamSpec }
+export type NamedUpstream = WithPlace & { readonly name: string; readonly spec: UpstreamSpec }
 
 /** The address in `proxy_pass` or `grpc_pass`, without its path. */
 export type Origin = { readonly scheme: string; readonly host: string; readonly place: string }
@@ -22,14 +25,15 @@ export function upstreamFor(
     run,
     remarks,
     blocks,
-    isPathChanged,
+    read,
+    prefix: replaced,
   }: {
     readonly scope: Scope
     readonly run: Run
     readonly remarks: Remarks
     readonly blocks: ReadonlyMap<string, Directive>
-    /** The path for the target is another one, so redirects need care. */
-    readonly isPathChanged: boolean
+    readonly read: (name: string) => string | undefined
+    readonly prefix: ReplacedPrefix | null
   },
 ): NamedUpstream & Pick<ForTarget, 'request'> {
   const isGrpc = scheme.startsWith('grpc')
@@ -53,7 +57,7 @@ export function upstreamFor(
         milliseconds(setting(scope, `${prefix}_${name}_timeout`) ?? TIME_DEFAULT) ?? 60_000,
       ),
     )
-  const redirects = redirectsOf(scope, isPathChanged, remarks)
+  const redirects = redirectsOf(scope, replaced, remarks)
   sayIntercepted(scope, remarks)
   return {
     // An address alone is no name that people know.
@@ -64,9 +68,10 @@ export function upstreamFor(
       ...(isGrpc && { protocol: 'http2' }),
       ...(hostHeader !== 'client' && { hostHeader }),
       ...(redirects !== null && { redirects }),
+      ...cookiesOf(scope, { host, prefix: replaced }, remarks),
       timeouts: { connectMs: time('connect'), firstByteMs: time('read'), idleMs: time('read') },
       ...retriesOf(scope),
-      ...(isTls && { tls: tlsOf(scope, remarks, place) }),
+      ...(isTls && { tls: tlsOf(scope, { read, remarks }, place) }),
     },
   }
 }
@@ -74,13 +79,13 @@ export function upstreamFor(
 /** nginx translates whole addresses only, and none with `off` or with a variable in `proxy_pass`. */
 function redirectsOf(
   scope: Scope,
-  isPathChanged: boolean,
+  prefix: ReplacedPrefix | null,
   remarks: Remarks,
 ): 'absolute' | 'keep' | null {
   const own = ['proxy_redirect', 'proxy_cookie_path', 'proxy_cookie_domain']
     .flatMap((name) => closest(scope, name))
-    .filter(({ args }) => args.length > 1)
-  for (const { name, place } of own) {
+    .filter(({ args: [from, to] }) => to !== undefined && to.split(';')[0] !== from)
+  for (const { name, place } of own.filter((each) => each.name === 'proxy_redirect')) {
     remarks.note(
       `${place}: ${name} is not read. Raftway translates the target's own host and prefix by itself`,
     )
@@ -89,7 +94,7 @@ function redirectsOf(
   if (setting(scope, 'proxy_redirect') === 'off') return 'keep'
   const pass = closest(scope, 'proxy_pass').at(-1)?.args[0] ?? ''
   if (pass.includes('$')) return 'keep'
-  return isPathChanged ? 'absolute' : null
+  return prefix !== null ? 'absolute' : null
 }
 
 /** With `proxy_intercept_errors`, another location may take requests that the target refuses. */
@@ -98,7 +103,7 @@ function sayIntercepted(scope: Scope, remarks: Remarks): void {
   for (const { args, place } of closest(scope, 'error_page')) {
     const text = 'clients get the errors of the target as they are'
     if (args.at(-1)?.startsWith('@') === true) remarks.lost(place, text)
-    else remarks.note(`${place}: ${text}`)
+    else remarks.changed(place, `${text}, including what this page was hiding`)
   }
 }
 
@@ -108,7 +113,11 @@ export function refuseUnset(address: string, place: string): void {
   if (name !== undefined) throw new Untold(place, `needs $${name}. Set it, and add --env ${name}`)
 }
 
-function tlsOf(scope: Scope, remarks: Remarks, place: string): UpstreamSpec['tls'] {
+function tlsOf(
+  scope: Scope,
+  { read, remarks }: Pick<Context, 'read' | 'remarks'>,
+  place: string,
+): UpstreamSpec['tls'] {
   const isVerified = setting(scope, 'proxy_ssl_verify') === 'on'
   const serverName = setting(scope, 'proxy_ssl_name')
   const [certFile, keyFile] = ['proxy_ssl_certificate', 'proxy_ssl_certificate_key'].map((name) =>
@@ -125,11 +134,26 @@ function tlsOf(scope: Scope, remarks: Remarks, place: string): UpstreamSpec['tls
     )
   }
   return {
-    ...(!isVerified && { verify: false }),
+    ...(isVerified ? authoritiesOf(scope, read) : { verify: false }),
     ...(serverName !== undefined && !serverName.includes('$') && { serverName }),
     ...(certFile !== undefined &&
       keyFile !== undefined && { clientCertificate: { certFile, keyFile } }),
   }
+}
+
+/** Gateways trust the authorities of their system unless the upstream names others. */
+function authoritiesOf(scope: Scope, read: Context['read']): UpstreamSpec['tls'] {
+  const [file] = closest(scope, 'proxy_ssl_trusted_certificate')
+  const path = file?.args[0] ?? ''
+  if (file === undefined || /\/(?:ca-certificates\.crt|ca-bundle\.crt|ssl\/cert\.pem)$/.test(path))
+    return {}
+  const authorities = read(path)
+  if (authorities === undefined)
+    throw new Untold(
+      file.place,
+      `${path} cannot be read, so targets cannot be verified. Allow it with --allow-files`,
+    )
+  return { ca: authorities }
 }
 
 function retriesOf(scope: Scope): Pick<UpstreamSpec, 'retries'> {

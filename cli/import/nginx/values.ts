@@ -1,7 +1,8 @@
 import { Untold, type Choose, type Conditions } from './conditions.ts'
-import { parseExpression, type Expression } from './paths/expression.ts'
+import { asRegExp, parseExpression, type Expression } from './paths/expression.ts'
 import { quoted, wordsOf } from './paths/language.ts'
 import type { Directive } from './read/parse.ts'
+import type { Remarks } from './read/remarks.ts'
 
 /** A text with variables that only a request can fill. */
 export type Value = readonly (string | { readonly variable: string })[]
@@ -12,6 +13,8 @@ export type MapBlock = {
   readonly lines: readonly { readonly key: string; readonly value: string }[]
   /** For all other values. */
   readonly other: string
+  /** It includes a missing file. */
+  readonly isIncomplete: boolean
   readonly place: string
 }
 
@@ -25,6 +28,10 @@ export type Known = {
   readonly isUnknownHost: boolean
   readonly isTls: boolean
   readonly port: number
+  /** The ports of all servers with TLS. */
+  readonly tlsPorts: readonly number[]
+  /** The server only accepts clients with a certificate. */
+  readonly requiresCertificate: boolean
   readonly serverName: string
 }
 
@@ -37,6 +44,11 @@ export type Run = {
   readonly declared: ReadonlySet<string>
   /** Variables that `set` has filled so far. */
   readonly variables: Map<string, Value>
+  readonly remarks: Remarks
+  /** Variables that routes cannot compare any more, because a rewrite has changed the request. */
+  readonly stale: Set<'uri' | 'request_uri' | 'arg'>
+  /** A directive has refused clients without a certificate. */
+  needsCertificate: boolean
 }
 
 const METHODS: string[] = [
@@ -64,6 +76,7 @@ export function readMap({ args, block, place }: Directive): readonly [string, Ma
     return { key: isForHosts && /^(?:\*?\.|.*\.\*$)/.test(key) ? hostPattern(key) : key, value }
   })
   const other = block?.find(({ name }) => name === 'default')?.args[0] ?? ''
+  const isIncomplete = lines.some(({ name }) => name === 'missing_file')
   // Plain texts come before expressions.
   const ordered = [
     ...all.filter(({ key }) => !key.startsWith('~')),
@@ -71,7 +84,7 @@ export function readMap({ args, block, place }: Directive): readonly [string, Ma
   ]
   return [
     (args[1] ?? '').replace(/^\$/, ''),
-    { source: args[0] ?? '', lines: ordered, other, place },
+    { source: args[0] ?? '', lines: ordered, other, isIncomplete, place },
   ]
 }
 
@@ -109,8 +122,13 @@ function joined(parts: Value): Value {
 function valueOf(variable: string, run: Run, place: string): Value {
   const set = run.variables.get(variable)
   if (set !== undefined) return set
+  // An internal Api only sees the rewritten address. Nothing has a value for this name.
+  if (variable === 'request_uri' && run.stale.has(variable))
+    return [{ variable: 'request_uri_before_rewrite' }]
   const map = run.maps.get(variable)
   if (map === undefined) return run.declared.has(variable) ? [] : [{ variable }]
+  if (map.isIncomplete)
+    throw new Untold(map.place, 'includes a missing file, so its value is unknown')
   // Only WebSocket needs it, and Raftway does that by itself.
   if (map.source === '$http_upgrade') return [{ variable: 'http_connection' }]
   const source = expand(map.source, run, place)
@@ -129,7 +147,10 @@ export function textOf(value: Value, known: Known): string | null {
   return text
 }
 
-function knownText(variable: string, { host, isTls, port, serverName }: Known): string | null {
+function knownText(
+  variable: string,
+  { host, isTls, port, requiresCertificate, serverName }: Known,
+): string | null {
   switch (variable) {
     case 'host':
     case 'http_host':
@@ -139,6 +160,11 @@ function knownText(variable: string, { host, isTls, port, serverName }: Known): 
       return isTls ? 'https' : 'http'
     case 'https':
       return isTls ? 'on' : ''
+    // Raftway accepts no early data.
+    case 'ssl_early_data':
+      return ''
+    case 'ssl_client_verify':
+      return isTls ? (requiresCertificate ? 'SUCCESS' : null) : ''
     case 'server_name':
       return serverName
     case 'server_port':
@@ -174,6 +200,9 @@ export function isEqual(value: Value, test: Test, run: Run, place: string): bool
   const isHost = part.variable === 'host' || part.variable === 'http_host'
   if (isHost && test.type === 'is' && run.known.otherHosts.includes(test.text.toLowerCase()))
     return false
+  const kind = part.variable.replace(/^document_/, '').replace(/^arg_.*/, 'arg')
+  if ([...run.stale].some((stale) => stale === kind))
+    throw new Untold(place, `compares $${part.variable} after a rewrite, which no route can do`)
   const fitting = conditionsFor(part.variable, test, place)
   const question = JSON.stringify([part.variable, test])
   // For Raftway, HEAD is a GET without the body. nginx tells them apart.
@@ -195,9 +224,9 @@ function passes(text: string, test: Test, place: string): boolean {
 
 /** The expression for texts that are known already. */
 export function scriptPattern(expression: Expression, place: string): RegExp {
-  if (!expression.isExact) throw new Untold(place, 'has an expression that RE2 does not know')
-  const source = expression.source.replace(/^\(\?i\)/, '').replaceAll('(?P<', '(?<')
-  return new RegExp(source, expression.ignoresCase ? 'is' : 's')
+  const pattern = asRegExp(expression)
+  if (pattern === null) throw new Untold(place, 'has an expression that RE2 does not know')
+  return pattern
 }
 
 /** The conditions of requests whose variable passes the test. A request that fits any of them does. */
@@ -214,7 +243,7 @@ function conditionsFor(variable: string, test: Test, place: string): readonly Co
   }
   if (kind === 'arg') return patternsFor(test).map((pattern) => ({ query: { [name]: pattern } }))
   if (kind === 'cookie' && test.type !== 'matches') {
-    const value = test.type === 'is' ? `${quoted(test.text)}(?:;|$)` : '[^;]'
+    const value = test.type === 'is' ? `${quoted(test.text)}(?:;|$)` : '(?:[^0;]|0[^;])'
     if (test.type === 'true' || test.text !== '') {
       return [{ headers: { cookie: { regex: `(?:^|; *)${name}=${value}` } } }]
     }
@@ -225,7 +254,16 @@ function conditionsFor(variable: string, test: Test, place: string): readonly Co
       test.type === 'is' ? parseExpression(`^${quoted(test.text)}$`, false) : test.expression
     return [{ path }]
   }
+  if (variable === 'request_uri' && test.type === 'matches' && isAboutPath(test.expression))
+    return [{ path: test.expression }]
   throw new Untold(place, `compares $${variable}, which no route can do`)
+}
+
+/** Whether an expression only matches the beginning of an address, and cannot reach its query: `^/(admin|staff)/`. */
+function isAboutPath({ source }: Expression): boolean {
+  const start = source.replace(/^\(\?i\)/, '').replace(/(?:\.\*|\(\.\*\))\$?$/, '')
+  const isPlain = /^\^(?:[\w/~()|+*-]|(?<!\\)\?:?|\\[./dw-]|\[(?:\w-\w|\w)+-?\])*$/.test(start)
+  return isPlain && !start.replaceAll(/\([^()]*\)/g, '').includes('|')
 }
 
 function methodsFor(test: Test): string[] {
@@ -235,7 +273,12 @@ function methodsFor(test: Test): string[] {
   const words = isWhole(expression.source)
     ? wordsOf(parseExpression(inner(expression.source), false).node)
     : null
-  const found = words ?? METHODS.filter((method) => scriptPattern(expression, '').test(method))
+  const candidates = new Set([
+    ...METHODS,
+    ...(expression.source.toUpperCase().match(/[A-Z]{3,}/g) ?? []),
+  ])
+  const found =
+    words ?? [...candidates].filter((method) => scriptPattern(expression, '').test(method))
   const valid = found
     .map((method) => method.toUpperCase())
     .filter((method) => /^[A-Z]+$/.test(method))
@@ -254,14 +297,14 @@ function inner(source: string): string {
 type Pattern = NonNullable<Conditions['headers']>[string]
 
 function patternsFor(test: Test): readonly Pattern[] {
-  if (test.type === 'true') return [{ present: true }]
+  if (test.type === 'true') return [{ regex: '^(?:[^0]|0.)' }]
   if (test.type === 'is') {
-    if (test.text === '') return [{ present: false }]
+    if (test.text === '') return [{ present: false }, '']
     const hasCase = test.ignoresCase && /[a-z]/i.test(test.text)
     return [hasCase ? { regex: `(?i)^${quoted(test.text)}$` } : test.text]
   }
   const { source } = test.expression
-  if (source === '^$') return [{ present: false }]
+  if (source === '^$') return [{ present: false }, '']
   // A header that is not there is an empty text for nginx.
   const takesEmpty = scriptPattern(test.expression, '').test('')
   return takesEmpty ? [{ regex: source }, { present: false }] : [{ regex: source }]

@@ -3,6 +3,7 @@ import { isInternalHost } from '../../../shared/routing/match/hosts.ts'
 import type { CompiledTarget } from '../../../shared/routing/types.ts'
 import type { RequestContext } from '../context.ts'
 import { httpsUrl } from '../https-redirect.ts'
+import { withCookieFlags } from './cookie-flags.ts'
 
 /** Response headers in which a target may name its own address: those for `translateAddresses`. */
 export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie']
@@ -21,6 +22,10 @@ export function namesAddresses(lines: string): boolean {
  * header lines with their CRLF.
  */
 export function translateAddresses(lines: string, context: RequestContext): string {
+  return withCookieFlags(withClientAddresses(lines, context), context.upstream?.cookieFlags)
+}
+
+function withClientAddresses(lines: string, context: RequestContext): string {
   if (context.upstream === null || context.upstream.redirects === 'keep') return lines
   const isOnlyWhole = context.upstream.redirects === 'absolute'
   return lines.replaceAll(LINES, (line, name: string, value: string) => {

@@ -180,6 +180,17 @@ export const upstreamSpecSchema = z
           'target: scheme and host, and the path if the route replaces a `prefix`. absolute: only whole addresses are ' +
           'translated, not paths alone and no cookies, as nginx does. keep: they pass as they are.',
       ),
+    cookieFlags: z
+      .strictObject({
+        secure: z.boolean().optional().describe('Adds `Secure`.'),
+        httpOnly: z.boolean().optional().describe('Adds `HttpOnly`.'),
+        sameSite: z
+          .enum(['strict', 'lax', 'none'])
+          .optional()
+          .describe('Sets `SameSite`, replacing the value of the target.'),
+      })
+      .optional()
+      .describe('Attributes for every cookie that a target sets.'),
     strict: z
       .boolean()
       .optional()

@@ -54,6 +54,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     connectionAgeMs: spec.keepAlive?.maxAgeMs ?? CONNECTION_AGE_MS_DEFAULT,
     hostHeader: spec.hostHeader ?? (isMcp ? 'target' : 'client'),
     redirects: spec.redirects ?? 'translate',
+    cookieFlags: cookieFlagsOf(spec),
     proxyProtocol: spec.proxyProtocol ?? 'none',
     responses: {
       strict: spec.strict ?? false,
@@ -153,4 +154,17 @@ function compileSticky(spec: StickySpec | undefined): StickyOptions | null {
   const { name, path = '/', seconds } = spec.cookie
   const age = seconds === undefined ? '' : `; Max-Age=${seconds}`
   return { type: 'cookie', name, attributes: `; Path=${path}${age}; HttpOnly; SameSite=Lax` }
+}
+
+const NO_FLAGS: readonly string[] = []
+const SAME_SITE = { strict: 'SameSite=Strict', lax: 'SameSite=Lax', none: 'SameSite=None' }
+
+function cookieFlagsOf({ cookieFlags }: UpstreamSpec): readonly string[] {
+  if (cookieFlags === undefined) return NO_FLAGS
+  const { secure, httpOnly, sameSite } = cookieFlags
+  return [
+    ...(secure === true ? ['Secure'] : []),
+    ...(httpOnly === true ? ['HttpOnly'] : []),
+    ...(sameSite === undefined ? [] : [SAME_SITE[sameSite]]),
+  ]
 }

@@ -20,7 +20,7 @@ export type Expression = {
   /** In RE2 syntax, with `(?i)` where letter case does not matter. */
   readonly source: string
   readonly ignoresCase: boolean
-  /** False: RE2 cannot say it. `node` then also takes other paths, never fewer. */
+  /** False: RE2 cannot say it. `source` and `node` then also take other paths, never fewer. */
   readonly isExact: boolean
   readonly node: Node
   /** Names of its groups by number, from 1. */
@@ -31,9 +31,9 @@ export type Expression = {
 export function parseExpression(source: string, ignoresCase: boolean): Expression {
   const reader = new Reader(source, ignoresCase)
   const node = reader.read()
-  const text = reader.rewritten()
+  const text = reader.isExact ? reader.rewritten() : print(node) || '.*'
   return {
-    source: ignoresCase && !text.startsWith('(?i)') ? `(?i)${text}` : text,
+    source: reader.ignoresCase && !text.startsWith('(?i)') ? `(?i)${text}` : text,
     ignoresCase: reader.ignoresCase,
     isExact: reader.isExact,
     node,
@@ -77,6 +77,7 @@ class Reader {
   readonly groups: (string | null)[] = []
   readonly #text: string
   #at = 0
+  #isUnreadable = false
   /** Pieces of the source that RE2 writes otherwise: start, end, and what stands there. */
   readonly #changes: { readonly from: number; readonly to: number; readonly by: string }[] = []
 
@@ -92,7 +93,7 @@ class Reader {
       this.#at = flag[0].length
     }
     const node = this.#choice()
-    if (this.#at === this.#text.length) return node
+    if (this.#at === this.#text.length && !this.#isUnreadable) return node
     this.isExact = false
     return ANYTHING
   }
@@ -171,8 +172,11 @@ class Reader {
       }
     }
     this.isExact = false
+    // An option such as `(?i)` changes all that follows.
+    if (mark.endsWith(')')) this.#isUnreadable = true
+    if (mark === '?>') return inside
     // Without the condition of a look-around it takes more texts.
-    return mark === '?>' ? inside : EMPTY
+    return /^\?(?:<?[=!]|#)$/.test(mark) ? EMPTY : ANYTHING
   }
 
   #escape(text: string, start: number): Node {
@@ -240,4 +244,19 @@ export function expressionWords(source: string): readonly string[] | null {
   if (whole === undefined) return null
   const { isExact, node } = parseExpression(whole, false)
   return isExact ? wordsOf(node) : null
+}
+
+/** Returns the expression as one of JavaScript, for texts that are known already. Null: it has no exact equivalent. */
+export function asRegExp({ ignoresCase, isExact, source }: Expression): RegExp | null {
+  const text = source
+    .replace(/^\(\?i\)/, '')
+    .replaceAll('(?P<', '(?<')
+    .replaceAll(/\\[^]|\[:(\w+):\]/g, (whole, name?: string) =>
+      whole === '\\A' ? '^' : (CLASSES[name ?? ''] ?? whole),
+    )
+  try {
+    return isExact ? new RegExp(text, ignoresCase ? 'is' : 's') : null
+  } catch {
+    return null
+  }
 }

@@ -1,5 +1,6 @@
-import { below, parseExpression, type Expression } from './expression.ts'
+import { asRegExp, below, parseExpression, type Expression } from './expression.ts'
 import type { Directive } from '../read/parse.ts'
+import type { Remarks } from '../read/remarks.ts'
 import { partOf, within, type Scope } from '../read/scope.ts'
 
 /** A `location`. */
@@ -10,7 +11,7 @@ export type Location = {
   readonly text: string
   /** Only for the kind `expression`. */
   readonly expression: Expression | null
-  /** `^~`: no expression is tried. */
+  /** `^~`: no expression of the same level is tried. */
   readonly isFinal: boolean
   readonly scope: Scope
   readonly outer: Location | null
@@ -19,7 +20,7 @@ export type Location = {
 }
 
 /** Reads the locations of a server, those within others too. The first one is the server itself. */
-export function locationsOf(server: Scope): readonly Location[] {
+export function locationsOf(server: Scope, remarks: Remarks): readonly Location[] {
   const root: Location = {
     kind: 'prefix',
     text: '',
@@ -31,14 +32,21 @@ export function locationsOf(server: Scope): readonly Location[] {
     directive: null,
   }
   const all: Location[] = [root]
+  const levels = new Map<Location, readonly Location[]>()
   const add = (directives: readonly Directive[], outer: Location): void => {
-    for (const directive of directives) {
-      if (directive.name !== 'location') continue
-      const location = readLocation(directive, outer)
-      // Within an expression, nginx only tries other expressions.
-      if (outer.kind === 'expression' && location.kind !== 'expression') continue
+    const siblings = directives
+      .filter(({ name }) => name === 'location')
+      .map((directive) => readLocation(directive, outer))
+    levels.set(outer, siblings)
+    for (const location of siblings) {
+      if (!isReachable(location, (parent) => levels.get(parent ?? root) ?? [])) {
+        remarks.note(
+          `${location.directive?.place}: no request reaches this location in nginx, so it is left out`,
+        )
+        continue
+      }
       all.push(location)
-      add(directive.block ?? [], location)
+      add(location.scope.directives, location)
     }
   }
   add(server.directives, root)
@@ -46,6 +54,35 @@ export function locationsOf(server: Scope): readonly Location[] {
     ({ kind, text, directive }) => kind === 'prefix' && text === '' && directive !== null,
   )
   return isThere ? all.filter((location) => location !== root) : all
+}
+
+/** nginx chooses the longest prefix level by level, and never returns from a level to try the locations nested in another one. */
+function isReachable(
+  { kind, outer, text }: Location,
+  childrenOf: (parent: Location | null) => readonly Location[],
+): boolean {
+  if (kind === 'expression' || kind === 'named') return true
+  // Within an expression, nginx only tries other expressions.
+  if (outer?.kind === 'expression') return false
+  for (let here = outer; here !== null; here = here.outer) {
+    const { length } = here.text
+    const isTaken = childrenOf(here.outer).some((other) =>
+      other.kind === 'prefix'
+        ? other.text.length > length && text.startsWith(other.text)
+        : other.kind === 'exact' && kind === 'exact' && other.text === text,
+    )
+    if (isTaken) return false
+  }
+  return true
+}
+
+/** Whether a location, or one around it, includes a missing file. That file may contain checks, rewrites and locations. */
+export function isIncomplete(location: Location | null): boolean {
+  if (location === null) return false
+  return (
+    location.scope.directives.some(({ name }) => name === 'missing_file') ||
+    isIncomplete(location.outer)
+  )
 }
 
 function readLocation(directive: Directive, outer: Location): Location {
@@ -74,22 +111,24 @@ function readLocation(directive: Directive, outer: Location): Location {
 
 /** The expressions that nginx tries for paths whose longest prefix is this location, in order. */
 export function expressionsFor(location: Location, all: readonly Location[]): readonly Location[] {
+  if (isIncomplete(location)) return []
   const found: Location[] = []
   const add = (outer: Location | null): void => {
     found.push(...all.filter((other) => other.kind === 'expression' && other.outer === outer))
   }
   if (location.directive !== null) add(location)
-  for (let here: Location | null = location; here !== null && !here.isFinal; here = here.outer) {
-    add(here.outer)
+  for (let here: Location | null = location; here !== null; here = here.outer) {
+    if (!here.isFinal) add(here.outer)
   }
   return found
 }
 
-/** Returns the prefix location with the longest text that a path begins with. */
+/** Returns the prefix location with the longest text that a path begins with. Of equal ones, the nested one. */
 export function longestPrefix(path: string, all: readonly Location[]): Location | undefined {
   return all
     .filter(({ kind, text }) => kind === 'prefix' && path.startsWith(text))
-    .toSorted((a, b) => b.text.length - a.text.length)[0]
+    .toSorted((a, b) => a.text.length - b.text.length)
+    .at(-1)
 }
 
 /**
@@ -121,9 +160,7 @@ export function locate(
 }
 
 function whole(expression: Expression, path: string): { readonly takes: 'all' | 'none' | 'some' } {
-  if (!expression.isExact) return { takes: 'some' }
-  const source = expression.source.replace(/^\(\?i\)/, '').replaceAll('(?P<', '(?<')
-  return {
-    takes: new RegExp(source, expression.ignoresCase ? 'is' : 's').test(path) ? 'all' : 'none',
-  }
+  const pattern = asRegExp(expression)
+  if (pattern === null) return { takes: 'some' }
+  return { takes: pattern.test(path) ? 'all' : 'none' }
 }

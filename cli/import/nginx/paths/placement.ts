@@ -1,7 +1,7 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
 import { both, same, Untold, weightOf, type Conditions } from '../conditions.ts'
-import { below, type Expression } from './expression.ts'
+import { asRegExp, below, type Expression } from './expression.ts'
 import { quoted } from './language.ts'
 
 // nginx takes the first of several expressions. In Raftway the route with the longest literal text wins, then expressions before
@@ -69,7 +69,10 @@ export function place<T>(
 
 /** Places a list for a single path. */
 export function placeExact<T>(path: string, items: readonly Item<T>[]): readonly Placed<T>[] {
-  const entries = items.map((item, index): Entry<T> => ({ index, source: null, item }))
+  const fitting = items.filter(
+    (item) => item.path === null || asRegExp(item.path)?.test(path) !== false,
+  )
+  const entries = fitting.map((item, index): Entry<T> => ({ index, source: null, item }))
   return arranged(entries).map(({ entry, conditions, priority }) => ({
     spot: { path, match: 'exact', ...conditions, ...priority },
     value: entry.item.value,

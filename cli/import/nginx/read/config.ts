@@ -1,32 +1,30 @@
+import { posix } from 'node:path'
 import type { ImportInput } from '../../source.ts'
 import { parseNginx, type Directive } from './parse.ts'
 import type { Remarks } from './remarks.ts'
 
 /** Files that need not be there. Their directives, if they matter. */
-const KNOWN: Readonly<Record<string, string>> = {
-  'mime.types': '',
-  fastcgi_params: '',
-  'fastcgi.conf': '',
-  uwsgi_params: '',
-  scgi_params: '',
-  'koi-win': '',
-  'koi-utf': '',
-  'win-utf': '',
-  'options-ssl-nginx.conf': '',
-  proxy_params: `
+const KNOWN: ReadonlyMap<string, string> = new Map(
+  Object.entries({
+    'mime.types': '',
+    fastcgi_params: '',
+    'fastcgi.conf': '',
+    uwsgi_params: '',
+    scgi_params: '',
+    'koi-win': '',
+    'koi-utf': '',
+    'win-utf': '',
+    'options-ssl-nginx.conf': '',
+    proxy_params: `
     proxy_set_header Host $http_host;
     proxy_set_header X-Real-IP $remote_addr;
     proxy_set_header X-Forwarded-For $proxy_add_x_forwarded_for;
     proxy_set_header X-Forwarded-Proto $scheme;`,
-}
-
-/** What a missing file is about, by its name. These refuse no requests. */
-const HARMLESS =
-  /^(?:ssl|tls|resolver|mime|gzip|brotli|log|cert|self-signed|dhparam|cache|websocket|http2|quic)/i
-/** Files of this name pass the client's headers on, wherever they are published. */
-const FOR_TARGETS = /^(?:proxy|reverse-?proxy|common-?proxy)/i
+  }),
+)
 
 const DEPTH_MAX = 20
+const PATTERN = /[*?[]/
 
 type File = ImportInput['files'][number]
 
@@ -74,7 +72,7 @@ class IncludeReader {
     )
   }
 
-  /** Replaces each `include` by what the files hold. A missing file that may refuse requests becomes `missing_file`. */
+  /** Replaces each `include` by what the files hold. A missing file becomes `missing_file`, whatever its name: it may refuse requests. */
   #resolve(directives: readonly Directive[], open: readonly string[]): readonly Directive[] {
     return directives.flatMap((directive): readonly Directive[] => {
       const { args, block, name, place } = directive
@@ -86,36 +84,48 @@ class IncludeReader {
       if (/\/modules(?:-enabled)?\/\*\.conf$/.test(path)) return []
       const found = open.length < DEPTH_MAX ? this.#find(path, open) : []
       if (found.length === 0) return this.#missing(path, place)
-      return found.flatMap((file) => this.read(file, open))
+      return found.flatMap(({ name: file, text }) =>
+        text === undefined ? this.#missing(file, place) : this.read({ name: file, text }, open),
+      )
     })
   }
 
   #missing(path: string, place: string): readonly Directive[] {
-    const file = path.slice(path.lastIndexOf('/') + 1)
-    const known = KNOWN[file]
-    const here = (text: string): readonly Directive[] =>
-      parseNginx(text, '').map((directive) => ({ ...directive, place }))
-    if (known !== undefined) return here(known)
-    if (/[*?[]/.test(path)) {
-      this.#remarks.note(`${place}: no file fits ${path}`)
+    const known = KNOWN.get(posix.basename(path))
+    if (known !== undefined) return parseNginx(known, '').map((each) => ({ ...each, place }))
+    const isPattern = PATTERN.test(path)
+    if (isPattern && this.#hasFolder(path)) {
+      this.#remarks.note(`${place}: no file matches ${path}`)
       return []
     }
-    this.#remarks.lost(place, `${path} is missing. Put it beside the configuration`)
-    if (FOR_TARGETS.test(file)) return here(KNOWN['proxy_params'] ?? '')
-    return HARMLESS.test(file) ? [] : [{ name: 'missing_file', args: [path], place, block: null }]
+    const what = isPattern ? `the folder ${posix.dirname(path)}` : path
+    this.#remarks.lost(
+      place,
+      `${what} is missing, and may have restricted access. Copy it next to the configuration, or remove the include`,
+    )
+    return [{ name: 'missing_file', args: [path], place, block: null }]
   }
 
-  /** A configuration is often copied without its folder, so the end of an absolute path may be enough. */
-  #find(path: string, open: readonly string[]): readonly File[] {
-    const parts = path.split('/').filter((part) => part !== '')
-    const ends = path.startsWith('/') ? parts.map((_, at) => parts.slice(at).join('/')) : [path]
-    for (const end of [...ends, path]) {
-      const names = /[*?[]/.test(end) ? this.#fitting(end, path) : [end]
-      const found = names.flatMap((name) => {
+  /** A folder that exists and has no matching file is no loss: nginx includes nothing either. */
+  #hasFolder(pattern: string): boolean {
+    const folder = posix.dirname(pattern)
+    return (
+      folder === '.' || endsOf(folder).some((end) => (this.#input.find?.(end) ?? []).length > 0)
+    )
+  }
+
+  /** Files that match a pattern and cannot be read have no text. */
+  #find(
+    path: string,
+    open: readonly string[],
+  ): readonly { readonly name: string; readonly text: string | undefined }[] {
+    for (const end of endsOf(path)) {
+      const isPattern = PATTERN.test(end)
+      const found = (isPattern ? this.#fitting(end, path) : [end]).flatMap((name) => {
         if (open.includes(name)) return []
         const text =
           this.#input.files.find((file) => file.name === name)?.text ?? this.#input.read(name)
-        return text === undefined ? [] : [{ name, text }]
+        return text === undefined && !isPattern ? [] : [{ name, text }]
       })
       for (const { name } of found) this.#included.add(name)
       if (found.length > 0) return found
@@ -136,6 +146,13 @@ class IncludeReader {
       const isForServers = /\/(?:conf\.d|http\.d|sites-enabled)\/[^/]*$/.test(whole)
       return isForServers ? named.filter((name) => !this.#included.has(name)) : []
     }
-    return named.length > 0 ? named : (this.#input.find?.(pattern) ?? [])
+    return [...new Set([...named, ...(this.#input.find?.(pattern) ?? [])])].toSorted()
   }
+}
+
+/** A configuration is often copied without its folder, so the end of an absolute path may be enough. */
+function endsOf(path: string): readonly string[] {
+  if (!path.startsWith('/')) return [path]
+  const parts = path.split('/').filter((part) => part !== '')
+  return [...parts.map((_, at) => parts.slice(at).join('/')), path]
 }

@@ -19,12 +19,14 @@ export type ServerBlock = {
   readonly firstName: string
 }
 
+export type Reach = 'loopback' | 'private' | 'public'
+
 type Port = {
   readonly port: number
   readonly isTls: boolean
   readonly isDefault: boolean
-  /** Only processes of the same machine can connect. */
-  readonly isLocal: boolean
+  /** Who can connect to the address. */
+  readonly reach: Reach
 }
 
 export const ANY: HostKey = { type: 'any', text: '' }
@@ -35,10 +37,12 @@ export function readServer(directive: Directive, outer: Scope | null): ServerBlo
   const names = block.filter(({ name }) => name === 'server_name').flatMap(({ args }) => args)
   const isTls = block.some(({ name, args }) => name === 'ssl' && args[0] === 'on')
   const ports = listens.flatMap(({ args }) => readListen(args, isTls))
+  const isOnSocket = listens.some(({ args }) => args[0]?.startsWith('unix:'))
+  const reach = isOnSocket ? 'loopback' : 'public'
   return {
     directive,
     scope: within(outer, block),
-    ports: ports.length > 0 ? ports : [{ port: 80, isTls, isDefault: false, isLocal: false }],
+    ports: ports.length > 0 ? ports : [{ port: 80, isTls, isDefault: false, reach }],
     names: names.flatMap(keysOf),
     firstName: names[0] ?? '',
   }
@@ -55,9 +59,17 @@ function readListen(
       port: Number(port ?? 80),
       isTls: isTls || options.includes('ssl'),
       isDefault: options.includes('default_server') || options.includes('default'),
-      isLocal: /^(?:127\.|localhost$|\[::1\])/.test(host),
+      reach: reachOf(host),
     },
   ]
+}
+
+/** Classifies an address or network. */
+export function reachOf(address: string): Reach {
+  if (/^(?:127\.|localhost$|\[?::1\]?$)/.test(address)) return 'loopback'
+  const isPrivate =
+    /^(?:10\.|192\.168\.|172\.(?:1[6-9]|2\d|3[01])\.|100\.(?:6[4-9]|[7-9]\d|1[01]\d|12[0-7])\.|\[?f[cd]\w\w:)/i
+  return isPrivate.test(address) ? 'private' : 'public'
 }
 
 /** `_` and its like are names that no request has. */

@@ -2,8 +2,16 @@ import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { Untold } from './conditions.ts'
 import type { Expression } from './paths/expression.ts'
 import { templateOf } from './headers.ts'
-import type { Address } from './script.ts'
 import { textOf, type Known, type Value } from './values.ts'
+
+/** A new address. `from` captured the groups in it. Null: it has none. */
+export type Address = {
+  readonly from: Expression | null
+  readonly path: Value
+  /** Parameters before those of the client. */
+  readonly query: Value
+  readonly keepsQuery: boolean
+}
 
 type Rewrite = NonNullable<RouteSpec['rewrite']>
 

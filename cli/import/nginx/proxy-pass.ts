@@ -1,11 +1,11 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { PLACE } from '../source.ts'
-import { addressIn, beginning, rewriteOf, writtenValue } from './address.ts'
+import { addressIn, beginning, rewriteOf, writtenValue, type Address } from './address.ts'
 import { Untold } from './conditions.ts'
 import type { ForTarget } from './headers.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from './read/remarks.ts'
-import type { Address, Decision, Region } from './script.ts'
+import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'
 

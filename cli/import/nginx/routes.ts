@@ -1,5 +1,5 @@
 import { PLACE } from '../source.ts'
-import { beginning, rewriteOf, wholePath } from './address.ts'
+import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'
 import { casesOf, same, Untold, type Case } from './conditions.ts'
 import { closed, pieceOf, type Piece, type Search, type Server } from './content.ts'
@@ -15,7 +15,7 @@ import type { Directive } from './read/parse.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
 import { holding, partOf, type Scope } from './read/scope.ts'
-import { forgetGroups, runScript, type Address, type Decision, type Region } from './script.ts'
+import { forgetGroups, runScript, type Decision, type Region } from './script.ts'
 import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 
 /** What all servers of a configuration share. */

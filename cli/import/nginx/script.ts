@@ -1,4 +1,4 @@
-import { beginning, splitOrigin } from './address.ts'
+import { beginning, splitOrigin, type Address } from './address.ts'
 import { Untold } from './conditions.ts'
 import { below, parseExpression, type Expression } from './paths/expression.ts'
 import type { Directive } from './read/parse.ts'
@@ -15,15 +15,6 @@ export type Region =
       readonly location?: string
     }
   | { readonly type: 'matching'; readonly expression: Expression }
-
-/** A new address. `from` captured the groups in it. Null: it has none. */
-export type Address = {
-  readonly from: Expression | null
-  readonly path: Value
-  /** Parameters before those of the client. */
-  readonly query: Value
-  readonly keepsQuery: boolean
-}
 
 /** What the directives of the rewrite module decide. */
 export type Decision =

@@ -44,6 +44,7 @@ type Case = {
   readonly lost?: readonly number[]
   /** Default `http://a.example/x/1/2`. */
   readonly url?: string
+  readonly from?: string
   readonly sent?: SampleHeaders
   readonly status: number
   /** What the target gets. */
@@ -57,6 +58,7 @@ async function check({
   http,
   lost = [],
   url,
+  from,
   sent,
   status,
   path,
@@ -67,7 +69,13 @@ async function check({
     lost.map((line) => `a.conf:${line}`),
   )
   const request = {
-    send: { method: 'GET', url: url ?? 'http://a.example/x/1/2', headers: sent ?? {}, body: '' },
+    send: {
+      method: 'GET',
+      url: url ?? 'http://a.example/x/1/2',
+      headers: sent ?? {},
+      body: '',
+      from,
+    },
     reply: { status: 200, headers: { 'set-cookie': 'id=1; Path=/; samesite=none' }, body: 'ok' },
     ...(path !== undefined && { target: { url: path, headers: {} } }),
     response: { status, headers: headers ?? {} },
@@ -147,7 +155,8 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   'a server on a private address only allows private clients': {
     http: `server { listen 80; server_name b.example; location / { ${PASS} } }`,
-    server: `listen 10.0.0.5:80; allow 198.51.100.7; deny all;`,
+    server: 'listen 10.0.0.5:80;',
+    from: '198.51.100.7',
     status: 403,
   },
   'a rewrite reorders the named groups of its location': {

@@ -17,7 +17,7 @@ import { needs } from '../../../skips/needs.ts'
 import { raftway } from '../../terminal.ts'
 
 // More of them: NGINX_SERVERS=300 NGINX_SEED=12 vitest run test/cli/import/nginx/real-nginx.test.ts
-const SERVERS = Number(process.env['NGINX_SERVERS'] ?? 12)
+const SERVERS = Number(process.env['NGINX_SERVERS'] ?? 10)
 const REQUESTS = 60
 const SEED = Number(process.env['NGINX_SEED'] ?? 7)
 

@@ -199,6 +199,8 @@ export type ControlPlane = {
   readonly state: StateReader
   readonly usage: UsagePort
   readonly isLeader: boolean
+  /** Milliseconds since this node became the leader. 0 if it does not lead. */
+  readonly ledForMs: number
   /** Null while no leader is known. */
   leader(): NodeAddress | null
   /** Waits up to `timeoutMs` for a leader. Rejects with NO_LEADER. */

@@ -19,7 +19,7 @@ const SLOW_GROUPS = {
   processes: [
     'test/processes/analytics.test.ts',
     'test/processes/{access,adopted-keys,changes-under-load,clocks,dev,gateways-alone,guides}.test.ts',
-    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,restarts,tls}.test.ts',
+    'test/processes/{hostile-clients,membership,quiet-restarts,quotas,renewals,restarts,tls}.test.ts',
   ],
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],

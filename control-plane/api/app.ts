@@ -35,6 +35,7 @@ import { PURGE_CALLS } from './definitions/purge.ts'
 import { RESEAL_CALLS } from './definitions/reseal.ts'
 import { TOKEN_CALLS } from './definitions/token-issue.ts'
 import { TRANSACTION_CALLS } from './definitions/transactions.ts'
+import { RENEWAL_CALLS } from './gateways/renewals.ts'
 import { ADOPTION_CALLS } from './gateways/adoptions.ts'
 import { COUNTER_CALLS } from './gateways/counter-calls.ts'
 import { USAGE_CALLS, USAGE_REPORT_CALLS } from './gateways/usage.ts'
@@ -71,6 +72,7 @@ export function apiCalls(api: ApiContext): Call[] {
     ...GATEWAY_ENROLMENT_CALLS,
     ...USAGE_CALLS,
     ...ADOPTION_CALLS,
+    ...RENEWAL_CALLS,
     ...RECORDS_CALLS,
     ...ANALYTICS_CALLS,
     ...exportCalls(),

@@ -1,5 +1,6 @@
 import type { X509Certificate } from 'node:crypto'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import type { RenewalTable } from '../../shared/callers/renewal-table.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ApiBounds } from './bounds.ts'
@@ -43,6 +44,7 @@ export type ApiContext = {
   readonly counts: CountExchange
   readonly usage: UsageRelay
   readonly readings: ReadingService
+  readonly renewals: RenewalTable
   readonly traffic: Traffic
   readonly metrics: Metrics
   /** Null: people log in with tokens only. */

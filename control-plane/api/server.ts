@@ -40,6 +40,7 @@ import { problemOf } from './problem.ts'
 import { QuotaAlerts } from './gateways/quota-alerts.ts'
 import { ReadingService } from './gateways/readings.ts'
 import { RolloutBoard } from './rollout.ts'
+import { RenewalTable } from '../../shared/callers/renewal-table.ts'
 import { KeptList } from '../../shared/process/kept-list.ts'
 import { Strangers } from '../../shared/process/strangers.ts'
 import { otherWork } from '../../shared/process/turns.ts'
@@ -233,6 +234,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
     counts,
     usage,
     readings: new ReadingService({ plane, clock, gateways }),
+    renewals: new RenewalTable(),
     traffic: new Traffic({ analytics: null, ...options, tls: tls ?? null }),
     metrics,
     isDiskFull: () => options.disk?.space.look() === 'none',

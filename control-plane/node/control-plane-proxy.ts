@@ -125,6 +125,10 @@ export class ControlPlaneProxy implements ControlPlane {
     return this.#node?.isLeader ?? false
   }
 
+  get ledForMs(): number {
+    return this.#node?.ledForMs ?? 0
+  }
+
   leader(): NodeAddress | null {
     return this.#node?.leader() ?? null
   }

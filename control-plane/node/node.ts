@@ -69,6 +69,7 @@ export class Node implements ControlPlane, PeerHandler {
   readonly #stops: (() => void)[] = []
   #isStopping = false
   #stopped: Promise<void> | null = null
+  #leadsSinceMs: number | null = null
 
   /** Restores the node from disk and starts it. The transport must already deliver to this node. */
   constructor(options: NodeOptions) {
@@ -140,6 +141,11 @@ export class Node implements ControlPlane, PeerHandler {
 
   get isLeader(): boolean {
     return this.#raw.role === 'leader'
+  }
+
+  get ledForMs(): number {
+    const since = this.#leadsSinceMs
+    return this.isLeader && since !== null ? this.#options.clock.monotonic() - since : 0
   }
 
   leader(): NodeAddress | null {
@@ -351,6 +357,7 @@ export class Node implements ControlPlane, PeerHandler {
   }
 
   #onSoftState(softState: SoftState): void {
+    this.#leadsSinceMs = this.isLeader ? this.#options.clock.monotonic() : null
     const wasLeading = this.#leadership.isLeading
     this.#leadership.onSoftState(softState)
     if (wasLeading !== this.#leadership.isLeading) {

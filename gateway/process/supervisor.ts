@@ -35,6 +35,7 @@ import { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import { Deliveries } from '../observe/delivery/deliveries.ts'
 import { Sinks } from '../observe/sinks/sinks.ts'
 import { RecordFile } from '../observe/record-file.ts'
+import { RenewalRelay } from '../callers/sessions/renewal-relay.ts'
 import { SessionKeeper } from '../callers/sessions/session-keeper.ts'
 import { StatusServer, type StatusSource } from './status-server.ts'
 import { FailingTargetWatch } from '../upstream/failing-targets.ts'
@@ -80,6 +81,7 @@ export class Supervisor {
   readonly #sinks: Sinks
   readonly #usage: UsageReporter
   readonly #adopter: KeyAdopter
+  readonly #renewals: RenewalRelay
   readonly #counts: CountReporter
   readonly #sessions: SessionKeeper
   readonly #webhooks: Webhooks
@@ -125,6 +127,7 @@ export class Supervisor {
     const file = new KeptList<UsageReport>(join(settings.dataDir, 'usage.pending'), 'usage', logger)
     const access = () => this.#access
     this.#usage = new UsageReporter({ name, access, file, logger })
+    this.#renewals = new RenewalRelay({ name, access, logger })
     this.#sessions = new SessionKeeper(settings, logger)
     this.#counts = new CountReporter({
       name,
@@ -162,6 +165,7 @@ export class Supervisor {
       usage: this.#usage,
       counts: this.#counts,
       adopter: this.#adopter,
+      renewals: this.#renewals,
       endedSessions: this.#sessions.memory,
       affinityKey: this.#sessions.affinity.memory,
       events: this.#webhooks,
@@ -249,7 +253,7 @@ export class Supervisor {
     this.#isStopped = true
     await this.#follower?.leave()
     await this.#directory?.stop()
-    for (const each of [this.#counts, this.#adopter]) each.close()
+    for (const each of [this.#counts, this.#adopter, this.#renewals]) each.close()
     await Promise.all([this.#usage.close(USAGE_FLUSH_MS_MAX), this.#webhooks.close()])
     await this.#sessions.close()
     await this.#deliveries.close()
@@ -289,7 +293,7 @@ export class Supervisor {
         // An unconfirmed cluster gets no usage, counts, keys or records: they belong to the config that is served.
         const node = isConnected && !needsConfirmation ? url : null
         if (node !== null) this.#source = 'control-plane'
-        for (const each of [this.#adopter, this.#deliveries]) each.follow(node)
+        for (const each of [this.#adopter, this.#renewals, this.#deliveries]) each.follow(node)
         for (const each of [this.#usage, this.#counts])
           each.follow(node, node === null ? null : link)
         if (clusterId === this.#watchedCluster) return

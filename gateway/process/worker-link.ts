@@ -12,6 +12,7 @@ import type { WorkerChange } from '../config/served-config.ts'
 import type { GatheredEvents } from '../observe/events/request-events.ts'
 import type { RecordBlock } from '../observe/records/record-blocks.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
+import type { RenewalMessage } from '../callers/sessions/renewals.ts'
 import type { AdoptionRequest } from '../callers/adoption/adoption-request.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type {
@@ -51,6 +52,7 @@ export type LinkHandler = {
   /** A worker waits for a response that another one fetches. */
   onJoinFetch(worker: number, key: string, port: MessagePort): void
   onAdopt(request: AdoptionRequest, port: MessagePort): void
+  onRenewal(message: RenewalMessage): void
   onDrained(link: WorkerLink): void
   /** The thread has ended, for any reason. No event follows. */
   onGone(link: WorkerLink, reason: string): void
@@ -264,6 +266,9 @@ export class WorkerLink {
         return
       case 'adopt':
         this.#handler.onAdopt(message.request, message.port)
+        return
+      case 'renewal':
+        this.#handler.onRenewal(message)
         return
       case 'drained':
         this.#isListening = false

@@ -33,6 +33,8 @@ import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
 import type { CountReporter } from '../config/count-reporter.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
+import type { RenewalRelay } from '../callers/sessions/renewal-relay.ts'
+import type { RenewalMessage } from '../callers/sessions/renewals.ts'
 import type { AdoptionRequest } from '../callers/adoption/adoption-request.ts'
 import type { KeyAdopter } from '../callers/adoption/key-adopter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
@@ -78,6 +80,7 @@ export type PoolParts = {
   readonly usage: Pick<UsageReporter, 'add' | 'forget'>
   readonly counts: Pick<CountReporter, 'add' | 'endSessions'>
   readonly adopter: Pick<KeyAdopter, 'answer'>
+  readonly renewals: Pick<RenewalRelay, 'respond'>
   readonly endedSessions: EndedMemory
   readonly affinityKey: AffinityMemory
   readonly events: Pick<Webhooks, 'add' | 'wanted'>
@@ -371,6 +374,11 @@ export class WorkerPool implements LinkHandler {
   onAdopt(request: AdoptionRequest, port: MessagePort): void {
     // Never rejects.
     void this.#parts.adopter.answer(request, port)
+  }
+
+  onRenewal(message: RenewalMessage): void {
+    // Never rejects.
+    void this.#parts.renewals.respond(message)
   }
 
   onDrained(link: WorkerLink): void {

@@ -25,6 +25,7 @@ import type { BlockSettings, RecordSettings } from '../observe/records/settings.
 import type { TraceSettings } from '../observe/tracing/settings.ts'
 import type { EndedMemory } from '../callers/sessions/ended-table.ts'
 import type { TicketMemory } from '../downstream/tls/ticket-keys.ts'
+import type { RenewalMessage } from '../callers/sessions/renewals.ts'
 import type { AdoptionRequest } from '../callers/adoption/adoption-request.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 
@@ -173,6 +174,7 @@ export type FromWorker =
     }
   /** A key that an old gateway may know. The outcome goes into the port. */
   | { readonly type: 'adopt'; readonly request: AdoptionRequest; readonly port: MessagePort }
+  | RenewalMessage
   | { readonly type: 'drained' }
   | {
       readonly type: 'targets'

@@ -41,6 +41,7 @@ import { loadPluginCode, type PluginCode } from '../../plugins/code.ts'
 import type { PluginServices } from '../request/phases/plugin.ts'
 import { containStrayErrors } from '../request/phases/plugin-scope.ts'
 import { Plugins } from '../request/phases/route-plugins.ts'
+import { renewalsOf } from '../callers/sessions/renewals.ts'
 import { Adoptions } from '../callers/adoption/adoptions.ts'
 import { UsageBook } from '../callers/quotas/usage-book.ts'
 import { columnsOf, totalsOf } from '../callers/quotas/usage-columns.ts'
@@ -114,7 +115,7 @@ function makeWorker(tell: Tell, optional: Optional) {
   const tls = optional.acceptor(metrics)
   const shared = { after, current, metrics, random, shedding: sheddingOf(), tls, warn }
   const own = { consumers, secrets, scripts, guard, cache, epochMs, steadyMs }
-  const services = { ...shared, ...own, ...keys, ...counting }
+  const services = { ...shared, ...own, ...keys, ...counting, renewals: renewalsOf(tell) }
   const plugins = new Plugins(services, optional.pluginCode)
   const held = heldRequests({ consumers, plugins, current, deadlines })
   const requestIds = new RequestIds()
@@ -421,8 +422,7 @@ assert(port !== null, 'this file runs as a worker thread')
 const tell: Tell = (message) => {
   if (message.type === 'records') port.postMessage(message, [message.lines.buffer])
   else if (message.type === 'block') port.postMessage(message, [message.block.bytes.buffer])
-  else if (message.type === 'join-fetch' || message.type === 'adopt')
-    port.postMessage(message, [message.port])
+  else if ('port' in message) port.postMessage(message, [message.port])
   else port.postMessage(message)
 }
 containStrayErrors()

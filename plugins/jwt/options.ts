@@ -12,6 +12,7 @@ import {
   audiencesSchema,
   claimUse,
   issuersSchema,
+  remoteCaSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
   remoteUrlSchema,
@@ -81,65 +82,85 @@ const keySchema = z.union([
     ...ofIssuer,
     ...ofOwner,
   }),
-  z.strictObject({
-    jwks: remoteUrlSchema,
-    cacheSeconds: remoteSecondsSchema
-      .optional()
-      .describe('How long fetched keys are used before they are fetched again. Default 600.'),
-    staleSeconds: remoteSecondsSchema
-      .optional()
-      .describe('How long old keys are used if fetching fails. Default 86400.'),
-    timeoutMs: remoteTimeoutSchema.optional().describe('Default 5000.'),
-    ...ofIssuer,
-    ...ofOwner,
-  }),
+  z
+    .strictObject({
+      jwks: remoteUrlSchema
+        .optional()
+        .describe('The URL of a key set. Default: the one that the metadata of `issuer` names.'),
+      ca: remoteCaSchema,
+      token: secretNameSchema
+        .optional()
+        .describe('A bearer token to send when fetching the metadata and the keys. Default none.'),
+      cacheSeconds: remoteSecondsSchema
+        .optional()
+        .describe('How long fetched keys are used before they are fetched again. Default 600.'),
+      staleSeconds: remoteSecondsSchema
+        .optional()
+        .describe('How long old keys are used if fetching fails. Default 86400.'),
+      timeoutMs: remoteTimeoutSchema.optional().describe('Default 5000.'),
+      ...ofIssuer,
+      ...ofOwner,
+    })
+    .refine(
+      ({ jwks, issuer }) => jwks !== undefined || isUrl(issuer),
+      'needs `pem`, `jwk`, `secret`, `jwks`, or an `issuer` that is a URL',
+    ),
 ])
 
 /** Authenticates clients by a token that an issuer has signed (RFC 7519). */
-const jwtSchema = z.strictObject({
-  ...tokenPlaces,
-  keys: z
-    .array(keySchema)
-    .min(1)
-    .max(TOKEN_KEYS_MAX)
-    .describe(
-      'Keys that verify tokens: {pem}, {jwk}, {secret} (only for HS algorithms) or {jwks}, the URL of a key set.',
-    ),
-  algorithms: z
-    .array(z.enum(ALGORITHMS))
-    .min(1)
-    .optional()
-    .describe('Algorithms that are accepted. Default: all that fit the key.'),
-  issuers: issuersSchema.optional().describe('`iss` must be one of these. Default: any.'),
-  audiences: audiencesSchema,
-  ...tokenPurpose,
-  ...claimUse,
-  skewSeconds: skewSchema,
-  maxAgeSeconds: z
-    .int()
-    .min(1)
-    .optional()
-    .describe('The longest age of a token. It then needs `iat`.'),
-  expiresWithinSeconds: z
-    .int()
-    .min(1)
-    .optional()
-    .describe('Refuse tokens that are valid for longer than this, from now. They then need `exp`.'),
-  requireExpiry: z.boolean().optional().describe('Refuse tokens without `exp`. Default true.'),
-  type: z
-    .string()
-    .min(1)
-    .max(64)
-    .optional()
-    .describe(
-      'The `typ` that tokens must have, such as at+jwt. Default: any that access tokens may have.',
-    ),
-  revoked: z
-    .array(z.string().min(1).max(KEY_ID_CHARS_MAX))
-    .max(REVOKED_TOKENS_MAX)
-    .optional()
-    .describe('Refuse tokens with one of these `jti`.'),
-})
+const jwtSchema = z
+  .strictObject({
+    ...tokenPlaces,
+    keys: z
+      .array(keySchema)
+      .min(1)
+      .max(TOKEN_KEYS_MAX)
+      .optional()
+      .describe(
+        'Keys that verify tokens: {pem}, {jwk}, {secret} (only for HS algorithms), {jwks} (the URL of a key set) or {issuer} (OpenID discovery). ' +
+          'Default: the keys of each of `issuers`, by discovery.',
+      ),
+    algorithms: z
+      .array(z.enum(ALGORITHMS))
+      .min(1)
+      .optional()
+      .describe('Algorithms that are accepted. Default: all that fit the key.'),
+    issuers: issuersSchema.optional().describe('`iss` must be one of these. Default: any.'),
+    audiences: audiencesSchema,
+    ...tokenPurpose,
+    ...claimUse,
+    skewSeconds: skewSchema,
+    maxAgeSeconds: z
+      .int()
+      .min(1)
+      .optional()
+      .describe('The longest age of a token. It then needs `iat`.'),
+    expiresWithinSeconds: z
+      .int()
+      .min(1)
+      .optional()
+      .describe(
+        'Refuse tokens that are valid for longer than this, from now. They then need `exp`.',
+      ),
+    requireExpiry: z.boolean().optional().describe('Refuse tokens without `exp`. Default true.'),
+    type: z
+      .string()
+      .min(1)
+      .max(64)
+      .optional()
+      .describe(
+        'The `typ` that tokens must have, such as at+jwt. Default: any that access tokens may have.',
+      ),
+    revoked: z
+      .array(z.string().min(1).max(KEY_ID_CHARS_MAX))
+      .max(REVOKED_TOKENS_MAX)
+      .optional()
+      .describe('Refuse tokens with one of these `jti`.'),
+  })
+  .refine(({ keys, issuers }) => keys !== undefined || issuers?.every(isUrl) === true, {
+    path: ['keys'],
+    message: 'is required, unless all `issuers` are URLs that support OpenID discovery',
+  })
 
 export const declaration = declarePlugin({
   name: 'jwt',
@@ -161,6 +182,10 @@ export const declaration = declarePlugin({
 })
 
 export type JwtOptions = z.infer<typeof jwtSchema>
+
+function isUrl(text: string | undefined): boolean {
+  return remoteUrlSchema.safeParse(text).success
+}
 
 /** A private key is a secret and must not be in a definition. */
 function isPublicPem(pem: string): boolean {

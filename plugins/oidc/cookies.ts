@@ -39,6 +39,17 @@ export class CookieSeal {
   }
 }
 
+/** Whether a value fits into the cookies of `setCookies` once it is sealed. */
+export function fitsInCookies(value: unknown): boolean {
+  const bytes = NONCE_BYTES + Buffer.byteLength(JSON.stringify(value)) + TAG_BYTES
+  return Math.ceil((bytes * 4) / 3) <= SESSION_COOKIE_CHARS_MAX * SESSION_COOKIES_MAX
+}
+
+/** 256 random bits, in a form that PKCE and cookies accept. */
+export function randomText(): string {
+  return randomBytes(32).toString('base64url')
+}
+
 /** Attributes of a cookie. */
 export type CookieOptions = {
   readonly path: string

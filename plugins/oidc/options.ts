@@ -9,6 +9,7 @@ import {
 } from '../../shared/limits/limits.ts'
 import {
   claimUse,
+  remoteCaSchema,
   remoteTimeoutSchema,
   remoteUrlSchema,
   secretNameSchema,
@@ -26,6 +27,7 @@ const oidcSchema = z.strictObject({
   issuer: remoteUrlSchema.describe(
     'The URL of the provider, without /.well-known/openid-configuration.',
   ),
+  ca: remoteCaSchema,
   clientId: z.string().min(1).max(CLIENT_ID_CHARS_MAX),
   clientSecret: secretNameSchema
     .optional()
@@ -59,6 +61,12 @@ const oidcSchema = z.strictObject({
     .max(SCOPES_MAX)
     .optional()
     .describe('Scopes to ask for besides openid. Default none.'),
+  userInfo: z
+    .boolean()
+    .optional()
+    .describe(
+      'Add the claims of the provider’s UserInfo endpoint to those of the ID token. Default true.',
+    ),
   cookie: cookieNameSchema
     .optional()
     .describe('Name of the session cookie. Default raftway-session.'),

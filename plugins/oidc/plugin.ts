@@ -4,13 +4,11 @@ import type {
   CompilePlugin,
   PluginServices,
 } from '../../gateway/request/phases/plugin.ts'
-import { createHash, randomBytes } from 'node:crypto'
+import { createHash } from 'node:crypto'
 import {
   KNOWN_SESSIONS_MAX,
   LOGIN_SECONDS_MAX,
-  REMOTE_RETRY_MS_MIN,
   RETURN_PATH_CHARS_MAX,
-  SESSION_OVERLAP_MS,
   SHARED_KEY_BYTES_MIN,
 } from '../../shared/limits/limits.ts'
 import { queryValues } from '../../shared/routing/match/query-parameters.ts'
@@ -23,15 +21,27 @@ import { isEndedSession, rememberSession } from '../../gateway/callers/sessions/
 import { TOKEN_REPLIES } from '../../gateway/callers/credentials/bearer.ts'
 import { dropCookies } from '../../gateway/request/phases/header-edits.ts'
 import { KnownTokens, tokenHash } from '../../gateway/callers/credentials/known-tokens.ts'
-import { clearCookies, CookieSeal, readCookies, setCookie, setCookies } from './cookies.ts'
+import {
+  clearCookies,
+  CookieSeal,
+  randomText,
+  readCookies,
+  setCookie,
+  setCookies,
+} from './cookies.ts'
 import { ProviderClient } from './provider.ts'
-import { refreshed, sessionKey, sessionOf, type Session } from './session.ts'
+import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
+import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
 import { identifier, type TokenParts } from '../../gateway/callers/credentials/token-identity.ts'
 
 const LOGIN_REQUIRED = errorReply('LOGIN_REQUIRED')
 const LOGIN_FAILED = errorReply('LOGIN_FAILED')
 const TOO_LARGE = errorReply('LOGIN_FAILED.too-large')
 const NO_STORE = 'Cache-Control: no-store\r\n'
+/** Each open tab has its own login cookie. Longer URLs share one set of cookies, or the callback would get 431. */
+const LOGIN_PATH_CHARS_MAX = 1_024
+/** A session remembers the page of its login up to this length. It is sent with every request. */
+const SESSION_PATH_CHARS_MAX = 256
 
 /** State of a login, kept in a cookie until the user returns. */
 type Login = {
@@ -43,13 +53,13 @@ type Login = {
   readonly untilMs: number
 }
 
-/** Result of refreshing a session's tokens: a new session, a refusal, or no response. */
+/** A renewal that the requests of this worker share. */
 type Renewal = {
-  readonly outcome: Promise<Session | 'refused' | 'unavailable'>
+  readonly outcome: Promise<RenewalOutcome>
   untilMs: number
 }
 
-type OidcParts = TokenParts & Pick<PluginServices, 'endedSessions' | 'steadyMs'>
+type OidcParts = TokenParts & Pick<PluginServices, 'endedSessions' | 'renewals' | 'steadyMs'>
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
   const { require, anonymous } = plugins.authentication ?? {}
@@ -168,8 +178,9 @@ class RelyingParty {
 
   /** Links the claims to their session, so that a logout also ends long requests. */
   #claimsOf(session: Session): Session['claims'] {
-    rememberSession(session.claims, sessionKey(session, this.#context))
-    return session.claims
+    const claims = claimsOf(session)
+    rememberSession(claims, sessionKey(session, this.#context))
+    return claims
   }
 
   /** Refreshes the tokens of a session. Concurrent requests share one call to the provider. */
@@ -178,7 +189,7 @@ class RelyingParty {
     seal: CookieSeal,
     { session, hashed }: { readonly session: Session; readonly hashed: string },
   ): Promise<Identity | Reply | null> {
-    const outcome = await this.#renewal(session, hashed).outcome
+    const outcome = await this.#renewal(session, hashed, seal).outcome
     const nowMs = this.#parts.epochMs()
     // The user may have logged out during the call.
     if (outcome === 'refused' || this.#isEnded(session)) {
@@ -189,29 +200,33 @@ class RelyingParty {
       )
       return this.#withoutSession(context, seal)
     }
-    if (outcome === 'unavailable') {
+    if (outcome === 'too-large') return TOO_LARGE
+    if (outcome === 'unavailable' || outcome === 'uncoordinated') {
       // The old tokens stay valid until they expire.
-      if (session.tokensEndAtMs <= nowMs) return TOKEN_REPLIES.unavailable
+      if (session.tokensEndAtMs <= nowMs)
+        return outcome === 'unavailable'
+          ? TOKEN_REPLIES.unavailable
+          : this.#withoutSession(context, seal)
       const claims = { claims: this.#claimsOf(session), untilMs: nowMs, chars: 0 }
       return this.#admitted(context, this.#known.keep(hashed, claims))
     }
     const text = seal.seal('session', outcome)
-    const lines = this.#sessionLines(context.exchange, text, outcome)
-    if (lines === null) return TOO_LARGE
-    context.responseLines += lines
+    context.responseLines += this.#sessionLines(context.exchange, text, outcome)
     return this.#admitted(context, this.#keep(tokenHash(text), outcome, text.length))
   }
 
-  #renewal(session: Session, hashed: string): Renewal {
+  #renewal(session: Session, hashed: string, seal: CookieSeal): Renewal {
     const nowMs = this.#parts.steadyMs()
     const before = this.#renewals.get(hashed)
     if (before !== undefined && before.untilMs > nowMs) return before
+    const { epochMs, renewals } = this.#parts
     const renewal: Renewal = {
-      outcome: refreshed(session, this.#client, this.#parts.epochMs).then((outcome) => {
-        const shortly = outcome === 'unavailable' ? REMOTE_RETRY_MS_MIN : SESSION_OVERLAP_MS
-        renewal.untilMs = this.#parts.steadyMs() + shortly
-        return outcome
-      }),
+      outcome: renewOnce(session, { client: this.#client, seal, epochMs, renewals }).then(
+        (outcome) => {
+          renewal.untilMs = this.#parts.steadyMs() + validMsOf(outcome)
+          return outcome
+        },
+      ),
       untilMs: Infinity,
     }
     this.#renewals.delete(hashed)
@@ -241,7 +256,7 @@ class RelyingParty {
       state,
       nonce,
       verifier,
-      path: wanted.length > RETURN_PATH_CHARS_MAX ? '/' : wanted,
+      path: [wanted, exchange.path].find(({ length }) => length <= LOGIN_PATH_CHARS_MAX) ?? '/',
       untilMs: this.#parts.epochMs() + LOGIN_SECONDS_MAX * 1_000,
     }
     const url = new URL(provider.authorizationEndpoint)
@@ -256,12 +271,12 @@ class RelyingParty {
       code_challenge_method: 'S256',
     }
     for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value)
-    const cookie = setCookie(this.#loginCookie(state), seal.seal('login', login), {
-      path: this.#options.callbackPath,
-      isSecure: this.#isSecure(exchange),
-      seconds: LOGIN_SECONDS_MAX,
-    })
-    return redirect(url.href, cookie)
+    const options = { ...this.#loginCookieOptions(exchange), seconds: LOGIN_SECONDS_MAX }
+    const cookie = setCookie(this.#loginCookie(state), seal.seal('login', login), options)
+    if (wanted === login.path || wanted.length > RETURN_PATH_CHARS_MAX)
+      return redirect(url.href, cookie)
+    const long = setCookies(this.#loginCookie('url'), seal.seal(`url ${state}`, wanted), options)
+    return redirect(url.href, cookie + (long ?? ''))
   }
 
   /** Handles a user who returns from the provider. */
@@ -274,9 +289,16 @@ class RelyingParty {
     const name = this.#loginCookie(state)
     const sealed = cookieValue(exchange.header('cookie'), name)
     const login = sealed === undefined ? null : (seal.open('login', sealed) as Login | null)
+    const repeated = this.#repeatedCallback(exchange, seal, { state, login })
+    if (repeated !== null) return repeated
     if (login === null || login.state !== state) return LOGIN_FAILED
-    const isSecure = this.#isSecure(exchange)
-    const gone = setCookie(name, '', { path: this.#options.callbackPath, isSecure, seconds: 0 })
+    const options = this.#loginCookieOptions(exchange)
+    const cookies = exchange.header('cookie')
+    const long = seal.open(`url ${state}`, readCookies(cookies, this.#loginCookie('url')) ?? '')
+    const path = typeof long === 'string' ? long : login.path
+    const gone =
+      setCookie(name, '', { ...options, seconds: 0 }) +
+      (long === null ? '' : clearCookies(cookies, this.#loginCookie('url'), options))
     const failed = { ...LOGIN_FAILED, lines: LOGIN_FAILED.lines + gone }
     if (login.untilMs <= this.#parts.epochMs() || code === undefined || code === '') return failed
     // RFC 9207 2.4: refuse a code of another provider.
@@ -290,11 +312,42 @@ class RelyingParty {
     if (granted === 'unavailable') return TOKEN_REPLIES.unavailable
     if (granted === 'refused') return failed
     if (granted.claims?.['nonce'] !== login.nonce) return failed
-    const { claims } = granted
-    const session = sessionOf({ ...granted, claims }, this.#options, this.#parts.epochMs())
+    const origin = {
+      state: state.slice(0, 8),
+      path: path.length > SESSION_PATH_CHARS_MAX ? null : path,
+    }
+    const session = sessionOf(granted, origin, this.#options, this.#parts.epochMs())
+    if (typeof session === 'string')
+      return { refused: failed, unavailable: TOKEN_REPLIES.unavailable, 'too-large': TOO_LARGE }[
+        session
+      ]
     const lines = this.#sessionLines(exchange, seal.seal('session', session), session)
-    if (lines === null) return TOO_LARGE
-    return redirect(this.#base(exchange) + login.path, lines + gone)
+    return redirect(this.#base(exchange) + path, lines + gone)
+  }
+
+  /**
+   * Redirects a user who is logged in, and whose callback is used up: after a reload, the back button or a bookmark. The
+   * code is not sent again, because the provider would revoke its tokens (RFC 6749 4.1.2). Null for other callbacks.
+   */
+  #repeatedCallback(
+    exchange: Exchange,
+    seal: CookieSeal,
+    { state, login }: { readonly state: string; readonly login: Login | null },
+  ): Reply | null {
+    const session = this.#sessionIn(exchange, seal)
+    const nowMs = this.#parts.epochMs()
+    if (session === null || session.endsAtMs <= nowMs || this.#isEnded(session)) return null
+    const isOrigin = state.startsWith(session.login.state)
+    if (!isOrigin && login !== null && login.untilMs > nowMs) return null
+    const parent = this.#options.callbackPath.replace(/[^/]+\/?$/, '')
+    const path = login?.path ?? (isOrigin ? session.login.path : null) ?? parent
+    return redirect(this.#base(exchange) + path, '')
+  }
+
+  #sessionIn(exchange: Exchange, seal: CookieSeal): Session | null {
+    const text = readCookies(exchange.header('cookie'), this.#cookie)
+    // Only this plugin can have encrypted it, so the type is safe.
+    return text === null ? null : (seal.open('session', text) as Session | null)
   }
 
   /**
@@ -302,8 +355,7 @@ class RelyingParty {
    * Logout 2).
    */
   async #logout(exchange: Exchange, seal: CookieSeal): Promise<Reply> {
-    const text = readCookies(exchange.header('cookie'), this.#cookie)
-    const session = text === null ? null : (seal.open('session', text) as Session | null)
+    const session = this.#sessionIn(exchange, seal)
     if (session !== null) {
       const ended = { ...sessionKey(session, this.#context), untilMs: session.endsAtMs }
       this.#parts.endedSessions.end(ended, Math.min(this.#parts.epochMs(), this.#parts.steadyMs()))
@@ -320,6 +372,7 @@ class RelyingParty {
     if (endpoint === null) return redirect(after, lines)
     const url = new URL(endpoint)
     url.searchParams.set('client_id', clientId)
+    if (session?.idToken) url.searchParams.set('id_token_hint', session.idToken)
     url.searchParams.set('post_logout_redirect_uri', after)
     return redirect(url.href, lines)
   }
@@ -338,13 +391,18 @@ class RelyingParty {
     )
   }
 
-  #sessionLines(exchange: Exchange, text: string, { endsAtMs }: Session): string | null {
+  #sessionLines(exchange: Exchange, text: string, { endsAtMs }: Session): string {
     const seconds = Math.max(1, Math.ceil((endsAtMs - this.#parts.epochMs()) / 1_000))
-    return setCookies(this.#cookie, text, { ...this.#cookieOptions(exchange), seconds })
+    // Every session fits: see `fitsInCookies`.
+    return setCookies(this.#cookie, text, { ...this.#cookieOptions(exchange), seconds }) ?? ''
   }
 
   #cookieOptions(exchange: Exchange): { readonly path: string; readonly isSecure: boolean } {
     return { path: '/', isSecure: this.#isSecure(exchange) }
+  }
+
+  #loginCookieOptions(exchange: Exchange): { readonly path: string; readonly isSecure: boolean } {
+    return { path: this.#options.callbackPath, isSecure: this.#isSecure(exchange) }
   }
 
   #loginCookie(state: string): string {
@@ -379,9 +437,4 @@ function redirect(location: string, lines: string): Reply {
     body: Buffer.alloc(0),
     code: null,
   }
-}
-
-/** 256 random bits, in a form that PKCE and cookies accept. */
-function randomText(): string {
-  return randomBytes(32).toString('base64url')
 }

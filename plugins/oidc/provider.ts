@@ -1,13 +1,13 @@
-import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import { describeError } from '../../shared/errors.ts'
+import { isObject } from '../../shared/openapi/json.ts'
 import { PROVIDER_CACHE_MS, PROVIDER_STALE_MS } from '../../shared/limits/limits.ts'
 import type { OidcOptions } from './options.ts'
 import type { Claims } from '../../gateway/callers/credentials/claims.ts'
 import { secondsOf } from '../../gateway/callers/credentials/claims.ts'
 import { remoteKeys } from '../../gateway/callers/credentials/jwks.ts'
-import {
-  RemoteDocument,
-  type DocumentOptions,
-} from '../../gateway/callers/credentials/remote-document.ts'
+import { metadataIn, metadataUrl, urlIn } from '../../gateway/callers/credentials/discovery.ts'
+import { RemoteDocument } from '../../gateway/callers/credentials/remote-document.ts'
+import type { RemoteResponse } from '../../gateway/callers/credentials/remote-json.ts'
 import { remoteSource } from '../../gateway/callers/credentials/token-sources.ts'
 import type { TokenParts } from '../../gateway/callers/credentials/token-identity.ts'
 
@@ -16,6 +16,7 @@ export type Provider = {
   readonly authorizationEndpoint: string
   readonly tokenEndpoint: string
   readonly keysUrl: string
+  readonly userInfoEndpoint: string | null
   readonly endSessionEndpoint: string | null
 }
 
@@ -23,6 +24,9 @@ export type Provider = {
 export type Granted = {
   /** Claims of the ID token. Null without one. */
   readonly claims: Claims | null
+  readonly idToken: string | null
+  /** Claims of the UserInfo endpoint. Null if it is not used, or has refused. */
+  readonly userInfo: Claims | null | 'unavailable'
   readonly refreshToken: string | null
   /** Lifetime of the tokens. Null if unknown. */
   readonly seconds: number | null
@@ -36,24 +40,24 @@ const SKEW_SECONDS_DEFAULT = 30
 
 /** The client of an OpenID provider. */
 export class ProviderClient {
+  /** For each call to the provider. */
+  readonly timeoutMs: number
   readonly #options: OidcOptions
   readonly #parts: TokenParts
-  readonly #timeoutMs: number
   readonly #document: RemoteDocument<Provider>
 
   constructor(options: OidcOptions, parts: TokenParts) {
     this.#options = options
     this.#parts = parts
-    this.#timeoutMs = options.timeoutMs ?? 5_000
-    const { issuer } = options
+    this.timeoutMs = options.timeoutMs ?? 5_000
     this.#document = new RemoteDocument({
       options: {
-        url: `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`,
+        url: metadataUrl(options.issuer),
         cacheMs: PROVIDER_CACHE_MS,
         staleMs: PROVIDER_STALE_MS,
-        timeoutMs: this.#timeoutMs,
+        timeoutMs: this.timeoutMs,
       },
-      load: (document) => loadProvider(document, issuer, parts.guard),
+      load: ({ url }) => this.#load(url),
       isSame: (a, b) => JSON.stringify(a) === JSON.stringify(b),
       epochMs: parts.epochMs,
     })
@@ -69,16 +73,59 @@ export class ProviderClient {
     const provider = await this.provider()
     if (provider === null) return 'unavailable'
     const answer = await this.#post(provider.tokenEndpoint, form)
-    if (answer === null || answer.status >= 500 || answer.status === 429) return 'unavailable'
+    if (answer === null || isOutage(answer)) return 'unavailable'
     const { status, body } = answer
     if (status !== 200 || body === null || typeof body !== 'object') return 'refused'
-    const { id_token: token, refresh_token: refresh, expires_in: seconds } = body as Claims
-    const claims = typeof token === 'string' ? await this.#verify(token, provider) : null
+    const fields = body as Claims
+    const idToken = tokenIn(fields['id_token'])
+    const claims =
+      idToken === null ? null : await this.#verify(idToken, provider, { needsExpiry: true })
     if (typeof claims === 'string') return claims
     return {
       claims,
-      refreshToken: typeof refresh === 'string' ? refresh : null,
-      seconds: secondsOf(seconds),
+      idToken,
+      userInfo: await this.#userInfo(provider, tokenIn(fields['access_token'])),
+      refreshToken: tokenIn(fields['refresh_token']),
+      seconds: secondsOf(fields['expires_in']),
+    }
+  }
+
+  /** OpenID Connect Core 5.3. The caller must compare `sub`. */
+  async #userInfo(provider: Provider, token: string | null): Promise<Granted['userInfo']> {
+    const url = provider.userInfoEndpoint
+    if (url === null || token === null || this.#options.userInfo === false) return null
+    const response = await this.#call(url, { authorization: `Bearer ${token}` }).catch(() => null)
+    if (response === null || isOutage(response)) return 'unavailable'
+    const { status, body, text } = response
+    if (status === 200 && isObject(body)) return body
+    // Core 5.3.2: the response may be a signed token.
+    const signed =
+      status === 200 ? await this.#verify(text.trim(), provider, { needsExpiry: false }) : 'refused'
+    if (signed !== 'refused') return signed
+    const fields = { plugin: 'oidc', url, status, cure: 'userInfo: false' }
+    this.#parts.warn(fields, 'UserInfo returns no claims, so only those of the ID token are used')
+    return null
+  }
+
+  async #call(
+    url: string,
+    more: {
+      readonly form?: Readonly<Record<string, string>>
+      readonly authorization?: string
+    } = {},
+  ): Promise<RemoteResponse> {
+    const { callJson } = await import('../../gateway/callers/credentials/remote-json.ts')
+    const { guard } = this.#parts
+    return callJson({ guard, url, ca: this.#options.ca, timeoutMs: this.timeoutMs, ...more })
+  }
+
+  async #load(url: string): Promise<Provider> {
+    try {
+      return providerOf(metadataIn(await this.#call(url), this.#options.issuer))
+    } catch (error) {
+      const fields = { plugin: 'oidc', url, reason: describeError(error) }
+      this.#parts.warn(fields, 'the metadata of the provider cannot be loaded')
+      throw error
     }
   }
 
@@ -94,33 +141,33 @@ export class ProviderClient {
     return clientSecret === undefined ? null : this.#parts.secrets.getFor(clientSecret.secret, url)
   }
 
-  async #post(
-    url: string,
-    form: Readonly<Record<string, string>>,
-  ): Promise<{ readonly status: number; readonly body: unknown } | null> {
+  async #post(url: string, form: Readonly<Record<string, string>>): Promise<RemoteResponse | null> {
     const { clientId, clientSecret, clientAuth = 'basic' } = this.#options
     const secret = this.#secretFor(url)
     if (clientSecret !== undefined && secret === null) return null
-    const asked = { guard: this.#parts.guard, url, timeoutMs: this.#timeoutMs }
     try {
-      const { callJson, clientAuthorization } =
+      const { clientAuthorization } =
         await import('../../gateway/callers/credentials/remote-json.ts')
       if (secret !== null && clientAuth === 'basic') {
         const authorization = clientAuthorization(clientId, secret)
-        return await callJson({ ...asked, form, authorization })
+        return await this.#call(url, { form, authorization })
       }
       const shown = secret === null ? {} : { client_secret: secret }
-      return await callJson({ ...asked, form: { ...form, client_id: clientId, ...shown } })
+      return await this.#call(url, { form: { ...form, client_id: clientId, ...shown } })
     } catch {
       return null
     }
   }
 
   /** Verifies an ID token and returns its claims (OpenID Connect Core 3.1.3.7). The login code checks the nonce. */
-  async #verify(token: string, { keysUrl }: Provider): Promise<Claims | 'refused' | 'unavailable'> {
-    const { clientId, issuer, skewSeconds = SKEW_SECONDS_DEFAULT } = this.#options
-    const times = { cacheMs: KEYS_CACHE_MS, staleMs: PROVIDER_STALE_MS, timeoutMs: this.#timeoutMs }
-    const source = remoteSource(remoteKeys({ url: keysUrl, ...times }, this.#parts), {
+  async #verify(
+    token: string,
+    { keysUrl }: Provider,
+    { needsExpiry }: { readonly needsExpiry: boolean },
+  ): Promise<Claims | 'refused' | 'unavailable'> {
+    const { ca, clientId, issuer, skewSeconds = SKEW_SECONDS_DEFAULT } = this.#options
+    const times = { cacheMs: KEYS_CACHE_MS, staleMs: PROVIDER_STALE_MS, timeoutMs: this.timeoutMs }
+    const source = remoteSource(remoteKeys({ url: keysUrl, ca, ...times }, this.#parts), {
       issuers: [issuer],
       audiences: null,
     })
@@ -132,7 +179,7 @@ export class ProviderClient {
         audiences: [clientId],
         skewSeconds,
         maxAgeSeconds: null,
-        needsExpiry: true,
+        needsExpiry,
         type: null,
       },
     })
@@ -145,30 +192,22 @@ export class ProviderClient {
   }
 }
 
-async function loadProvider(
-  { url, timeoutMs }: DocumentOptions,
-  issuer: string,
-  guard: TargetGuard,
-): Promise<Provider> {
-  const { callJson } = await import('../../gateway/callers/credentials/remote-json.ts')
-  const { status, body } = await callJson({ guard, url, timeoutMs })
-  if (status !== 200 || body === null || typeof body !== 'object') throw new Error('no document')
-  const document = body as Claims
-  // Discovery 4.3. Otherwise one provider could impersonate another.
-  if (document['issuer'] !== issuer) throw new Error('the document is of another issuer')
-  const endSession = document['end_session_endpoint']
+function isOutage({ status }: RemoteResponse): boolean {
+  return status >= 500 || status === 429
+}
+
+function providerOf(metadata: Claims): Provider {
+  const optional = (name: string): string | null => (metadata[name] ? urlIn(metadata, name) : null)
   return {
-    authorizationEndpoint: urlIn(document, 'authorization_endpoint'),
-    tokenEndpoint: urlIn(document, 'token_endpoint'),
-    keysUrl: urlIn(document, 'jwks_uri'),
-    endSessionEndpoint: endSession === undefined ? null : urlIn(document, 'end_session_endpoint'),
+    authorizationEndpoint: urlIn(metadata, 'authorization_endpoint'),
+    tokenEndpoint: urlIn(metadata, 'token_endpoint'),
+    keysUrl: urlIn(metadata, 'jwks_uri'),
+    userInfoEndpoint: optional('userinfo_endpoint'),
+    endSessionEndpoint: optional('end_session_endpoint'),
   }
 }
 
-function urlIn(document: Claims, name: string): string {
-  const value = document[name]
-  if (typeof value !== 'string' || !/^https?:\/\//.test(value) || !URL.canParse(value)) {
-    throw new Error(`no ${name}`)
-  }
-  return new URL(value).href
+/** Some providers send null or an empty string for a token that they do not issue. */
+function tokenIn(value: unknown): string | null {
+  return typeof value === 'string' && value !== '' ? value : null
 }

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import { SESSION_REFRESH_MS_BEFORE } from '../../shared/limits/limits.ts'
 import { isMadeUp } from '../../shared/made-up-keys.ts'
+import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
 import type { Claims } from '../../gateway/callers/credentials/claims.ts'
 import type { Granted, ProviderClient } from './provider.ts'
@@ -10,6 +11,12 @@ import type { Granted, ProviderClient } from './provider.ts'
 export type Session = {
   /** Claims of the ID token. */
   readonly claims: Claims
+  /** Further claims, from the UserInfo endpoint. */
+  readonly userInfo: Claims
+  /** For the logout at the provider. Null if the cookies have no space for it. */
+  readonly idToken: string | null
+  /** The login that created the session, for a browser that repeats its callback. */
+  readonly login: { readonly state: string; readonly path: string | null }
   readonly endsAtMs: number
   /** When the provider's tokens expire. Irrelevant if they cannot be refreshed. */
   readonly tokensEndAtMs: number
@@ -17,6 +24,8 @@ export type Session = {
   readonly refreshAtMs: number | null
   readonly refreshToken: string | null
 }
+
+type Failure = 'refused' | 'unavailable' | 'too-large'
 
 /** Identifies a session from login to end, even after refreshes. `context` is that of its cookies. */
 export function sessionKey(
@@ -48,20 +57,26 @@ const NOT_KEPT: ReadonlySet<string> = new Set([
   's_hash',
 ])
 
-/** Creates a session from the provider's response. */
+/** Claims that say whether another claim was verified. Both must come from the same source. */
+const VERIFIED = { email: 'email_verified', phone_number: 'phone_number_verified' }
+
+/** Returns all claims of a session. */
+export function claimsOf({ claims, userInfo }: Session): Claims {
+  return { ...claims, ...userInfo }
+}
+
+/** Creates a session from the provider's response. Returns why if that fails. */
 export function sessionOf(
-  granted: Granted & { readonly claims: Claims },
+  granted: Granted,
+  login: Session['login'],
   { sessionSeconds = SESSION_SECONDS_DEFAULT }: Pick<OidcOptions, 'sessionSeconds'>,
   nowMs: number,
-): Session {
-  const { claims, refreshToken } = granted
-  const kept = Object.entries(claims).filter(([name]) => !NOT_KEPT.has(name))
-  return {
-    claims: Object.fromEntries(kept),
-    endsAtMs: nowMs + sessionSeconds * 1_000,
-    ...tokenTimes(granted, refreshToken, nowMs),
-    refreshToken,
-  }
+): Session | Failure {
+  if (granted.userInfo === 'unavailable') return 'unavailable'
+  const claims = granted.claims ?? {}
+  const endsAtMs = nowMs + sessionSeconds * 1_000
+  const empty = { claims, userInfo: {}, idToken: null, refreshToken: null, login, endsAtMs }
+  return withGrant(empty, granted, nowMs)
 }
 
 /** Refreshes the tokens of a session. Its end does not change. Returns why if that fails. */
@@ -69,24 +84,50 @@ export async function refreshed(
   session: Session,
   client: ProviderClient,
   epochMs: () => number,
-): Promise<Session | 'refused' | 'unavailable'> {
-  const before = session.refreshToken ?? ''
-  const granted = await client.grant({ grant_type: 'refresh_token', refresh_token: before })
-  if (typeof granted === 'string') return granted
-  const { claims } = granted
-  // OpenID Connect Core 12.2: the user must stay the same.
-  if (claims !== null && claims['sub'] !== session.claims['sub']) return 'refused'
-  const refreshToken = granted.refreshToken ?? before
-  const kept =
-    claims === null
-      ? session.claims
-      : Object.fromEntries(Object.entries(claims).filter(([name]) => !NOT_KEPT.has(name)))
-  return {
-    claims: kept,
-    endsAtMs: session.endsAtMs,
-    ...tokenTimes(granted, refreshToken, epochMs()),
+): Promise<Session | Failure> {
+  const form = { grant_type: 'refresh_token', refresh_token: session.refreshToken ?? '' }
+  const granted = await client.grant(form)
+  return typeof granted === 'string' ? granted : withGrant(session, granted, epochMs())
+}
+
+function withGrant(
+  before: Omit<Session, 'tokensEndAtMs' | 'refreshAtMs'>,
+  granted: Granted,
+  nowMs: number,
+): Session | Failure {
+  const { sub } = before.claims
+  const claims = withoutTokenClaims(granted.claims ?? before.claims)
+  // The old refresh token is spent, so an outage of UserInfo alone must not fail the refresh.
+  const userInfo =
+    granted.userInfo === 'unavailable' ? { ...before.userInfo, sub } : (granted.userInfo ?? { sub })
+  // OpenID Connect Core 5.3.2 and 12.2: the user must be the same.
+  if (claims['sub'] !== sub || userInfo['sub'] !== sub) return 'refused'
+  const refreshToken = granted.refreshToken ?? before.refreshToken
+  const session = {
+    ...before,
+    claims,
+    userInfo: additionsTo(claims, userInfo),
+    idToken: granted.idToken ?? before.idToken,
+    ...tokenTimes(granted, refreshToken, nowMs),
     refreshToken,
   }
+  return [session, { ...session, idToken: null }].find(fitsInCookies) ?? 'too-large'
+}
+
+function withoutTokenClaims(claims: Claims): Claims {
+  return Object.fromEntries(Object.entries(claims).filter(([name]) => !NOT_KEPT.has(name)))
+}
+
+/** Returns the claims of UserInfo that the ID token lacks. */
+function additionsTo(claims: Claims, userInfo: Claims): Claims {
+  const added = new Map(
+    Object.entries(withoutTokenClaims(userInfo)).filter(([name]) => !Object.hasOwn(claims, name)),
+  )
+  for (const [name, flag] of Object.entries(VERIFIED)) {
+    if (added.has(name) && Object.hasOwn(claims, flag)) added.set(flag, userInfo[flag] ?? false)
+    if (!added.has(name) && userInfo[name] !== claims[name]) added.delete(flag)
+  }
+  return Object.fromEntries(added)
 }
 
 function tokenTimes(

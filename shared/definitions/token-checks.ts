@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { nameSchema } from './common.ts'
+import { upstreamTlsSchema } from './upstreams/upstream-tls.ts'
 import { cookieNameSchema, headerNameSchema } from './key-source.ts'
 import {
   CLAIM_PATH_CHARS_MAX,
@@ -28,6 +29,10 @@ function isRemoteUrl(text: string): boolean {
   const isHttp = protocol === 'https:' || protocol === 'http:'
   return isHttp && username === '' && password === '' && hash === ''
 }
+
+export const remoteCaSchema = upstreamTlsSchema.shape.ca.describe(
+  'Authorities that may sign the certificate of the issuer, as PEM. Default: those of the gateway’s system.',
+)
 
 export const remoteTimeoutSchema = z.int().min(10).max(REMOTE_TIMEOUT_MS_MAX)
 

@@ -38,14 +38,21 @@ export const LOGIN_SECONDS_MAX = 600
 /** Characters in one session cookie, and cookies per session. Browsers keep 4 KiB of each. */
 export const SESSION_COOKIE_CHARS_MAX = 3_600
 export const SESSION_COOKIES_MAX = 4
-/** Longest path and query to which a user returns after login. */
-export const RETURN_PATH_CHARS_MAX = 1_024
+/** Longest path and query to which a user returns after login. After a longer one, the user returns without the query. */
+export const RETURN_PATH_CHARS_MAX = 8_192
 /** How long before the provider's tokens expire a session is refreshed. */
 export const SESSION_REFRESH_MS_BEFORE = 30_000
 /** Recently opened or refreshed sessions that a plugin caches. The oldest are dropped first. */
 export const KNOWN_SESSIONS_MAX = 10_000
 /** How long a request with the previous session cookie still counts as the refreshed session. */
 export const SESSION_OVERLAP_MS = 60_000
+/** How long other workers wait for the one that renews a session. */
+export const RENEWAL_MS_MAX = 120_000
+/** How long a new leader grants no renewal that the previous leader may have granted. */
+export const RENEWAL_HANDOVER_MS = 10_000
+/** The encrypted result of one renewal, and all results of the last minute. Beyond that, users log in again. */
+export const RENEWAL_RESULT_CHARS_MAX = 16_384
+export const RENEWALS_CHARS_MAX = 64_000_000
 /** Revoked sessions that are remembered. The oldest are dropped first. */
 export const ENDED_SESSIONS_MAX = 100_000
 /** How often a gateway asks for sessions revoked elsewhere, and how often all of them are sent again. */

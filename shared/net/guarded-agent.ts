@@ -21,7 +21,18 @@ export function guardedAgent(guard: TargetGuard): Agent {
   return agent
 }
 
-type TlsOptions = Pick<ConnectionOptions, 'rejectUnauthorized' | 'secureContext' | 'servername'>
+/** Like `guardedAgent`, but trusts only the authorities in `ca` (PEM). The caller must destroy it. */
+export function agentTrusting(guard: TargetGuard, ca: string): Agent {
+  return new Agent({
+    maxHeaderSize: HEAD_BYTES_MAX,
+    connect: guardedConnector(guard, () => ({ ca })),
+  })
+}
+
+type TlsOptions = Pick<
+  ConnectionOptions,
+  'ca' | 'rejectUnauthorized' | 'secureContext' | 'servername'
+>
 
 /** Connects only where `guard` allows. `tls` returns TLS options for a connection; omitted: undici's defaults. */
 export function guardedConnector(

@@ -13,6 +13,7 @@ import { RequestContext } from '../../gateway/request/context.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { declaration, type JwtOptions } from '../../plugins/jwt/options.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
+import { startOpenIdProvider } from '../gateway/support/openid-provider.ts'
 import { OPEN_GUARD } from '../gateway/support/open-guard.ts'
 import { startTarget, type TestTarget } from '../gateway/support/target.ts'
 import { OneConsumerStore } from '../gateway/support/one-consumer-store.ts'
@@ -750,6 +751,51 @@ describe('keys at a URL', () => {
     const { port } = server.address() as AddressInfo
     const bench = await withKeys({ keys: [{ jwks: `https://localhost:${port}/` }] })
     expect(await codeOf(bench, token(rsa, CLAIMS))).toBe('IDENTITY_UNAVAILABLE')
+  })
+
+  test('issuers alone are enough, and their metadata must name them', async () => {
+    const provider = await startOpenIdProvider()
+    closing.push(() => provider.target.close())
+    const { issuer, habits } = provider
+    const bench = await pluginBench({ jwt: { issuers: [issuer, `${issuer}/`] } })
+    const codeFor = (iss: string) => codeOf(bench, token(habits.signer, { ...CLAIMS, iss }))
+    expect(await codeFor(issuer)).toBeNull()
+    expect(await codeFor(ISSUER)).toBe('TOKEN_INVALID')
+    expect(await codeFor(`${issuer}/`)).toBe('IDENTITY_UNAVAILABLE')
+    for (const options of [{}, { issuers: ['ada'] }, { keys: [{}] }, { keys: [{ issuer: 'ada' }] }])
+      expect(declaration.options.safeParse(options).success).toBe(false)
+  })
+
+  test('keys are fetched as Kubernetes requires: with its authority, a token and their media type', async () => {
+    const authority = await TestAuthority.make('Cluster')
+    const { certificate: cert, key } = await authority.issue(['localhost'])
+    const origins: string[] = []
+    while (origins.length < 2) {
+      const server = createTlsServer({ cert, key }, ({ url, headers }, response) => {
+        const metadata = { issuer: origins[0], jwks_uri: `${origins[1]}/jwks` }
+        if (headers.authorization !== 'Bearer account') response.writeHead(401).end()
+        else if (url !== '/jwks') response.end(JSON.stringify(metadata))
+        else if (!headers.accept?.includes('application/jwk-set+json'))
+          response.writeHead(406).end()
+        else response.end(JSON.stringify({ keys: [rsa.jwk] }))
+      })
+      await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', () => resolve()))
+      closing.push(async () => void server.close())
+      origins.push(`https://localhost:${(server.address() as AddressInfo).port}`)
+    }
+    const [issuer = '', keys = ''] = origins
+    const access = { ca: authority.pem, token: { secret: 'account' } }
+    for (const [from, hosts, code] of [
+      [{ issuer }, [issuer, keys], null],
+      [{ jwks: `${keys}/jwks` }, [keys], null],
+      [{ issuer }, [issuer], 'IDENTITY_UNAVAILABLE'],
+    ] as const) {
+      const bench = await pluginBench(
+        { jwt: { keys: [{ ...from, ...access }] } },
+        { kind: 'Secret', name: 'account', spec: { value: 'account', hosts: [...hosts] } },
+      )
+      expect(await codeOf(bench, token(rsa, { ...CLAIMS, iss: issuer }))).toBe(code)
+    }
   })
 
   test('a key set is valid only for its own issuer', async () => {

@@ -217,10 +217,22 @@ describe('who has no session', () => {
     },
   )
 
-  test('a path that is too long leads back to /', async () => {
+  test.each([`/${'x'.repeat(1_024)}`, `/a?q=${'x'.repeat(8_000)}`])(
+    'a long URL is remembered, also after abandoned logins (%#)',
+    async (path) => {
+      const { browser } = await shop()
+      for (let times = 0; times < 4; times++) await browser.get(path)
+      const back = await browser.get(await browser.toCallback(path))
+      expect(locationOf(back)).toBe(`http://shop.example${path}`)
+      for (const { value } of browser.cookies.values()) expect(value.length).toBeLessThan(4_000)
+    },
+  )
+
+  test('of two long URLs at once, the older one loses only its query', async () => {
     const { browser } = await shop()
-    const back = await browser.get(await browser.toCallback(`/${'x'.repeat(1_024)}`))
-    expect(locationOf(back)).toBe('http://shop.example/')
+    const older = await browser.toCallback(`/a?${'x'.repeat(2_000)}`)
+    await browser.get(`/b?${'x'.repeat(2_000)}`)
+    expect(locationOf(await browser.get(older))).toBe('http://shop.example/a')
   })
 
   test('baseUrl replaces the scheme and host of the request', async () => {
@@ -278,6 +290,7 @@ describe('what is no login', () => {
     const back = await browser.toCallback('/a')
     const cookies = new Map(browser.cookies)
     expect((await browser.get(back)).status).toBe(302)
+    browser.cookies.clear()
     for (const [name, cookie] of cookies) browser.cookies.set(name, cookie)
     expect((await browser.get(back)).code).toBe('LOGIN_FAILED')
   })
@@ -288,6 +301,73 @@ describe('what is no login', () => {
     expect((await browser.get(await browser.toCallback('/a'))).code).toBe('LOGIN_FAILED')
     provider.habits.status['/token'] = 502
     expect((await browser.get(await browser.toCallback('/a'))).code).toBe('IDENTITY_UNAVAILABLE')
+  })
+})
+
+test('a repeated callback leads to the page, and its code is not sent again', async () => {
+  const { browser, provider } = await shop({ logoutPath: '/out' })
+  const back = await browser.toCallback('/a?b=1')
+  const cookies = new Map(browser.cookies)
+  await browser.get(back)
+  expect(locationOf(await browser.get(back))).toBe('http://shop.example/a?b=1')
+  const other = back.replace(/state=[^&]*/, `state=${'_'.repeat(43)}`)
+  expect(locationOf(await browser.get(other))).toBe('http://shop.example/')
+  for (const [name, cookie] of cookies) browser.cookies.set(name, cookie)
+  expect(locationOf(await browser.get(back))).toBe('http://shop.example/a?b=1')
+  expect(provider.grants).toHaveLength(1)
+  await browser.get('/out')
+  expect((await browser.get(other)).code).toBe('LOGIN_FAILED')
+})
+
+describe('UserInfo', () => {
+  const ADA = { email: 'ada@example.com', email_verified: true }
+
+  test.each<[string, object, object, number]>([
+    ['adds claims', {}, ADA, 200],
+    ['can verify the address in the ID token', { email: ADA.email }, ADA, 200],
+    ['does not replace claims of the ID token', { email: 'eve@example.com' }, ADA, 403],
+    ['does not verify another address', { email: ADA.email }, { ...ADA, email: 'e@x.org' }, 403],
+    ['inherits no verification', { email_verified: true }, { email: ADA.email }, 403],
+  ])('%s', async (_what, claims, userInfo, status) => {
+    const { browser, provider } = await shop({ claims: { email: ADA.email } })
+    Object.assign(provider.habits, { claims, userInfo })
+    expect((await browser.logIn('/a')).status).toBe(status)
+  })
+
+  test('may be signed', async () => {
+    const { browser, provider } = await shop({ claims: { email: ADA.email } })
+    const claims = { ...ADA, sub: 'ada', iss: provider.issuer, aud: CLIENT_ID }
+    provider.habits.userInfo = token(provider.habits.signer, claims)
+    expect((await browser.logIn('/a')).status).toBe(200)
+  })
+
+  test('fails a login if it describes another user or is down, but not if it refuses the token', async () => {
+    const { browser, provider } = await shop()
+    provider.habits.userInfo = { sub: 'eve' }
+    expect((await browser.get(await browser.toCallback('/a'))).code).toBe('LOGIN_FAILED')
+    provider.habits.status['/userinfo'] = 503
+    expect((await browser.get(await browser.toCallback('/a'))).code).toBe('IDENTITY_UNAVAILABLE')
+    provider.habits.status['/userinfo'] = 401
+    expect((await browser.logIn('/a')).status).toBe(200)
+  })
+
+  test('can be turned off', async () => {
+    const { browser, provider } = await shop({ userInfo: false })
+    provider.habits.status['/userinfo'] = 503
+    expect((await browser.logIn('/a')).status).toBe(200)
+  })
+
+  test('is read again at each refresh, and its claims outlast an outage', async () => {
+    const { bench, browser, provider } = await shop({ claims: { groups: 'staff' } })
+    provider.habits.userInfo = { groups: ['staff'] }
+    await browser.logIn('/a')
+    provider.habits.userInfo = {}
+    provider.habits.status['/userinfo'] = 503
+    bench.nowMs += 300_000
+    expect((await browser.get('/a')).status).toBe(200)
+    provider.habits.status = {}
+    bench.nowMs += 300_000
+    expect((await browser.get('/a')).status).toBe(403)
   })
 })
 
@@ -448,6 +528,8 @@ describe('logging out', () => {
     const url = new URL(locationOf(answer))
     expect(url.href.startsWith(`${provider.issuer}/end?tenant=1&`)).toBe(true)
     expect(url.searchParams.get('client_id')).toBe(CLIENT_ID)
+    const [, payload = ''] = url.searchParams.get('id_token_hint')?.split('.') ?? []
+    expect(Buffer.from(payload, 'base64url').toString()).toContain('"sub":"ada"')
     expect(url.searchParams.get('post_logout_redirect_uri')).toBe('http://shop.example/bye')
     expect(browser.cookies.size).toBe(0)
     expect((await browser.get('/a')).status).toBe(302)

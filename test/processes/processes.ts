@@ -235,8 +235,7 @@ export class Fleet {
     args.push(
       '--data-dir',
       dataDir,
-      '--workers',
-      '1',
+      ...(options.includes('--workers') ? [] : ['--workers', '1']),
       ...(control === '' ? [] : ['--control', control]),
       ...options,
     )

@@ -2,6 +2,10 @@ import { z } from 'zod'
 import { adoptionSchema } from '../../../shared/protocols/adoption-protocol.ts'
 import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
 import { readingsResponseSchema } from '../../../shared/protocols/reading-protocol.ts'
+import {
+  renewalCallSchema,
+  renewalStateSchema,
+} from '../../../shared/protocols/renewal-protocol.ts'
 import { usageReportSchema } from '../../../shared/protocols/usage-protocol.ts'
 import { alarmsSchema, gatewayReportSchema } from '../../../shared/protocols/watch-protocol.ts'
 import { usageBatchSchema } from '../gateways/usage-relay.ts'
@@ -168,6 +172,14 @@ export const GATEWAY_OPERATIONS: Operations = {
       }),
     },
     errors: ['INVALID_DEFINITION', 'WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
+  },
+  'POST /v1/gateways/{name}/renewals': {
+    id: 'renewSession',
+    summary: 'Gateways agree on which of them renews a session of the plugin oidc',
+    tag: 'Gateways',
+    body: renewalCallSchema,
+    answers: { 200: renewalStateSchema },
+    errors: ['WRITE_UNCERTAIN'],
   },
   'POST /v1/gateways/{name}/counters': {
     id: 'exchangeCounters',

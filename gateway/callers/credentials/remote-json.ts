@@ -1,5 +1,5 @@
-import { request } from 'undici'
-import { guardedAgent } from '../../../shared/net/guarded-agent.ts'
+import { request, type Agent } from 'undici'
+import { agentTrusting, guardedAgent } from '../../../shared/net/guarded-agent.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { REMOTE_RESPONSE_BYTES_MAX } from '../../../shared/limits/limits.ts'
 
@@ -11,29 +11,44 @@ type RemoteCall = {
   readonly form?: Readonly<Record<string, string>>
   /** Value of the Authorization field, if any. */
   readonly authorization?: string
+  /** Default application/json. */
+  readonly accept?: string | undefined
+  /** Authorities to trust, as PEM. Default: those of the system. */
+  readonly ca?: string | undefined
   readonly timeoutMs: number
 }
 
 /** The response. */
-export type RemoteResponse = { readonly status: number; readonly body: unknown }
+export type RemoteResponse = {
+  readonly status: number
+  readonly body: unknown
+  readonly text: string
+}
 
 /**
  * Sends a request and parses the JSON of the response, whatever its status. The body is null if it is not JSON. Rejects
  * if the response is late or larger than REMOTE_RESPONSE_BYTES_MAX. Errors never contain sent data.
  */
-export async function callJson({
-  guard,
-  url,
-  form,
-  authorization,
-  timeoutMs,
-}: RemoteCall): Promise<RemoteResponse> {
+export async function callJson(call: RemoteCall): Promise<RemoteResponse> {
+  if (call.ca === undefined) return send(call, guardedAgent(call.guard))
+  const agent = agentTrusting(call.guard, call.ca)
+  try {
+    return await send(call, agent)
+  } finally {
+    await agent.destroy()
+  }
+}
+
+async function send(
+  { url, form, authorization, accept = 'application/json', timeoutMs }: RemoteCall,
+  dispatcher: Agent,
+): Promise<RemoteResponse> {
   const { statusCode, body } = await request(url, {
-    dispatcher: guardedAgent(guard),
+    dispatcher,
     method: form === undefined ? 'GET' : 'POST',
     signal: AbortSignal.timeout(timeoutMs),
     headers: {
-      accept: 'application/json',
+      accept,
       'user-agent': 'raftway',
       ...(form === undefined ? {} : { 'content-type': 'application/x-www-form-urlencoded' }),
       ...(authorization === undefined ? {} : { authorization }),
@@ -47,7 +62,8 @@ export async function callJson({
     if (bytes > REMOTE_RESPONSE_BYTES_MAX) throw new Error('the response is too large')
     chunks.push(chunk)
   }
-  return { status: statusCode, body: parsed(Buffer.concat(chunks).toString()) }
+  const text = Buffer.concat(chunks).toString()
+  return { status: statusCode, body: parsed(text), text }
 }
 
 function parsed(text: string): unknown {

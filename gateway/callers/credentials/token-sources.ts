@@ -33,6 +33,8 @@ export type KeySource = TokensOf & {
   readonly document: RemoteDocument<readonly TokenKey[]> | null
 }
 
+type KeySpec = NonNullable<JwtOptions['keys']>[number]
+
 const HOUR_SECONDS = 3_600
 
 /** Returns the key sources of the options, in their order. */
@@ -40,20 +42,22 @@ export function keySources(
   { keys, issuers }: Pick<JwtOptions, 'keys' | 'issuers'>,
   parts: TokenParts,
 ): readonly KeySource[] {
-  return keys.map((spec) => {
+  const specs: readonly KeySpec[] = keys ?? issuers?.map((issuer) => ({ issuer })) ?? []
+  return specs.map((spec) => {
     const of = {
       issuers: spec.issuer === undefined ? (issuers ?? null) : [spec.issuer],
       audiences: spec.audiences ?? null,
       claims: spec.claims,
       consumer: spec.consumer,
     }
-    if ('jwks' in spec) {
-      const { jwks: url, cacheSeconds = 600, staleSeconds = 24 * HOUR_SECONDS } = spec
-      const { timeoutMs = 5_000 } = spec
-      const times = { cacheMs: cacheSeconds * 1_000, staleMs: staleSeconds * 1_000, timeoutMs }
-      return remoteSource(remoteKeys({ url, ...times }, parts), of)
-    }
     if ('secret' in spec) return sharedSource(spec, of, parts)
+    if (!('pem' in spec) && !('jwk' in spec)) {
+      const { jwks, ca, token, cacheSeconds = 600, staleSeconds = 24 * HOUR_SECONDS } = spec
+      const { issuer = '', timeoutMs = 5_000 } = spec
+      const times = { cacheMs: cacheSeconds * 1_000, staleMs: staleSeconds * 1_000, timeoutMs }
+      const from = { url: jwks ?? issuer, isIssuer: jwks === undefined, ca, secret: token?.secret }
+      return remoteSource(remoteKeys({ ...from, ...times }, parts), of)
+    }
     const key = 'pem' in spec ? keyOfPem(spec.pem, spec.kid) : keyOfJwk(spec.jwk)
     const known = key === null ? [] : [key]
     return { ...of, isShared: false, find: () => known, findNewer: null, document: null }
@@ -75,7 +79,7 @@ export function remoteSource(
 }
 
 function sharedSource(
-  { secret, encoding = 'utf8', kid }: Extract<JwtOptions['keys'][number], { secret: string }>,
+  { secret, encoding = 'utf8', kid }: Extract<KeySpec, { secret: string }>,
   of: TokensOf,
   { secrets, warn }: TokenParts,
 ): KeySource {

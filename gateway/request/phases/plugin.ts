@@ -6,6 +6,7 @@ import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { WorkerCache } from '../../cache/worker-cache.ts'
 import type { Consumers } from '../../callers/consumers/consumers.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
+import type { Renewals } from '../../callers/sessions/renewals.ts'
 import type { Adoptions } from '../../callers/adoption/adoptions.ts'
 import type { UsageBook } from '../../callers/quotas/usage-book.ts'
 import type { Counters } from '../../callers/limits/counters.ts'
@@ -62,6 +63,8 @@ export type PluginServices = SharedServices & {
   /** Nonces of signed requests. */
   readonly nonces: Nonces
   readonly endedSessions: EndedTable
+  /** Decides which worker renews a session. */
+  readonly renewals: Renewals
   /** Runs JavaScript of definitions. */
   readonly scripts: Scripts
   readonly usage: UsageBook

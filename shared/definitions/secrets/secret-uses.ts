@@ -115,6 +115,10 @@ function collectPlugins(
       collectProviders(root, targets, uses)
       continue
     }
+    for (const key of name === 'jwt' ? valuesAt(root, 'keys.*') : []) {
+      const sentTo = memberOf(key, 'jwks').value === undefined ? 'issuer' : 'jwks'
+      collect(key, [{ at: 'token', sentTo }], uses)
+    }
     const places = PLUGIN_PLACES[name]
     if (places === undefined) collectAll(root, uses)
     else collect(root, places, uses)

@@ -38,6 +38,7 @@ import { loadPluginCode, type PluginCode } from '../../../plugins/code.ts'
 import { Plugins } from '../../../gateway/request/phases/route-plugins.ts'
 import { Passwords } from '../../../gateway/callers/credentials/passwords.ts'
 import { Pipeline } from '../../../gateway/request/pipeline.ts'
+import { RenewalTable } from '../../../shared/callers/renewal-table.ts'
 import { Adoptions } from '../../../gateway/callers/adoption/adoptions.ts'
 import { UsageBook } from '../../../gateway/callers/quotas/usage-book.ts'
 import { RecordBatch } from '../../../gateway/observe/records/record-batch.ts'
@@ -204,6 +205,7 @@ export async function startImpatientWorker(
   const cache = new WorkerCache(cacheMemory, 0, ({ port }) => port.close(), epochMs)
   const nonces = new Nonces(makeCounterMemory(1_024, 1, [1, 2]), 0)
   const endedSessions = new EndedTable(makeEndedMemory(1), 0)
+  const renewals = new RenewalTable()
   const keys = { sealKeys, passwords, nonces, endedSessions }
   const warnings: object[] = []
   const logged: object[] = []
@@ -214,6 +216,7 @@ export async function startImpatientWorker(
   const plugins = new Plugins(
     {
       adoptions: new Adoptions(({ port }) => port.close()),
+      renewals: async (call) => renewals.apply(call, epochMs()),
       consumers,
       secrets,
       scripts,

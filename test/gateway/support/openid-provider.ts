@@ -12,6 +12,8 @@ type Habits = {
   status: Record<string, number>
   /** Claims that are added to the ID token, or replace others. */
   claims: object
+  /** Claims of the UserInfo endpoint, besides `sub`. A string is sent as it is. */
+  userInfo: object | string
   /** Lifetime of tokens in seconds. Undefined: not sent. */
   expiresIn: number | undefined
   givesRefresh: boolean
@@ -44,6 +46,7 @@ export async function startOpenIdProvider(): Promise<OpenIdProvider> {
   const habits: Habits = {
     status: {},
     claims: {},
+    userInfo: {},
     expiresIn: 300,
     givesRefresh: true,
     signer: SIGNER,
@@ -53,6 +56,7 @@ export async function startOpenIdProvider(): Promise<OpenIdProvider> {
   }
   const codes = new Map<string, Asked>()
   const refreshTokens = new Set<string>()
+  const accessTokens = new Set<string>()
   const grants: URLSearchParams[] = []
 
   function tokensFor(nonce: string | null): object {
@@ -61,8 +65,10 @@ export async function startOpenIdProvider(): Promise<OpenIdProvider> {
     const claims = { ...usual, ...(nonce === null ? {} : { nonce }), ...habits.claims }
     const refresh = randomUUID()
     refreshTokens.add(refresh)
+    const access = randomUUID()
+    accessTokens.add(`Bearer ${access}`)
     return {
-      access_token: randomUUID(),
+      access_token: access,
       token_type: 'Bearer',
       id_token: token(habits.signer, claims),
       ...(habits.expiresIn === undefined ? {} : { expires_in: habits.expiresIn }),
@@ -121,6 +127,14 @@ export async function startOpenIdProvider(): Promise<OpenIdProvider> {
       case '/keys':
         response.end(JSON.stringify({ keys: [habits.signer.jwk] }))
         return
+      case '/userinfo': {
+        const { userInfo } = habits
+        response.statusCode = accessTokens.has(request.headers.authorization ?? '') ? 200 : 401
+        response.end(
+          typeof userInfo === 'string' ? userInfo : JSON.stringify({ sub: 'ada', ...userInfo }),
+        )
+        return
+      }
       case '/authorize':
         authorize(url, response)
         return
@@ -146,6 +160,7 @@ function documentOf(issuer: string): object {
     authorization_endpoint: `${issuer}/authorize`,
     token_endpoint: `${issuer}/token`,
     jwks_uri: `${issuer}/keys`,
+    userinfo_endpoint: `${issuer}/userinfo`,
     end_session_endpoint: `${issuer}/end?tenant=1`,
   }
 }

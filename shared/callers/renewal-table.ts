@@ -1,0 +1,58 @@
+import { RENEWALS_CHARS_MAX, SESSION_OVERLAP_MS } from '../limits/limits.ts'
+import type { RenewalCall, RenewalState } from '../protocols/renewal-protocol.ts'
+
+type Entry = {
+  readonly owner: string
+  /** Null until the owner has finished. */
+  readonly result: string | null
+  /** An owner that has not finished by this time may have died after it used the refresh token. */
+  readonly deadlineMs: number
+  readonly untilMs: number
+}
+
+/** The size of an entry without its result. */
+const ENTRY_CHARS = 256
+
+/**
+ * Grants each renewal of a session to one worker, and keeps the result for the others. It exists only in the memory of the
+ * leader, or of a gateway without nodes. Times are from a monotonic clock.
+ */
+export class RenewalTable {
+  readonly #entries = new Map<string, Entry>()
+  #chars = 0
+
+  /** Returns the state of a renewal for a caller. Null if nobody has claimed it. */
+  find({ key, owner }: RenewalCall, nowMs: number): RenewalState | null {
+    const entry = this.#entries.get(key)
+    if (entry === undefined || entry.untilMs <= nowMs) return null
+    if (entry.result !== null) return { type: 'done', result: entry.result }
+    if (entry.deadlineMs <= nowMs) return { type: 'unknown' }
+    return { type: entry.owner === owner ? 'granted' : 'pending' }
+  }
+
+  /** Records a claim or a result, and returns the state of the renewal. */
+  apply(call: RenewalCall, nowMs: number): RenewalState {
+    const known = this.find(call, nowMs)
+    if (known !== null && (call.type === 'claim' || known.type === 'done')) return known
+    for (const [key, { untilMs }] of this.#entries) {
+      if (untilMs > nowMs) break
+      this.#delete(key)
+    }
+    // Evicting an entry would allow a second use of its refresh token.
+    if (known === null && this.#chars >= RENEWALS_CHARS_MAX) return { type: 'unknown' }
+    const { key, owner } = call
+    const result = call.type === 'finish' ? call.result : null
+    const deadlineMs = nowMs + call.forMs
+    const untilMs = result === null ? deadlineMs + SESSION_OVERLAP_MS : deadlineMs
+    this.#delete(key)
+    this.#entries.set(key, { owner, result, deadlineMs, untilMs })
+    this.#chars += ENTRY_CHARS + (result?.length ?? 0)
+    return result === null ? { type: 'granted' } : { type: 'done', result }
+  }
+
+  #delete(key: string): void {
+    const entry = this.#entries.get(key)
+    if (entry !== undefined) this.#chars -= ENTRY_CHARS + (entry.result?.length ?? 0)
+    this.#entries.delete(key)
+  }
+}

@@ -1,0 +1,27 @@
+import { expect, test } from 'vitest'
+import { RenewalTable } from '../../../shared/callers/renewal-table.ts'
+import { RENEWALS_CHARS_MAX, SESSION_OVERLAP_MS } from '../../../shared/limits/limits.ts'
+
+const claim = (owner: string, key = 'k') =>
+  ({ type: 'claim', key, owner, forMs: 100, dueForMs: 0 }) as const
+
+test('a renewal whose owner never finishes is not granted to anybody else', () => {
+  const table = new RenewalTable()
+  const states = [
+    table.apply(claim('a'), 0),
+    table.apply(claim('a'), 1),
+    table.apply(claim('b'), 99),
+    table.apply(claim('b'), 100),
+    table.apply(claim('b'), 100 + SESSION_OVERLAP_MS),
+  ]
+  expect(states.map(({ type }) => type).join()).toBe('granted,granted,pending,unknown,granted')
+})
+
+test('a full table keeps its results, and grants nothing until they expire', () => {
+  const table = new RenewalTable()
+  const result = 'x'.repeat(RENEWALS_CHARS_MAX)
+  table.apply({ type: 'finish', key: 'k', owner: 'a', forMs: 50, result }, 0)
+  expect(table.apply(claim('b', 'other'), 49).type).toBe('unknown')
+  expect(table.apply(claim('b'), 49).type).toBe('done')
+  expect(table.apply(claim('b', 'other'), 50).type).toBe('granted')
+})

@@ -1,17 +1,27 @@
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { Issue } from '../../shared/errors.ts'
 import { certificateWarnings } from '../../shared/definitions/certificate-checks.ts'
+import { documentIssues } from '../../shared/definitions/openapi.ts'
+import { documentsIn } from '../../shared/openapi/documents.ts'
+import { withPart } from '../../shared/openapi/foreign-documents.ts'
 
 /** Names of environment variables. Web pages and scripts use `${name}` for their own purposes. */
 const VARIABLE = /\$\{([A-Z][A-Z0-9_]*)\}/
 
 /**
  * Finds text that is valid but probably a mistake: `${HOST}` that nothing replaces, paths in the syntax of other
- * gateways, and certificates that clients would reject.
+ * gateways, tolerated flaws of OpenAPI documents, and certificates that clients would reject.
  */
 export function doubtsOf(definition: DefinitionInput): readonly Issue[] {
   const doubts: Issue[] = []
-  findVariables(definition.spec, 'spec', doubts)
+  const documents = documentsIn(definition.spec, []).filter(({ isSchema }) => !isSchema)
+  // `--env` does not apply to files, and descriptions often contain shell commands.
+  const rest = documents.reduce<unknown>(
+    (spec, { path }) => withPart(spec, path, ''),
+    definition.spec,
+  )
+  findVariables(rest, 'spec', doubts)
+  if (documents.length > 0) Array.from(documentIssues(definition.spec, 'spec', doubts))
   if (definition.kind === 'Certificate')
     doubts.push(...certificateWarnings(definition.spec, Date.now()))
   if (definition.kind !== 'Api') return doubts

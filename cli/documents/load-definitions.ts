@@ -49,6 +49,8 @@ export async function loadDefinitions(
   }
   // A folder may hold the texts of its definitions, such as OpenAPI documents.
   const own = files.filter(({ file }) => !textFiles.used.has(resolve(file)))
+  for (const { place, path, message } of own.flatMap((file) => file.notes))
+    terminal.say?.(`note: ${place}: ${path}: ${message}`)
   const issues = own.flatMap((file) => file.issues)
   if (issues.length > 0) throw new InvalidInput(issues)
   const loaded = own.flatMap((file) => file.loaded)
@@ -62,6 +64,7 @@ type LoadedFile = {
   readonly file: string
   readonly loaded: readonly PlacedDefinition[]
   readonly issues: readonly PlacedIssue[]
+  readonly notes: readonly PlacedIssue[]
 }
 
 async function loadFile(
@@ -72,16 +75,18 @@ async function loadFile(
   const split = splitText(input)
   const loaded: PlacedDefinition[] = []
   const issues = [...split.issues]
+  const notes: PlacedIssue[] = []
   for (const candidate of split.candidates) {
     const given = withVariables(candidate.value, variables)
-    const { parsed, value } = await parseWithFiles(given, input.file, textFiles)
+    const { parsed, value, ...read } = await parseWithFiles(given, input.file, textFiles)
+    notes.push(...read.notes.map((note) => placed(note, candidate)))
     const faults = parsed.ok
       ? forgottenVariables(parsed.value)
       : parsed.issues.map((issue) => withVariableCure(issue, value))
     issues.push(...faults.map((issue) => placed(issue, candidate)))
     if (parsed.ok) loaded.push({ definition: parsed.value, place: candidate.place })
   }
-  return { file: input.file, loaded, issues }
+  return { file: input.file, loaded, issues, notes }
 }
 
 function sayDoubts(

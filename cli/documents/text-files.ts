@@ -13,7 +13,11 @@ export type TextFiles = { readonly allowed: AllowedFiles; readonly used: Set<str
 type Parsed = ReturnType<typeof parseDefinition>
 
 /** A parsed definition, and the value that it was parsed from, with the texts of its files. */
-type WithFiles = { readonly parsed: Parsed; readonly value: unknown }
+type WithFiles = {
+  readonly parsed: Parsed
+  readonly value: unknown
+  readonly notes: readonly Issue[]
+}
 
 /**
  * Parses a definition from `source`, a file or `<stdin>`. Where a definition needs a text, `{file: PATH}` stands for the
@@ -30,15 +34,18 @@ export async function parseWithFiles(
 ): Promise<WithFiles> {
   let value = given
   const failed: Issue[] = []
+  const notes = new Map<string, Issue>()
   // Each round replaces at least one object by a text, so the loop ends.
   for (;;) {
     const read = withJsonDocuments(value)
     value = read.value
     failed.push(...read.issues)
+    for (const note of read.notes) if (!notes.has(note.path)) notes.set(note.path, note)
     const parsed = parseDefinition(value)
-    if (failed.length > 0) return { parsed: { ok: false, issues: failed }, value }
+    if (failed.length > 0)
+      return { parsed: { ok: false, issues: failed }, value, notes: [...notes.values()] }
     const places = parsed.ok ? [] : filesAt(value, parsed.issues)
-    if (places.length === 0) return { parsed, value }
+    if (places.length === 0) return { parsed, value, notes: [...notes.values()] }
     for (const { path, file } of places) {
       const from = resolve(source === '<stdin>' ? '.' : dirname(source), file)
       used.add(from)

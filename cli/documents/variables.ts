@@ -61,7 +61,9 @@ export function withVariableCure(issue: Issue, value: unknown): Issue {
     if (here === null || typeof here !== 'object' || !Object.hasOwn(here, step)) break
     here = (here as Readonly<Record<string, unknown>>)[step]
   }
-  const name = typeof here === 'string' ? new RegExp(VARIABLE.source).exec(here)?.[1] : undefined
+  // Documents, scripts and templates use `${NAME}` for their own purposes, so their issues have other causes.
+  if (typeof here !== 'string' || /[\s"'`]/.test(here)) return issue
+  const name = new RegExp(VARIABLE.source).exec(here)?.[1]
   return name === undefined ? issue : { path: issue.path, message: standsForItself(name) }
 }
 

@@ -1,6 +1,7 @@
 import type { Run } from '../../shared/json-schema/run.ts'
 import type { SchemaNode } from '../../shared/json-schema/schema-node.ts'
-import { propertyOf, valueOfTexts } from '../../shared/json-schema/text-values.ts'
+import { partOf, propertyOf, valueOfTexts } from '../../shared/json-schema/text-values.ts'
+import { deepTexts, stepsAfter } from '../../shared/openapi/deep-object.ts'
 import { memberOf } from '../../shared/openapi/json.ts'
 import { isJsonType, parseMediaType } from '../../shared/openapi/media-types.ts'
 import { decodeText, splitValue } from '../../shared/openapi/parameter-styles.ts'
@@ -27,17 +28,6 @@ export function splitForm(text: string): readonly FormPart[] {
   })
 }
 
-/** Groups parts by name, in order. */
-function byName(parts: readonly FormPart[]): ReadonlyMap<string, readonly FormPart[]> {
-  const groups = new Map<string, FormPart[]>()
-  for (const part of parts) {
-    const group = groups.get(part.name)
-    if (group === undefined) groups.set(part.name, [part])
-    else group.push(part)
-  }
-  return groups
-}
-
 /** Returns the object that a form stands for, as its schema wants it. A value that must be JSON, and is not, is undefined. */
 export function formValue(
   parts: readonly FormPart[],
@@ -45,10 +35,26 @@ export function formValue(
   isEscaped: boolean,
   run: Run,
 ): object {
-  const members = [...byName(parts)].map(([name, group]) => {
+  const encodingOf = (name: string): FormEncoding => memberOf(encoding, name) ?? {}
+  const groups = Map.groupBy(parts, ({ name }) => {
+    const [outer = ''] = name.split('[', 1)
+    return encodingOf(outer).style === 'deepObject' && stepsAfter(outer, name) !== null
+      ? outer
+      : name
+  })
+  const members = [...groups].map(([name, group]) => {
     const property = propertyOf(schema, name)
-    const { contentType, style, explode } = (memberOf(encoding, name) ?? {}) as FormEncoding
-    return [name, valueOfGroup(group, property, { contentType, style, explode, isEscaped }, run)]
+    const { contentType, style, explode } = encodingOf(name)
+    if (style !== 'deepObject')
+      return [name, valueOfGroup(group, property, { contentType, style, explode, isEscaped }, run)]
+    const pairs = group.map(({ name: key, raw }) => {
+      const steps = stepsAfter(name, key) ?? []
+      run.spend(1 + steps.length ** 2)
+      return { steps, text: isEscaped ? decodeText(raw, true) : raw }
+    })
+    const texts = deepTexts(pairs, property)
+    if (texts === null) run.fail('has both a value and members', name)
+    return [name, valueOfTexts(property, texts ?? '', run)]
   })
   return Object.fromEntries(members)
 }
@@ -67,7 +73,7 @@ function valueOfGroup(
 ): unknown {
   const { contentType, style, explode, isEscaped } = encoding
   const shape = property === null ? 'text' : shapeOf(property)
-  const elements = shape === 'list' ? (property?.partAt('items') ?? null) : property
+  const elements = shape === 'list' ? partOf(property, 'items') : property
   const isNested = elements !== null && shapeOf(elements) === 'object' && style === undefined
   const decoded = (raw: string): string => (isEscaped ? decodeText(raw, true) : raw)
   const valueOf = ({ raw, type }: FormPart): unknown => {

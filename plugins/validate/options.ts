@@ -25,9 +25,14 @@ const validateSchema = z
       .describe(
         'JSON Schema of an object with the headers. The case of their names does not count.',
       ),
+    formats: z
+      .boolean()
+      .optional()
+      .describe('Check `format`, such as date-time, uri or int32. Default true.'),
   })
   .refine(
-    ({ openapi, ...schemas }) => (openapi === undefined) !== (Object.keys(schemas).length === 0),
+    ({ openapi, body, query, headers }) =>
+      (openapi === undefined) !== ((body ?? query ?? headers) === undefined),
     {
       message: 'needs either `openapi`, or some of `body`, `query` and `headers`',
     },

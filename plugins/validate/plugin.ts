@@ -7,7 +7,7 @@ import type {
 } from '../../gateway/request/phases/plugin.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { NeedsDeadline, Run, TooMuchToCheck } from '../../shared/json-schema/run.ts'
+import { NeedsDeadline, Run, TooMuchToCheck, type Finding } from '../../shared/json-schema/run.ts'
 import { REQUEST_ISSUES_MAX, VALIDATED_BYTES_MAX } from '../../shared/limits/access-limits.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
@@ -45,13 +45,10 @@ const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()
 export const compile: CompilePlugin<typeof declaration> = (options, services, site) => {
   const findRules = RULES.get(options) ?? new Preparation(() => compileRules(options))
   RULES.set(options, findRules)
-  const place = { site, services }
+  const place = { site, services, checksFormats: options.formats !== false }
   const expected = new WeakMap<RequestContext, ExpectedBody>()
   const checkHead = (context: RequestContext, rules: RequestRules): Reply | undefined => {
-    const parts = requestPartsOf(context, rules.pathValues)
-    const issues = issuesOf([], place, (run) => {
-      for (const parameter of rules.parameters) parameter.check(parts, run)
-    })
+    const issues = issuesOf([], place, (run) => checkParameters(context, rules, run))
     if (issues.length > 0) return invalidReply(issues)
     const body = bodyFor(context, rules.body)
     if (body === null || 'status' in body) return body ?? undefined
@@ -73,6 +70,25 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
       return { bytesMax: body.reader.bytesMax, whole }
     },
   }
+}
+
+/** Reports the issues of the reading of the path that has the fewest. */
+function checkParameters(
+  context: RequestContext,
+  { parameters, pathValues }: RequestRules,
+  run: Run,
+): void {
+  const parts = requestPartsOf(context)
+  let closest: readonly Finding[] | null = null
+  for (const path of pathValues) {
+    const request = { ...parts, path }
+    const issues = run.attempt(
+      () => parameters.filter((each) => !each.check(request, run)).length === 0,
+    )
+    if (issues === null) return
+    if (closest === null || issues.length < closest.length) closest = issues
+  }
+  run.failWith(closest ?? [])
 }
 
 /** Decides by the head how the body is checked. Null: it passes. */
@@ -104,7 +120,11 @@ function expectedBody(
   return { reader, refusal: null, media, coding, isRequired }
 }
 
-type Place = { readonly site: PluginSite; readonly services: PluginServices }
+type Place = {
+  readonly site: PluginSite
+  readonly services: PluginServices
+  readonly checksFormats: boolean
+}
 
 /** Returns the reply for a body that is not valid. */
 async function checkBody(
@@ -127,7 +147,10 @@ async function checkBody(
   if (faults.length > 0) return invalidReply(faults)
   for (const value of values) {
     if (body.length >= LARGE_BYTES) await setImmediate()
-    const issues = issuesOf(['body'], place, (run) => checkValue(value, media, run))
+    const issues = issuesOf(['body'], place, (run) => {
+      run.readNumbers(body)
+      checkValue(value, media, run)
+    })
     if (issues.length > 0) return invalidReply(issues)
   }
   return undefined
@@ -146,11 +169,12 @@ function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run)
 /** Runs a check, and returns its issues. One that takes too long is an issue, too. */
 function issuesOf(
   path: readonly string[],
-  { site, services }: Place,
+  { site, services, checksFormats }: Place,
   check: (run: Run) => void,
 ): readonly Issue[] {
   const attempt = (hasDeadline: boolean): readonly Issue[] => {
     const run = new Run(path, REQUEST_ISSUES_MAX, hasDeadline)
+    run.checksFormats = checksFormats
     check(run)
     return run.issues
   }

@@ -3,13 +3,12 @@ import type { RequestParts } from '../../shared/openapi/parameters.ts'
 import { splitForm } from './form-values.ts'
 
 /** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */
-export function requestPartsOf(
-  { exchange, query: edited }: RequestContext,
-  path: ReadonlyMap<string, string>,
-): RequestParts {
+export function requestPartsOf({
+  exchange,
+  query: edited,
+}: RequestContext): Omit<RequestParts, 'path'> {
   const query = edited ?? exchange.query
   return {
-    path,
     query,
     queryValues: rawValues(splitForm(query)),
     header: headersOf(exchange),

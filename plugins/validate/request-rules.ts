@@ -30,7 +30,8 @@ export type RequestRules = {
   /** Must be done before the first check. */
   readonly preparation: Preparation<true>
   readonly parameters: readonly ParameterCheck[]
-  readonly pathValues: ReadonlyMap<string, string>
+  /** The ways to read the values in the path. One of them must be valid. */
+  readonly pathValues: readonly ReadonlyMap<string, string>[]
   readonly body: BodyRules
 }
 
@@ -47,7 +48,7 @@ export type BodyRules = {
 /** Finds the rules for a request, or the issue that makes it invalid at once. */
 export type FindRules = (context: RequestContext) => RequestRules | Issue
 
-const NO_VALUES: ReadonlyMap<string, string> = new Map()
+const NO_VALUES: RequestRules['pathValues'] = [new Map()]
 const UNCHECKED: BodyRules = { isRequired: false, mediaFor: null, types: [] }
 const NO_BODY: BodyRules = { isRequired: false, mediaFor: () => undefined, types: [] }
 
@@ -168,7 +169,9 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
   return (context) => {
     const found = operationOf(openApi, context)
     if (found === null) return NOTHING_DESCRIBED
-    return 'message' in found ? found : { ...rulesFor(found.operation), pathValues: found.values }
+    return 'message' in found
+      ? found
+      : { ...rulesFor(found.operation), pathValues: [found.values, ...found.readings] }
   }
 }
 

@@ -17,24 +17,33 @@ export const jsonSchemaSchema = z.custom<Members>(isObject, 'must be a JSON Sche
 
 /**
  * Finds the mistakes in the OpenAPI documents and JSON Schemas of a definition. `at` is the place of its `spec`. Large ones take
- * longer than a node may be held up, so it yields in between.
+ * longer than a node may be held up, so it yields in between. Flaws that are tolerated are added to `notes`.
  */
-export function* documentIssues(spec: unknown, at: string): Generator<undefined, readonly Issue[]> {
+export function* documentIssues(
+  spec: unknown,
+  at: string,
+  notes: Issue[] = [],
+): Generator<undefined, readonly Issue[]> {
   const issues: Issue[] = []
   const patterns = new PatternSet()
   let parts = 0
   for (const { path, plugin, value, isSchema } of documentsIn(spec, [at])) {
     let found: readonly Issue[] = []
+    const flaws: Issue[] = []
     if (isSchema && isObject(value)) {
       const { lists, names } = sizeOfJson(Buffer.from(JSON.stringify(value)))
       parts += lists + names
       found = parts > SCHEMA_PARTS_MAX ? [TOO_MANY_PARTS] : yield* jsonSchemaIssues(value, patterns)
     } else if (typeof value === 'string' && PLUGINS.includes(plugin)) {
-      found = yield* openApiIssues(value, plugin === 'validate' ? patterns : null)
+      found = yield* openApiIssues(value, plugin === 'validate' ? patterns : null, flaws)
     }
     const place = path.join('.')
-    for (const { path: inside, message } of found)
-      issues.push({ path: place, message: inside === '' ? message : `${inside}: ${message}` })
+    const placed = ({ path: inside, message }: Issue): Issue => ({
+      path: place,
+      message: inside === '' ? message : `${inside}: ${message}`,
+    })
+    issues.push(...found.map(placed))
+    notes.push(...flaws.map(placed))
     if (parts > SCHEMA_PARTS_MAX) break
   }
   return issues
@@ -52,8 +61,9 @@ const TOO_MANY_PARTS: Issue = {
 function* openApiIssues(
   text: string,
   patterns: PatternSet | null,
+  notes: Issue[],
 ): Generator<undefined, readonly Issue[]> {
   const read = yield* readOpenApi(text)
   if (!read.ok) return read.issues
-  return patterns === null ? [] : yield* requestIssues(read.openApi, patterns)
+  return patterns === null ? [] : yield* requestIssues(read.openApi, patterns, notes)
 }

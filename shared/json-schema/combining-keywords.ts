@@ -29,8 +29,13 @@ const lateReference: CompileKeyword = (given, site) => {
   }
 }
 
-const recursiveReference: CompileKeyword = (_, { issue }) =>
-  issue('is not supported: use $dynamicRef of JSON Schema 2020-12', '$recursiveRef')
+const recursiveReference: CompileKeyword = (given, { flaw, issue, referAround }) => {
+  const message = 'is not supported: use $dynamicRef of JSON Schema 2020-12'
+  const target = given === '#' ? referAround() : null
+  if (target === null) return issue(message, '$recursiveRef')
+  flaw(message, 'it is read as a $ref to the enclosing $recursiveAnchor', '$recursiveRef')
+  return (value, run, seen) => target.check(value, run, seen)
+}
 
 function partsOf(given: unknown, keyword: string, { sameValue, issue }: Site): readonly Checker[] {
   if (Array.isArray(given) && given.length > 0) {
@@ -104,7 +109,7 @@ const oneOf: CompileKeyword = (given, site) => {
   }
 }
 
-/** Reports the issues of the form that the value probably was to have: one of its type, with the fewest issues. */
+/** Reports the issues of the form that the value probably was to have: one of its type and tag, with the fewest issues. */
 function failWithClosest(failed: readonly (readonly Finding[])[], run: Run): false {
   const isOtherType = (issues: readonly Finding[]): boolean =>
     issues.length === 1 &&
@@ -112,7 +117,7 @@ function failWithClosest(failed: readonly (readonly Finding[])[], run: Run): fal
     run.isHere(issues[0]) &&
     issues[0].message.startsWith('must be ')
   const close = failed.filter((issues) => !isOtherType(issues))
-  const [closest] = close.toSorted((a, b) => a.length - b.length)
+  const [closest] = withMatchingTag(close, run).toSorted((a, b) => a.length - b.length)
   if (closest !== undefined && closest.length > 0) return run.failWith(closest)
   const words = new Set(
     failed.flatMap((issues) => issues.map(({ message }) => message.slice('must be '.length))),
@@ -121,6 +126,32 @@ function failWithClosest(failed: readonly (readonly Finding[])[], run: Run): fal
     words.size === 0 ? 'has none of the permitted forms' : `must be ${[...words].join(', or ')}`,
   )
 }
+
+/**
+ * Drops the forms that expect another value of the tag. The tag is the member whose `const` or `enum` fails in most forms.
+ * Constants count double, because other members have an `enum` too.
+ */
+function withMatchingTag(
+  failed: readonly (readonly Finding[])[],
+  run: Run,
+): readonly (readonly Finding[])[] {
+  const tagOf = (issue: Finding): unknown =>
+    issue.choices !== undefined && run.isOfMember(issue) ? issue.path.at(-1) : undefined
+  const weights = new Map<unknown, number>()
+  for (const issue of failed.flat()) {
+    const name = tagOf(issue)
+    if (name !== undefined)
+      weights.set(name, (weights.get(name) ?? 0) + (issue.choices === 1 ? 2 : 1))
+  }
+  for (const [name] of [...weights].toSorted(([, a], [, b]) => b - a).slice(0, TAGS_TRIED_MAX)) {
+    const matching = failed.filter((issues) => !issues.some((issue) => tagOf(issue) === name))
+    if (matching.length > 0) return matching
+  }
+  return failed
+}
+
+/** A member that fails in every form is an ordinary mistake, and may outweigh the tag. */
+const TAGS_TRIED_MAX = 3
 
 type Choose = (value: unknown) => Checker | null
 

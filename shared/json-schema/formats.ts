@@ -87,7 +87,10 @@ export function compileFormat(name: string): Check | null {
   if (bound === undefined) return null
   return (value, run) => {
     if (typeof value !== 'number') return true
-    const isGood = Number.isInteger(value) && value >= -bound && value < bound
+    const isGood =
+      Number.isInteger(value) &&
+      value >= -bound &&
+      (value < bound || (value === 2 ** 63 && value === bound && run.hasRoundedInt64))
     return isGood || run.fail(`must be a whole number of ${name.slice(3)} bits`)
   }
 }

@@ -24,6 +24,7 @@ const SILENT_KEYWORDS = [
   '$defs',
   '$dynamicAnchor',
   '$id',
+  '$recursiveAnchor',
   '$schema',
   '$vocabulary',
   'additionalItems',

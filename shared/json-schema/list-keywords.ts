@@ -30,14 +30,17 @@ function checkRest(
   return isValid
 }
 
+const ITEM_LIST_WORDS = 'must be a schema: a list of schemas is `prefixItems`'
+
 const items: CompileKeyword = (given, site) => {
-  const { schema, dialect, partOfValue, issue } = site
+  const { schema, dialect, partOfValue, flaw } = site
   if (!Array.isArray(given)) {
     const from = Array.isArray(schema['prefixItems']) ? schema['prefixItems'].length : 0
     return restOf(partOfValue('items'), from)
   }
-  if (!dialect.hasItemLists)
-    return issue('must be a schema: a list of schemas is `prefixItems`', 'items')
+  // A list of one schema is often meant for all elements.
+  if (!dialect.hasItemLists && given.length < 2) return site.issue(ITEM_LIST_WORDS, 'items')
+  if (!dialect.hasItemLists) flaw(ITEM_LIST_WORDS, 'it is read as that', 'items')
   const first = firstOf(given.length, 'items', site)
   if (schema['additionalItems'] === undefined) return first
   const rest = restOf(partOfValue('additionalItems'), given.length)

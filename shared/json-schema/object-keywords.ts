@@ -111,8 +111,10 @@ const propertyNames: CompileKeyword = (_, { partOfValue }) => {
   }
 }
 
-const required: CompileKeyword = (given, { schema, isOfRequests, issue }) => {
-  if (!isNames(given)) return issue('must be a list of names, beside `properties`', 'required')
+const required: CompileKeyword = (given, { schema, isOfRequests, flaw, issue }) => {
+  const message = 'must be a list of names, beside `properties`'
+  if (given === false) flaw(message, 'it is ignored', 'required')
+  if (!isNames(given)) return given === false ? null : issue(message, 'required')
   const { properties: known } = schema
   // OpenAPI 3.0.4, 4.7.24: such a property belongs to responses.
   const names = given.filter(

@@ -25,7 +25,7 @@ export function compilePattern(source: string): CompiledPattern {
   const parts: { readonly matches: (text: string) => boolean; readonly isWanted: boolean }[] = []
   let size = 0
   for (const { source: part, isWanted } of conditions) {
-    const compiled = compileRegex(translated(part))
+    const compiled = compileRegex(withUnicodeSpaces(translated(part)))
     if (!compiled.ok) return { ok: false, reason: reasonFor(source, compiled.reason) }
     size += sizeOfRegex(part)
     parts.push({ matches: renewing(compiled.regex), isWanted })
@@ -61,6 +61,23 @@ function translated(source: string): string {
   } catch {
     return source
   }
+}
+
+/** `\s` and `\S` of JavaScript. Each ends with a range, so that a hyphen after it is literal. */
+const SPACES = String.raw`\t-\r \x{a0}\x{1680}\x{2028}\x{2029}\x{202f}\x{205f}\x{3000}\x{feff}\x{2000}-\x{200a}`
+const NON_SPACES =
+  String.raw`\x00-\x08\x0e-\x1f!-\x{9f}\x{a1}-\x{167f}\x{1681}-\x{1fff}\x{200b}-\x{2027}\x{202a}-\x{202e}` +
+  String.raw`\x{2030}-\x{205e}\x{2060}-\x{2fff}\x{3001}-\x{fefe}\x{ff00}-\x{10ffff}`
+
+/** In RE2, `\s` matches only ASCII spaces. */
+function withUnicodeSpaces(source: string): string {
+  let isInClass = false
+  return source.replaceAll(/\\[^]|\[:\^?[a-z]+:\]|[[\]]/g, (token) => {
+    if (token === '[' || token === ']') isInClass = token === '['
+    if (token !== '\\s' && token !== '\\S') return token
+    const ranges = token === '\\s' ? SPACES : NON_SPACES
+    return isInClass ? ranges : `[${ranges}]`
+  })
 }
 
 function reasonFor(source: string, reason: string): string {

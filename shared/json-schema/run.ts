@@ -15,7 +15,12 @@ export class NeedsDeadline extends Error {
 const MATCHING_MAX = 1_000_000
 
 /** An issue whose path is not a text yet: most issues of attempts are dropped. */
-export type Finding = { readonly path: readonly (string | number)[]; readonly message: string }
+export type Finding = {
+  readonly path: readonly (string | number)[]
+  readonly message: string
+  /** If `const` or `enum` failed: how many values it permits. */
+  readonly choices?: number | undefined
+}
 
 /** Some things cost as much as several simple checks. */
 const FAILURE_STEPS = 4
@@ -42,6 +47,10 @@ export class Run {
   #depth = 0
   #matching = 0
   readonly #hasDeadline: boolean
+  /** Whether `format` is checked. */
+  checksFormats = true
+  /** Whether the literals that became 2^63 fit into an int64. Null: there were none. See `readNumbers`. */
+  #isInt64: boolean | null = null
   /** The resources (schemas with an `$id`) that the check has entered, for `$dynamicRef`. */
   readonly scopes: unknown[] = []
 
@@ -102,11 +111,15 @@ export class Run {
   }
 
   /** Records an issue about the current value, or about one of its members. Returns false, as the failed check does. */
-  fail(message: string, member?: string): false {
+  fail(message: string, member?: string, choices?: number): false {
     const issues = this.#issues
     if (issues === null || issues.length >= this.#issuesMax) return false
     this.spend(FAILURE_STEPS)
-    issues.push({ path: member === undefined ? [...this.#path] : [...this.#path, member], message })
+    issues.push({
+      path: member === undefined ? [...this.#path] : [...this.#path, member],
+      message,
+      choices,
+    })
     return false
   }
 
@@ -125,6 +138,23 @@ export class Run {
     const isValid = check()
     this.#issues = outer
     return isValid ? null : own
+  }
+
+  /** Call this with the text that a value was parsed from: the largest 512 values of an int64 are rounded to 2^63. */
+  readNumbers(text: string | Buffer): void {
+    if (!text.includes('922337203685477')) return
+    for (const [digits] of text.toString().matchAll(/(?<![\d-])922337203685477\d{4}(?![\d.eE])/g))
+      this.#isInt64 = this.#isInt64 !== false && BigInt(digits) < 2n ** 63n
+  }
+
+  /** Whether the number 2^63 stands for a smaller one in this run. */
+  get hasRoundedInt64(): boolean {
+    return this.#isInt64 === true
+  }
+
+  /** Whether an issue is about a member of the current value. */
+  isOfMember({ path }: Finding): boolean {
+    return path.length === this.#path.length + 1
   }
 
   /** Where the current value stands. */

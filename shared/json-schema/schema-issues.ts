@@ -16,7 +16,7 @@ const LEVELS_MAX = 200
  */
 export function* schemaIssues(
   schemas: Iterable<SchemaNode>,
-  { findsMisspelt }: { readonly findsMisspelt: boolean },
+  { findsMisspelt, notes = [] }: { readonly findsMisspelt: boolean; readonly notes?: Issue[] },
 ): Generator<undefined, readonly Issue[]> {
   const issues: Issue[] = []
   const compiled: SchemaNode[] = []
@@ -24,6 +24,7 @@ export function* schemaIssues(
     yield
     if (issues.length >= ISSUES_MAX) return issues.slice(0, ISSUES_MAX)
     issues.push(...schema.issues)
+    if (notes.length < ISSUES_MAX) notes.push(...schema.notes)
     if (findsMisspelt) issues.push(...misspeltKeywords(schema))
     compiled.push(schema)
     if (compiled.length <= SCHEMAS_MAX) continue

@@ -25,6 +25,8 @@ export type SchemaPlace = {
   readonly resource: unknown
   /** Unless the schema says another one by `$schema`. */
   readonly dialect: Dialect
+  /** The closest schema with `$recursiveAnchor` around it. */
+  readonly recursive?: SchemaNode | undefined
 }
 
 /** Another schema that a schema uses. */
@@ -46,6 +48,7 @@ export class SchemaNode implements Checker {
   readonly #at: SchemaPlace
   #uses: Use[] = NO_USES
   #issues: Issue[] = NO_ISSUES
+  #notes: readonly Issue[] = NO_ISSUES
   #checks: readonly Check[] | null = null
   #isNullable = false
   /** Some keyword needs to know what the others have seen. */
@@ -66,6 +69,12 @@ export class SchemaNode implements Checker {
   get issues(): readonly Issue[] {
     this.#compiled()
     return this.#issues
+  }
+
+  /** Flaws in this schema that are tolerated. */
+  get notes(): readonly Issue[] {
+    this.#compiled()
+    return this.#notes
   }
 
   get uses(): readonly Use[] {
@@ -129,7 +138,7 @@ export class SchemaNode implements Checker {
         this.#issue(`has more than ${SCHEMA_ENTRIES_MAX} entries (SCHEMA_ENTRIES_MAX)`, name)
         continue
       }
-      const check = compile(schema[name], site)
+      const check = compile(repaired(name, site), site)
       if (check === null) continue
       checks.push(check)
       if (name.startsWith('unevaluated')) this.#tracks = true
@@ -146,12 +155,10 @@ export class SchemaNode implements Checker {
       uses.push({ node, isOfSameValue })
       return node
     }
-    const above = this.#at
-    const { resource } = above
     const partAt = (path: readonly string[]): SchemaNode => {
       let part: unknown = schema
       for (const step of path) part = (part as Members)[step]
-      return nodeAt(part, { above, path, resource, dialect })
+      return nodeAt(part, { ...this.#below(path), dialect })
     }
     return {
       schema,
@@ -164,7 +171,13 @@ export class SchemaNode implements Checker {
         return node === null ? null : use(true, node)
       },
       referLate,
+      referAround: () => (this.#at.recursive === undefined ? null : use(true, this.#at.recursive)),
       patternOf,
+      flaw: (message, meaning, keyword) => {
+        const note = { path: textOf(this.#below([keyword])), message: `${message}; ${meaning}` }
+        if (isOfRequests) this.#notes = [...this.#notes, note]
+        else this.#issue(message, keyword)
+      },
       issue: (message, ...path) => this.#issue(message, ...path),
     }
   }
@@ -177,8 +190,20 @@ export class SchemaNode implements Checker {
 
   #below(path: readonly string[]): SchemaPlace {
     const { resource, dialect } = this.#at
-    return { above: this.#at, path, resource, dialect }
+    const recursive = memberOf(this.schema, '$recursiveAnchor') === true ? this : this.#at.recursive
+    return { above: this.#at, path, resource, dialect, recursive }
   }
+}
+
+const TAKES_NUMBER = /^(?:min|max|exclusive|multipleOf)/
+
+/** Returns the value of a keyword. A number in quotes is read as the number. */
+function repaired(keyword: string, { flaw, schema }: Site): unknown {
+  const given = schema[keyword]
+  if (typeof given !== 'string' || !TAKES_NUMBER.test(keyword) || !/^-?\d+(\.\d+)?$/.test(given))
+    return given
+  flaw('must be a number', `it is read as ${given}`, keyword)
+  return Number(given)
 }
 
 const STEP_CHARS_MAX = 100

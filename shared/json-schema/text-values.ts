@@ -29,6 +29,7 @@ export function valueOfTexts(schema: SchemaNode | null, texts: Texts, run: Run):
 
 function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown {
   if (schema === null) return text
+  run.readNumbers(text)
   const types = typesOf(schema)
   const values: unknown[] = []
   if ((types.has('integer') || types.has('number')) && NUMBER.test(text)) values.push(Number(text))
@@ -80,7 +81,8 @@ export function memberNames(schema: SchemaNode): ReadonlySet<string> {
   return names
 }
 
-function partOf(schema: SchemaNode | null, ...path: readonly string[]): SchemaNode | null {
+/** Returns the first schema at a path within those that check the same value. Null: there is none. */
+export function partOf(schema: SchemaNode | null, ...path: readonly string[]): SchemaNode | null {
   if (schema === null) return null
   for (const each of sameValueSchemas(schema)) {
     const part = each.partAt(...path)

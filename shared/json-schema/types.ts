@@ -34,6 +34,13 @@ export type Site = {
   readonly referLate: (name: string, scopes: readonly unknown[]) => Checker | null
   /** Compiles a regular expression. Each counts once for the size that those of a document may have. */
   readonly patternOf: (source: string) => CompiledPattern
+  /** Returns the closest schema with `$recursiveAnchor` around this one. Null: there is none. */
+  readonly referAround: () => Checker | null
+  /**
+   * Records a mistake in a keyword that has only one possible meaning. In an OpenAPI document, which is often somebody else's, it
+   * is only a note. So the keyword must compile as `meaning` says.
+   */
+  readonly flaw: (message: string, meaning: string, keyword: string) => void
   /** Records a mistake in the schema. Returns null, so that the keyword has no check. */
   readonly issue: (message: string, ...path: readonly string[]) => null
 }

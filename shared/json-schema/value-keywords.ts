@@ -46,7 +46,8 @@ const oneOfValues: CompileKeyword = (given, { issue }) => {
   const shown = [...known].slice(0, NAMED_MAX).join(', ').slice(0, NAMED_CHARS_MAX)
   const more = known.size > NAMED_MAX || shown.length === NAMED_CHARS_MAX ? ' …' : ''
   const message = known.size === 1 ? `must be ${shown}${more}` : `must be one of ${shown}${more}`
-  return (value, run) => known.has(identityOf(value, run)) || run.fail(message)
+  return (value, run) =>
+    known.has(identityOf(value, run)) || run.fail(message, undefined, known.size)
 }
 
 const constant: CompileKeyword = (given, site) => oneOfValues([given], site)
@@ -69,24 +70,28 @@ function limit(name: 'minimum' | 'maximum'): CompileKeyword {
       ? ([atLeast, moreThan, 'at least', 'more than'] as const)
       : ([atMost, lessThan, 'at most', 'less than'] as const)
   const flag = `exclusive${name === 'minimum' ? 'Minimum' : 'Maximum'}`
-  return (bound, { schema, dialect, issue }) => {
+  return (bound, { schema, issue }) => {
     if (typeof bound !== 'number') return issue('must be a number', name)
-    const isStrict = dialect.hasExclusiveFlags && schema[flag] === true
+    const isStrict = schema[flag] === true
     return numberCheck(isStrict ? strict : wide, bound, isStrict ? strictWords : wideWords)
   }
 }
 
 function exclusive(name: string, isGood: Bound, words: string): CompileKeyword {
-  return (bound, { dialect, issue }) => {
-    if (typeof bound === 'number' && !dialect.hasExclusiveFlags)
+  const beside = name === 'exclusiveMinimum' ? 'minimum' : 'maximum'
+  return (bound, { dialect, flaw, issue, schema }) => {
+    const message = dialect.hasExclusiveFlags
+      ? 'must be true or false here, beside `minimum` or `maximum`'
+      : 'must be a number: the bound itself'
+    if (typeof bound === 'number') {
+      if (dialect.hasExclusiveFlags) flaw(message, `it is read as "${words} ${bound}"`, name)
       return numberCheck(isGood, bound, words)
-    if (typeof bound === 'boolean' && dialect.hasExclusiveFlags) return null
-    return issue(
-      dialect.hasExclusiveFlags
-        ? 'must be true or false here, beside `minimum` or `maximum`'
-        : 'must be a number: the bound itself',
-      name,
-    )
+    }
+    if (typeof bound !== 'boolean') return issue(message, name)
+    if (dialect.hasExclusiveFlags) return null
+    if (bound && schema[beside] === undefined) return issue(message, name)
+    flaw(message, bound ? `it is read as making \`${beside}\` exclusive` : 'it is ignored', name)
+    return null
   }
 }
 
@@ -132,8 +137,10 @@ const pattern: CompileKeyword = (given, { issue, patternOf }) => {
     typeof value !== 'string' || compiled.pattern.test(value, run) || run.fail(message)
 }
 
-const format: CompileKeyword = (given, { issue }) =>
-  typeof given === 'string' ? compileFormat(given) : issue('must be text', 'format')
+const format: CompileKeyword = (given, { issue }) => {
+  const check = typeof given === 'string' ? compileFormat(given) : issue('must be text', 'format')
+  return check && ((value, run, seen) => !run.checksFormats || check(value, run, seen))
+}
 
 export const VALUE_KEYWORDS: readonly (readonly [string, CompileKeyword])[] = [
   ['type', type],

@@ -49,7 +49,9 @@ export type OpenApiResult =
 
 const NO_SERVERS: readonly unknown[] = []
 const NO_BASES: ReadonlySet<string> = new Set()
-const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
+
+/** The fields of a path that are operations in every version. */
+export const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
 
 /**
  * Reads the JSON text of a document. Paths of issues begin at the document. Yields in between, because large documents take

@@ -1,10 +1,12 @@
 import type { OpenApi, Operation } from './document.ts'
-import { matchPath, segmentsOf } from './path-template.ts'
+import { matchPath, readingsOf, segmentsOf } from './path-template.ts'
 
 /** An operation that a request calls, and the values in its path, still with their escapes. */
 export type FoundOperation = {
   readonly operation: Operation
   readonly values: ReadonlyMap<string, string>
+  /** Other values that the same path can stand for. */
+  readonly readings: readonly ReadonlyMap<string, string>[]
 }
 
 /**
@@ -26,7 +28,7 @@ function lookUp({ paths }: OpenApi, method: string, path: string): FoundOperatio
     const operation = operations.get(method)
     if (operation === undefined) continue
     const values = matchPath(template, given)
-    if (values !== null) return { operation, values }
+    if (values !== null) return { operation, values, readings: readingsOf(template, given) }
   }
   return null
 }

@@ -1,6 +1,9 @@
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError, type Issue } from '../errors.ts'
-import { BODY_DEPTH_MAX } from '../limits/limits.ts'
+import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits/limits.ts'
+import { documentsIn } from './documents.ts'
+import { memberOf } from './json.ts'
+import { requestDocument } from './request-document.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
 import { withoutSource, yamlFaults } from '../text/yaml-message.ts'
 
@@ -11,11 +14,12 @@ type JsonText =
 
 /**
  * Returns a definition whose OpenAPI documents are JSON, as clusters and gateways need them. Issues name the documents
- * that are not well-formed.
+ * that are not well-formed. Notes name those that were stripped to make the definition fit.
  */
 export function withJsonDocuments(definition: unknown): {
   readonly value: unknown
   readonly issues: readonly Issue[]
+  readonly notes: readonly Issue[]
 } {
   let value = definition
   const issues: Issue[] = []
@@ -24,7 +28,34 @@ export function withJsonDocuments(definition: unknown): {
     if (read.ok) value = withPart(value, path, isSchema ? JSON.parse(read.json) : read.json)
     else issues.push({ path: path.join('.'), message: read.reason })
   }
-  return { value, issues }
+  return { ...withSmallerDocuments(value), issues }
+}
+
+/** Strips the documents of `validate` if the definition is too large. Other plugins need theirs whole. */
+function withSmallerDocuments(definition: unknown): {
+  readonly value: unknown
+  readonly notes: readonly Issue[]
+} {
+  const documents = documentsIn(memberOf(definition, 'spec')).flatMap(
+    ({ plugin, path, value: text, isSchema }) =>
+      plugin === 'validate' && !isSchema && typeof text === 'string' ? [{ path, text }] : [],
+  )
+  let value = definition
+  const notes: Issue[] = []
+  if (documents.length === 0 || JSON.stringify(value).length <= DEFINITION_BYTES_MAX)
+    return { value, notes }
+  for (const { path, text } of documents) {
+    try {
+      const smaller = requestDocument(text)
+      value = withPart(value, path, smaller)
+      const [from, to] = [text, smaller].map(({ length }) => Math.ceil(length / 1_024))
+      const message = `reduced from ${from} KiB to ${to} KiB by removing what validation does not need: descriptions, examples, responses, x- fields and unused components`
+      notes.push({ path: path.join('.'), message })
+    } catch {
+      // The text is not JSON, or is nested too deeply. The check of the definition refuses it.
+    }
+  }
+  return { value, notes }
 }
 
 /** Turns a YAML text into JSON. Slow: a megabyte takes more than a second. Nodes use a thread for it. */

@@ -15,11 +15,15 @@ export function memberOf(value: unknown, name: string): unknown {
 export function resolvePointer(root: unknown, pointer: string): unknown {
   if (pointer === '#' || pointer === '') return root
   if (!pointer.startsWith('#/')) return undefined
-  let here = root
-  for (const step of pointer.slice(2).split('/')) {
-    here = memberOf(here, /[%~]/.test(step) ? unescaped(step) : step)
-  }
-  return here
+  return stepsOf(pointer).reduce(memberOf, root)
+}
+
+/** Splits a pointer that begins with `#/` into names. */
+export function stepsOf(pointer: string): readonly string[] {
+  return pointer
+    .slice(2)
+    .split('/')
+    .map((step) => (/[%~]/.test(step) ? unescaped(step) : step))
 }
 
 function unescaped(text: string): string {

@@ -61,10 +61,14 @@ export class RulesOfDocument {
   }
 }
 
-/** Finds the mistakes in all that a document says about requests. Yields in between. `patterns`: of all that count together. */
+/**
+ * Finds the mistakes in all that a document says about requests. Yields in between. `patterns`: of all that count together.
+ * Tolerated flaws are added to `notes`.
+ */
 export function* requestIssues(
   openApi: OpenApi,
   patterns: PatternSet,
+  notes: Issue[] = [],
 ): Generator<undefined, readonly Issue[]> {
   if (dialectFor(openApi) === null) return [{ path: 'jsonSchemaDialect', message: DIALECT_WORDS }]
   const rules = new RulesOfDocument(openApi, patterns)
@@ -95,7 +99,7 @@ export function* requestIssues(
     if (issues.length === 0) schemas.push(...schemasOf(rules.of(operation)))
   }
   if (issues.length > 0) return issues.slice(0, ISSUES_MAX)
-  return yield* schemaIssues(schemas, { findsMisspelt: false })
+  return yield* schemaIssues(schemas, { findsMisspelt: false, notes })
 }
 
 /** Counts what is written, before any of it is compiled. */

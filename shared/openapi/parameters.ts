@@ -2,6 +2,7 @@ import type { Run } from '../json-schema/run.ts'
 import type { SchemaNode } from '../json-schema/schema-node.ts'
 import type { SchemaSet } from '../json-schema/schema-set.ts'
 import { typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
+import { deepTexts, stepsAfter } from './deep-object.ts'
 import { deref, type OpenApi, type Operation } from './document.ts'
 import { isObject, memberOf, type Members } from './json.ts'
 import {
@@ -107,6 +108,7 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
         if (texts === MALFORMED) return run.fail('is not written as it must be')
         if (schema === null || (mayBeEmpty && texts === '')) return true
         if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run, null)
+        if (typeof texts === 'string') run.readNumbers(texts)
         const value = typeof texts === 'string' ? parsed(texts) : undefined
         return value === undefined ? run.fail('must be JSON') : schema.check(value, run, null)
       })()
@@ -176,7 +178,7 @@ function readNamed(
   given: ReadonlyMap<string, readonly string[]>,
   { name, style, shape, schema }: Description,
 ): Read {
-  if (shape === 'object' && style.style === 'deepObject') return deepMembers(given, name)
+  if (shape !== 'text' && style.style === 'deepObject') return deepMembers(given, name, schema)
   if (shape === 'object' && style.isExploded) return explodedMembers(given, schema)
   const raw = given.get(name)
   if (raw === undefined) return undefined
@@ -186,14 +188,16 @@ function readNamed(
 }
 
 /** `point[x]=1&point[y]=2` */
-function deepMembers(given: ReadonlyMap<string, readonly string[]>, name: string): Read {
-  const members = new Map<string, Texts>()
-  for (const [key, raw] of given) {
-    if (!key.startsWith(`${name}[`) || !key.endsWith(']')) continue
-    const texts = raw.map((text) => decodeText(text, true))
-    members.set(key.slice(name.length + 1, -1), texts.length > 1 ? texts : (texts[0] ?? ''))
-  }
-  return members.size === 0 ? undefined : members
+function deepMembers(
+  given: ReadonlyMap<string, readonly string[]>,
+  name: string,
+  schema: SchemaNode | null,
+): Read {
+  const pairs = [...given].flatMap(([key, values]) => {
+    const steps = stepsAfter(name, key)
+    return steps === null ? [] : values.map((raw) => ({ steps, text: decodeText(raw, true) }))
+  })
+  return pairs.length === 0 ? undefined : (deepTexts(pairs, schema) ?? MALFORMED)
 }
 
 /** `x=1&y=2`: each property of the schema is a parameter by itself. */

@@ -49,6 +49,50 @@ export function matchPath(
   return values
 }
 
+/** Attempts to split the segments of one path. */
+const SPLITS_MAX = 64
+
+/**
+ * Returns the ways to read a matching path: `a.b.json` fits `{name}.{ext}` in two. Those with longer first values come
+ * first. Empty if no segment has several parameters.
+ */
+export function readingsOf(
+  template: PathTemplate,
+  given: readonly string[],
+): readonly ReadonlyMap<string, string>[] {
+  const { segments } = template
+  if (segments.every(({ names }) => names.length < 2)) return []
+  let budget = SPLITS_MAX
+  function* splits(
+    { names, texts }: Segment,
+    text: string,
+  ): Generator<readonly [string, string][]> {
+    const [name, ...others] = names
+    const [before = '', after = ''] = texts
+    const rest = text.slice(before.length)
+    if (name === undefined) {
+      if (rest === '') yield []
+      return
+    }
+    for (
+      let to = rest.lastIndexOf(after);
+      to > 0 && budget > 0;
+      to = rest.lastIndexOf(after, to - 1)
+    ) {
+      budget--
+      for (const tail of splits({ names: others, texts: texts.slice(1) }, rest.slice(to)))
+        yield [[name, rest.slice(0, to)], ...tail]
+      if (others.length === 0) return
+    }
+  }
+  const usual = matchPath(template, given) ?? []
+  return segments.flatMap((segment, at) =>
+    segment.names.length < 2
+      ? []
+      : [...splits(segment, given[at] ?? '')].map((values) => new Map([...usual, ...values])),
+  )
+}
+
 /** Each parameter has at least one character, and ends where the text behind it first occurs. */
 function matchSegment(
   { names, texts }: Segment,

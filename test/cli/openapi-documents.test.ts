@@ -1,4 +1,4 @@
-import { mkdir, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { request } from 'undici'
 import { afterAll, beforeAll, expect, test } from 'vitest'
@@ -99,5 +99,111 @@ test('a JSON Schema may be a file, too', async () => {
   const { out } = await node.run('get api a -o json')
   expect(JSON.parse(out)).toMatchObject({
     spec: { plugins: { validate: { body: { type: 'object', required: ['a'] } } } },
+  })
+})
+
+/** Writes an Api with these plugins, which may name `./doc.json`. Returns its folder. */
+async function folderWith(document: object, plugins: object): Promise<string> {
+  const folder = await mkdtemp(join(node.folder, 'api-'))
+  const spec = {
+    hosts: ['big.example'],
+    routes: [{ path: '/' }],
+    upstream: 'http://127.0.0.1:1',
+    plugins,
+  }
+  await writeFile(join(folder, 'doc.json'), JSON.stringify(document))
+  await writeFile(join(folder, 'api.json'), JSON.stringify({ kind: 'Api', name: 'big', spec }))
+  return folder
+}
+
+const FROM_FILE = { openapi: { file: './doc.json' } }
+
+test('a document that is too large loses only what validation does not need', async () => {
+  const shared = '#/paths/~1a/get/responses/200/content/application~1json/schema'
+  const note = { description: 'text', example: 1, 'x-more': 1 }
+  const thing = (more: object) => ({
+    ...more,
+    required: ['description'],
+    properties: {
+      description: { type: 'string', ...more },
+      'x-id': { enum: [{ description: 'kept', $ref: 'data' }] },
+      example: { $ref: shared },
+      next: { $ref: '#/components/schemas/Thing' },
+    },
+  })
+  const documentWith = (more: object, unused: object) => ({
+    openapi: '3.1.0',
+    ...unused,
+    paths: {
+      '/a': {
+        get: {
+          ...more,
+          responses: {
+            200: { content: { 'application/json': { schema: { maximum: 1, ...more } } } },
+            ...unused,
+          },
+        },
+        post: { requestBody: { $ref: '#/components/requestBodies/Body' }, ...unused },
+      },
+    },
+    components: {
+      requestBodies: {
+        Body: {
+          content: {
+            'application/json': { schema: { $ref: '#/components/schemas/Thing' }, ...more },
+          },
+        },
+      },
+      schemas: { Thing: thing(more), ...unused },
+    },
+  })
+  const mock = JSON.stringify(documentWith(note, {}))
+  const large = documentWith(note, { unused: { description: 'x'.repeat(300_000) } })
+  const folder = await folderWith(large, { validate: FROM_FILE, reply: { openapi: mock } })
+  const applied = await node.run(`apply -f ${folder}`)
+  expect(applied.said).toMatch(/note: .*validate.openapi: reduced from 1173 KiB to 1 KiB/)
+  expect(applied.exit).toBe(0)
+  const stored = (await (await request(`${node.url}/v1/apis/big`)).body.json()) as {
+    spec: { plugins: Record<'validate' | 'reply', { openapi: string }> }
+  }
+  expect(JSON.parse(stored.spec.plugins.validate.openapi)).toEqual(documentWith({}, {}))
+  expect(stored.spec.plugins.reply.openapi).toBe(mock)
+  expect((await node.run(`diff -f ${folder}`)).exit).toBe(0)
+})
+
+test.each([
+  [{ minimum: 1, exclusiveMinimum: true }, 0, /note: .*exclusiveMinimum: .* `minimum` exclusive/],
+  [{ exclusiveMinimum: true }, 8, /exclusiveMinimum: must be a number/],
+  [{ type: 'text' }, 8, /schema.type: must be one of/],
+])('${NAME} in a description hides nothing: %j', async (schema, exit, words) => {
+  const parameters = [{ name: 'a', in: 'query', description: 'curl ${HOST}', schema }]
+  const document = { openapi: '3.1.0', paths: { '/a': { get: { parameters } } } }
+  const result = await node.run(
+    `validate -f ${await folderWith(document, { validate: FROM_FILE })}`,
+  )
+  expect([result.exit, result.said]).toEqual([exit, expect.stringMatching(words)])
+  expect(result.said).not.toContain('HOST')
+})
+
+test('repeated schemas are stored once if stripping is not enough', async () => {
+  const currency = { enum: Array.from({ length: 1_000 }, (_, at) => `currency-number-${at}`) }
+  const schema = { properties: { currency, id: { ...currency, readOnly: true } }, required: ['id'] }
+  const post = (more: object) => ({
+    post: { requestBody: { content: { 'application/json': { schema: more } } } },
+  })
+  const others = Array.from({ length: 60 }, (_, at) => [
+    `/${at}`,
+    post({ properties: { currency } }),
+  ])
+  const paths = { '/a': post(schema), '/b': post(schema), ...Object.fromEntries(others) }
+  const folder = await folderWith({ openapi: '3.0.3', paths }, { validate: FROM_FILE })
+  expect((await node.run(`apply -f ${folder}`)).exit).toBe(0)
+  const stored = (await (await request(`${node.url}/v1/apis/big`)).body.json()) as {
+    spec: { plugins: { validate: { openapi: string } } }
+  }
+  const properties = { ...schema.properties, currency: { $ref: '#/x-shared/0' } }
+  expect(JSON.parse(stored.spec.plugins.validate.openapi)).toMatchObject({
+    paths: { '/b': post({ properties }) },
+    'x-shared': [currency],
   })
 })

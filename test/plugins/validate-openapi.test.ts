@@ -333,3 +333,98 @@ test('a body whose length is unknown may turn out to be empty', async () => {
   expect(await ask('POST', '0\r\n\r\n')).toBe(200)
   expect(await ask('POST', '1\r\n7\r\n0\r\n\r\n')).toBe(415)
 })
+
+describe('valid input that is easily refused', () => {
+  const post = (bench: PluginBench, body: string, type = 'application/json') =>
+    bench.ask(
+      `POST /a HTTP/1.1\r\nContent-Type: ${type}\r\nContent-Length: ${Buffer.byteLength(body)}\r\n`,
+      body,
+    )
+  const bodyOf = (schema: Schema, type = 'application/json', more: Schema = {}): Schema => ({
+    post: { requestBody: { content: { [type]: { schema, ...more } } } },
+  })
+  const benchFor = (schema: Schema, version = '3.1.0', options = {}): Promise<PluginBench> =>
+    pluginBench({ validate: { openapi: documentOf(version, '/a', bodyOf(schema)), ...options } })
+  const TREE = {
+    $recursiveAnchor: true,
+    type: 'object',
+    properties: { children: { items: { $recursiveRef: '#' } } },
+  }
+
+  test.each<[Schema, string, string, string?]>([
+    [{ format: 'int64' }, '9223372036854775807', '9223372036854775808'],
+    [{ items: { format: 'int64' } }, '[-9223372036854775808]', '[9.223372036854775808e18]'],
+    [{ pattern: '^a\\sb$' }, '"a\u00a0b"', '"a_b"'],
+    [{ pattern: '^[\\s-x]+$' }, '"\u3000-x"', '"a"'],
+    [{ pattern: '^\\S[^\\S]\\\\s$' }, '"é\u2003\\\\s"', '"\u00a0 \\\\s"'],
+    [{ minimum: 1, exclusiveMinimum: true }, '2', '1'],
+    [{ maximum: 1, exclusiveMaximum: false }, '1', '2'],
+    [{ exclusiveMaximum: 2 }, '1', '2', '3.0.3'],
+    [{ maxLength: '1', required: false }, '"a"', '"ab"'],
+    [{ items: [{ type: 'string' }, { type: 'integer' }] }, '["a",1]', '["a","b"]'],
+    [{ items: TREE }, '[{"children":[{}]}]', '[{"children":[[]]}]'],
+  ])('%j', async (schema, good, bad, version) => {
+    const bench = await benchFor(schema, version)
+    expect((await post(bench, good)).status).toBe(200)
+    expect((await post(bench, bad)).status).toBe(400)
+  })
+
+  test('`formats: false` turns off formats and nothing else', async () => {
+    const bench = await benchFor({ type: 'string', format: 'uri' }, '3.1.0', { formats: false })
+    expect((await post(bench, '"no URL"')).status).toBe(200)
+    expect((await post(bench, '1')).status).toBe(400)
+  })
+
+  test.each([
+    ['/f/a.b.json', 200],
+    ['/f/a.tar.gz', 200],
+    ['/f/a.b.tar.gz', 200],
+    [`/f/${'a.'.repeat(500)}json`, 200],
+    ['/f/a.json.exe', 400],
+    ['/f/a.json?id=9223372036854775807', 200],
+    ['/f/a.json?id=9223372036854775808', 400],
+    ['/f/a.json?expand[]=1&expand[]=2', 200],
+    ['/f/a.json?expand[]=x', 400],
+  ])('path and query %#', async (target, status) => {
+    const parameters = [
+      { name: 'ext', in: 'path', schema: { enum: ['json', 'tar.gz'] } },
+      { name: 'id', in: 'query', schema: { type: 'integer', format: 'int64' } },
+      { name: 'expand', in: 'query', style: 'deepObject', schema: { items: { type: 'integer' } } },
+    ]
+    const openapi = documentOf('3.1.0', '/f/{name}.{ext}', { get: { parameters } })
+    const bench = await pluginBench({ validate: { openapi } })
+    expect(await statusOf(bench, `GET ${target} HTTP/1.1\r\n`)).toBe(status)
+  })
+
+  test('a form may have nested fields in the style deepObject', async () => {
+    const type = 'application/x-www-form-urlencoded'
+    const line = { required: ['count'], properties: { count: { type: 'integer' } } }
+    const schema = {
+      additionalProperties: false,
+      properties: { lines: { type: 'array', items: line } },
+    }
+    const item = bodyOf(schema, type, { encoding: { lines: { style: 'deepObject' } } })
+    const bench = await pluginBench({ validate: { openapi: documentOf('3.0.3', '/a', item) } })
+    const send = async (body: string) => (await post(bench, body, type)).status
+    expect(await send('lines[0][count]=1&lines%5B1%5D%5Bcount%5D=2')).toBe(200)
+    for (const bad of [
+      'lines[0][count]=x',
+      'lines[x][count]=1',
+      'lines[0][count]=1&lines=1',
+      'other[0]=1',
+    ])
+      expect(await send(bad)).toBe(400)
+  })
+
+  test.each(['oneOf', 'anyOf'])('%s reports the form whose tag matches', async (keyword) => {
+    const dog = { properties: { kind: { const: 'dog' } } }
+    const cat = {
+      allOf: [{ properties: { kind: { enum: ['cat'] } } }],
+      required: ['lives'],
+      properties: { coat: { enum: ['long', 'short'] } },
+    }
+    const bench = await benchFor({ [keyword]: [dog, cat] })
+    const { body } = await post(bench, '{"kind":"cat","coat":"none"}')
+    expect(body.match(/(?<="path":")[^"]+/g)).toEqual(['body.lives', 'body.coat'])
+  })
+})

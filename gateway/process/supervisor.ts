@@ -181,10 +181,12 @@ export class Supervisor {
       onApplied: (applied) => this.#onApplied(applied),
     })
     this.#status = new StatusServer(this.#statusSource())
-    this.#lastGood =
-      settings.definitionsDir === null
-        ? new LastGoodFile(settings.dataDir, logger, () => this.#served.saved(), this.#alarms)
-        : null
+    this.#lastGood = settings.definitionsDir === null ? this.#makeLastGood() : null
+  }
+
+  #makeLastGood(): LastGoodFile {
+    const saved = () => this.#served.saved()
+    return new LastGoodFile(this.#settings.dataDir, this.#logger, saved, this.#alarms)
   }
 
   #makeSinks(guard: TargetGuard): Sinks {

@@ -142,7 +142,9 @@ test.each([
   const isRsa = /^[RP]S/.test(algorithm)
   const signer = isRsa ? { ...rsa, algorithm } : newSigner(algorithm, 'k')
   const stranger = isRsa ? { ...other, algorithm } : newSigner(algorithm, 'k')
-  for (const key of [{ pem: pemOf(signer) }, { jwk: { ...signer.jwk } }] as JwtOptions['keys']) {
+  for (const key of [{ pem: pemOf(signer) }, { jwk: { ...signer.jwk } }] as NonNullable<
+    JwtOptions['keys']
+  >) {
     const bench = await withKeys({ keys: [key] })
     expect(await codeOf(bench, token(signer, CLAIMS))).toBeNull()
     expect(await codeOf(bench, token(stranger, CLAIMS))).toBe('TOKEN_INVALID')

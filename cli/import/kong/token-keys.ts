@@ -7,7 +7,7 @@ import { Fields } from './read/fields.ts'
 import type { KongConfig, KongConsumer, Owned } from './read/entities.ts'
 import type { Remarks } from './read/remarks.ts'
 
-type Key = NonNullable<PluginSet['jwt']>['keys'][number]
+type Key = NonNullable<NonNullable<PluginSet['jwt']>['keys']>[number]
 
 type Parts = {
   readonly nameOf: (consumer: KongConsumer) => string

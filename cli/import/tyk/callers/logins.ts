@@ -71,7 +71,7 @@ export function hmacLogin(
 const HMAC_ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
 
 type Jwt = Exclude<Plugins['jwt'], false | undefined>
-type TokenKey = Jwt['keys'][number]
+type TokenKey = NonNullable<Jwt['keys']>[number]
 
 function tokenPlaces({ header, query, cookie, keep }: Places): Partial<Jwt> {
   return {

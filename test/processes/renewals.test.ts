@@ -129,4 +129,5 @@ test('a gateway without nodes coordinates its own workers', async () => {
   const gateway = await fleet.gateway(['--workers', '3', '--definitions', folder])
   await gateway.ready()
   await expectOneRenewal([gateway.traffic])
+  expect(provider.grants).toHaveLength(2)
 }, 120_000)

@@ -12,7 +12,7 @@ export function metadataIn({ status, body }: RemoteResponse, issuer: string): Cl
   const metadata = Object(body) as Claims
   // Discovery 4.3. Otherwise one provider could impersonate another.
   if (metadata['issuer'] === issuer) return metadata
-  const named = String(JSON.stringify(metadata['issuer'])).slice(0, 200)
+  const named = JSON.stringify(metadata['issuer'] ?? null).slice(0, 200)
   throw new Error(`the metadata names the issuer ${named}, which must equal "${issuer}"`)
 }
 

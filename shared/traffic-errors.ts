@@ -97,6 +97,12 @@ export const TRAFFIC_ERRORS = {
     retry: 'never',
     title: 'The target sent a malformed response',
   },
+  RESPONSE_TOO_LARGE: {
+    status: 502,
+    blame: 'upstream',
+    retry: 'never',
+    title: 'The response is too large for a plugin',
+  },
   UPSTREAM_PROTOCOL: {
     status: 502,
     blame: 'upstream',

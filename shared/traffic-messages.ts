@@ -9,6 +9,8 @@ type Values<Name extends string> = Readonly<Record<Name, string | number>>
  */
 export const TRAFFIC_MESSAGES = {
   BODY_TOO_LARGE: 'the request body is larger than the route takes',
+  'BODY_TOO_LARGE.option': ({ bytesMax, plugin }: Values<'bytesMax' | 'plugin'>) =>
+    `the request body exceeds ${bytesMax} bytes, the bodyBytesMax of the plugin ${plugin}`,
   TOO_MANY_ATTEMPTS: 'too many wrong credentials came from this address',
   'OVERLOADED.late': 'the gateway cannot keep up',
   'OVERLOADED.requests': 'too many requests are under way',
@@ -104,6 +106,10 @@ export const TRAFFIC_MESSAGES = {
   'UPSTREAM_UNREACHABLE.no-target': 'no target takes requests',
   UPSTREAM_DENIED: 'the target may not be called from here',
   UPSTREAM_BAD_RESPONSE: 'the target sent a malformed response',
+  RESPONSE_TOO_LARGE: ({ bytesMax }: Values<'bytesMax'>) =>
+    `the response exceeds the ${bytesMax} bytes that a plugin of this route reads`,
+  'RESPONSE_TOO_LARGE.option': ({ bytesMax, plugin }: Values<'bytesMax' | 'plugin'>) =>
+    `the response exceeds ${bytesMax} bytes, the bodyBytesMax of the plugin ${plugin}`,
   'UPSTREAM_BAD_RESPONSE.no-grpc': ({ status }: Values<'status'>) =>
     `the target answered ${status}, and not as gRPC does`,
   'UPSTREAM_BAD_RESPONSE.no-events': 'the provider sent no events for a call with "stream": true',

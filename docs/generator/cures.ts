@@ -100,6 +100,8 @@ export const CURES: Readonly<Record<ErrorCode, string>> = {
   UPSTREAM_UNREACHABLE: 'Check that the target runs and that its url is right.',
   UPSTREAM_DENIED:
     '`GET /targets` on the status port says why. If the target is meant, start the gateway with other `--deny-targets`. A `clientCertificate` may not be that of a gateway or node.',
+  RESPONSE_TOO_LARGE:
+    'Raise `bodyBytesMax` of `script` or `transform`, or leave this type out of its `responseTypes`.',
   UPSTREAM_BAD_RESPONSE: 'The target does not speak HTTP as RFC 9112 has it.',
   UPSTREAM_PROTOCOL:
     'gRPC needs `protocol: http2` in the Upstream, and targets that speak it; an Upgrade needs `http1`.',

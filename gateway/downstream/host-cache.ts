@@ -12,7 +12,7 @@ export class HostCache {
   #forwardedLines = ''
   #isTls = false
   #clientAddress = ''
-  #port = 0
+  #port: number | null = null
 
   /** `peerAddress`: remote address of the connection. */
   constructor(peerAddress: string) {
@@ -26,17 +26,18 @@ export class HostCache {
     this.#forwardedLines = ''
   }
 
-  /** See `Exchange.forwardedLines`. */
-  forwardedLines(clientAddress: string, isTls: boolean, port: number): string {
+  /** See `Exchange.forwardedLines`. Without `port`, it is the one in Host: a port mapping may hide it from the listener. */
+  forwardedLines(clientAddress: string, isTls: boolean, port: number | null): string {
     const isKnown =
       isTls === this.#isTls && port === this.#port && clientAddress === this.#clientAddress
     if (isKnown && this.#forwardedLines !== '') return this.#forwardedLines
     this.#isTls = isTls
     this.#port = port
     this.#clientAddress = clientAddress
+    const called = port ?? /:(\d+)$/.exec(this.authority)?.[1] ?? (isTls ? 443 : 80)
     this.#forwardedLines =
       `${this.#peerAddress}\r\nX-Real-IP: ${clientAddress}\r\nX-Forwarded-Proto: ${isTls ? 'https' : 'http'}\r\n` +
-      `X-Forwarded-Host: ${this.authority}\r\nX-Forwarded-Port: ${port}\r\n`
+      `X-Forwarded-Host: ${this.authority}\r\nX-Forwarded-Port: ${called}\r\n`
     return this.#forwardedLines
   }
 }

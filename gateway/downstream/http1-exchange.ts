@@ -8,7 +8,7 @@ import type { ConnectionFacts } from './client-facts.ts'
 import type { RequestTarget } from './request-target.ts'
 import type { RequestHead } from '../../shared/http1/request-head.ts'
 import type { WriteBatcher } from './write-batcher.ts'
-import { clientOf, isSecure, portOf } from './trusted-proxies.ts'
+import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
 
 /** The parts of a connection that an exchange uses. */
 type ExchangeConnection = ConnectionFacts & {
@@ -57,6 +57,7 @@ export class Http1Exchange implements Exchange {
   #isBodyless = false
   #isChunked = false
   #endsWithConnection = false
+  #isLast = false
 
   constructor(connection: ExchangeConnection, target: RequestTarget) {
     const { head } = connection
@@ -75,7 +76,7 @@ export class Http1Exchange implements Exchange {
     this.localPort = connection.localPort
     this.isTls = isFromProxy ? isSecure(connection, head.fields) : connection.tls !== null
     this.isFromProxy = isFromProxy
-    const port = isFromProxy ? portOf(connection, head.fields) : this.localPort
+    const port = isFromProxy ? proxiedPort(connection, head.fields) : null
     this.forwardedLines = connection.hostCache.forwardedLines(this.clientAddress, this.isTls, port)
     this.tls = connection.tls
     this.protocol = head.minor === 0 ? 'HTTP/1.0' : 'HTTP/1.1'
@@ -115,6 +116,10 @@ export class Http1Exchange implements Exchange {
     this.#handler = handler
   }
 
+  closeAfterResponse(): void {
+    this.#isLast = true
+  }
+
   startBody(): void {
     if (!this.#isOver) this.#connection.startBody()
   }
@@ -145,7 +150,7 @@ export class Http1Exchange implements Exchange {
     if (this.#isChunked) framing = CHUNKED_LINE
     else if (length !== null && status !== 204) framing = lengthLine(length)
     this.#endsWithConnection = isOld && !this.#isBodyless && length === null
-    const isLast = this.isBodyUncertain || this.#endsWithConnection
+    const isLast = this.#isLast || this.isBodyUncertain || this.#endsWithConnection
     const isRefused = status >= 300 && this.#connection.owesMuch
     const persistence = this.#connection.persistenceLines(isLast || isRefused)
     this.#connection.output.add(`${statusLine(status)}${framing}${lines}${persistence}\r\n`)

@@ -11,7 +11,7 @@ import type { ConnectionFacts } from './client-facts.ts'
 import { refusalOfFields, type Http2Refusal, type Http2Request } from './http2-request.ts'
 import { addLines } from './http2/outgoing-fields.ts'
 import { isRefused, readTrailers } from './http2/raw-fields.ts'
-import { clientOf, isSecure, portOf } from './trusted-proxies.ts'
+import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
 
 /** The field of a 101 response that has no meaning on HTTP/2 (RFC 8441 5). */
 const NO_ACCEPT = 'sec-websocket-accept'
@@ -89,7 +89,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
     this.tls = client.tls
     this.isTls = isSecure(client, request.fields)
     this.isFromProxy = client.trusted !== null
-    const port = portOf(client, request.fields)
+    const port = proxiedPort(client, request.fields)
     this.forwardedLines = client.hostCache.forwardedLines(this.clientAddress, this.isTls, port)
     this.fields = request.fields
     this.secretNames = stream.secrets

@@ -29,7 +29,6 @@ const OTHER_SCHEME = errorMessage('MISDIRECTED_REQUEST.scheme')
 const NO_AUTHORITY = errorMessage('BAD_REQUEST.target-host')
 const FRAGMENT = errorMessage('BAD_REQUEST.fragment')
 const BAD_HOST = errorMessage('BAD_REQUEST.host')
-const DOTS = errorMessage('BAD_REQUEST.dot-segment')
 
 /** The scheme of the connection. `any`: the peer is a trusted proxy, and its client may have used either. */
 export type Scheme = 'http' | 'https' | 'any'
@@ -43,8 +42,8 @@ type Line = {
 
 /**
  * Parses the target of a request line together with its Host, in origin form or absolute form (RFC 9112 3.2.1, 3.2.2).
- * Refuses everything that the gateway and a target might read differently, and repairs nothing. That includes dot
- * segments in any encoding. An absolute target must also match the Host and the scheme of the connection (RFC 9110
+ * Refuses everything that the gateway and a target might read differently, and repairs nothing. Dot segments
+ * are checked later, with the route. An absolute target must also match the Host and the scheme of the connection (RFC 9110
  * 7.4).
  */
 export function readTarget(
@@ -109,7 +108,6 @@ function readOrigin(target: string, named: string, cache: KnownHost): RequestTar
   const question = target.indexOf('?')
   const path = question === -1 ? target : target.slice(0, question)
   const query = question === -1 ? '' : target.slice(question + 1)
-  if (hasDotSegment(path)) return DOTS
   return { authority, host, path, query, hasQuery: question !== -1 }
 }
 
@@ -183,52 +181,4 @@ function isPort(authority: string, at: number): boolean {
     if (code < 48 || code > 57) return false
   }
   return true
-}
-
-/**
- * Whether any server could read a segment of the path as `.` or `..`. Also covers encoded dots, slashes, backslashes
- * and semicolons, and segments with parameters.
- */
-export function hasDotSegment(path: string): boolean {
-  // The fast case: a path without a dot has no dot segment.
-  if (!path.includes('.') && !path.includes('%2')) return false
-  let dots = 0
-  let isSegmentOfDots = true
-  for (let at = 0; at < path.length; at++) {
-    let code = path.charCodeAt(at)
-    if (code === 37) {
-      const decoded = decodedAt(path, at)
-      if (decoded !== 0) {
-        code = decoded
-        at += 2
-      }
-    }
-    if (code === SLASH || code === 92 || code === 59) {
-      if (isSegmentOfDots && dots > 0 && dots <= 2) return true
-      // A parameter follows the semicolon, not a segment.
-      isSegmentOfDots = code !== 59
-      dots = 0
-    } else if (code === 46) {
-      dots++
-    } else {
-      isSegmentOfDots = false
-    }
-  }
-  return isSegmentOfDots && dots > 0 && dots <= 2
-}
-
-/** Decodes an escape that matters for segments. Returns 0 for any other. */
-function decodedAt(path: string, at: number): number {
-  switch (path.slice(at + 1, at + 3).toLowerCase()) {
-    case '2e':
-      return 46
-    case '2f':
-      return SLASH
-    case '5c':
-      return 92
-    case '3b':
-      return 59
-    default:
-      return 0
-  }
 }

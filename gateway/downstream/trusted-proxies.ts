@@ -17,7 +17,6 @@ export type ProxyProtocol = (typeof PROXY_PROTOCOLS)[number]
 /** The connection of a request. */
 type Peer = {
   readonly clientAddress: string
-  readonly localPort: number
   readonly tls: TlsFacts | null
   /** Null: do not trust what the peer says about its clients. */
   readonly trusted: TrustedProxies | null
@@ -37,16 +36,10 @@ export function isSecure({ tls, trusted }: Peer, fields: Fields): boolean {
   return said === undefined ? isTls : (saysHttps(said) ?? isTls)
 }
 
-/**
- * The port that the client connected to. That is the gateway's own port, or the one that a trusted peer names. If the
- * peer names only a scheme, it is that scheme's default port.
- */
-export function portOf({ localPort, trusted }: Peer, fields: Fields): number {
-  if (trusted === null) return localPort
+/** The port that a trusted peer says its client called. Null: the peer is not trusted, or names none. */
+export function proxiedPort({ trusted }: Peer, fields: Fields): number | null {
+  if (trusted === null) return null
   const said = fields.get('x-forwarded-port') ?? ''
   const port = Number(said.slice(said.lastIndexOf(',') + 1))
-  if (Number.isInteger(port) && port > 0 && port < 65_536) return port
-  const isHttps = saysHttps(fields.get('x-forwarded-proto') ?? '')
-  if (isHttps === null) return localPort
-  return isHttps ? 443 : 80
+  return Number.isInteger(port) && port > 0 && port < 65_536 ? port : null
 }

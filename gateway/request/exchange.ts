@@ -83,6 +83,8 @@ export type Exchange = {
   attach(handler: ExchangeHandler): void
   /** The attached handler. Null: there is none, or the exchange is over. */
   readonly handler: ExchangeHandler | null
+  /** HTTP/1: makes the response the last one on its connection, as for any malformed request. Call it before `start`. */
+  closeAfterResponse?(): void
   /** Starts to send the request body to the handler. Call it at most once. */
   startBody(): void
   /** Continues the request body after `onBodyData` returned false. */

@@ -8,6 +8,7 @@ import {
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import {
   BODY_TOO_LARGE,
+  DOT_SEGMENT,
   NO_CONFIG,
   NO_TRACE,
   NOT_FOUND,
@@ -16,6 +17,7 @@ import {
 } from './reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
+import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import { McpCall } from './forward/mcp/call.ts'
 import { branchKey } from './forward/choose-branch.ts'
 import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
@@ -34,7 +36,12 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (!current.hasConfig) return NO_CONFIG
   const { table } = current
   const route =
-    exchange.method === 'OPTIONS' ? routeOfOptions(context, table) : matchRoute(table, exchange)
+    exchange.method === 'OPTIONS' ? routeOfOptions(context, services) : matchRoute(table, exchange)
+  if (hasDotSegment(exchange.path) && (route === null || !allowsDots(route, exchange, table))) {
+    services.metrics.count('refused')
+    exchange.closeAfterResponse?.()
+    return DOT_SEGMENT
+  }
   if (route === null) {
     context.plugins = table.defaults.plugins === null ? null : plugins.ofNoRoute()
     return NOT_FOUND
@@ -66,9 +73,13 @@ export function matchStage(context: RequestContext, services: RequestServices): 
 
 /**
  * The route of an OPTIONS request. A CORS preflight (Fetch, CORS-preflight) takes the route of the request that it asks
- * about, if that route has `cors`.
+ * about, if that route has `cors`. Where a header of that request would choose the route, such as a version, the preflight takes
+ * the first one that allows its origin.
  */
-function routeOfOptions(context: RequestContext, table: RoutingTable): CompiledRoute | null {
+function routeOfOptions(
+  context: RequestContext,
+  { current: { table }, plugins }: RequestServices,
+): CompiledRoute | null {
   const { exchange } = context
   const method = exchange.header('access-control-request-method')
   if (method === undefined || exchange.header('origin') === undefined) {
@@ -76,7 +87,11 @@ function routeOfOptions(context: RequestContext, table: RoutingTable): CompiledR
   }
   const { host, path, query } = exchange
   const header = (name: string): string | undefined => exchange.header(name)
-  const route = matchRoute(table, { method, host, path, query, header })
+  const announced = (header('access-control-request-headers') ?? '').toLowerCase().split(/\s*,\s*/)
+  const mayMeet = (name: string, candidate: CompiledRoute): boolean =>
+    announced.includes(name) &&
+    (plugins.of(candidate)?.allowsOrigin ?? []).some((allows) => allows(context))
+  const route = matchRoute(table, { method, host, path, query, header, mayMeet })
   if (route === null || pluginsOf(table.defaults, route)?.cors === undefined)
     return matchRoute(table, exchange)
   context.isPreflight = true

@@ -6,12 +6,11 @@ import {
   type AddressRewrite,
 } from '../../shared/routing/rewrite/address-rewrite.ts'
 import type { RouteSettings } from '../../shared/routing/types.ts'
-import { hasDotSegment } from '../downstream/request-target.ts'
 import type { RequestContext } from './context.ts'
+import { hasDotSegment } from './dot-segments.ts'
 import { variableValue } from './phases/template-value.ts'
-import { errorReply, type Reply } from './reply.ts'
+import { DOT_SEGMENT, errorReply, type Reply } from './reply.ts'
 
-const DOTS = errorReply('BAD_REQUEST.dot-segment')
 const MALFORMED = errorReply('BAD_REQUEST.target')
 const NO_VALUE = errorReply('BAD_REQUEST.address')
 const TOO_LONG = errorReply('TARGET_LINE_TOO_LONG.rewrite')
@@ -63,12 +62,15 @@ function setAddress(context: RequestContext, path: string, query: string): Reply
 }
 
 /** Applies the checks of a client's request target to the one that the target will get, whoever has changed it. */
-export function checkTarget({ exchange, targetPath }: RequestContext): Reply | undefined {
+export function checkTarget({ exchange, route, targetPath }: RequestContext): Reply | undefined {
   const question = targetPath.indexOf('?')
   const path = question < 0 ? targetPath : targetPath.slice(0, question)
   if (path === exchange.path && (question < 0 || targetPath.slice(question + 1) === exchange.query))
     return undefined
   if (!path.startsWith('/') || targetPath.includes('#') || !isVisible(targetPath)) return MALFORMED
   if (targetPath.length > ADDRESS_CHARS_MAX) return TOO_LONG
-  return hasDotSegment(path) ? DOTS : undefined
+  // `matchStage` has checked the client's dot segments, and a new prefix does not change where they lead.
+  const isChecked =
+    route?.traits.allowsDots === true && path === route.traits.rewritePath(exchange.path)
+  return !isChecked && hasDotSegment(path) ? DOT_SEGMENT : undefined
 }

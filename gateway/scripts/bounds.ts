@@ -8,7 +8,7 @@ export const OUT_OF_TIME = `it took more than ${SCRIPT_CPU_MS_MAX} ms of process
 /** A script that takes more moves to the thread of slow scripts for a while, so that others need not wait for it. */
 export const SLOW_SCRIPT_CPU_MS = 20
 export const SLOW_SCRIPT_MS = 60_000
-/** Bodies that a script sees: of requests, responses, and of what it fetches. */
+/** Bodies that a script fetches. */
 export const SCRIPT_BODY_BYTES_MAX = 1_024 * 1_024
 export const SCRIPT_FETCHES_MAX = 10
 export const SCRIPT_FETCH_MS_MAX = 10_000

@@ -1,3 +1,4 @@
+import { READ_BODY_BYTES_MAX } from '../../shared/limits/access-limits.ts'
 import { encodeForUrl, encodingFor, Placeholders } from '../callers/secrets/placeholders.ts'
 import type { Changes } from './changes.ts'
 import { readOutput } from './read-output.ts'
@@ -119,6 +120,7 @@ function callOf(
     input: JSON.stringify(input),
     body,
     secrets,
+    bodyBytesMax: READ_BODY_BYTES_MAX,
     isForTarget: !isResponse,
   }
 }

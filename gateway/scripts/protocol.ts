@@ -22,6 +22,8 @@ export type ScriptCall = {
   /** What the functions get, as JSON. */
   readonly input: string
   readonly body: ScriptBody
+  /** The largest body that it may return. */
+  readonly bodyBytesMax: number
   /** By name. They stay outside the sandbox. */
   readonly secrets: Readonly<Record<string, string>>
   /** The changes are for a target, which may be told Secrets. Clients may not. */

@@ -1,7 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads'
 import { assert, unreachable } from '../../shared/assert.ts'
 import {
-  SCRIPT_BODY_BYTES_MAX,
   SCRIPT_CPU_MS_MAX,
   SCRIPT_IMAGES_MAX,
   SCRIPT_OUTPUT_CHARS_MAX,
@@ -179,8 +178,8 @@ function resultOf(
       if (outcome.output.length > SCRIPT_OUTPUT_CHARS_MAX) {
         return fault(`it returned more than ${SCRIPT_OUTPUT_CHARS_MAX} characters beside the body`)
       }
-      if ((outcome.body?.length ?? 0) > SCRIPT_BODY_BYTES_MAX) {
-        return fault(`it returned a body of more than ${SCRIPT_BODY_BYTES_MAX} bytes`)
+      if ((outcome.body?.length ?? 0) > given.bodyBytesMax) {
+        return fault(`it returned a body of more than ${given.bodyBytesMax} bytes`)
       }
       return withSecrets(outcome, given, host.secrets)
     }

@@ -40,7 +40,8 @@ export function compileCaller(
   return (context) => {
     const caller = callerOf(context)
     const { added, calledBy, identity } = context
-    const isUnedited = added === (identity?.told?.text ?? '') && !runsCode
+    const told = identity?.told?.text ?? ''
+    const isUnedited = !runsCode && (added === told || without(added, ignored) === told)
     if (isUnedited && calledBy === null) return caller
     let given = editsOf(context, ignored)
     for (let outer = calledBy; outer?.route; outer = outer.calledBy) {

@@ -4,6 +4,7 @@ import { compileValue } from '../../gateway/request/phases/template-value.ts'
 import { CACHED_IN_MEMORY_BYTES_MAX } from '../../shared/limits/limits.ts'
 import { OWN_NAMES } from '../own.ts'
 import type { PluginSet } from '../schema.ts'
+import { isSignedForTarget } from '../signed-request.ts'
 import { compileCaller } from './caller.ts'
 import type { declaration } from './options.ts'
 import { askedOf, type CacheRoute } from './passage/asked.ts'
@@ -18,7 +19,7 @@ const TOLD_CHARS = 16
 
 /** Serves requests from the store that all workers share. */
 export const compile: CompilePlugin<typeof declaration> = (given, services, { api, plugins }) => {
-  const options = boundedSettings(settingsOf(given), services.cache)
+  const options = boundedSettings(settingsOf(given, plugins), services.cache)
   const passage = passageOf(services.cache)
   const key = options.key.map((template) => compileValue(template, services))
   const nobody = ownerOf(
@@ -37,7 +38,8 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
     serve(context, forwarder) {
       if (context.upgrade !== null || context.isGrpc || context.mcp !== null) return false
       const asked = askedOf(route, context, forwarder)
-      if (passage.serve(asked)) return true
+      if (isSignedForTarget(context)) context.cache = { outcome: 'pass', reason: 'signed' }
+      else if (passage.serve(asked)) return true
       pass(asked, services.cache)
       return false
     },

@@ -1,5 +1,7 @@
 import { CACHED_BODY_BYTES_DEFAULT } from '../../shared/limits/access-limits.ts'
 import { typeMatcher } from '../../shared/text/type-patterns.ts'
+import { compressibleTypes } from '../compressible-types.ts'
+import type { PluginSet } from '../schema.ts'
 import type { CacheOptions } from './options.ts'
 
 /** The options of the plugin, with the defaults for what they leave out. */
@@ -11,13 +13,16 @@ export type CacheSettings = {
   /** Null: any. */
   readonly statuses: readonly number[] | null
   readonly isStoredType: (contentType: string) => boolean
+  /** Whether the plugin `compress` of the same route compresses this type. */
+  readonly isCompressedHere: (contentType: string) => boolean
 }
 
-export function settingsOf(options: CacheOptions): CacheSettings {
+export function settingsOf(options: CacheOptions, { compress }: PluginSet = {}): CacheSettings {
   return {
     defaultSeconds: options.defaultSeconds ?? 0,
     statuses: options.statuses ?? null,
     isStoredType: options.types === undefined ? () => true : typeMatcher(options.types),
+    isCompressedHere: compress === undefined ? () => false : compressibleTypes(compress.types),
     methods: options.methods ?? ['GET', 'HEAD'],
     key: options.key ?? [],
     bodyBytesMax: options.bodyBytesMax ?? CACHED_BODY_BYTES_DEFAULT,

@@ -11,8 +11,9 @@ const COMPRESSED = new WeakMap<Buffer, Map<Coding, Buffer>>()
 export function wishesOf({
   exchange,
 }: RequestContext): Pick<PlanFacts, 'accepted' | 'ifNoneMatch' | 'isFixed'> {
+  const accepted = exchange.header('accept-encoding')
   return {
-    accepted: parseAcceptEncoding(exchange.header('accept-encoding') ?? ''),
+    accepted: accepted === undefined ? null : parseAcceptEncoding(accepted),
     ifNoneMatch: exchange.header('if-none-match') ?? null,
     isFixed: /\bno-transform\b/i.test(exchange.header('cache-control') ?? ''),
   }

@@ -1,47 +1,29 @@
 import type { HeadEdits, RequestContext } from '../../gateway/request/context.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import { targetTags } from '../../shared/http1/entity-tags.ts'
-import { typeMatcher } from '../../shared/text/type-patterns.ts'
+import { compressibleTypes } from '../compressible-types.ts'
+import { isSignedForTarget } from '../signed-request.ts'
 import { accepts, parseAcceptEncoding } from './accept-encoding.ts'
 import { compressedReply } from './compressed-reply.ts'
 import { CompressedResponse } from './compressed-response.ts'
 import type { declaration } from './options.ts'
 
-const TYPES: readonly string[] = [
-  'text/*',
-  'application/json',
-  'application/*+json',
-  'application/x-ndjson',
-  'application/javascript',
-  'application/xml',
-  'application/*+xml',
-  'application/wasm',
-  'image/svg+xml',
-]
-
 const BYTES_MIN = 1_000
 
 /** Compresses responses behind all body filters. */
-export const compile: CompilePlugin<typeof declaration> = (
-  { types = TYPES, bytesMin = BYTES_MIN },
-  _services,
-  { plugins },
-) => {
-  const isListed = typeMatcher(types)
-  // gRPC has its own compression.
-  const isCompressible = (type: string) => isListed(type) && !/^application\/grpc/i.test(type)
-  const rules = { isCompressible, bytesMin }
-  // The cache keeps one plain copy for all clients.
-  const wantsPlain = plugins.cache !== undefined
+export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = BYTES_MIN }) => {
+  const rules = { isCompressible: compressibleTypes(types), bytesMin }
   return {
     requestHead(head, context) {
-      if (context.exchange.wantsUpgrade || context.isGrpc) return
-      if (wantsPlain) head.set('Accept-Encoding', 'identity')
+      if (context.exchange.wantsUpgrade || context.isGrpc || isSignedForTarget(context)) return
       restoreTags(head, context)
     },
     // Clients of MCP servers and models wait for events that a compressor would hold back.
     responseWriter: (context, owner, out) =>
-      context.isGrpc || context.mcp !== null || context.model?.isStream === true
+      context.isGrpc ||
+      context.mcp !== null ||
+      context.model?.isStream === true ||
+      isSignedForTarget(context)
         ? out
         : new CompressedResponse(context, { owner, out }, rules),
     ownResponse: (context, reply) =>

@@ -27,7 +27,8 @@ export type PlanFacts = {
   readonly lines: string
   /** Bytes of the body. Null: unknown. */
   readonly length: number | null
-  readonly accepted: AcceptedCodings
+  /** Null: the client sent no Accept-Encoding. It gets the body as the target sent it (RFC 9110 12.5.3). */
+  readonly accepted: AcceptedCodings | null
   readonly ifNoneMatch: string | null
   /** The client forbids changes of the body (RFC 9111 5.2.1.6). */
   readonly isFixed: boolean
@@ -56,7 +57,7 @@ export function planResponse(facts: PlanFacts, rules: PlanRules): ResponsePlan {
   const given = (fields.get('content-encoding') ?? 'identity').toLowerCase().replace('x-', '')
   if (given !== 'identity') {
     const coding = PACKED.find((each) => each === given)
-    if (coding === undefined || accepts(accepted, coding)) {
+    if (coding === undefined || accepted === null || accepts(accepted, coding)) {
       return { type: 'keep', lines: withVary(lines, fields) }
     }
     return { type: 'decompress', coding, lines: changedLines(lines, fields, null) }
@@ -66,7 +67,7 @@ export function planResponse(facts: PlanFacts, rules: PlanRules): ResponsePlan {
     DIGESTS.some((name) => fields.has(name)) || /digest|md5/i.test(fields.get('trailer') ?? '')
   if (hasDigest || (length !== null && length < rules.bytesMin)) return keep
   const plainLines = withVary(lines, fields)
-  const coding = preferredCoding(accepted)
+  const coding = accepted === null ? null : preferredCoding(accepted)
   if (coding === null) return { type: 'keep', lines: plainLines }
   return { type: 'compress', coding, lines: changedLines(lines, fields, coding), plainLines }
 }

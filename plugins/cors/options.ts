@@ -37,7 +37,15 @@ const corsSchema = z
       .optional()
       .describe('Methods that pages may use. Omitted: GET, HEAD, POST, PUT, PATCH and DELETE.'),
     headers: headersSchema.optional().describe('Headers that pages may send. Omitted: any.'),
-    exposed: headersSchema.optional().describe('Response headers that pages may read.'),
+    exposed: headersSchema
+      .optional()
+      .describe(
+        'Response headers that pages may read, in addition to those that the target exposes or the gateway sets.',
+      ),
+    exposedOnly: z
+      .boolean()
+      .optional()
+      .describe('true: pages may read only the headers in `exposed`. Default false.'),
     credentials: z
       .boolean()
       .optional()

@@ -4,6 +4,7 @@ import type { Exchange } from '../../gateway/request/exchange.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import type { PluginSet } from '../schema.ts'
 import { DecisionCache } from '../../gateway/callers/decision-cache.ts'
 
 const DENIED = errorReply('ORIGIN_DENIED')
@@ -25,14 +26,12 @@ const FIELDS_OF_TARGETS = [
  * Adds CORS headers to every response, and answers preflight requests. The router has matched the route that the actual
  * request would take.
  */
-export const compile: CompilePlugin<typeof declaration> = (options) => {
+export const compile: CompilePlugin<typeof declaration> = (options, _services, { plugins }) => {
   const { permissionOf, vary } = compileOrigins(options)
   const preflight = compilePreflight(options, vary)
   const isStrict = options.others === 'deny'
-  const exposed =
-    options.exposed === undefined
-      ? ''
-      : `Access-Control-Expose-Headers: ${options.exposed.join(', ')}\r\n`
+  const { exposed: listed = [], exposedOnly = false } = options
+  const exposed = [...listed, ...namesSetBy(plugins)]
   const permissionFor = ({ exchange }: RequestContext): string => {
     const origin = exchange.header('origin')
     return origin === undefined ? '' : permissionOf(origin)
@@ -54,9 +53,55 @@ export const compile: CompilePlugin<typeof declaration> = (options) => {
       if (context.isPreflight) return
       head.remove(...FIELDS_OF_TARGETS)
       const permission = permissionFor(context)
-      context.responseLines += permission === '' ? vary : permission + exposed + vary
+      if (permission === '') {
+        context.responseLines += vary
+        return
+      }
+      const sticky = context.upstream?.sticky
+      const names = [
+        ...(head.get('access-control-expose-headers')?.split(',') ?? []),
+        ...exposed,
+        ...namesIn(context.responseLines),
+        ...(sticky?.type === 'header' ? [sticky.name] : []),
+        ...(context.mcp === null ? [] : ['Mcp-Session-Id']),
+      ]
+      context.responseLines += permission + exposeLine(exposedOnly ? listed : names) + vary
+    },
+    // Errors of the gateway have further headers, such as Retry-After and WWW-Authenticate.
+    ownError(_context, reply) {
+      if (exposedOnly) return reply
+      const lines = reply.lines.replace(EXPOSE_LINE, (_line, names: string) =>
+        exposeLine([...names.split(','), ...namesIn(reply.lines)]),
+      )
+      return { ...reply, lines }
     },
   }
+}
+
+const EXPOSE_LINE = /^Access-Control-Expose-Headers: (.*)\r\n/m
+
+/** Pages can always read these headers (Fetch, CORS-safelisted response-header name), can never read them, or have no use for them. */
+const NOT_EXPOSED = /^(?:access-control-.*|cache-control|content-type|date|set-cookie|vary|via|)$/i
+
+function exposeLine(names: readonly string[]): string {
+  const byKey = new Map(names.map((name) => [name.trim().toLowerCase(), name.trim()]))
+  const listed = [...byKey.values()].filter((name) => !NOT_EXPOSED.test(name))
+  return listed.length === 0 ? '' : `Access-Control-Expose-Headers: ${listed.join(', ')}\r\n`
+}
+
+function namesIn(lines: string): readonly string[] {
+  return lines.match(/^[^:\r\n]+/gm) ?? []
+}
+
+/** The response headers that the gateway and later plugins add. */
+function namesSetBy({ cache, deprecation, headers }: PluginSet): readonly string[] {
+  const edits = [headers?.response, headers?.success]
+  return [
+    'X-Request-Id',
+    ...(cache === undefined ? [] : ['Age', 'Cache-Status']),
+    ...(deprecation === undefined ? [] : ['Deprecation', 'Sunset', 'Link']),
+    ...edits.flatMap((each) => Object.keys({ ...each?.set, ...each?.add, ...each?.default })),
+  ]
 }
 
 /** A page of the same origin may send Origin too. */

@@ -27,7 +27,9 @@ const keyAuthSchema = z.strictObject({
   basic: z
     .boolean()
     .optional()
-    .describe('Accept the key as the user name of basic authentication. Default false.'),
+    .describe(
+      'Accept the key as the user name or password of basic authentication, and send a Basic challenge. Default false.',
+    ),
   emailVerified: z
     .union([z.boolean(), z.strictObject({ from: momentSchema })])
     .optional()

@@ -11,7 +11,7 @@ import { queryValues } from '../../shared/routing/match/query-parameters.ts'
 import type { Exchange } from '../../gateway/request/exchange.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import type { KnownKey } from '../../gateway/callers/consumers/consumers.ts'
+import type { Consumers, KnownKey } from '../../gateway/callers/consumers/consumers.ts'
 import { keyAdoption, type Sent } from './adopt.ts'
 import { basicCredentials } from '../../gateway/callers/credentials/basic-credentials.ts'
 import {
@@ -23,10 +23,6 @@ import {
 /** Shorter keys can be guessed. */
 const GUESSABLE_KEY_CHARS = 20
 
-const CHALLENGE = 'WWW-Authenticate: ApiKey\r\n'
-const MISSING = challenged(errorReply('API_KEY_MISSING'))
-const INVALID = challenged(errorReply('API_KEY_INVALID'))
-const EXPIRED = challenged(errorReply('API_KEY_EXPIRED'))
 const DISABLED = errorReply('API_KEY_DISABLED')
 const UNVERIFIED = errorReply('API_KEY_UNVERIFIED')
 
@@ -35,7 +31,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
 })
 
 /**
- * Authenticates clients by an API key in a header, a query parameter, a cookie or the user name of basic
+ * Authenticates clients by an API key in a header, a query parameter, a cookie, or the user name or password of basic
  * authentication.
  */
 function keyAuth(
@@ -44,15 +40,18 @@ function keyAuth(
 ): Authenticator {
   const { consumers, epochMs } = services
   const places = placesOf(options)
+  const { missing, invalid, expired } = refusalsOf(places, services.api)
   const verifiedFromMs = verifiedFrom(options.emailVerified)
   const adopt =
-    options.adopt === undefined ? () => null : keyAdoption(options.adopt, INVALID, services)
+    options.adopt === undefined ? () => null : keyAdoption(options.adopt, invalid, services)
 
   function authenticate(
     context: RequestContext,
     lockout: Lockout,
   ): Authenticated | Promise<Authenticated> {
-    const sent = keyIn(context.exchange, places)
+    const sent =
+      keyIn(context.exchange, places) ??
+      (places.isBasic ? basicKey(context.exchange, consumers) : null)
     if (options.keep !== true) strip(context, places, sent)
     if (sent === null) return null
     const { key } = sent
@@ -62,23 +61,23 @@ function keyAuth(
     const locked = options.adopt !== undefined && context.isGuessable ? lockout(context) : null
     if (locked !== null) return locked
     const adopting = adopt(context.exchange, sent)
-    if (adopting === null) return INVALID
+    if (adopting === null) return invalid
     return adopting.then((refusal) => {
       const adopted = refusal === null ? consumers.byApiKey(key) : null
-      return adopted === null ? (refusal ?? INVALID) : admitted(context, adopted)
+      return adopted === null ? (refusal ?? invalid) : admitted(context, adopted)
     })
   }
 
   function admitted(context: RequestContext, found: KnownKey): Authenticated {
     context.shown = found.identity
     if (!found.isEnabled) return DISABLED
-    if (found.expiresAtMs !== Infinity && found.expiresAtMs <= epochMs()) return EXPIRED
+    if (found.expiresAtMs !== Infinity && found.expiresAtMs <= epochMs()) return expired
     const { consumer, createdAtMs } = found.identity
     const isExcused = (createdAtMs ?? -Infinity) < verifiedFromMs
     return isExcused || consumer?.spec.emailVerified === true ? found.identity : UNVERIFIED
   }
 
-  return { authenticate, fields: places.fields, missing: MISSING }
+  return { authenticate, fields: places.fields, missing }
 }
 
 /** Keys created before this time do not need a verified email. Milliseconds since 1970. */
@@ -107,7 +106,7 @@ function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions
   }
 }
 
-function keyIn(exchange: Exchange, { fields, query, cookie, isBasic }: Places): Sent | null {
+function keyIn(exchange: Exchange, { fields, query, cookie }: Places): Sent | null {
   for (const field of fields) {
     const value = exchange.header(field)
     const key = value === undefined ? '' : keyOf(field, value)
@@ -122,11 +121,15 @@ function keyIn(exchange: Exchange, { fields, query, cookie, isBasic }: Places): 
   if (cookie !== null && inCookie !== undefined && inCookie !== '') {
     return { key: inCookie, place: 'cookie', name: cookie }
   }
-  if (!isBasic) return null
-  const name = basicCredentials(exchange.header('authorization'))?.username
-  return name === undefined || name === ''
-    ? null
-    : { key: name, place: 'header', name: 'authorization' }
+  return null
+}
+
+/** Clients differ: some send the key as the user name with any password, and others as the password of any user. */
+function basicKey(exchange: Exchange, consumers: Consumers): Sent | null {
+  const { username = '', password = '' } = basicCredentials(exchange.header('authorization')) ?? {}
+  const given = [username, password].filter((part) => part !== '')
+  const key = given.find((part) => consumers.byApiKey(part) !== null) ?? given[0]
+  return key === undefined ? null : { key, place: 'header', name: 'authorization' }
 }
 
 const LOWER_B = 98
@@ -147,6 +150,16 @@ function strip(context: RequestContext, { query, cookie }: Places, sent: Sent | 
   if (cookie !== null) dropCookies(context, (name) => name === cookie)
 }
 
-function challenged(reply: Reply): Reply {
-  return { ...reply, lines: reply.lines + CHALLENGE }
+/** The 401 replies. git and skopeo send credentials only after a Basic challenge. */
+function refusalsOf({ isBasic }: Places, api: string) {
+  const basic = isBasic ? `WWW-Authenticate: Basic realm="${api}", charset="UTF-8"\r\n` : ''
+  const challenged = (reply: Reply): Reply => ({
+    ...reply,
+    lines: `${reply.lines}${basic}WWW-Authenticate: ApiKey\r\n`,
+  })
+  return {
+    missing: challenged(errorReply('API_KEY_MISSING')),
+    invalid: challenged(errorReply('API_KEY_INVALID')),
+    expired: challenged(errorReply('API_KEY_EXPIRED')),
+  }
 }

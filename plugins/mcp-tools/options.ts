@@ -55,7 +55,13 @@ export const declaration = declarePlugin({
     allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
     limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],
   },
-  codes: ['ACCESS_DENIED', 'BAD_REQUEST', 'OVER_RATE_LIMIT', 'UPSTREAM_BAD_RESPONSE'],
+  codes: [
+    'ACCESS_DENIED',
+    'BAD_REQUEST',
+    'OVER_RATE_LIMIT',
+    'RESPONSE_TOO_LARGE',
+    'UPSTREAM_BAD_RESPONSE',
+  ],
   options: mcpToolsSchema,
 })
 

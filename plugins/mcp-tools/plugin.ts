@@ -1,4 +1,4 @@
-import type { Check, RequestContext } from '../../gateway/request/context.ts'
+import type { Check, HeadEdits, RequestContext } from '../../gateway/request/context.ts'
 import { rateLimit } from '../../gateway/callers/limits/rate-limit.ts'
 import {
   asResponseTo,
@@ -15,14 +15,23 @@ import { readLines } from '../../shared/http1/read-lines.ts'
 import { MCP_MESSAGE_BYTES_MAX } from '../../shared/limits/access-limits.ts'
 import { toolMatcher } from '../../shared/routing/mcp.ts'
 import { eventFilter } from './event-filter.ts'
+import { errorEventFor, tooLargeFor } from './large-results.ts'
 import type { declaration, McpToolsOptions } from './options.ts'
 import { withoutTools } from './tool-lists.ts'
+
+/** The last body of a request that passed. `tools` are those that limits have counted for it. */
+type Allowed = {
+  readonly body: Buffer
+  readonly id: unknown
+  readonly isListening: boolean
+  readonly tools: readonly string[]
+}
 
 const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const NOT_THIS_TOOL = errorReply('ACCESS_DENIED.tool')
 const BAD_RESPONSE = errorReply('UPSTREAM_BAD_RESPONSE')
 /** For a response that is compressed, although the gateway has asked for none. It may hold a list of tools. */
-const REFUSE: BodyFilter = { bytesMax: 0, whole: () => BAD_RESPONSE }
+const REFUSE: BodyFilter = { bytesMax: 0, tooLarge: BAD_RESPONSE, whole: () => BAD_RESPONSE }
 
 /** Refuses calls of tools that a caller may not call, and leaves them out of lists. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { bucket }) => {
@@ -31,8 +40,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
   const filters = new WeakMap<RequestContext, BodyFilter>()
   /** Requests whose response cannot hold a list of tools. */
   const listless = new WeakSet<RequestContext>()
-  /** The last body that passed, and the tools that limits have counted for it. */
-  const allowed = new WeakMap<RequestContext, { body: Buffer; tools: readonly string[] }>()
+  const allowed = new WeakMap<RequestContext, Allowed>()
 
   async function check(
     context: RequestContext,
@@ -55,7 +63,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     const isAlone = exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
     if (isAlone && calls.length === read.operations.length) listless.add(context)
     else listless.delete(context)
-    allowed.set(context, { body: read.body, tools })
+    const isListening = read.operations.every(({ method }) => method === 'subscriptions/listen')
+    allowed.set(context, { body: read.body, id: read.id, isListening, tools })
     return read.body
   }
 
@@ -88,13 +97,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     },
     responseHead(status, head, context) {
       if (status !== 200 || listless.has(context)) return
-      const edit = (text: string): string | null =>
-        withoutTools(text, (tool) => mayCall(tool, context))
-      const type = head.get('content-type') ?? ''
-      if (isEncoded(head.get('content-encoding'))) filters.set(context, REFUSE)
-      else if (/^text\/event-stream\b/i.test(type))
-        filters.set(context, eventFilter(edit, MCP_MESSAGE_BYTES_MAX))
-      else if (/^application\/json\b/i.test(type)) filters.set(context, wholeFilter(edit))
+      const filter = listFilter(head, allowed.get(context), (tool) => mayCall(tool, context))
+      if (filter !== null) filters.set(context, filter)
     },
     responseBody: (context) => filters.get(context) ?? null,
   }
@@ -147,9 +151,25 @@ async function limited(
   return undefined
 }
 
-function wholeFilter(edit: (text: string) => string | null): BodyFilter {
+/** Returns the filter that removes tools from the lists in a response. Null: it has none. */
+function listFilter(
+  head: HeadEdits,
+  request: Allowed | undefined,
+  mayCall: (tool: string) => boolean,
+): BodyFilter | null {
+  if (isEncoded(head.get('content-encoding'))) return REFUSE
+  const edit = (text: string): string | null => withoutTools(text, mayCall)
+  const type = head.get('content-type') ?? ''
+  if (/^text\/event-stream\b/i.test(type)) {
+    return eventFilter(edit, MCP_MESSAGE_BYTES_MAX, (start, end) =>
+      errorEventFor(start, end, request?.id),
+    )
+  }
+  // The JSON response to `subscriptions/listen` may never end.
+  if (!/^application\/json\b/i.test(type) || request?.isListening === true) return null
   return {
     bytesMax: MCP_MESSAGE_BYTES_MAX,
+    tooLarge: tooLargeFor(request?.id),
     whole(body) {
       const edited = edit(body.toString('utf8'))
       return edited === null ? body : Buffer.from(edited)

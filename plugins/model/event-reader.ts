@@ -12,6 +12,9 @@ const SHORT_LINE_BYTES = 48
 /** After the last event of a stream in Responses. */
 const LAST_RESPONSES = /^response\.(?:completed|incomplete|failed)$/
 
+/** Some providers end a stream after this, without `[DONE]`. Within a JSON string, the quotes would be escaped. */
+const FINISH_REASON = /"finish_reason": ?"[^"]/
+
 /**
  * Reads the tokens of an event stream while it passes, line by line. It parses lines until the first token. After that it
  * parses only lines that name tokens: parsing all of them would cost several times as much as proxying them.
@@ -77,6 +80,8 @@ export class EventReader {
 
   /** The bytes end with a line feed. */
   #readLines(bytes: Buffer, from: number, to: number, pass: TakeBytes): boolean {
+    // Once per piece, which is cheaper than parsing each line.
+    this.isComplete ||= FINISH_REASON.test(bytes.toString('latin1', from, to))
     let mayContinue = true
     let passed = from
     for (let at = from; at < to;) {

@@ -181,8 +181,12 @@ export class ModelCall implements ModelRequest {
     if (reading?.isCut === true && context.status !== 0) context.code ??= 'UPSTREAM_BAD_RESPONSE'
     const usage = reading?.usage ?? NO_USAGE
     const estimate = this.endpoint?.type === 'embeddings' ? 0 : (reading?.estimate ?? 0)
-    this.inputTokens = usage.input ?? estimateInput(body.bytes)
-    this.outputTokens = usage.output ?? estimate
+    // Some providers send zeros until the end. llama.cpp reports the usage of one choice only.
+    const isTooLow = usage.input === 0 || (body.hasSeveralChoices && this.endpoint?.type === 'chat')
+    const input = isTooLow || usage.input === null ? estimateInput(body.bytes) : 0
+    const isOutputKnown = usage.output !== null && !isTooLow && reading?.isCut !== true
+    this.inputTokens = Math.max(usage.input ?? 0, input)
+    this.outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
     const { prices, services } = this.#settings
     services.metrics.count('modelInputTokens', this.inputTokens)
     services.metrics.count('modelOutputTokens', this.outputTokens)
@@ -209,7 +213,7 @@ export class ModelCall implements ModelRequest {
     this.#isDeclined = false
     if (this.#body === null) return
     this.providerModel = choice.model ?? deploymentOf(path) ?? this.#body.model
-    context.gathered = this.#body.withModel(this.providerModel)
+    context.gathered = this.#body.forProvider(this.providerModel, choice.provider)
     context.bodyLength = context.gathered.length
   }
 }

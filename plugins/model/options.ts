@@ -23,6 +23,13 @@ const keyHeaderSchema = headerNameSchema
       'X-Api-Key for Anthropic’s.',
   )
 
+const streamOptionsSchema = z
+  .boolean()
+  .optional()
+  .describe(
+    'false: do not add `stream_options` to streamed calls, for a provider that rejects it. Tokens are estimated if it then reports no usage. Default true.',
+  )
+
 const providerSchema = z.strictObject({
   upstream: nameSchema.describe('Name of the Upstream with the provider’s targets.'),
   path: z
@@ -33,6 +40,7 @@ const providerSchema = z.strictObject({
     .describe('What stands before /chat/completions, /messages and the like. Default /v1.'),
   key: secretNameSchema.optional().describe('The provider’s API key. Omitted: it gets none.'),
   keyHeader: keyHeaderSchema,
+  streamOptions: streamOptionsSchema,
   format: z
     .enum(['openai', 'anthropic'])
     .optional()
@@ -74,6 +82,7 @@ const modelSchema = z
       .optional()
       .describe('The API key for the route’s upstream. It replaces the caller’s.'),
     keyHeader: keyHeaderSchema,
+    streamOptions: streamOptionsSchema,
     providers: z
       .record(nameSchema, providerSchema)
       .check(atMost(MODEL_PROVIDERS_MAX, 'MODEL_PROVIDERS_MAX'))

@@ -19,6 +19,7 @@ export type Provider = {
   /** Name of the Secret with its key. Null: none. */
   readonly secret: string | null
   readonly keyHeader: string | null
+  readonly acceptsStreamOptions: boolean
   /** Null: it speaks both. */
   readonly format: Format | null
 }
@@ -37,7 +38,13 @@ export type Providers = {
 /** Compiles `providers` and `models` of the options. */
 export function compileProviders(options: ModelOptions): Providers {
   const { key, keyHeader = null, models, providers = {} } = options
-  const ofRoute = { named: null, secret: key?.secret ?? null, keyHeader, format: null }
+  const ofRoute = {
+    named: null,
+    secret: key?.secret ?? null,
+    keyHeader,
+    format: null,
+    acceptsStreamOptions: options.streamOptions ?? true,
+  }
   const byName = new Map<string | undefined, Provider>()
   for (const [name, spec] of Object.entries(providers)) {
     const upstreamKey = definitionKey('Upstream', spec.upstream)
@@ -46,6 +53,7 @@ export function compileProviders(options: ModelOptions): Providers {
       secret: spec.key?.secret ?? null,
       keyHeader: spec.keyHeader ?? null,
       format: spec.format ?? null,
+      acceptsStreamOptions: spec.streamOptions ?? true,
     })
   }
   const choices = Object.entries(models ?? {}).map(([name, list]) => {

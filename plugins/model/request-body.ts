@@ -1,6 +1,7 @@
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import { MODEL_NAME_CHARS_MAX } from '../../shared/limits/model-limits.ts'
 import type { Endpoint } from './endpoints.ts'
+import type { Provider } from './providers.ts'
 import { JsonMembers, memberOf, type Member } from './json-members.ts'
 
 /** What the body of a call asks for. */
@@ -8,17 +9,19 @@ export type CallBody = {
   readonly bytes: Buffer
   readonly model: string
   readonly isStreamed: boolean
-  /** The gateway asks for the usage of a stream, and the client does not expect it. */
+  /** It has `n` above 1, or a list of prompts. */
+  readonly hasSeveralChoices: boolean
+  /** If the gateway asks for the usage of the stream, the client does not expect it. */
   readonly hidesUsage: boolean
-  /** The body for a provider that has another name for the model. All other bytes stay as they are. */
-  readonly withModel: (model: string) => Buffer
+  /** The body for a provider, with its name for the model, and with `stream_options` if it accepts them. All other bytes stay. */
+  readonly forProvider: (model: string, provider: Pick<Provider, 'acceptsStreamOptions'>) => Buffer
 }
 
 /** Replaces bytes of a body. */
 type Edit = Pick<Member, 'from' | 'to'> & { readonly text: string }
 
 /** Members that decide what is counted. */
-const DECIDING = new Set(['model', 'stream', 'stream_options', 'background'])
+const DECIDING = new Set(['model', 'stream', 'stream_options', 'background', 'n', 'prompt'])
 
 const NO_OBJECT = errorReply('BAD_REQUEST.model-body')
 const NO_MODEL = errorReply('BAD_REQUEST.model-name')
@@ -52,19 +55,21 @@ export function readBody(
   const isStreamed = mayStream && members.get('stream')?.value === true
   const options = members.get('stream_options')
   const needsAsking = isStreamed && type === 'chat'
-  const edits = needsAsking ? [askForUsage(options, scanned.endsAt)] : []
+  const [n, prompt] = [members.get('n'), members.get('prompt')]
+  const isList =
+    prompt !== undefined &&
+    bytes.toString('latin1', prompt.from, prompt.to).trimStart().startsWith('[')
   return {
     bytes,
     model,
     isStreamed,
+    hasSeveralChoices: isList || (n !== undefined && n.value !== 1 && n.value !== null),
     hidesUsage: needsAsking && memberOf(options?.value, 'include_usage') !== true,
-    withModel: (other) =>
-      edited(
-        bytes,
-        other === named?.value
-          ? edits
-          : [...edits, setMember('model', other, named, scanned.endsAt)],
-      ),
+    forProvider: (other, { acceptsStreamOptions }) =>
+      edited(bytes, [
+        ...(needsAsking && acceptsStreamOptions ? [askForUsage(options, scanned.endsAt)] : []),
+        ...(other === named?.value ? [] : [setMember('model', other, named, scanned.endsAt)]),
+      ]),
   }
 }
 
@@ -75,7 +80,7 @@ function folded(name: string): string {
 
 /** Servers in Python take `"stream": 1` for true. */
 function hasItsType({ name, value }: Member): boolean {
-  if (name === 'model' || value === null) return true
+  if (name === 'model' || name === 'n' || name === 'prompt' || value === null) return true
   if (name === 'stream_options') return typeof value === 'object' && !Array.isArray(value)
   return typeof value === 'boolean'
 }

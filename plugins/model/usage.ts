@@ -18,19 +18,49 @@ export const BYTES_PER_TOKEN = 4
 
 /** Reads a `usage` object of any of the formats. What it does not tell stays as in `before`. */
 export function readUsage(usage: unknown, before: Usage): Usage {
+  const own = readCounts(usage, before)
+  const iterations = memberOf(usage, 'iterations')
+  if (!Array.isArray(iterations)) return own
+  // Anthropic bills every iteration, but reports only those of the type `message` at the top level.
+  const isInput = countOf(usage, 'input_tokens') !== null
+  return iterations.reduce(
+    (sum: Usage, iteration: unknown) => {
+      const more = readCounts(iteration, NO_USAGE)
+      const isCounted = memberOf(iteration, 'type') === 'message'
+      const input = isCounted && isInput ? NO_USAGE : more
+      return {
+        input: (sum.input ?? 0) + (input.input ?? 0),
+        output: (sum.output ?? 0) + (isCounted ? 0 : (more.output ?? 0)),
+        cacheRead: sum.cacheRead + input.cacheRead,
+        cacheWrite: sum.cacheWrite + input.cacheWrite,
+      }
+    },
+    isInput ? own : { ...NO_USAGE, output: own.output },
+  )
+}
+
+function readCounts(usage: unknown, before: Usage): Usage {
   const details =
     memberOf(usage, 'prompt_tokens_details') ?? memberOf(usage, 'input_tokens_details')
-  const output = countOf(usage, 'completion_tokens') ?? countOf(usage, 'output_tokens')
-  const input = countOf(usage, 'prompt_tokens') ?? countOf(usage, 'input_tokens')
-  const read = countOf(details, 'cached_tokens')
+  const read =
+    countOf(details, 'cached_tokens') ??
+    countOf(usage, 'prompt_cache_hit_tokens') ??
+    countOf(usage, 'cached_tokens')
   const written = countOf(details, 'cache_write_tokens')
   const cacheRead = read ?? countOf(usage, 'cache_read_input_tokens') ?? before.cacheRead
   const cacheWrite = written ?? countOf(usage, 'cache_creation_input_tokens') ?? before.cacheWrite
-  // OpenAI counts cached tokens as part of the input. Anthropic counts them beside it.
-  const beside = (read ?? written) === null ? cacheRead + cacheWrite : 0
+  const cached = cacheRead + cacheWrite
+  const prompt = countOf(usage, 'prompt_tokens')
+  const given = prompt ?? countOf(usage, 'input_tokens')
+  // OpenAI counts cached tokens as part of the input, and Anthropic in addition to it. Proxies mix the names of both.
+  const isIncluded = (read ?? written) !== null || (prompt !== null && prompt >= cached)
+  const input = given === null || isIncluded ? given : given + cached
+  const output = countOf(usage, 'completion_tokens') ?? countOf(usage, 'output_tokens')
+  // Some providers report reasoning tokens only in the total.
+  const rest = input === null ? 0 : (countOf(usage, 'total_tokens') ?? 0) - input
   return {
-    input: input === null ? before.input : input + beside,
-    output: output ?? before.output,
+    input: input ?? before.input,
+    output: rest > (output ?? 0) ? rest : (output ?? before.output),
     cacheRead,
     cacheWrite,
   }

@@ -1,7 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import { SCRIPT_BODY_BYTES_MAX } from '../../gateway/scripts/bounds.ts'
 import { codingOf, unpacked } from '../unpack.ts'
 
 /** Headers as scripts read them, in their order. */
@@ -37,10 +36,10 @@ export type ResponseFacts = {
  * Returns a body as a script reads it: without its compression. `lines` are the headers that come with it. A body that cannot be
  * unpacked, or would be too large, stays as it is.
  */
-export async function plainBody(body: Buffer, lines: string): Promise<Buffer> {
+export async function plainBody(body: Buffer, lines: string, bytesMax: number): Promise<Buffer> {
   const field = pairsInLines(lines).find(([name]) => name.toLowerCase() === 'content-encoding')
   const coding = codingOf(field?.[1])
-  return coding === null ? body : ((await unpacked(body, coding, SCRIPT_BODY_BYTES_MAX)) ?? body)
+  return coding === null ? body : ((await unpacked(body, coding, bytesMax)) ?? body)
 }
 
 /** Reads finished lines, each with its CRLF. */

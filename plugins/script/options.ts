@@ -1,5 +1,6 @@
 import { z } from 'zod'
 import { SCRIPT_CHARS_MAX } from '../../shared/limits/access-limits.ts'
+import { bodyOptions } from '../body-options.ts'
 import { declarePlugin } from '../declare.ts'
 import { syntaxFault } from './check-syntax.ts'
 import { errors } from './errors.ts'
@@ -18,6 +19,7 @@ const scriptSchema = z.strictObject({
       'JavaScript with functions named request, requestHead, requestBody, responseHead, responseBody or done. ' +
         'It runs in a sandbox, with bounds on its time and memory.',
     ),
+  ...bodyOptions,
 })
 
 export const declaration = declarePlugin({
@@ -31,7 +33,6 @@ export const declaration = declarePlugin({
       '}',
     ].join('\n'),
   },
-  codes: ['UPSTREAM_BAD_RESPONSE'],
   errors,
   options: scriptSchema,
 })

@@ -1,7 +1,7 @@
 import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import { SCRIPT_BODY_BYTES_MAX } from '../../gateway/scripts/bounds.ts'
+import { bodyRules } from '../body-rules.ts'
 import { chosenTarget, editHead, editLines } from './edits.ts'
 import { plainBody } from './message.ts'
 import type { declaration } from './options.ts'
@@ -9,8 +9,12 @@ import { RouteScript } from './route-script.ts'
 import { ScriptedResponse } from './scripted-response.ts'
 
 /** Runs the functions of a script in the phases of the same names. */
-export const compile: CompilePlugin<typeof declaration> = ({ source }, services, { api }) => {
-  const script = new RouteScript(source, api, services)
+export const compile: CompilePlugin<typeof declaration> = (
+  { source, ...options },
+  services,
+  { api },
+) => {
+  const script = new RouteScript(source, api, bodyRules('script', options), services)
   return {
     async request(context) {
       context.markAsPersonal()
@@ -49,9 +53,10 @@ export const compile: CompilePlugin<typeof declaration> = ({ source }, services,
 
 function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
   return {
-    bytesMax: SCRIPT_BODY_BYTES_MAX,
+    bytesMax: script.bodies.bytesMax,
+    tooLarge: script.bodies.requestTooLarge,
     async whole(given) {
-      const plain = await plainBody(given, context.lines)
+      const plain = await plainBody(given, context.lines, script.bodies.bytesMax)
       const changed = await script.call(context, ['requestBody'], { body: plain })
       if (changed.reply !== null) return changed.reply
       const { body, changes } = changed

@@ -8,6 +8,7 @@ import { readOutput } from '../../gateway/scripts/read-output.ts'
 import type { ScriptBody, ScriptFunction } from '../../gateway/scripts/sandbox.ts'
 import type { Script } from '../../gateway/scripts/scripts.ts'
 import { secretsInScript } from '../../shared/text/script-names.ts'
+import type { BodyRules } from '../body-rules.ts'
 import { errorOf } from '../error-of.ts'
 import { scriptReply } from './edits.ts'
 import { errors } from './errors.ts'
@@ -45,13 +46,15 @@ const UNCHANGED: Changed = { reply: null, changes: { headers: [] }, body: null }
 
 /** The script of routes, called for one request after another. */
 export class RouteScript {
+  readonly bodies: BodyRules
   readonly #services: PluginServices
   readonly #script: Script
   readonly #ready: Promise<void>
   readonly #secretNames: readonly string[]
   readonly #courses = new WeakMap<RequestContext, Course>()
 
-  constructor(source: string, api: string, services: PluginServices) {
+  constructor(source: string, api: string, bodies: BodyRules, services: PluginServices) {
+    this.bodies = bodies
     const { script, ready } = services.scripts.open(source, api)
     this.#services = services
     this.#script = script
@@ -104,6 +107,7 @@ export class RouteScript {
     const given = {
       input: JSON.stringify(input),
       body: body ?? null,
+      bodyBytesMax: this.bodies.bytesMax,
       secrets: this.#secrets(),
       isForTarget: response === undefined,
     }

@@ -1,17 +1,9 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
 import type { ResponseWriter } from '../../gateway/request/exchange.ts'
-import {
-  errorReply,
-  replyLines,
-  type Reply,
-  type ResponseHandler,
-} from '../../gateway/request/reply.ts'
-import { SCRIPT_BODY_BYTES_MAX } from '../../gateway/scripts/bounds.ts'
+import { replyLines, type Reply, type ResponseHandler } from '../../gateway/request/reply.ts'
 import { editLines } from './edits.ts'
 import { pairsInLines, plainBody } from './message.ts'
 import type { RouteScript } from './route-script.ts'
-
-const TOO_LARGE = errorReply('UPSTREAM_BAD_RESPONSE')
 
 const RESPONSE = ['responseHead', 'responseBody'] as const
 
@@ -53,7 +45,10 @@ export class ScriptedResponse implements ResponseWriter {
   start(status: number, lines: string, length: number | null): void {
     this.#head = { status, lines, length }
     const hasBody = status !== 204 && status !== 304 && length !== 0
-    const isChanged = hasBody && !this.#context.isGrpc && this.#script.has('responseBody')
+    const isRead = this.#script.bodies.readsResponse(
+      /^content-type:[ \t]*(.*)/im.exec(lines)?.[1] ?? '',
+    )
+    const isChanged = hasBody && isRead && !this.#context.isGrpc && this.#script.has('responseBody')
     const isHead = this.#context.exchange.method === 'HEAD'
     // Only the new body would tell the length.
     if (isChanged && isHead) this.#head = { status, lines, length: null }
@@ -65,9 +60,9 @@ export class ScriptedResponse implements ResponseWriter {
     if (this.#phase === 'open') return this.#out.write(bytes, from, to)
     if (this.#phase === 'closed') return true
     this.#bytes += to - from
-    if (this.#isGathering && this.#bytes > SCRIPT_BODY_BYTES_MAX) {
+    if (this.#isGathering && this.#bytes > this.#script.bodies.bytesMax) {
       this.#phase = 'closed'
-      this.#owner.onRefused(TOO_LARGE, false)
+      this.#owner.onRefused(this.#script.bodies.responseTooLarge, false)
       return true
     }
     this.#pieces.push(Buffer.from(bytes.subarray(from, to)))
@@ -114,7 +109,7 @@ export class ScriptedResponse implements ResponseWriter {
         ? await this.#script.call(this.#context, ['responseHead'], { response })
         : await this.#script.call(this.#context, RESPONSE, {
             response,
-            body: await plainBody(body, lines),
+            body: await plainBody(body, lines, this.#script.bodies.bytesMax),
           })
     if (this.#phase === 'closed') return
     if (changed.reply !== null) {

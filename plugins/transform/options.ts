@@ -1,6 +1,7 @@
 import { z } from 'zod'
 import { BODY_TEMPLATE_CHARS_MAX } from '../../shared/limits/access-limits.ts'
 import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
+import { bodyOptions } from '../body-options.ts'
 import { declarePlugin } from '../declare.ts'
 import { errors } from './errors.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
@@ -34,6 +35,7 @@ const transformSchema = z.strictObject({
   response: bodySchema
     .optional()
     .describe('The same for responses of the target with a status of 200 to 299.'),
+  ...bodyOptions,
 })
 
 export const declaration = declarePlugin({

@@ -28,7 +28,9 @@ export function parseBody(
   }
 }
 
-function parseJson(bytes: Buffer): BodyData | { readonly fault: string } {
+function parseJson(given: Buffer): BodyData | { readonly fault: string } {
+  // RFC 8259 8.1: a parser may ignore a byte order mark. Some .NET services send one.
+  const bytes = given.subarray(given.toString('utf8', 0, 3) === '\ufeff' ? 3 : 0)
   const parsed = parseJsonBody(bytes)
   if ('fault' in parsed) return parsed
   const text = bytes.toString()

@@ -4,10 +4,10 @@ import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
 import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
 import { compileValue, type Value } from '../../gateway/request/phases/template-value.ts'
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
-import { TRANSFORMED_BYTES_MAX } from '../../shared/limits/access-limits.ts'
 import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
 import { renderBodyTemplate } from '../../shared/text/body-template/render.ts'
 import type { Variable } from '../../shared/text/value-template.ts'
+import { bodyRules, type BodyRules } from '../body-rules.ts'
 import { errorOf } from '../error-of.ts'
 import { codingOf, isKnownCoding, unpacked } from '../unpack.ts'
 import { errors } from './errors.ts'
@@ -32,12 +32,13 @@ const OF_OLD_BODY = [
 type Source = { readonly contentType: string; readonly coding: string | null }
 
 export const compile: CompilePlugin<typeof declaration> = (
-  { request, response },
+  { request, response, ...options },
   services,
   { api },
 ) => ({
-  ...(request !== undefined && requestPhases(request, services)),
-  ...(response !== undefined && responsePhases(response, services, api)),
+  ...(request !== undefined && requestPhases(request, bodyRules('transform', options), services)),
+  ...(response !== undefined &&
+    responsePhases(response, bodyRules('transform', options), services, api)),
   requestHead(head, context) {
     if (context.isGrpc || context.exchange.wantsUpgrade) return
     if (response !== undefined) {
@@ -49,8 +50,12 @@ export const compile: CompilePlugin<typeof declaration> = (
   },
 })
 
-function requestPhases(options: BodyOptions, services: PluginServices) {
-  const transform = compileTransform(options, services)
+function requestPhases(options: BodyOptions, rules: BodyRules, services: PluginServices) {
+  const transform = compileTransform(
+    options,
+    { bytesMax: rules.bytesMax, tooLarge: rules.requestTooLarge },
+    services,
+  )
   const refuse = (fault: string): Reply =>
     errorReply('REQUEST_INVALID', { issue: `the body ${fault}` })
   return {
@@ -61,8 +66,17 @@ function requestPhases(options: BodyOptions, services: PluginServices) {
   }
 }
 
-function responsePhases(options: BodyOptions, services: PluginServices, api: string) {
-  const transform = compileTransform(options, services)
+function responsePhases(
+  options: BodyOptions,
+  rules: BodyRules,
+  services: PluginServices,
+  api: string,
+) {
+  const transform = compileTransform(
+    options,
+    { bytesMax: rules.bytesMax, tooLarge: rules.responseTooLarge },
+    services,
+  )
   const refuse = (fault: string): Reply => {
     services.warn({ api, reason: `it ${fault}` }, 'a response could not be transformed')
     return FAILED
@@ -72,7 +86,7 @@ function responsePhases(options: BodyOptions, services: PluginServices, api: str
     responseHead(status: number, head: HeadEdits, context: RequestContext): void {
       const isWhole = status >= 200 && status < 300 && status !== 206
       const source = isWhole && !context.isGrpc ? sourceOf(head.get) : null
-      if (source === null) return
+      if (source === null || !rules.readsResponse(source.contentType)) return
       sources.set(context, source)
       adaptHead(head, options)
     },
@@ -110,6 +124,7 @@ type Transform = (
 
 function compileTransform(
   { template: text, contentType = CONTENT_TYPE_DEFAULT }: BodyOptions,
+  limit: Omit<WholeBody, 'whole'>,
   services: PluginServices,
 ): Transform {
   const parsed = parseBodyTemplate(text, outputFormat(contentType))
@@ -125,11 +140,11 @@ function compileTransform(
     return typeof found === 'string' ? found : null
   }
   return (context, { contentType: given, coding }, refuse) => ({
-    bytesMax: TRANSFORMED_BYTES_MAX,
+    ...limit,
     async whole(body) {
       if (body.length === 0) return body
       if (!parsed.ok) return refuse('needs a newer gateway')
-      const plain = coding === null ? body : await unpacked(body, coding, TRANSFORMED_BYTES_MAX)
+      const plain = coding === null ? body : await unpacked(body, coding, limit.bytesMax)
       if (plain === null) return refuse('is damaged, or too large')
       const data = parseBody(plain, given)
       if ('fault' in data) return refuse(data.fault)

@@ -174,6 +174,12 @@ const routeSchema = z
       .enum(AMBIGUOUS_PATHS)
       .optional()
       .describe('Replaces the setting of the Api for this route.'),
+    dotSegments: z
+      .enum(['refuse', 'allow'])
+      .optional()
+      .describe(
+        'allow: forward paths with `.` and `..` segments unchanged if they cannot resolve outside this route, as S3 keys require. Default refuse: 400 BAD_REQUEST.',
+      ),
     bodyBytesMax: z
       .int()
       .min(0)

@@ -1,9 +1,10 @@
 import { X509Certificate } from 'node:crypto'
+import { formatAddress, parseAddress } from '../addresses/ip-address.ts'
 
 // No schemas here, so that gateways can load this file.
 
 /**
- * Returns the hosts that a Certificate is shown for, in lower case: its own list, or the DNS names in it (RFC 6125
+ * Returns the hosts that a Certificate is shown for, in lower case: its own list, or the DNS names and IP addresses in it (RFC 6125
  * 6.4).
  */
 export function hostsOfCertificate({
@@ -17,5 +18,9 @@ export function hostsOfCertificate({
 }
 
 function namesIn({ subjectAltName }: X509Certificate): readonly string[] {
-  return Array.from((subjectAltName ?? '').matchAll(/DNS:([^\s,"]+)/g), ([, name = '']) => name)
+  const names = (subjectAltName ?? '').matchAll(/(?:DNS|IP Address):([^\s,"]+)/g)
+  return Array.from(names, ([, name = '']) => {
+    const address = parseAddress(name)
+    return address === null ? name : formatAddress(address)
+  })
 }

@@ -89,8 +89,10 @@ export const BODY_TEMPLATE_CHARS_MAX = 64 * 1_024
 export const BODY_TEMPLATE_DEPTH_MAX = 32
 export const BODY_TEMPLATE_STEPS_MAX = 250_000
 export const BODY_TEMPLATE_CHARS_OUT_MAX = 4 * 1_024 * 1_024
-/** The largest body that `transform` reads, and levels and elements of an XML body. Attributes, and fields of a form, count as elements. */
-export const TRANSFORMED_BYTES_MAX = 1_024 * 1_024
+/** The default and the highest `bodyBytesMax` of `script` and `transform`. */
+export const READ_BODY_BYTES_DEFAULT = 1_024 * 1_024
+export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
+/** Levels and elements of an XML body that `transform` reads. Attributes, and fields of a form, count as elements. */
 export const TRANSFORMED_DEPTH_MAX = 100
 export const TRANSFORMED_ELEMENTS_MAX = 20_000
 export const CORS_AGE_SECONDS_MAX = 86_400

@@ -21,6 +21,8 @@ export type RequestView = {
   readonly query: string
   /** Returns a header by lower-case name. Several of the same name are joined by `, `. */
   header(name: string): string | undefined
+  /** For CORS preflights, which name headers without their values: whether a route's condition on this header counts as met. */
+  readonly mayMeet?: (name: string, route: CompiledRoute) => boolean
 }
 
 /** A compiled upstream, with defaults filled in and URLs parsed. Immutable. */
@@ -273,6 +275,8 @@ export type RouteSettings = {
   readonly varyLine: string | null
   /** What to do with a request for another route whose path a target could read as this one's. */
   readonly ambiguousPaths: AmbiguousPaths
+  /** Whether paths may have dot segments that stay within the route. Only for `match: prefix`. */
+  readonly allowsDots: boolean
   /** The Api's error settings, shared like `ownPlugins`. Null: those of Defaults apply. */
   readonly ownErrors: ApiErrors | null
   /** Changes beside a prefix of the path. Null for nearly all routes. */

@@ -9,3 +9,8 @@ export function typeMatcher(patterns: readonly string[]): (contentType: string) 
   const expression = new RegExp(`^(?:${sources.join('|')})\\s*(?:;|$)`, 'i')
   return (contentType) => expression.test(contentType)
 }
+
+/** Whether a Content-Type or Accept value begins with a type whose body continues for as long as its client listens. */
+export function isStreamType(type: string | undefined): boolean {
+  return type !== undefined && /^(?:text\/event-stream|multipart\/x-mixed-replace)\b/i.test(type)
+}

@@ -92,7 +92,7 @@ test('a target sees exactly these bytes', async () => {
   expect(seen).toBe(
     `GET /out/b?c HTTP/1.1\r\nHost: API.example.com:81\r\nCookie: a=1\r\nCookie: b=2\r\n` +
       `X-Forwarded-For: 192.0.2.1, 127.0.0.1\r\nX-Real-IP: 127.0.0.1\r\nX-Forwarded-Proto: http\r\nX-Forwarded-Host: API.example.com:81\r\n` +
-      `X-Forwarded-Port: ${gateway.port}\r\nX-Request-Id: r1\r\nVia: 1.0 front, 1.1 raftway\r\n\r\n`,
+      `X-Forwarded-Port: 81\r\nX-Request-Id: r1\r\nVia: 1.0 front, 1.1 raftway\r\n\r\n`,
   )
 })
 

@@ -15,10 +15,21 @@ const CI = [
   ['clickhouse-engine', 'kafka', 'opensearch', 'postgres', 's3', 'syslog'],
 ].flat()
 
+/** The programs of docs/guides/recipes.md. */
+export const RECIPES = ['docker-registry', 'jupyter-server', 'rclone', 'skopeo', 'web-packages']
+
 /** Profile → what it installs. A name that only `full` has needs an entry in test/skips/allowed.ts. */
 export const PROFILES: Readonly<Record<string, readonly string[]>> = {
   ci: CI,
-  full: [...CI, 'grpc-interop', 'kubernetes-node', 'llama', 'otel-collector', 's3-versity'],
+  full: [
+    ...CI,
+    'grpc-interop',
+    'kubernetes-node',
+    'llama',
+    'otel-collector',
+    's3-versity',
+    ...RECIPES,
+  ],
 }
 
 /** Returns the recipe of a server, a tool, a program of a tool, or a program from Debian. Null if the name is unknown. */

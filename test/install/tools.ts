@@ -15,6 +15,7 @@ export const TOOLS: readonly Tool[] = [
   fromConda('actionlint', '1.7.12'),
   fromConda('docker-compose', '5.5.1'),
   fromConda('redis-server', '8.8.0'),
+  fromConda('rclone', '1.73.3'),
   fromConda('helm', '4.2.0', 'kubernetes-helm'),
   { ...fromConda('old-node', '20.20.2', 'nodejs'), programs: { 'old-node': 'env/bin/node' } },
   {
@@ -22,6 +23,24 @@ export const TOOLS: readonly Tool[] = [
     version: '1.37.0',
     steps: [pip('kubernetes-validate==1.37.0')],
     programs: { 'kubernetes-validate': 'env/bin/kubernetes-validate' },
+  },
+  {
+    name: 'jupyter-server',
+    version: '2.21.3',
+    steps: [pip('jupyter-server==2.21.3')],
+    programs: { 'jupyter-server': 'env/bin/jupyter-server' },
+  },
+  {
+    name: 'web-packages',
+    version: '1',
+    steps: [
+      {
+        using: 'npm',
+        script:
+          'npm install --silent --prefix . --ignore-scripts socket.io@4.8.4 socket.io-client@4.8.4 @tus/server@2.4.5 @tus/file-store@2.1.1 tus-js-client@4.3.1',
+      },
+    ],
+    programs: { 'web-packages': 'package.json' },
   },
   {
     name: 'python-sdks',

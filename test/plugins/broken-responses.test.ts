@@ -50,7 +50,10 @@ test.each<[string, PluginSet, (response: ServerResponse) => void, string]>([
   const worker = await startImpatientWorker({ records: RECORDS }, shop)
   onTestFinished(() => worker.stop())
   for (const count of [1, 2]) {
-    const reading = request(`http://127.0.0.1:${worker.port}/`).then(({ body }) => body.text())
+    const headers = { 'accept-encoding': 'identity' }
+    const reading = request(`http://127.0.0.1:${worker.port}/`, { headers }).then(({ body }) =>
+      body.text(),
+    )
     await expect(reading).rejects.toBeInstanceOf(Error)
     await expect.poll(() => worker.records).toHaveLength(count)
   }
@@ -80,7 +83,7 @@ test.each<PluginSet>([{}, { cache: {} }])(
       const { statusCode, body } = await request(`http://127.0.0.1:${worker.port}/`)
       expect([statusCode, await body.text()]).toEqual([
         502,
-        expect.stringContaining('UPSTREAM_BAD_RESPONSE'),
+        expect.stringContaining('RESPONSE_TOO_LARGE'),
       ])
       await expect.poll(() => worker.records).toHaveLength(count)
     }

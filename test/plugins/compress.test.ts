@@ -167,7 +167,10 @@ test.each(PROTOCOLS)(
       response.writeHead(200, { ...headers, ETag: '"a"' }).end(packed[coding])
     })
     for (const path of ['/gzip', '/br']) {
-      const { headers, body } = await bench.ask(protocol, { path })
+      const { headers, body } = await bench.ask(protocol, {
+        path,
+        headers: { 'accept-encoding': 'identity' },
+      })
       expect(body.toString()).toBe(TEXT)
       expect(headers['content-encoding']).toBeUndefined()
       expect(headers['vary']).toBe('Accept-Encoding')

@@ -43,6 +43,7 @@ describe('a request', () => {
         ? [
             `Access-Control-Allow-Origin: ${origin}`,
             'Access-Control-Allow-Credentials: true',
+            'Access-Control-Expose-Headers: X-Request-Id',
             'Vary: Origin',
           ]
         : ['Vary: Origin'],
@@ -59,7 +60,7 @@ describe('a request', () => {
     const bench = await pluginBench({ cors: { origins: ['*'], exposed: ['X-Total', 'X-Page'] } })
     expect(corsLines((await bench.get(`Origin: ${APP}`)).head)).toEqual([
       'Access-Control-Allow-Origin: *',
-      'Access-Control-Expose-Headers: X-Total, X-Page',
+      'Access-Control-Expose-Headers: X-Total, X-Page, X-Request-Id',
     ])
   })
 
@@ -72,7 +73,7 @@ describe('a request', () => {
     expect((await bench.get()).status).toBe(200)
   })
 
-  test('CORS headers of the target are replaced, and its Vary stays', async () => {
+  test('CORS headers of the target are replaced, but its Vary and exposed headers stay', async () => {
     const bench = await pluginBench({ cors: { origins: [APP] } })
     bench.responseLines =
       'Access-Control-Allow-Origin: *\r\naccess-control-allow-credentials: true\r\nVary: Accept\r\n' +
@@ -81,6 +82,7 @@ describe('a request', () => {
     expect(corsLines(head)).toEqual([
       'Vary: Accept',
       `Access-Control-Allow-Origin: ${APP}`,
+      'Access-Control-Expose-Headers: X-A, X-Request-Id',
       'Vary: Origin',
     ])
     expect(head).toContain('X-From: target')

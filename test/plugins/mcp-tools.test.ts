@@ -232,6 +232,48 @@ describe('a response', () => {
     expect((await fetch(url, LIST)).status).toBe(502)
   })
 
+  const LARGE = JSON.stringify({ tools: [{ name: 'delete_page' }], text: 'x'.repeat(5_000_000) })
+  const errorFor = (id: string): RegExp =>
+    new RegExp(
+      `\\{"jsonrpc":"2.0","id":${id},"error":\\{"code":502,"message":"RESPONSE_TOO_LARGE: [^"]*4194304 bytes`,
+    )
+
+  test.for([
+    ['JSON', JSON_TYPE, `{"id":1,"result":${LARGE}}`, '1'],
+    [
+      'an event with the id first',
+      EVENTS,
+      `id: 8\ndata: {"jsonrpc":"2.0","id":"a","result":${LARGE}}\n\n`,
+      '"a"',
+    ],
+    [
+      'an event with the id last',
+      EVENTS,
+      `data: {"result":${LARGE},"jsonrpc":"2.0","id":7}\n\n`,
+      '7',
+    ],
+  ] as const)(
+    'over the limit becomes a JSON-RPC error for its id: %s',
+    async ([, type, sent, id]) => {
+      const { url } = await gatewayTo(type, sent)
+      const response = await fetch(url, LIST)
+      const text = await response.text()
+      expect([response.status, text.length < 1_000]).toEqual([200, true])
+      expect(text).toMatch(errorFor(id))
+    },
+  )
+
+  test('to subscriptions/listen streams, even as JSON', async () => {
+    const target = await startTarget((_request, response) =>
+      response.writeHead(200, JSON_TYPE).write(' '),
+    )
+    const { url } = await gateway(target.url)
+    closing.push(() => target.close())
+    const response = await fetch(url, { ...LIST, body: '{"id":1,"method":"subscriptions/listen"}' })
+    expect(response.status).toBe(200)
+    await response.body?.cancel()
+  })
+
   test('of a tool may have any size without a session', async () => {
     const result = JSON.stringify({ id: 1, result: 'x'.repeat(5_000_000) })
     const { url } = await gatewayTo(JSON_TYPE, result)
@@ -249,10 +291,14 @@ describe('a response', () => {
         const passed: Buffer[] = []
         const pass = (bytes: Buffer, from: number, to: number): boolean =>
           passed.push(bytes.subarray(from, to)) > 0
-        const filter = eventFilter((data) => {
-          seen.push(data)
-          return null
-        }, 100)
+        const filter = eventFilter(
+          (data) => {
+            seen.push(data)
+            return null
+          },
+          100,
+          () => null,
+        )
         for (let at = 0; at < stream.length; at += size)
           filter.data(stream, at, Math.min(at + size, stream.length), pass)
         filter.end?.(pass)

@@ -1,7 +1,7 @@
 // The skips that CI and the full run tolerate. Any other skip fails the run.
 import { isRoot } from '../install/debian.ts'
 import { obstacleOf } from '../install/installer.ts'
-import { recipeOf } from '../install/profiles.ts'
+import { recipeOf, RECIPES } from '../install/profiles.ts'
 
 /** The values of TEST_SKIPS. */
 export type Policy = 'ci' | 'full'
@@ -17,6 +17,7 @@ const IN_CI: Readonly<Record<string, string>> = {
   'grpc-interop-client': 'takes too long to compile',
   'grpc-interop-server': 'takes too long to compile',
   'kubernetes-node': 'takes too long to run',
+  ...Object.fromEntries(RECIPES.map((name) => [name, 'only the full run tests the recipes'])),
   llama: 'downloads a language model',
   's3-versity': 'takes too long to compile, and the same tests run against s3',
   'otel-collector': 'takes too long to compile',

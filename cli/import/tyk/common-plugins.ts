@@ -33,7 +33,7 @@ export function corsOf(member: (name: string) => Field, report: Report): Plugins
     ...(headers.includes('*')
       ? {}
       : { headers: headers.length === 0 ? SIMPLE_HEADERS : [...headers] }),
-    ...(exposed.length === 0 ? {} : { exposed: [...exposed] }),
+    ...(exposed.length === 0 ? {} : { exposed: [...exposed], exposedOnly: true }),
     // Browsers accept no credentials for any origin.
     ...(member('allow_credentials').isOn && !isAny ? { credentials: true } : {}),
     ...(maxAgeSeconds > 0 ? { maxAgeSeconds: Math.min(maxAgeSeconds, 86_400) } : {}),

@@ -1,4 +1,5 @@
 import { createHash, X509Certificate } from 'node:crypto'
+import { isIP } from 'node:net'
 import { createServer, type Server, type TLSSocket } from 'node:tls'
 import {
   clientRulesText,
@@ -81,6 +82,8 @@ export class Certificates {
   #conflicts: readonly Quarantined[] = []
   /** Whether any host requires a client certificate. */
   #requiresAny = false
+  /** An IP address that has a Certificate. Null: there is none. */
+  #someAddress: string | null = null
 
   constructor(parts: {
     readonly keys: SealKeys
@@ -132,6 +135,16 @@ export class Certificates {
       (entry, at) => valid.findIndex(({ keyType }) => keyType === entry.keyType) === at,
     )
     return this.#shown([first, ...others])
+  }
+
+  /**
+   * Like `find`, for a client that calls an IP address and therefore sends no server name (RFC 6066 3). Behind NAT, the address
+   * of the listener is not the one that it called. So without a default, any Certificate for an address is better than none.
+   */
+  findByAddress(localAddress: string): ShownCertificate | null {
+    const address = localAddress.replace(/^::ffff:/, '')
+    if (this.#byHost.has(address)) return this.find(address)
+    return this.find(null) ?? this.find(this.#someAddress)
   }
 
   /** Whether this host requires a client certificate. */
@@ -288,6 +301,7 @@ export class Certificates {
         }
       }
     }
+    this.#someAddress = [...this.#byHost.keys()].find((host) => isIP(host) !== 0) ?? null
     this.#conflicts = [...conflicts.values()]
     this.#requiresAny = entries.some(({ mode }) => mode === 'require')
   }

@@ -75,7 +75,10 @@ export class TlsAcceptor {
         socket.destroy()
         return
       }
-      const found = this.certificates.find(hello.serverName)
+      const found =
+        hello.serverName === null
+          ? this.certificates.findByAddress(socket.localAddress ?? '')
+          : this.certificates.find(hello.serverName)
       if (found === null) {
         socket.end(UNRECOGNIZED_NAME, () => socket.destroy())
         return

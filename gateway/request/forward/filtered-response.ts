@@ -11,7 +11,6 @@ import type { RequestContext } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'
 
-const TOO_LARGE = errorReply('UPSTREAM_BAD_RESPONSE')
 const FAILED = errorReply('INTERNAL')
 
 /** `out`: where the filtered response goes. */
@@ -34,16 +33,20 @@ export function whenDecided(response: ResponseWriter | null, record: () => void)
   else last.beforeEnd(record)
 }
 
-/** Returns the exchange, or what plugins put in front of it: body filters, and behind them a writer. */
-export function responseWriter(context: RequestContext, owner: ResponseHandler): ResponseWriter {
+/** Returns the exchange, or what plugins put in front of it: body filters after `first`, and behind them a writer. */
+export function responseWriter(
+  context: RequestContext,
+  owner: ResponseHandler,
+  first: BodyFilter | null = null,
+): ResponseWriter {
   const last = new LastWriter(context, owner)
   let out: ResponseWriter = last
   // The writer of the last plugin is next to the client.
   for (const writerOf of context.plugins?.responseWriter?.toReversed() ?? []) {
     out = writerOf(context, last, out)
   }
-  const filters = responseFilters(context)
-  if (filters !== null) {
+  const filters = [...(first === null ? [] : [first]), ...(responseFilters(context) ?? [])]
+  if (filters.length > 0) {
     const parts = { context, out, owner: last }
     const streamed = filters.filter(isStreamed)
     out =
@@ -224,7 +227,9 @@ class WholeResponse implements ResponseWriter {
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
-    if (!this.#body.add(bytes, from, to)) this.#parts.owner.onRefused(TOO_LARGE, false)
+    if (this.#body.add(bytes, from, to)) return true
+    const { bytesMax, tooLarge } = this.#body.strictest
+    this.#parts.owner.onRefused(tooLarge ?? errorReply('RESPONSE_TOO_LARGE', { bytesMax }), false)
     return true
   }
 

@@ -15,6 +15,7 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 import { Attempts } from './attempts.ts'
 import { Hedge, mayHedge, type HedgeOwner } from './hedge.ts'
+import { endpointFilter } from './mcp/endpoint-event.ts'
 import { Mirror } from './mirror.ts'
 import { passInterim } from './pass-interim.ts'
 import { responseTrailers } from './pass-trailers.ts'
@@ -125,7 +126,14 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#phase = 'responding'
     this.#context.status = status
     const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
-    if (this.#context.plugins?.changesResponse) this.#response = responseWriter(this.#context, this)
+    // Event streams have no length.
+    const filter =
+      length === null && this.#context.exchange.method === 'GET' && this.#context.fetch === null
+        ? endpointFilter(this.#context, fields)
+        : null
+    if (filter !== null || this.#context.plugins?.changesResponse) {
+      this.#response = responseWriter(this.#context, this, filter)
+    }
     // Some clients take the length of a 304 for that of a body, and wait for it.
     this.#response.start(status, lines, status === 304 ? null : length)
     this.#attempts.judge(status < 500)

@@ -6,7 +6,7 @@ import { httpDate } from '../http-date.ts'
 import { tokenOf, type LiveTarget } from '../../upstream/live-upstreams.ts'
 import { responseEdits } from '../phases/head-edits.ts'
 import { without } from './hop-by-hop.ts'
-import { rewriteResponse } from './rewrite-response.ts'
+import { requiredUpgrade, rewriteResponse } from './rewrite-response.ts'
 import { targetLine } from './sticky.ts'
 import { ADDRESS_NAMES, ADDRESS_SIZES, translateAddresses } from './translate-addresses.ts'
 
@@ -31,7 +31,8 @@ export function responseHead(
   const hasAddresses = fields.hasAny(ADDRESS_NAMES, ADDRESS_SIZES)
   const given = hasAddresses ? translateAddresses(received, context) : received
   const kept = responseDropped === null ? given : without(given, responseDropped)
-  const lines = kept + responseLines
+  const lines =
+    kept + responseLines + (status === 426 ? requiredUpgrade(fields, exchange.protocol) : '')
   // If a reply replaces this response, plugins edit it anew.
   context.responseLines = before
   if (mcp !== null && from !== null) return mcp.responseLines(lines, fields, tokenOf(from))

@@ -1,5 +1,6 @@
 import { FIELD } from '../../../shared/http1/field-names.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
+import type { Exchange } from '../exchange.ts'
 import { isHopByHop, namedByConnection, VIA, without } from './hop-by-hop.ts'
 
 const VIA_LINE = `Via: ${VIA}\r\n`
@@ -49,4 +50,12 @@ export function rewriteResponse(
 export function rewriteUpgrade(given: Fields, requested: string, httpDate: () => string): string {
   const protocol = given.get('upgrade') ?? requested
   return `${rewriteResponse(given, httpDate)}Connection: Upgrade\r\nUpgrade: ${protocol}\r\n`
+}
+
+/** The header lines that tell a client which protocols a 426 requires (RFC 9110 15.5.22). HTTP/2 has no Upgrade. */
+export function requiredUpgrade(given: Fields, protocol: Exchange['protocol']): string {
+  const upgrade = given.get('upgrade')
+  return upgrade === undefined || protocol === 'HTTP/2'
+    ? ''
+    : `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`
 }

@@ -24,7 +24,7 @@ export function targetLine(sticky: StickyOptions, target: LiveTarget, exchange: 
   const token = tokenOf(target)
   if (stickyToken(sticky, exchange) === token) return ''
   if (sticky.type === 'header') return `${sticky.name}: ${token}\r\n`
-  const secure = exchange.isTls ? '; Secure' : ''
+  const secure = exchange.isTls && !sticky.attributes.endsWith('; Secure') ? '; Secure' : ''
   return `Set-Cookie: ${sticky.name}=${token}${sticky.attributes}${secure}\r\n`
 }
 

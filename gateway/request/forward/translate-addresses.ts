@@ -6,10 +6,10 @@ import { httpsUrl } from '../https-redirect.ts'
 import { withCookieFlags } from './cookie-flags.ts'
 
 /** Response headers in which a target may name its own address: those for `translateAddresses`. */
-export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie']
+export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie', 'link', 'refresh']
 /** Their lengths, as bits. */
 export const ADDRESS_SIZES = ADDRESS_NAMES.reduce((bits, { length }) => bits | (1 << length), 0)
-const LINES = /^(location|content-location|set-cookie):([^\r\n]*)/gim
+const LINES = /^(location|content-location|set-cookie|link|refresh):([^\r\n]*)/gim
 
 /** Whether `translateAddresses` may find something in header lines. Decided once for a stored response. */
 export function namesAddresses(lines: string): boolean {
@@ -17,7 +17,7 @@ export function namesAddresses(lines: string): boolean {
 }
 
 /**
- * Replaces addresses of the target in `Location`, `Content-Location` and `Set-Cookie` by what the client called. Without
+ * Replaces addresses of the target in `Location`, `Content-Location`, `Link`, `Refresh` and `Set-Cookie` by what the client called. Without
  * that, a client would be sent to a host that it cannot reach, and a browser would never return the cookie. `lines` are
  * header lines with their CRLF.
  */
@@ -28,14 +28,57 @@ export function translateAddresses(lines: string, context: RequestContext): stri
 function withClientAddresses(lines: string, context: RequestContext): string {
   if (context.upstream === null || context.upstream.redirects === 'keep') return lines
   const isOnlyWhole = context.upstream.redirects === 'absolute'
+  const translate = (address: string): string => translateUrl(address, context)
   return lines.replaceAll(LINES, (line, name: string, value: string) => {
     const given = value.trim()
-    if (isOnlyWhole && !WHOLE.test(given)) return line
+    const field = name.toLowerCase()
+    if (field === 'set-cookie' && isOnlyWhole) return line
     const translated =
-      name.toLowerCase() === 'set-cookie'
+      field === 'set-cookie'
         ? translateCookie(given, context)
-        : translateAddress(given, context)
+        : given.replace(URLS_IN[field] ?? /.+/, (part) =>
+            part.startsWith('"') ? part : translate(part),
+          )
     return translated === given ? line : `${name}: ${translated}`
+  })
+}
+
+/** The URLs in a field value. Link also matches quoted parameters, so that a `<` within them is skipped (RFC 8288 3). */
+const URLS_IN: Readonly<Record<string, RegExp>> = {
+  link: /"(?:[^"\\]|\\.)*(?:"|$)|(?<=<)[^<>]*(?=>)/g,
+  refresh: /(?<=^[\d.]{1,12} ?[;,] {0,4}(?:url ?= ?)?['"]?)(?:https?:|\/)[^'"]*/i,
+}
+
+/** Returns the URL that the client must call for one that the target has named. */
+export function translateUrl(url: string, context: RequestContext): string {
+  const redirects = context.upstream?.redirects ?? 'keep'
+  const isKept = redirects === 'keep' || (redirects === 'absolute' && !WHOLE.test(url))
+  return isKept ? url : translateAddress(url, context)
+}
+
+/**
+ * Translates `Destination` of a WebDAV request in the other direction (RFC 4918 10.3), if it is on the same host and below the same
+ * prefix as the request. `origin` is the scheme and the Host that the target gets.
+ */
+export function translateDestination(
+  lines: string,
+  origin: string,
+  context: RequestContext,
+): string {
+  const { exchange, route, upstream } = context
+  if (route === null || upstream?.redirects !== 'translate') return lines
+  return lines.replace(/(?<=^destination:[ \t]{0,8})[^\s]+/im, (url) => {
+    const [, scheme, authority, path = '', rest = ''] = ADDRESS.exec(url) ?? []
+    const named =
+      authority === undefined ? null : bareAuthority(authority, scheme?.toLowerCase() === 'https')
+    if (named !== null && named !== calledAuthority(context)) return url
+    const { restorePath: restore, rewritePath } = route.traits
+    const rewritten = rewritePath(path)
+    if (restore(rewritten, exchange.path) !== path) return url
+    const isSameHost = origin.endsWith(`//${exchange.authority}`)
+    return isSameHost && rewritten === path
+      ? url
+      : `${named === null ? '' : origin}${rewritten}${rest}`
   })
 }
 

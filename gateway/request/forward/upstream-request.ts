@@ -4,6 +4,7 @@ import { callWithSecrets, type SecretRefusal } from '../../callers/secrets/call-
 import type { Exchange } from '../exchange.ts'
 import { writeProxyHeader } from '../../downstream/proxy-protocol/write-proxy-header.ts'
 import type { RequestContext } from '../context.ts'
+import { translateDestination } from './translate-addresses.ts'
 import { without } from './hop-by-hop.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'
 import { callBegan } from '../../upstream/target-state.ts'
@@ -25,17 +26,22 @@ export function callTarget(
   handler: UpstreamHandler,
 ): UpstreamCall | SecretRefusal {
   const { target, state } = live
-  const { bodyLength, exchange, lines, mcp, method, route, upgrade } = context
+  const { bodyLength, exchange, mcp, method, route, upgrade } = context
   const timeouts = route === null ? null : route.traits.timeouts
   const isEventStream = mcp !== null && mcp.isListening
   context.target = target.origin
   context.attempts += 1
   callBegan(state)
+  const host =
+    upstream.hostHeader === 'client' ? exchange.authority : hostFor(target, upstream, exchange)
+  const lines =
+    method === 'MOVE' || method === 'COPY'
+      ? translateDestination(context.lines, `${target.isTls ? 'https' : 'http'}://${host}`, context)
+      : context.lines
   const request: UpstreamRequest = {
     method,
     path: context.targetPath,
-    host:
-      upstream.hostHeader === 'client' ? exchange.authority : hostFor(target, upstream, exchange),
+    host,
     lines: upstream.sendsVia ? lines : without(lines, VIA_FIELD),
     bodyLength: bodyLength === 0 ? 0 : bodyLengthOf(context),
     expectsContinue: exchange.expectsContinue && context.gathered === null,

@@ -18,8 +18,10 @@ export type StreamedBody = {
 
 /** Filters a whole body. The target, or the client, gets nothing before. */
 export type WholeBody = {
-  /** Maximum size of the body. A larger request gets 413 BODY_TOO_LARGE, a larger response 502 UPSTREAM_BAD_RESPONSE. */
+  /** Maximum size of the body. A larger request gets 413 BODY_TOO_LARGE, a larger response 502 RESPONSE_TOO_LARGE. */
   readonly bytesMax: number
+  /** The reply for a larger body instead of these errors. */
+  readonly tooLarge?: Reply
   /** Returns the new body, or a reply that replaces the message. */
   readonly whole: (body: Buffer) => Buffer | Reply | Promise<Buffer | Reply>
 }

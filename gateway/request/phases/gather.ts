@@ -25,7 +25,7 @@ async function gather(
   context.gathering = {
     onBodyData(bytes, from, to) {
       context.requestBytes += to - from
-      if (!body.add(bytes, from, to)) resolve(BODY_TOO_LARGE)
+      if (!body.add(bytes, from, to)) resolve(body.strictest.tooLarge ?? BODY_TOO_LARGE)
       return true
     },
     onBodyEnd: () => resolve(undefined),

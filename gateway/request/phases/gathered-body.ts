@@ -1,23 +1,24 @@
 import { BODY_TOO_LARGE, type Reply } from '../reply.ts'
-import { FilterChain, isWhole, type BodyFilter } from './body-filter.ts'
+import { FilterChain, isWhole, type BodyFilter, type WholeBody } from './body-filter.ts'
 
 /** Gathers a body, then runs it through its filters. */
 export class GatheredBody {
   readonly #filters: readonly BodyFilter[]
-  readonly #bytesMax: number
+  /** The filter with the lowest limit. */
+  readonly strictest: WholeBody
   readonly #pieces: Buffer[] = []
   #bytes = 0
 
   /** At least one filter needs the whole body. */
   constructor(filters: readonly BodyFilter[]) {
     this.#filters = filters
-    this.#bytesMax = Math.min(...filters.filter(isWhole).map(({ bytesMax }) => bytesMax))
+    this.strictest = filters.filter(isWhole).reduce((a, b) => (b.bytesMax < a.bytesMax ? b : a))
   }
 
   /** Adds a copy of a piece. Returns false if the body is too large. */
   add(bytes: Buffer, from: number, to: number): boolean {
     this.#bytes += to - from
-    if (this.#bytes > this.#bytesMax) return false
+    if (this.#bytes > this.strictest.bytesMax) return false
     this.#pieces.push(Buffer.from(bytes.subarray(from, to)))
     return true
   }

@@ -284,7 +284,11 @@ function guardedFilters(
     }
     if (isWhole(filter)) {
       const whole = (body: Buffer) => scope.await(() => filter.whole(body), isBuffer)
-      return { bytesMax: filter.bytesMax, whole }
+      return {
+        bytesMax: filter.bytesMax,
+        whole,
+        ...(filter.tooLarge && { tooLarge: filter.tooLarge }),
+      }
     }
     return {
       ...(filter.keepsLength === true && { keepsLength: true }),

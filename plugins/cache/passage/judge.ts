@@ -1,6 +1,9 @@
 import type { FetchedHead } from '../../../gateway/request/fetch-taker.ts'
 import { without } from '../../../gateway/request/forward/hop-by-hop.ts'
-import { rewriteResponse } from '../../../gateway/request/forward/rewrite-response.ts'
+import {
+  requiredUpgrade,
+  rewriteResponse,
+} from '../../../gateway/request/forward/rewrite-response.ts'
 import { namesAddresses } from '../../../gateway/request/forward/translate-addresses.ts'
 import { httpDate } from '../../../gateway/request/http-date.ts'
 import { CONSUMED, directivesOf } from '../policy/directives.ts'
@@ -79,6 +82,10 @@ export function judge(question: Question, fetched: FetchedHead, nowMs: number): 
   const decision = decide(asked, response)
   // The next cache needs the age of a response that this one does not store.
   const passed = { type: 'own', status, lines: ownLines + only(lines, ['age']) } as const
+  if (status === 426) {
+    const upgrade = requiredUpgrade(fields, asked.context.exchange.protocol)
+    return { ...passed, lines: passed.lines + upgrade, reason: 'status' }
+  }
   if (decision.type === 'pass') return { ...passed, reason: decision.reason }
   const reason = reasonOfBody(asked, fetched)
   if (reason !== null) return { ...passed, reason }

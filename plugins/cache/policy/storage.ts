@@ -1,3 +1,4 @@
+import { isStreamType } from '../../../shared/text/type-patterns.ts'
 import { CONSUMED, clientSays, directivesOf, type Directives } from './directives.ts'
 import { bornAt, freshnessOf } from './freshness.ts'
 import type {
@@ -30,7 +31,10 @@ export function mayStore(
   const { directives } = said
   const reason = refusal(request, response, { directives, options })
   if (reason !== null) return { type: 'pass', reason }
-  const vary = varyOf(response.get)
+  // One uncompressed copy serves all clients, because `compress` encodes it for each.
+  const isPlain = response.get('content-encoding') === undefined
+  const isForAllCodings = isPlain && options.isCompressedHere(response.get('content-type') ?? '')
+  const vary = varyOf(response.get, isForAllCodings ? ['accept-encoding'] : [])
   if (vary === null) return { type: 'pass', reason: 'vary' }
   const lifetimeMs = freshnessOf(response, said, options)
   if (lifetimeMs === null) return { type: 'pass', reason: 'no-freshness' }
@@ -75,11 +79,6 @@ function refusal(
   const isAuthorized =
     request.isAuthorizedByGateway !== true && request.get('authorization') !== undefined
   return isAuthorized && !directives.allowsAuthorization ? 'authorization' : null
-}
-
-/** Whether a Content-Type or Accept value begins with a type whose body continues for as long as its client listens. */
-export function isStreamType(type: string | undefined): boolean {
-  return type !== undefined && /^(?:text\/event-stream|multipart\/x-mixed-replace)\b/i.test(type)
 }
 
 /** Whether a response sets a cookie that would be stored with it. */

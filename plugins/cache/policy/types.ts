@@ -6,7 +6,12 @@ export type FieldReader = (name: string) => string | undefined
 /** The options of the plugin that the policy needs. */
 export type PolicyOptions = Pick<
   CacheSettings,
-  'defaultSeconds' | 'statuses' | 'isStoredType' | 'perCaller' | 'staleIfErrorSeconds'
+  | 'defaultSeconds'
+  | 'statuses'
+  | 'isStoredType'
+  | 'isCompressedHere'
+  | 'perCaller'
+  | 'staleIfErrorSeconds'
 > & { readonly methods: readonly string[] }
 
 /** A request as the target gets it: with the fields that the gateway sets, and without those that it drops. */

@@ -8,12 +8,14 @@ const VARIANT_CHARS_MAX = 128
  * The names of a Vary field in lower case, sorted and joined by commas: what `variantOf` takes. Null: `*` is among them, and no
  * other request can ever match (RFC 9111 4.1).
  */
-export function varyOf(get: FieldReader): string | null {
+export function varyOf(get: FieldReader, ignored: readonly string[]): string | null {
   const text = get('vary')
   if (text === undefined) return ''
   const names = text.split(',').map((name) => name.trim().toLowerCase())
   if (names.includes('*')) return null
-  return [...new Set(names.filter((name) => name !== ''))].toSorted().join(',')
+  return [...new Set(names.filter((name) => name !== '' && !ignored.includes(name)))]
+    .toSorted()
+    .join(',')
 }
 
 /**

@@ -20,6 +20,12 @@ export const stickySchema = z
           .max(STICKY_SECONDS_MAX)
           .optional()
           .describe('How long the client keeps the cookie. Default: until the browser closes.'),
+        sameSite: z
+          .enum(['lax', 'strict', 'none'])
+          .optional()
+          .describe(
+            'The SameSite attribute. Pages of other sites send the cookie only with none, which requires https. Default lax.',
+          ),
       })
       .optional()
       .describe('Remember the target in a cookie.'),

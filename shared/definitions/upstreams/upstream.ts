@@ -176,7 +176,7 @@ export const upstreamSpecSchema = z
       .enum(['translate', 'absolute', 'keep'])
       .optional()
       .describe(
-        'translate (default): `Location`, `Content-Location` and cookies of a target name what the client called, not the ' +
+        'translate (default): `Location`, `Content-Location`, `Link`, `Refresh` and cookies of a target name what the client called, not the ' +
           'target: scheme and host, and the path if the route replaces a `prefix`. absolute: only whole addresses are ' +
           'translated, not paths alone and no cookies, as nginx does. keep: they pass as they are.',
       ),

@@ -85,6 +85,13 @@ function compileTraits(
     return null
   }
   if (spec.split !== undefined && split === null) return null
+  if (
+    spec.dotSegments === 'allow' &&
+    ((spec.match ?? 'prefix') !== 'prefix' || spec.rewrite?.to !== undefined)
+  ) {
+    report('dotSegments', 'can be allowed only with `match: prefix`, and without `rewrite.to`')
+    return null
+  }
   const { version } = api
   return {
     match: spec.match ?? 'prefix',
@@ -102,6 +109,7 @@ function compileTraits(
     isHttpsOnly: api.isHttpsOnly,
     varyLine: version?.header === undefined ? null : `Vary: ${version.header}\r\n`,
     ambiguousPaths: spec.ambiguousPaths ?? api.ambiguousPaths,
+    allowsDots: spec.dotSegments === 'allow',
     ownErrors: api.ownErrors,
     ...rewritten,
     priority: spec.priority ?? 0,

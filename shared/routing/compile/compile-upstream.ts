@@ -151,9 +151,15 @@ function compilePlainTarget(
 function compileSticky(spec: StickySpec | undefined): StickyOptions | null {
   if (spec?.header !== undefined) return { type: 'header', name: spec.header }
   if (spec?.cookie === undefined) return null
-  const { name, path = '/', seconds } = spec.cookie
+  const { name, path = '/', sameSite = 'lax', seconds } = spec.cookie
   const age = seconds === undefined ? '' : `; Max-Age=${seconds}`
-  return { type: 'cookie', name, attributes: `; Path=${path}${age}; HttpOnly; SameSite=Lax` }
+  // Browsers reject SameSite=None without Secure.
+  const secure = sameSite === 'none' ? '; Secure' : ''
+  return {
+    type: 'cookie',
+    name,
+    attributes: `; Path=${path}${age}; HttpOnly; ${SAME_SITE[sameSite]}${secure}`,
+  }
 }
 
 const NO_FLAGS: readonly string[] = []

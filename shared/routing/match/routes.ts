@@ -59,7 +59,8 @@ export function acceptsRequest(route: RouteEntry, request: RequestView): boolean
   if (route.predicateCount === 0) return true
   if (route.traits.methods !== null && !route.traits.methods.includes(request.method)) return false
   for (const { name, pattern } of route.traits.headers) {
-    if (!matchesPattern(pattern, request.header(name))) return false
+    const isMet = matchesPattern(pattern, request.header(name)) || request.mayMeet?.(name, route)
+    if (isMet !== true) return false
   }
   for (const { name, pattern } of route.traits.query) {
     if (!matchesAnyValue(pattern, queryValues(request.query, name))) return false

@@ -7,6 +7,7 @@ import {
   type RequestTarget,
   type Scheme,
 } from '../../../gateway/downstream/request-target.ts'
+import { hasDotSegment } from '../../../gateway/request/dot-segments.ts'
 import type { Refusal } from '../../../shared/http1/head-bounds.ts'
 
 const PEER = '192.0.2.1'
@@ -53,14 +54,6 @@ test.each([
 })
 
 test.each([
-  ['a dot segment', '/a/../b', 'x'],
-  ['a dot segment at the end', '/a/..', 'x'],
-  ['a single dot', '/./a', 'x'],
-  ['an encoded dot', '/a/%2e%2E/b', 'x'],
-  ['half encoded dots', '/a/.%2e/b', 'x'],
-  ['dots before an encoded slash', '/a/..%2Fb', 'x'],
-  ['dots between backslashes', '/a\\..\\b', 'x'],
-  ['dots before a parameter', '/a/..;x/b', 'x'],
   ['a fragment', '/a#b', 'x'],
   ['another scheme', 'ftp://x/b', 'x'],
   ['an absolute target with another host than the field', 'http://a/b', 'x'],
@@ -135,4 +128,17 @@ test('a target is told the host and the scheme of each request', () => {
     '192.0.2.1|X-Real-IP: 192.0.2.9|Proto: https|Host: b|Port: 443|',
     '192.0.2.1|X-Real-IP: 192.0.2.9|Proto: https|Host: b|Port: 443|',
   ])
+})
+
+test.each([
+  ['a dot segment', '/a/../b'],
+  ['a dot segment at the end', '/a/..'],
+  ['a single dot', '/./a'],
+  ['an encoded dot', '/a/%2e%2E/b'],
+  ['half encoded dots', '/a/.%2e/b'],
+  ['dots before an encoded slash', '/a/..%2Fb'],
+  ['dots between backslashes', '/a\\..\\b'],
+  ['dots before a parameter', '/a/..;x/b'],
+])('%s is found for the route to judge', (_what, path) => {
+  expect(hasDotSegment(path)).toBe(true)
 })

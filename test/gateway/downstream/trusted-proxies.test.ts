@@ -236,7 +236,7 @@ describe('what a target is told', () => {
     expect(await toldTo({ trusted: [] }, ...FORGED)).toEqual({
       'x-forwarded-for': '127.0.0.1',
       'x-forwarded-host': 'x',
-      'x-forwarded-port': expect.stringMatching(/^\d{4,5}$/) as unknown,
+      'x-forwarded-port': '80',
       'x-forwarded-proto': 'http',
       'x-real-ip': '127.0.0.1',
       'x-my_field': '1',

@@ -23,6 +23,7 @@ function call(runner: ScriptRunner, script: number, code: string): Promise<CallR
     input: JSON.stringify({ names: ['request'], request, response: null, state: {}, seed: 1 }),
     body: null,
     secrets: {},
+    bodyBytesMax: 1_024,
     isForTarget: true,
   })
 }

@@ -27,7 +27,7 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
     origins: isAny ? [credentials ? { regex: '.*' } : '*'] : origins,
     ...(methods.length > 0 && !methods.includes('*') && { methods }),
     ...(headers.length > 0 && !headers.includes('*') && { headers: [...headers] }),
-    ...(exposed.length > 0 && { exposed: [...exposed] }),
+    ...(exposed.length > 0 && { exposed: [...exposed], exposedOnly: true }),
     ...(credentials && { credentials }),
     ...(seconds !== undefined && {
       maxAgeSeconds: Math.min(Math.max(Math.floor(seconds), 0), CORS_AGE_SECONDS_MAX),

@@ -98,7 +98,7 @@ function corsOf(root: Members): Plugins {
       origins,
       ...(methods.length > 0 && { methods: methods.map((method) => method.toUpperCase()) }),
       ...(headers.length > 0 && { headers }),
-      ...(exposed.length > 0 && { exposed }),
+      ...(exposed.length > 0 && { exposed, exposedOnly: true }),
       ...(cors['allowCredentials'] === true && { credentials: true }),
       ...(typeof maxAge === 'number' && { maxAgeSeconds: maxAge }),
     },

@@ -114,7 +114,27 @@ test('the server name selects the certificate', async () => {
   }
   const seen = gateway.behind.requests[0]?.headers
   expect(seen?.['x-forwarded-proto']).toBe('https')
-  expect(seen?.['x-forwarded-port']).toBe(String(gateway.https))
+  expect(seen?.['x-forwarded-port']).toBe('443')
+})
+
+test('a client without a server name gets the certificate for an IP address', async () => {
+  const [local, mapped] = [
+    await authority.issue(['127.0.0.1']),
+    await authority.issue(['192.0.2.7']),
+  ]
+  const one = await worker(
+    certificate('named', await authority.issue(['a.test'])),
+    certificate('mapped', mapped),
+  )
+  const shown = async (): Promise<string | undefined> => {
+    const socket = await secure(one.https, { checkServerIdentity: () => undefined })
+    const { subjectaltname } = socket.getPeerCertificate()
+    socket.destroy()
+    return subjectaltname
+  }
+  expect(await shown()).toBe('IP Address:192.0.2.7')
+  one.adopt(certificate('own', local))
+  expect(await shown()).toBe('IP Address:127.0.0.1')
 })
 
 test('an unknown host gets an alert, and a connection without TLS is closed', async () => {

@@ -104,7 +104,7 @@ test.each([
   ['Location: http://api.example/back/x', 'https://api.example/front/x'],
   ['Location: ', ''],
   ['Location: mailto:a@target.internal:8080', 'mailto:a@target.internal:8080'],
-  ['Link: </back/x>', '</back/x>'],
+  ['Link: </back/x>', '</front/x>'],
   // Cookies. Browsers refuse `__Host-` with another path than `/`.
   ['Set-Cookie: a=/back/; path=/back; HttpOnly', 'a=/back/; path=/front; HttpOnly'],
   ['Set-Cookie: a=1; Path=/', 'a=1; Path=/'],

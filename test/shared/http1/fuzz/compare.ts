@@ -19,8 +19,6 @@ const STRICTER: Readonly<Record<string, string>> = {
   'the request target names no host': 'RFC 9110 4.2.1',
   'the request target has a fragment': 'RFC 9112 3.2.1, RFC 3986 3.5',
   'the host is malformed': 'RFC 9112 3.2',
-  'the path has a dot segment':
-    'RFC 3986 6.2.2.3: servers that resolve it, and servers that do not',
   'CONNECT is not served here': 'RFC 9110 9.3.6',
   'there is no Host': 'RFC 9112 3.2',
   'the request target and Host name different hosts': 'RFC 9112 3.2',

@@ -83,6 +83,10 @@ function reply(
   { remarks }: Context,
   rewrite?: RouteSpec['rewrite'],
 ): Piece {
+  for (const { name, place } of holding(scope)) {
+    if (/^more_(?:set|clear)_headers|^(?:header|body)_filter_by_lua|^js_\w+_filter/.test(name))
+      remarks.lost(place, `${name} has no counterpart`)
+  }
   // The body has its type already.
   const headers = responseHeaders(
     scope,

@@ -47,7 +47,8 @@ export function templateOf(value: Value, known: Known): string | null {
 /** What the gateway tells targets by itself. */
 const OWN: Readonly<Record<string, readonly string[]>> = {
   'x-real-ip': ['remote_addr'],
-  'x-forwarded-for': ['proxy_add_x_forwarded_for', 'remote_addr'],
+  // Not `$remote_addr`, which also discards the addresses that the client claims.
+  'x-forwarded-for': ['proxy_add_x_forwarded_for'],
   'x-forwarded-proto': ['scheme', 'http_x_forwarded_proto'],
   'x-forwarded-host': ['host', 'http_host'],
   'x-forwarded-port': ['server_port'],

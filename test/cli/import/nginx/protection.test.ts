@@ -33,7 +33,7 @@ async function imported(server: string, http = ''): Promise<ImportOutput> {
     `${http}\nserver { server_name a.example;\n${server}\nlocation / { ${PASS} } }`,
   )
   const { exit, out, said } = await raftway(['import', 'nginx', file, '--partial', '-o', 'json'])
-  expect(exit, said).toBe(0)
+  expect({ exit, said }).toMatchObject({ exit: 0 })
   return JSON.parse(out) as ImportOutput
 }
 
@@ -49,11 +49,12 @@ type Case = {
   readonly status: number
   /** What the target gets. */
   readonly path?: string
+  readonly received?: SampleHeaders
   /** What the client gets. The target sets a cookie. */
   readonly headers?: SampleHeaders
 }
 
-async function check({
+async function expectImport({
   server,
   http,
   lost = [],
@@ -62,6 +63,7 @@ async function check({
   sent,
   status,
   path,
+  received,
   headers,
 }: Case): Promise<ImportOutput> {
   const output = await imported(server, http)
@@ -77,7 +79,7 @@ async function check({
       from,
     },
     reply: { status: 200, headers: { 'set-cookie': 'id=1; Path=/; samesite=none' }, body: 'ok' },
-    ...(path !== undefined && { target: { url: path, headers: {} } }),
+    ...(path !== undefined && { target: { url: path, headers: received ?? {} } }),
     response: { status, headers: headers ?? {} },
   }
   const file = { targets: { 'http://app': 'app' }, documents: {}, requests: [request] }
@@ -149,6 +151,23 @@ const CASES: Readonly<Record<string, Case>> = {
     sent: { referer: 'https://www.a.example.org/' },
     status: 403,
   },
+  'an X-Forwarded-For that nginx overwrites cannot be forged': {
+    server: inLocation('proxy_set_header X-Forwarded-For $remote_addr;'),
+    sent: { 'x-forwarded-for': '10.0.0.1' },
+    status: 200,
+    path: '/x/1/2',
+    received: { 'x-forwarded-for': '127.0.0.1' },
+  },
+  'a filter for the response of a return is reported': {
+    server: `location /x/ { more_set_headers 'X-Frame-Options: DENY'; return 200 page; }`,
+    lost: [3],
+    status: 200,
+  },
+  'a missing file in a server closes its fixed responses': {
+    server: 'include a.inc; location /x/ { return 200 page; }',
+    lost: [3],
+    status: 503,
+  },
   'a nested location inherits internal': {
     server: `location /x/ { internal; ${inLocation('').replace('/x/', '/x/1')} }`,
     status: 404,
@@ -187,12 +206,16 @@ const CASES: Readonly<Record<string, Case>> = {
 }
 
 test.each(Object.entries(CASES))('%s', async (_, each) => {
-  await check(each)
+  expect((await expectImport(each)).definitions).not.toEqual([])
 })
 
 test('a folder without a matching file is no loss', async () => {
   await mkdir(join(folder, 'auth.d'))
-  await check({ server: inLocation('include auth.d/*.conf;'), status: 200 })
+  const { notes } = await expectImport({
+    server: inLocation('include auth.d/*.conf;'),
+    status: 200,
+  })
+  expect(notes).toEqual(['a.conf:3: no file matches auth.d/*.conf'])
 })
 
 test('the cache stores the statuses of proxy_cache_valid', async () => {
@@ -210,7 +233,7 @@ test('a check of $ssl_client_verify becomes the plugin mtls', async () => {
   const tls =
     'listen 443 ssl; ssl_certificate certificate; ssl_certificate_key key; ssl_protocols TLSv1.3;'
   const clients = 'ssl_verify_client optional; ssl_client_certificate ca;'
-  const { definitions } = await check({
+  const { definitions } = await expectImport({
     server: `${tls} ${clients} ${inLocation('if ($ssl_client_verify != SUCCESS) { return 403; } return 204;')}`,
     url: 'https://a.example/x/',
     status: 401,

@@ -35,21 +35,24 @@ beforeAll(async () => {
 afterAll(() => target.close())
 
 const PLACES = [
-  ...[
-    '/',
-    '/a',
-    '/a/',
-    '/a/b',
-    '/a/b/',
-    '/ab/',
-    '/b',
-    '= /a',
-    '= /a/b',
-    '^~ /a/',
-    '^~ /a/b',
-    '^~ /b',
-  ],
-  ...['~ /\\.', '~* \\.B$', '~ ^/a/\\d+', '~ ^/(a|b)/x', '~ /\\.(?!w)', '~ x'],
+  '/',
+  '/a',
+  '/a/',
+  '/a/b',
+  '/a/b/',
+  '/ab/',
+  '/b',
+  '= /a',
+  '= /a/b',
+  '^~ /a/',
+  '^~ /a/b',
+  '^~ /b',
+  '~ /\\.',
+  '~* \\.B$',
+  '~ ^/a/\\d+',
+  '~ ^/(a|b)/x',
+  '~ /\\.(?!w)',
+  '~ x',
 ]
 /** Files next to the configuration. DIR stands for their folder. */
 const FILES = {
@@ -325,7 +328,7 @@ async function imported(
   const output = JSON.parse(strict.out) as ImportOutput
   if (output.losses.length === 0) return output
   expect([strict.exit, output.definitions]).toEqual([8, []])
-  for (const { place } of output.losses) expect(place, text).toMatch(/\.(?:conf|inc):\d+$/)
+  expect(output.losses.filter(({ place }) => !/\.(?:conf|inc):\d+$/.test(place))).toEqual([])
   return JSON.parse((await raftway([...command, '--partial'])).out) as ImportOutput
 }
 

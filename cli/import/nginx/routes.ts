@@ -12,6 +12,7 @@ import {
   type Location,
 } from './paths/locations.ts'
 import type { Directive } from './read/parse.ts'
+import { quoted } from './paths/language.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
 import { holding, partOf, type Scope } from './read/scope.ts'
@@ -157,9 +158,11 @@ export class ServerRoutes {
           : this.#serve(location, { region, address: null }, run, server),
       ),
     )
-    const items = cases.map(({ conditions: { path, ...conditions }, value }) => {
-      return { path: path ?? expression, conditions, value, place: at }
-    })
+    const items = (kind === 'prefix' ? withFixedPrefix(cases, text) : cases).map(
+      ({ conditions: { path, ...conditions }, value }) => {
+        return { path: path ?? expression, conditions, value, place: at }
+      },
+    )
     if (expression === null) return items
     const inner = this.#locations.filter(({ outer }) => outer === location)
     if (inner.length === 0 && items.every(({ path }) => path === expression)) return items
@@ -331,6 +334,23 @@ function exceptionFor({ scope }: Location, run: Run): Scope | null {
   const methods = except.args.map((method) => method.toUpperCase())
   const isFree = run.choose(`except ${except.place}`, [{ methods }, {}]) === 0
   return isFree ? null : partOf(scope, except.block)
+}
+
+/**
+ * `rewrite.prefix` replaces all that a route matches. Conditions on the path make that more than the prefix `text` of the location,
+ * for all cases but the last one.
+ */
+export function withFixedPrefix(
+  cases: readonly Case<Piece>[],
+  text: string,
+): readonly Case<Piece>[] {
+  if (cases.every(({ conditions }) => conditions.path === undefined)) return cases
+  return cases.map(({ conditions, value }, at) => {
+    const { prefix, ...others } = value.rewrite ?? {}
+    if (prefix === undefined || at === cases.length - 1) return { conditions, value }
+    const rewrite = { ...others, regex: `^${quoted(text || '/')}`, to: prefix }
+    return { conditions, value: { ...value, rewrite } }
+  })
 }
 
 /** A case as a line of a list for all paths. */

@@ -15,7 +15,7 @@ import type { Directive } from './read/parse.ts'
 import type { Remarks } from './read/remarks.ts'
 import { setting } from './read/scope.ts'
 import { place, type Placed } from './paths/placement.ts'
-import { asItem, ServerRoutes, type Shared } from './routes.ts'
+import { asItem, ServerRoutes, withFixedPrefix, type Shared } from './routes.ts'
 import type { Known } from './values.ts'
 
 /** What happens to the requests of one host. */
@@ -347,7 +347,9 @@ function bodyFor(server: ServerRoutes, remarks: Remarks): Body {
   const { nested, ...others } = fronts[0]?.value ?? {}
   const isAll = fronts.length === 1 && nested !== undefined && Object.keys(others).length === 0
   try {
-    return isAll ? nested : place('', fronts.map(inlined).map(asItem), () => true)
+    return isAll
+      ? nested
+      : place('', withFixedPrefix(fronts.map(inlined), '').map(asItem), () => true)
   } catch (error) {
     if (!(error instanceof Untold)) throw error
     remarks.lost(error.place, error.message)

@@ -168,6 +168,13 @@ const CASES: Readonly<Record<string, Case>> = {
     lost: [3],
     status: 503,
   },
+  'a condition on the path does not change the prefix that proxy_pass replaces': {
+    http: 'map $uri $frames { default DENY; ~^/x/1/ SAMEORIGIN; }',
+    server: 'location /x/ { add_header X-Frame-Options $frames; proxy_pass http://app/v2/; }',
+    status: 200,
+    path: '/v2/1/2',
+    headers: { 'x-frame-options': 'SAMEORIGIN' },
+  },
   'a nested location inherits internal': {
     server: `location /x/ { internal; ${inLocation('').replace('/x/', '/x/1')} }`,
     status: 404,

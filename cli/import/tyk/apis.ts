@@ -60,7 +60,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
     const one = api && internalApi(api, name, { files, context, inner: [] })
     if (one === undefined) continue
     made.push(one)
-    definitions.push(one.definition)
+    definitions.push({ ...one.definition, [PLACE]: definition.place })
   }
   for (const { field, api } of all) {
     // Tyk serves an inactive API, so the API around it never got these requests.

@@ -183,7 +183,13 @@ test('no target gets a request that API Umbrella refuses', async () => {
       const address = original(backends, request)
       if (address === null) return [{ send, target: 'none' }]
       // Raftway may refuse other spellings of a protected path, and queries that a rule would match.
-      const isPlain = !changed.has(`host-${at}`) && !/[%?]|\/p\/?$|\/p\/a$/.test(url)
+      const isNearRule =
+        url === '/a' &&
+        backends.some(
+          ({ url_matches: [match], sub_settings: rules }) =>
+            match.frontend_prefix === '/' && rules.length > 0,
+        )
+      const isPlain = !isNearRule && !changed.has(`host-${at}`) && !/[%?]|\/p\/?$|\/p\/a$/.test(url)
       return isPlain ? [{ send, target: { url: address, headers: {} } }] : []
     }),
   )

@@ -108,6 +108,23 @@ const anyAsked: fc.Arbitrary<Asked> = fc.record({
   hasKey: rarely(fc.constant(false), true),
 })
 
+const BLOCKED_BELOW_RIGHT: Given = {
+  listen: '/x/',
+  strips: true,
+  isKeyless: false,
+  ignored: [],
+  black: [{ path: '/drivers', method: 'GET' }],
+  white: [],
+  headers: [],
+  limits: [],
+  internal: [],
+  filtered: [],
+  rights: [[{ url: '/lines/', methods: ['GET'] }]],
+  needsCertificate: false,
+  isSuffix: false,
+  isPrefix: false,
+}
+
 test('what Tyk refuses, the gateway refuses', async () => {
   let [passed, refused] = [0, 0]
   await fc.assert(
@@ -135,7 +152,10 @@ test('what Tyk refuses, the gateway refuses', async () => {
         }
       },
     ),
-    { numRuns: RUNS },
+    {
+      numRuns: RUNS,
+      examples: [[BLOCKED_BELOW_RIGHT, [{ path: 'lines/4/drivers', method: 'GET', hasKey: true }]]],
+    },
   )
   // An import that refuses everything must not pass.
   expect(passed).toBeGreaterThan(refused / 10)

@@ -59,8 +59,17 @@ export function samplesOf({ segments, end }: Region): readonly [string, ...strin
   const path = segments.map((segment) => `/${sampleOf(segment)}`).join('')
   if (end === 'alone') return [path === '' ? '/' : path]
   const below = path.endsWith('/') ? path : `${path}/`
+  // An expression also takes the path itself. A literal one has an exact route where that is treated otherwise.
+  const own = isLiteral({ segments, end }) ? [] : [path]
   const longer = end === 'text' ? [`${path}${OTHER}`] : []
-  return [`${below}/${OTHER}`, below, `${below}${OTHER}`, `${below}${OTHER}/${OTHER}/`, ...longer]
+  return [
+    `${below}/${OTHER}`,
+    below,
+    `${below}${OTHER}`,
+    `${below}${OTHER}/${OTHER}/`,
+    ...own,
+    ...longer,
+  ]
 }
 
 function sampleOf({ text, source }: Segment): string {

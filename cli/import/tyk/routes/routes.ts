@@ -122,16 +122,18 @@ function groupsOf(samples: Samples, around: Samples | null, rules: Rules): reado
     ...(around === null ? [] : methodsAt(around, rules)),
   ]
   const others = outcomeAt(samples, null, rules)
-  const differs = (method: string | null, outcome: Outcome): boolean =>
-    around === null || outcomeAt(around, method, rules).key !== outcome.key
-  const isWhole = around === null || (others.type !== 'blocked' && differs(null, others))
+  const differs = (method: string | null, outcome: Outcome): boolean => {
+    if (around === null) return true
+    const outer = outcomeAt(around, method, rules)
+    // Blocked paths have routes of their own, except within an open region.
+    return outcome.type === 'blocked' ? outer.isOpen : outer.key !== outcome.key
+  }
+  const isWhole = differs(null, others)
   const byKey = new Map<string, { methods: string[]; outcome: Outcome }>()
   for (const method of new Set(methods)) {
     const outcome = outcomeAt(samples, method, rules)
     // A route for all methods needs exceptions. Without it, the other routes and the blocked paths already say the same.
-    const isNeeded = isWhole
-      ? outcome.key !== others.key
-      : outcome.type !== 'blocked' && differs(method, outcome)
+    const isNeeded = isWhole ? outcome.key !== others.key : differs(method, outcome)
     if (!isNeeded) continue
     const group = byKey.get(outcome.key)
     if (group === undefined) byKey.set(outcome.key, { methods: [method], outcome })

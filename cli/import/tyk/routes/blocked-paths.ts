@@ -1,5 +1,5 @@
 import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
-import { isAnySegment, type EndpointPath, type Segment } from './endpoint-path.ts'
+import { isAnySegment, textSegment, type EndpointPath, type Segment } from './endpoint-path.ts'
 import { expressionOfSegments, type Region } from './region.ts'
 
 /**
@@ -10,6 +10,21 @@ import { expressionOfSegments, type Region } from './region.ts'
  * `/x/lines/old` in the region `/x/lines`.
  */
 export function blockedPaths(
+  path: EndpointPath,
+  region: Region,
+  listen: Region,
+): readonly string[] {
+  const deep = region.segments.findIndex(({ isDeep }) => isDeep)
+  if (deep < 0) return pathsIn(path, region, listen)
+  // The endpoint may lie within a segment that spans slashes, so everything from there on counts.
+  const rest: Region = {
+    segments: [...region.segments.slice(0, deep), textSegment('')],
+    end: 'text',
+  }
+  return pathsIn(path, rest, listen)
+}
+
+function pathsIn(
   { segments: wanted, isAnchored, isEnded, ignoresCase }: EndpointPath,
   region: Region,
   listen: Region,

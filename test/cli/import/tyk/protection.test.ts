@@ -161,23 +161,41 @@ test('what Tyk refuses, the gateway refuses', async () => {
   expect(passed).toBeGreaterThan(refused / 10)
 })
 
-/** Requests in which a refused path follows another path of the definition. Random ones rarely have both. */
-function combinations({ black, internal, filtered, white, headers, rights }: Given): Asked[] {
+/** Requests in which a refused path stands beside another path of the definition. Random ones rarely have both. */
+function combinations({
+  black,
+  internal,
+  filtered,
+  white,
+  headers,
+  limits,
+  rights,
+}: Given): Asked[] {
   const written = (path: string): string =>
     path.replaceAll(/\{id\}|\[0-9\]\+/g, '7').replaceAll(/^\^?\/|[$(.*)]/g, '')
   const fronts = [
     ...rights.flatMap((urls) => urls ?? []).map(({ url }) => url),
     ...[...white, ...headers].map(({ path }) => path),
   ]
-  return [...black, ...internal, ...filtered].flatMap(({ path, method }) =>
-    fronts.flatMap((front) =>
-      ['/', '/c/'].map((between) => ({
-        path: `${written(front)}${between}${written(path)}`.replaceAll('//', '/'),
-        method,
-        hasKey: true,
-      })),
-    ),
+  const refused = [...black, ...internal, ...filtered]
+  const around = refused.flatMap(({ path, method }) =>
+    limits.map((last) => ({
+      path: `c/${written(path)}/${written(last.path)}`.replaceAll('//', '/'),
+      method,
+      hasKey: true,
+    })),
   )
+  return refused
+    .flatMap(({ path, method }) =>
+      fronts.flatMap((front) =>
+        ['/', '/c/'].map((between) => ({
+          path: `${written(front)}${between}${written(path)}`.replaceAll('//', '/'),
+          method,
+          hasKey: true,
+        })),
+      ),
+    )
+    .concat(around)
 }
 
 test('a token gets the policy of its own provider and client', async () => {

@@ -55,8 +55,24 @@ export function widerRegionsOf(path: EndpointPath, listen: Region): readonly Reg
  * Returns paths in the region that stand for all of them. Below a region, the first one has an empty segment. So it is in no region
  * such as `/books/{id}`.
  */
-export function samplesOf({ segments, end }: Region): readonly [string, ...string[]] {
-  const path = segments.map((segment) => `/${sampleOf(segment)}`).join('')
+export function samplesOf(region: Region): readonly [string, ...string[]] {
+  const usual = samplesWith(region, sampleOf)
+  if (!region.segments.some(({ isDeep }) => isDeep)) return usual
+  const spanning = (segment: Segment): string => {
+    const compiled = compileRegex(`^(?:${segment.source})$`)
+    return compiled.ok && compiled.regex.test(SEVERAL) ? SEVERAL : sampleOf(segment)
+  }
+  return [...usual, ...samplesWith(region, spanning)]
+}
+
+/** Stands for several segments, some of them empty, so that no parameters fit. */
+const SEVERAL = `/${OTHER}//${OTHER}/`
+
+function samplesWith(
+  { segments, end }: Region,
+  textOf: (segment: Segment) => string,
+): readonly [string, ...string[]] {
+  const path = segments.map((segment) => `/${textOf(segment)}`).join('')
   if (end === 'alone') return [path === '' ? '/' : path]
   const below = path.endsWith('/') ? path : `${path}/`
   // An expression also takes the path itself. A literal one has an exact route where that is treated otherwise.

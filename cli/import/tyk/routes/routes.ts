@@ -112,8 +112,12 @@ function isWider(region: Region, other: Region): boolean {
   const less = literalOf(region).length - literalOf(other).length
   if (less !== 0) return less < 0
   const fewer = region.segments.length - other.segments.length
-  return fewer === 0 ? region.end !== 'alone' && other.end === 'alone' : fewer < 0
+  return fewer === 0
+    ? WIDEST_FIRST.indexOf(region.end) < WIDEST_FIRST.indexOf(other.end)
+    : fewer < 0
 }
+
+const WIDEST_FIRST = ['text', 'below', 'alone']
 
 /** Returns the groups that are treated otherwise than around the region. Null: nothing is around it. */
 function groupsOf(samples: Samples, around: Samples | null, rules: Rules): readonly Group[] {

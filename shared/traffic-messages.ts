@@ -169,6 +169,7 @@ export const TRAFFIC_MESSAGES = {
   CONSUMER_DISABLED: 'the consumer is disabled',
   CONSUMER_EXPIRED: 'the consumer has expired',
   'ACCESS_DENIED.consumer-place': 'the consumer may not call from here',
+  'ACCESS_DENIED.destination': 'Destination must be a URL on the same route as the request',
   'ACCESS_DENIED.plans': 'the plans of the consumer do not permit this request',
   'ACCESS_DENIED.labels': 'this is not for callers like this one',
   'ACCESS_DENIED.roles': 'the roles that this request needs are not those of the caller',

@@ -23,7 +23,7 @@ export async function readOriginal(
     readonly allowFiles: string | undefined
     readonly onDenied: (reason: string) => void
   },
-): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find'>> {
+): Promise<Pick<ImportInput, 'files' | 'isFolder' | 'read' | 'find' | 'hasFolder'>> {
   if (/^https?:\/\//.test(path)) {
     const text = await fetchBounded(path).catch((error: unknown) => {
       throw new UsageError(`cannot read ${path}: ${String(error)}`)
@@ -61,6 +61,8 @@ export async function readOriginal(
       isFolder,
       read: (name) => (isAllowed(name) ? readBeside(folder, name) : undefined),
       find: (pattern) => globSync(pattern, { cwd: folder }).toSorted(),
+      // The folder of the same name on this machine may belong to another installation.
+      hasFolder: (name) => existsSync(resolve(folder, name)) && isAllowed(name),
     }
   } catch (error) {
     throw error instanceof UnreadableInput ? new UsageError(error.message) : error

@@ -13,6 +13,8 @@ export type ImportInput = {
   read(name: string): string | undefined
   /** Returns the files and folders that match a pattern such as `conf.d/*.conf`, sorted, including those that `read` refuses. */
   find?(pattern: string): readonly string[]
+  /** Whether a folder exists and may be read. */
+  hasFolder?(name: string): boolean
   /**
    * Returns a JSON or YAML document from the network. Undefined if it is not here yet, or not to be had. The command fetches
    * what was asked for, and runs the importer again.

@@ -1,5 +1,5 @@
 // Process of the store of access records. Started by `store-client.ts`.
-import { setPriority } from 'node:os'
+import { getPriority, setPriority } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { assert } from '../../shared/assert.ts'
 import { describeError, isRaftwayError, type ErrorCode } from '../../shared/errors.ts'
@@ -25,7 +25,8 @@ const CLOSE_MS_MAX = 5_000
 assert(process.send !== undefined, 'a node starts this process')
 // The node decides when this process ends, also if a signal goes to both.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {})
-setPriority(NICENESS)
+// Only root may lower a niceness, so a node that runs under `nice` keeps its own.
+setPriority(Math.max(NICENESS, getPriority()))
 
 const options = JSON.parse(process.argv[2] ?? '{}') as StoreOptions // Written by the node.
 const opening = openStore(options)

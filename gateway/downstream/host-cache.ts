@@ -34,7 +34,8 @@ export class HostCache {
     this.#isTls = isTls
     this.#port = port
     this.#clientAddress = clientAddress
-    const called = port ?? /:(\d+)$/.exec(this.authority)?.[1] ?? (isTls ? 443 : 80)
+    const named = Number(/:(\d+)$/.exec(this.authority)?.[1])
+    const called = port ?? (named > 0 && named < 65_536 ? named : isTls ? 443 : 80)
     this.#forwardedLines =
       `${this.#peerAddress}\r\nX-Real-IP: ${clientAddress}\r\nX-Forwarded-Proto: ${isTls ? 'https' : 'http'}\r\n` +
       `X-Forwarded-Host: ${this.authority}\r\nX-Forwarded-Port: ${called}\r\n`

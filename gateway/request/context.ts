@@ -14,6 +14,9 @@ import { isGrpc } from './grpc.ts'
 import type { Reply, ResponseHandler, StageResult } from './reply.ts'
 import type { Trace } from '../observe/tracing/trace-parent.ts'
 
+/** The path and the query that a plugin has chosen for the target, encoded. Null: it has left that part alone. */
+export type ChosenAddress = { readonly path: string | null; readonly query: string | null }
+
 /** Is notified when a request has ended. */
 type RequestWatcher = { requestOver(): void }
 
@@ -129,8 +132,8 @@ export class RequestContext {
   responseDropped: readonly string[] | null = null
   /** A CORS preflight, handled by the route's `cors` plugin. */
   isPreflight = false
-  /** Path and query that a plugin has chosen for the target, encoded. Null: they follow from the request and its route. */
-  chosenTarget: string | null = null
+  /** Null: path and query for the target follow from the request and its route. */
+  chosenAddress: ChosenAddress | null = null
   /** The method for the target. */
   method: string
   /** Path and query for the target. Set by `rewriteStage`. */

@@ -56,13 +56,12 @@ function decodedAt(path: string, at: number): number {
   }
 }
 
+/** Servers disagree on whether these end a segment, and may resolve the path both before and after they decode it. */
+const SEPARATORS = /[\\;]|%(?:2f|5c|3b)/i
+
 /** What servers may do to a path before they resolve it, in any combination. */
 const STEPS: readonly ((path: string) => string)[] = [
   (path) => path.replaceAll(/%2e/gi, '.'),
-  (path) => path.replaceAll(/%2f/gi, '/'),
-  (path) => path.replaceAll(/%5c|\\/gi, '/'),
-  (path) => path.replaceAll(/%3b/gi, ';'),
-  (path) => path.replaceAll(/;[^/]*/g, ''),
   (path) => path.replaceAll(/\/{2,}/g, '/'),
 ]
 
@@ -75,7 +74,7 @@ export function allowsDots(
   request: RequestView,
   table: RoutingTable,
 ): boolean {
-  if (!route.traits.allowsDots) return false
+  if (!route.traits.allowsDots || SEPARATORS.test(request.path)) return false
   const readings = new Set([request.path])
   for (const step of STEPS) for (const path of Array.from(readings)) readings.add(step(path))
   const depth = route.path.split('/').filter((segment) => segment !== '').length

@@ -12,11 +12,13 @@ import {
   NO_CONFIG,
   NO_TRACE,
   NOT_FOUND,
+  OTHER_DESTINATION,
   SERVER_OPTIONS,
   type StageResult,
 } from './reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
+import { allowsDestination } from './destination.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import { McpCall } from './forward/mcp/call.ts'
 import { branchKey } from './forward/choose-branch.ts'
@@ -33,15 +35,13 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (exchange.path === '*') return SERVER_OPTIONS
   // RFC 9110 9.3.8: the response would show header fields that the gateway added.
   if (exchange.method === 'TRACE') return NO_TRACE
-  if (!current.hasConfig) return NO_CONFIG
+  const hasDots = hasDotSegment(exchange.path)
+  if (!current.hasConfig) return hasDots ? refuseDots(context, services) : NO_CONFIG
   const { table } = current
   const route =
     exchange.method === 'OPTIONS' ? routeOfOptions(context, services) : matchRoute(table, exchange)
-  if (hasDotSegment(exchange.path) && (route === null || !allowsDots(route, exchange, table))) {
-    services.metrics.count('refused')
-    exchange.closeAfterResponse?.()
-    return DOT_SEGMENT
-  }
+  if (hasDots && (route === null || !allowsDots(route, exchange, table)))
+    return refuseDots(context, services)
   if (route === null) {
     context.plugins = table.defaults.plugins === null ? null : plugins.ofNoRoute()
     return NOT_FOUND
@@ -58,6 +58,8 @@ export function matchStage(context: RequestContext, services: RequestServices): 
       refuseAmbiguousPath(context, services, isStricter) ?? refuseMethodOverride(context, services)
     if (ambiguous !== undefined) return ambiguous
   }
+  const isMove = exchange.method === 'MOVE' || exchange.method === 'COPY'
+  if (isMove && !allowsDestination(exchange, route, table)) return OTHER_DESTINATION
   if (bodyBytesMax !== null && (exchange.bodyLength ?? 0) > bodyBytesMax) {
     return BODY_TOO_LARGE
   }
@@ -71,10 +73,16 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   return undefined
 }
 
+function refuseDots({ exchange }: RequestContext, { metrics }: RequestServices): StageResult {
+  metrics.count('refused')
+  exchange.closeAfterResponse?.()
+  return DOT_SEGMENT
+}
+
 /**
  * The route of an OPTIONS request. A CORS preflight (Fetch, CORS-preflight) takes the route of the request that it asks
  * about, if that route has `cors`. Where a header of that request would choose the route, such as a version, the preflight takes
- * the first one that allows its origin.
+ * the first one that allows the request.
  */
 function routeOfOptions(
   context: RequestContext,

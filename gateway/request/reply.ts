@@ -99,6 +99,7 @@ export const NOT_FOUND = errorReply('NOT_FOUND')
 const NO_TRACE_LINES = 'Allow: GET, HEAD, POST, PUT, PATCH, DELETE, OPTIONS\r\n'
 const TRACE = errorReply('METHOD_NOT_ALLOWED')
 export const NO_TRACE: Reply = { ...TRACE, lines: TRACE.lines + NO_TRACE_LINES }
+export const OTHER_DESTINATION = errorReply('ACCESS_DENIED.destination')
 export const DOT_SEGMENT = errorReply('BAD_REQUEST.dot-segment')
 export const BODY_TOO_LARGE = errorReply('BODY_TOO_LARGE')
 /** The client may retry over a new connection for this host. */

@@ -6,7 +6,7 @@ import {
   type AddressRewrite,
 } from '../../shared/routing/rewrite/address-rewrite.ts'
 import type { RouteSettings } from '../../shared/routing/types.ts'
-import type { RequestContext } from './context.ts'
+import type { ChosenAddress, RequestContext } from './context.ts'
 import { hasDotSegment } from './dot-segments.ts'
 import { variableValue } from './phases/template-value.ts'
 import { DOT_SEGMENT, errorReply, type Reply } from './reply.ts'
@@ -17,14 +17,25 @@ const TOO_LONG = errorReply('TARGET_LINE_TOO_LONG.rewrite')
 
 /** Sets the method, path and query for the target. Returns a reply if there is no address that it may get. */
 export function addressTarget(context: RequestContext): Reply | undefined {
-  const { chosenTarget, exchange, query, route } = context
+  const { chosenAddress, route } = context
   const rewrite = route === null ? null : route.traits.rewrite
   if (rewrite !== null) context.method = methodFor(context, rewrite)
-  if (chosenTarget !== null) {
-    context.targetPath = chosenTarget
-    return undefined
-  }
-  if (route !== null && rewrite !== null) return rewriteAll(context, route.traits, rewrite)
+  if (chosenAddress === null) return followRoute(context)
+  const refusal = chosenAddress.path === null ? followRoute(context) : undefined
+  context.targetPath = withAddress(context.targetPath, chosenAddress)
+  return refusal
+}
+
+/** Replaces the parts of a request target that a plugin has chosen. */
+export function withAddress(target: string, { path, query }: ChosenAddress): string {
+  if (path === null && query === null) return target
+  return (path ?? target.replace(/\?.*/s, '')) + (query === null || query === '' ? '' : `?${query}`)
+}
+
+function followRoute(context: RequestContext): Reply | undefined {
+  const { exchange, query, route } = context
+  if (route !== null && route.traits.rewrite !== null)
+    return rewriteAll(context, route.traits, route.traits.rewrite)
   const path = route === null ? exchange.path : route.traits.rewritePath(exchange.path)
   return setAddress(context, path, query ?? exchange.query)
 }

@@ -37,7 +37,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, _services, {
     return origin === undefined ? '' : permissionOf(origin)
   }
   return {
-    allowsOrigin: (context) => permissionFor(context) !== '',
+    allowsOrigin: (context) =>
+      permissionFor(context) !== '' && allowsAnnounced(options, context.exchange),
     request(context) {
       const { exchange, isPreflight } = context
       if (!isPreflight && !isStrict) return undefined
@@ -102,6 +103,21 @@ function namesSetBy({ cache, deprecation, headers }: PluginSet): readonly string
     ...(deprecation === undefined ? [] : ['Deprecation', 'Sunset', 'Link']),
     ...edits.flatMap((each) => Object.keys({ ...each?.set, ...each?.add, ...each?.default })),
   ]
+}
+
+/** Whether the method and the headers that a preflight announces are allowed. True for other requests. */
+function allowsAnnounced({ headers, methods = METHODS }: CorsOptions, exchange: Exchange): boolean {
+  const method = exchange.header('access-control-request-method')
+  if (exchange.method !== 'OPTIONS' || method === undefined) return true
+  const announced =
+    exchange
+      .header('access-control-request-headers')
+      ?.toLowerCase()
+      .match(/[^\s,]+/g) ?? []
+  const allowed = headers?.map((name) => name.toLowerCase())
+  // Browsers always allow the safelisted methods.
+  const hasMethod = ['GET', 'HEAD', 'POST', ...methods].includes(method)
+  return hasMethod && announced.every((name) => allowed?.includes(name) ?? true)
 }
 
 /** A page of the same origin may send Origin too. */

@@ -63,7 +63,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     const isAlone = exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
     if (isAlone && calls.length === read.operations.length) listless.add(context)
     else listless.delete(context)
-    const isListening = read.operations.every(({ method }) => method === 'subscriptions/listen')
+    const isListening =
+      isAlone && read.operations.every(({ method }) => method === 'subscriptions/listen')
     allowed.set(context, { body: read.body, id: read.id, isListening, tools })
     return read.body
   }

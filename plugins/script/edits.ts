@@ -1,4 +1,4 @@
-import type { HeadEdits } from '../../gateway/request/context.ts'
+import type { ChosenAddress, HeadEdits } from '../../gateway/request/context.ts'
 import { without } from '../../gateway/request/forward/hop-by-hop.ts'
 import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
 import type { Reply } from '../../gateway/request/reply.ts'
@@ -38,19 +38,19 @@ export function editLines(
   return edited
 }
 
-/** Path and query that a script has chosen, encoded. Null: it has chosen none. A new query keeps the path of the route's `rewrite`. */
-export function chosenTarget(
+/** Path and query that a script has chosen, encoded. Each is null if the script has left it alone. A new path keeps the client's query. */
+export function chosenAddress(
   { path, query }: Changes,
   given: { readonly query: string },
-  targetPath: string,
-): string | null {
-  if (path === undefined && query === undefined) return null
-  const chosen = encoded(path ?? targetPath.replace(/\?.*/s, '')).replace(
-    /[?#]/g,
-    encodeURIComponent,
-  )
-  const search = encoded(query ?? given.query).replaceAll('#', '%23')
-  return `${chosen.startsWith('/') ? '' : '/'}${chosen}${search === '' ? '' : `?${search}`}`
+): ChosenAddress {
+  const search = path === undefined ? query : (query ?? given.query)
+  return {
+    path:
+      path === undefined
+        ? null
+        : encoded(path).replace(/[?#]/g, encodeURIComponent).replace(/^\/?/, '/'),
+    query: search === undefined ? null : encoded(search).replaceAll('#', '%23'),
+  }
 }
 
 /** Encodes what cannot stand in a request line. What is encoded already stays as it is. */

@@ -2,7 +2,8 @@ import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import { bodyRules } from '../body-rules.ts'
-import { chosenTarget, editHead, editLines } from './edits.ts'
+import { withAddress } from '../../gateway/request/target-address.ts'
+import { chosenAddress, editHead, editLines } from './edits.ts'
 import { plainBody } from './message.ts'
 import type { declaration } from './options.ts'
 import { RouteScript } from './route-script.ts'
@@ -34,7 +35,7 @@ export const compile: CompilePlugin<typeof declaration> = (
       const { changes, facts } = script.courseOf(context)
       if (changes === null) return
       for (const change of changes.headers) editHead(head, change)
-      context.chosenTarget = chosenTarget(changes, facts, context.targetPath)
+      context.chosenAddress = chosenAddress(changes, facts)
     },
     requestBody: (context) =>
       script.has('requestBody') && !context.isGrpc ? bodyFilter(script, context) : null,
@@ -62,7 +63,7 @@ function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
       const { body, changes } = changed
       context.lines = editLines(context.lines, changes.headers, body)
       const { facts } = script.courseOf(context)
-      context.targetPath = chosenTarget(changes, facts, context.targetPath) ?? context.targetPath
+      context.targetPath = withAddress(context.targetPath, chosenAddress(changes, facts))
       return body === null ? given : Buffer.from(body)
     },
   }

@@ -89,7 +89,7 @@ test('a certificate that clients would reject is accepted with a warning', async
   const stranger = await TestAuthority.make('shop')
   const cases = [
     [await authority.issue(['shop.example'], -0.5), 'expired'],
-    [await authority.issue(['192.0.2.1']), 'covers no host'],
+    [await authority.issue([]), 'covers no host'],
     [{ ...pair, hosts: ['shop.example', 'bank.example'] }, 'does not cover bank.example'],
     [{ ...pair, certificate: pair.certificate + stranger.pem }, 'not signed by'],
   ] as const

@@ -99,7 +99,14 @@ test('S3: rclone and the AWS SDK get the bytes that they stored', needs('rclone'
   ])
   const endpoint = `http://${await gatewayFor('s3', port)}`
   const credentials = { accessKeyId: 'test', secretAccessKey: 'test-secret' }
-  const client = new S3Client({ endpoint, credentials, region: 'us-east-1', forcePathStyle: true })
+  const client = new S3Client({
+    endpoint,
+    credentials,
+    region: 'us-east-1',
+    forcePathStyle: true,
+    // See findings/rclone-s3-range-checksum.sh.
+    responseChecksumValidation: 'WHEN_REQUIRED',
+  })
   onTestFinished(() => client.destroy())
   const object = { Bucket: 'bucket', Key: 'a.txt' }
   await client.send(new PutObjectCommand({ ...object, Body: TEXT, ContentType: 'text/plain' }))

@@ -58,8 +58,8 @@ test('with every pair of plugins, no client gets a response that was meant for a
       expect({ status, others }).toEqual({ status: 200, others: [] })
     }
     // A cache that stores nothing would pass too. With two authentication plugins, the unused credential prevents storing.
-    const { authorization, cookie } = pairs.received(pair).at(-1)?.headers ?? {}
-    if ((authorization ?? cookie) !== undefined) return
+    const { authorization, cookie, signature } = pairs.received(pair).at(-1)?.headers ?? {}
+    if ((authorization ?? cookie ?? signature) !== undefined) return
     // The store is small, so other pairs may evict the entry.
     const status = async () => (await pairs.send(pair)).headers['cache-status']
     await expect.poll(status).toBe('raftway; hit')

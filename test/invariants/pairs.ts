@@ -238,12 +238,14 @@ class Client {
 
   async logIn(caller: Caller): Promise<void> {
     this.#samples.provider.habits.claims = { sub: caller }
+    this.#samples.provider.habits.userInfo = { sub: caller }
     const page = { accept: 'text/html', 'sec-fetch-mode': 'navigate' }
     const first = await this.send(LOGIN, { caller: null, headers: page })
     const back = await fetch(first.headers.location ?? '', { redirect: 'manual' })
     const { pathname, search } = new URL(back.headers.get('location') ?? '')
     const headers = { ...page, cookie: cookiesOf(first) }
     const last = await this.send(LOGIN, { caller: null, path: pathname + search, headers })
+    if (last.status >= 400) throw new Error(`${caller} cannot log in: ${last.body}`)
     this.#cookies.set(caller, cookiesOf(last))
   }
 

@@ -263,6 +263,18 @@ describe('a response', () => {
     },
   )
 
+  test('to subscriptions/listen is still filtered in a session', async () => {
+    const { url } = await gatewayTo({ ...JSON_TYPE, 'Mcp-Session-Id': 's' }, ALL)
+    const session = (await fetch(url, LIST)).headers.get('mcp-session-id') ?? ''
+    const headers = { ...CARL, 'Mcp-Session-Id': session }
+    const response = await fetch(url, {
+      ...LIST,
+      headers,
+      body: '{"id":1,"method":"subscriptions/listen"}',
+    })
+    expect(await response.text()).toBe(listOf(['search']))
+  })
+
   test('to subscriptions/listen streams, even as JSON', async () => {
     const target = await startTarget((_request, response) =>
       response.writeHead(200, JSON_TYPE).write(' '),

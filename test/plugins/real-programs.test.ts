@@ -82,6 +82,7 @@ test.each<PluginSet>([{}, { cache: {} }])('a 426 keeps Upgrade, with %j', async 
 test.each([
   ['shop.example', '80'],
   ['shop.example:8443', '8443'],
+  ['shop.example:99999', '80'],
   ['[::1]', '80'],
   ['[::1]:81', '81'],
 ])('X-Forwarded-Port is the port that the client called: %s', async (host, port) => {
@@ -126,7 +127,7 @@ test('pages may read the headers that the target exposes, and those that the gat
   expect((await bench.get('Origin: https://other.example')).head).not.toContain('Expose')
 })
 
-test('a preflight goes to a version that allows its origin', async () => {
+test('a preflight goes to a version that allows its origin, method and headers', async () => {
   const target = await startTarget((_request, response) => response.end())
   onTestFinished(() => target.close())
   const version = (value: string, plugins: PluginSet) =>
@@ -137,6 +138,8 @@ test('a preflight goes to a version that allows its origin', async () => {
   const bench = await benchOf({ routes: [{ path: '/other' }] }, {}, [
     version('1', {}),
     version('2', { cors: { origins: ['https://other.example'] } }),
+    version('25', { cors: { origins: ['https://app.example'], methods: ['GET'] } }),
+    version('26', { cors: { origins: ['https://app.example'], headers: ['X-Version'] } }),
     version('3', { cors: { origins: ['https://app.example'] } }),
   ])
   const preflight = (headers: string) =>
@@ -145,6 +148,9 @@ test('a preflight goes to a version that allows its origin', async () => {
     )
   expect((await preflight('content-type,x-version')).head).toContain(
     'Allow-Origin: https://app.example',
+  )
+  expect((await preflight('content-type,x-version')).head).toMatch(
+    /Allow-Methods: .*PUT.*\r\n.*Allow-Headers: content-type/,
   )
   expect((await preflight('content-type')).status).toBe(404)
 })
@@ -186,20 +192,30 @@ test.each([
 test.each([
   ['https://shop.example/app/b%20c', 'http://inner.example/b%20c'],
   ['/app/b', '/b'],
-  ['http://other.example/app/b', 'http://other.example/app/b'],
-  ['/apple/b', '/apple/b'],
+  ['http://inner.example/b', undefined],
+  ['http://inner.example/app/b', undefined],
+  ['/apple/b', undefined],
+  ['/app/../b', undefined],
+  ['/app/locked/b', undefined],
+  ['/app/LOCKED/b', undefined],
+  ['/app/b, /app/locked/b', undefined],
 ])('Destination %s reaches the target as %s', async (sent, received) => {
   const target = await startTarget((_request, response) => response.end())
   onTestFinished(() => target.close())
   const upstream = { ...targets(target.url), hostHeader: 'inner.example' }
-  const bench = await benchOf({ routes: STRIPPED, upstream }, {}, [])
-  await bench.ask(`MOVE /app/a HTTP/1.1\r\nDestination: ${sent}\r\n`)
+  const bench = await benchOf(
+    { routes: [...STRIPPED, { path: '/app/locked', plugins: { 'key-auth': {} } }], upstream },
+    {},
+    [],
+  )
+  const { status } = await bench.ask(`MOVE /app/a HTTP/1.1\r\nDestination: ${sent}\r\n`)
+  expect(status).toBe(received === undefined ? 403 : 200)
   expect(target.requests[0]?.headers['destination']).toBe(received)
 })
 
 test('the endpoint event of an MCP server names the path that the client can call', async () => {
   const pieces = [
-    ': hello\n\nevent: endp',
+    ': hello\n\nretry: 1000\nid: 1\nevent: endp',
     'oint\r\ndata: /messages?id=1',
     '\r\n\r\ndata: /kept\n\n',
   ]
@@ -236,6 +252,7 @@ test.each([
   ['/s3/a%2Fb/../../c', null],
   ['/s3/a/..%2F..%2Fb', null],
   ['/s3/a/..;x/..;y/b', null],
+  ['/s3/a%2fb/../..%2fother', null],
   ['/s3/a/../admin/b', null],
   ['/s3/a/../ADMIN/b', null],
   ['/other/a/../b', null],
@@ -298,4 +315,27 @@ test('transform reads JSON with a byte order mark', async () => {
     response.writeHead(200, JSON_TYPE).end('\ufeff{"a":1}'),
   )
   expect((await bench.ask('HTTP/1.1')).body.toString()).toBe('1')
+})
+
+test.each([
+  [{ path: '/app' }, '/app/users/7?a=1'],
+  [{ path: '/app', rewrite: { prefix: '/v2' } }, '/v2/users/7?a=1'],
+])('a script that sets only the query keeps the path of the route %j', async (route, received) => {
+  const script = { source: "function request(request) { request.query = 'a=1' }" }
+  const bench = await benchOf({ routes: [route], plugins: { script } }, {}, [])
+  await bench.ask('GET /app/users/7?b=2 HTTP/1.1\r\n')
+  expect(bench.reached[0]?.split(' ')[1]).toBe(received)
+})
+
+test('a compressed response without Vary is not served to a client that did not ask for it', async () => {
+  const bench = await bodyBench(
+    { cache: { defaultSeconds: 60 }, compress: {} },
+    (response, { headers }) => {
+      response.setHeader('Content-Type', 'text/plain')
+      if (headers['accept-encoding'] === undefined) return response.end(TEXT)
+      return response.setHeader('Content-Encoding', 'gzip').end(gzipSync(TEXT))
+    },
+  )
+  await bench.ask('HTTP/1.1', { headers: { 'accept-encoding': 'gzip' } })
+  expect((await bench.ask('HTTP/1.1')).body.toString()).toBe(TEXT)
 })

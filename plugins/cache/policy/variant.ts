@@ -9,8 +9,9 @@ const VARIANT_CHARS_MAX = 128
  * other request can ever match (RFC 9111 4.1).
  */
 export function varyOf(get: FieldReader, ignored: readonly string[]): string | null {
-  const text = get('vary')
-  if (text === undefined) return ''
+  // Some targets compress on request without saying so in Vary.
+  const implied = get('content-encoding') === undefined ? '' : 'accept-encoding'
+  const text = `${get('vary') ?? ''},${implied}`
   const names = text.split(',').map((name) => name.trim().toLowerCase())
   if (names.includes('*')) return null
   return [...new Set(names.filter((name) => name !== '' && !ignored.includes(name)))]

@@ -109,9 +109,7 @@ class IncludeReader {
   /** A folder that exists and has no matching file is no loss: nginx includes nothing either. */
   #hasFolder(pattern: string): boolean {
     const folder = posix.dirname(pattern)
-    return (
-      folder === '.' || endsOf(folder).some((end) => (this.#input.find?.(end) ?? []).length > 0)
-    )
+    return folder === '.' || endsOf(folder).some((end) => this.#input.hasFolder?.(end) === true)
   }
 
   /** Files that match a pattern and cannot be read have no text. */

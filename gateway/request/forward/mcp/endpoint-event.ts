@@ -3,8 +3,8 @@ import type { RequestContext } from '../../context.ts'
 import type { StreamedBody } from '../../phases/body-filter.ts'
 import { translateUrl } from '../translate-addresses.ts'
 
-/** The first event after any comments. */
-const START = /^(?:(?::.*)?\r?\n)*/
+/** What may precede the type of the first event: comments, `id` and `retry`. */
+const START = /^(?:(?:(?:id|retry)?:.*)?\r?\n)*/
 const ENDPOINT = /^(event: ?endpoint\r?\ndata: ?)(.*)(?=\r?\n)/
 const HELD_BYTES_MAX = 4_096
 

@@ -93,6 +93,9 @@ const closed = (text: string): Case => ({ server: inLocation(text), lost: [3], s
 const CASES: Readonly<Record<string, Case>> = {
   'a missing file closes its location, whatever its name': closed('include login.conf;'),
   'a missing folder closes its location': closed('include auth.d/*.conf;'),
+  'a folder that exists only outside the configuration closes its location': closed(
+    `include ${import.meta.dirname}/*.conf;`,
+  ),
   'a missing folder of http closes all servers': {
     http: 'include conf.d/*.conf;',
     server: '',

@@ -103,12 +103,23 @@ function runOne(directive: Directive, state: State): Ended | null {
     case 'rewrite':
       return rewritten(directive, state)
     case 'if':
+      reportQueryCheck(directive, state.run)
       if (!isMet(directive, state)) return null
       state.scope = partOf(state.scope, block)
       return runBlock(block ?? [], state)
     default:
       return null
   }
+}
+
+/** Routes cannot compare query parameters exactly as nginx does, which matters where the result is a refusal. */
+function reportQueryCheck({ args, block, place }: Directive, { remarks }: Run): void {
+  const refuses = block?.some((each) => each.name === 'return' && Number(each.args[0]) >= 400)
+  if (refuses !== true || !args.join().includes('$arg_')) return
+  remarks.changed(
+    place,
+    'nginx ignores the case of the parameter name, and reads its first value. The route compares the exact name, and any value',
+  )
 }
 
 function returned({ args, place }: Directive, { address, captured, run, scope }: State): Decision {

@@ -96,6 +96,12 @@ const CASES: Readonly<Record<string, Case>> = {
   'a folder that exists only outside the configuration closes its location': closed(
     `include ${import.meta.dirname}/*.conf;`,
   ),
+  'a refusal by a query parameter is reported, because other spellings differ': {
+    server: inLocation('if ($arg_debug) { return 403; }'),
+    url: 'http://a.example/x/1?debug=1',
+    lost: [3],
+    status: 403,
+  },
   'a missing folder of http closes all servers': {
     http: 'include conf.d/*.conf;',
     server: '',

@@ -162,7 +162,8 @@ export const TRAFFIC_MESSAGES = {
   IDENTITY_UNAVAILABLE: 'who the caller is cannot be found out now',
   LOGIN_REQUIRED: 'somebody must log in first',
   LOGIN_FAILED: 'the login failed: begin again',
-  'LOGIN_FAILED.too-large': 'what the provider tells is more than cookies hold',
+  'LOGIN_FAILED.too-large':
+    'the claims of the user do not fit into cookies: request fewer scopes, or set userInfo: false',
   'PLUGIN_UNUSABLE.secret': 'a secret that the route needs cannot be used',
   'PLUGIN_UNUSABLE.consumer-secret': 'the secret of the caller cannot be opened',
   'PLUGIN_UNUSABLE.anonymous': 'the consumer for anonymous callers is not there',

@@ -120,6 +120,8 @@ export class Authenticator {
   readonly #clock: Clock
   readonly #options: AccessOptions
   readonly #attempts = new Attempts()
+  /** By caller. Each session can end in a sign-out, which is a revision, and viewers may cause no other. */
+  readonly #signIns = new Attempts({ burst: 100, perSecond: 1 / 60, addressesMax: 10_000 })
   readonly #streams = new Set<Stream>()
   readonly #stops: (() => void)[]
   /** Names of revoked tokens; null after a change of the revocations. */
@@ -178,9 +180,16 @@ export class Authenticator {
     return this.#byToken(request, { right: 'discover' }, token)
   }
 
-  /** Begins a session of the console. Null if the API is open, and needs none. Throws NOT_FORMED. */
+  /** Begins a session of the console. Null if the API is open, and needs none. Throws NOT_FORMED or TOO_MANY_ATTEMPTS. */
   beginSession(subject: SessionSubject): SignedSession | null {
     if (this.#options.isOpen) return null
+    const [caller, nowMs] = [callerNameOf(subject), this.#clock.monotonic()]
+    const retryAfterSeconds = Math.ceil(this.#signIns.waitMs(caller, nowMs) / 1_000)
+    if (retryAfterSeconds > 0) {
+      const detail = `${caller} has signed in too often. Try again in ${retryAfterSeconds} s.`
+      throw new RaftwayError('TOO_MANY_ATTEMPTS', detail, { extra: { retryAfterSeconds } })
+    }
+    this.#signIns.fail(caller, nowMs)
     const session = {
       id: randomUUID(),
       untilMs: Math.round(this.#clock.now()) + SESSION_MS,

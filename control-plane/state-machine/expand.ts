@@ -17,6 +17,7 @@ import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits/
 import { withUses } from '../../shared/callers/token-uses.ts'
 import { isInScope } from '../../shared/definitions/token-scope.ts'
 import { mapInSteps } from '../../shared/steps.ts'
+import { ADOPTED_PREFIX } from '../../shared/protocols/adoption-protocol.ts'
 import type { AskedOperation, Operation, WriteRequest } from '../ports.ts'
 
 /** The config that an action is applied to. */
@@ -237,6 +238,8 @@ function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean
   if (scope === undefined) return true
   // It changes the Apis of all teams, whatever its labels.
   if (definition.kind === 'Defaults') return false
+  // Gateways create them, so they are in no team's files.
+  if (definition.kind === 'Consumer' && definition.name.startsWith(ADOPTED_PREFIX)) return false
   return isInScope(scope, definition) && scope.kinds?.includes(definition.kind) !== false
 }
 

@@ -276,7 +276,7 @@ export class WritePlanner {
     if (written.length === 0) return []
     const names = new Set(changed.map(({ name }) => name))
     const kept = this.#overlay.listOf('Certificate').filter(({ name }) => !names.has(name))
-    return clientRuleIssues([...kept, ...written])
+    return clientRuleIssues(written, kept)
   }
 
   #view(): { revision: number; find(kind: Kind, name: string): StoredDefinition | undefined } {

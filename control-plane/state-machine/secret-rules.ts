@@ -9,6 +9,7 @@ import {
 import { KINDS_NAMING_SECRETS } from '../../shared/definitions/secrets/secret.ts'
 import { isInScope, type TokenScope } from '../../shared/definitions/token-scope.ts'
 import type { CompileIssue } from '../../shared/routing/types.ts'
+import { sameJson } from '../../shared/routing/same-json.ts'
 import type { StoredChange } from '../ports.ts'
 import { contentOf } from './expand.ts'
 
@@ -113,7 +114,7 @@ export function missingSecretIssues(
 }
 
 /**
- * Issues with Secrets that are deleted or created while unchanged definitions refer to them. References are by name, so
+ * Issues with Secrets that are deleted, created or relabeled while unchanged definitions refer to them. References are by name, so
  * such a definition would get the value of whoever creates the name next. `listOf` returns definitions from before the
  * changes. Yields after each definition.
  */
@@ -122,11 +123,17 @@ export function* referredSecretIssues(
   scope: TokenScope | undefined,
   listOf: (kind: Kind) => readonly Definition[],
 ): Generator<undefined, readonly CompileIssue[]> {
-  // A caller without a scope may write every definition, and so may give any of them a Secret.
+  const teams = listOf('Token').flatMap((token) =>
+    token.kind === 'Token' ? (token.spec.scope ?? []) : [],
+  )
+  // Labels decide which team may write the value, so new labels make it a new Secret.
+  const isNew = ({ before, after }: StoredChange): boolean =>
+    before === null || !sameJson(before.value.labels ?? {}, after?.value.labels ?? {})
   const concerned = new Map(
-    changes.flatMap(({ kind, name, before, after }) =>
-      kind === 'Secret' && (after === null || (before === null && scope !== undefined))
-        ? [[name, after?.value ?? null] as const]
+    changes.flatMap((change) =>
+      change.kind === 'Secret' &&
+      (change.after === null || (isNew(change) && (scope !== undefined || teams.length > 0)))
+        ? [[change.name, change.after?.value ?? null] as const]
         : [],
     ),
   )
@@ -144,7 +151,9 @@ export function* referredSecretIssues(
     for (const use of secretUsesOf(referrer)) {
       const secret = concerned.get(use.secret)
       if (secret === undefined || (secret !== null && secret.kind !== 'Secret')) continue
-      const message = referrerIssue(secret, { referrer, use }, scope)
+      // An admin who writes both in one call means them to belong together.
+      const isMeant = written.has(definitionKey(referrer.kind, referrer.name))
+      const message = referrerIssue(secret, { referrer, use }, scope, isMeant ? [] : teams)
       if (message === null) continue
       issues.push({ kind: 'Secret', name: use.secret, path: '', message })
       concerned.delete(use.secret)
@@ -161,6 +170,7 @@ function referrerIssue(
   secret: Secret | null,
   { referrer, use }: { readonly referrer: Definition; readonly use: SecretUse },
   scope: TokenScope | undefined,
+  teams: readonly TokenScope[],
 ): string | null {
   const isOwn = scope === undefined || isInScope(scope, referrer)
   const who = isOwn
@@ -168,7 +178,11 @@ function referrerIssue(
     : 'a definition that this token may not see'
   if (secret === null) return `is still used by ${who}: remove it there first, or in the same call`
   const isShared = referenceIssue(secret, referrer) === null && !LOGIN_KEY.test(use.path)
-  if (isOwn || isShared) return null
+  const writesOnly = (a: Definition, b: Definition): boolean =>
+    teams.some((team) => isInScope(team, a) && !isInScope(team, b))
+  const isOfOtherTeam =
+    scope === undefined && writesOnly(secret, referrer) && writesOnly(referrer, secret)
+  if ((isOwn && !isOfOtherTeam) || isShared) return null
   return `is already named by ${who}, which would get its value: choose another name`
 }
 

@@ -17,7 +17,13 @@ import type { Price } from './options.ts'
 import { modelList, type ModelRefusal } from './own-responses.ts'
 import { NO_PROVIDER, providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
 import { readBody, type CallBody } from './request-body.ts'
-import { codedReader, jsonReader, streamReader, type ResponseReader } from './response-reader.ts'
+import {
+  choicesReader,
+  codedReader,
+  jsonReader,
+  streamReader,
+  type ResponseReader,
+} from './response-reader.ts'
 import { costOf, estimateInput, NO_USAGE } from './usage.ts'
 
 /** What all calls of one plugin share. */
@@ -165,7 +171,7 @@ export class ModelCall implements ModelRequest {
             if (coding === null) this.firstTokenMs = now() - context.startedAtMs
           },
         })
-      : jsonReader()
+      : (body.hasSeveralChoices ? choicesReader : jsonReader)()
     this.reader = coding === null ? plain : codedReader(coding, plain)
     return null
   }
@@ -184,7 +190,11 @@ export class ModelCall implements ModelRequest {
     // Some providers send zeros until the end. llama.cpp reports the usage of one choice only.
     const isTooLow = usage.input === 0 || (body.hasSeveralChoices && this.endpoint?.type === 'chat')
     const input = isTooLow || usage.input === null ? estimateInput(body.bytes) : 0
-    const isOutputKnown = usage.output !== null && !isTooLow && reading?.isCut !== true
+    const isOutputKnown =
+      usage.output !== null &&
+      (usage.output > 0 || !this.isStream) &&
+      !isTooLow &&
+      reading?.isCut !== true
     this.inputTokens = Math.max(usage.input ?? 0, input)
     this.outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
     const { prices, services } = this.#settings

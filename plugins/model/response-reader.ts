@@ -3,7 +3,7 @@ import type { StreamedBody, TakeBytes } from '../../gateway/request/phases/body-
 import { errorReply, type Reply } from '../../gateway/request/reply.ts'
 import { MODEL_READ_BYTES_MAX } from '../../shared/limits/model-limits.ts'
 import { EventReader } from './event-reader.ts'
-import { JsonMembers } from './json-members.ts'
+import { JsonMembers, memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 
 /** What a response has told until its end, or until it broke off. */
@@ -40,6 +40,40 @@ export function jsonReader(): ResponseReader {
       isCut: false,
     }),
   }
+}
+
+/** Like `jsonReader`, and estimates the output by the text of all choices. Their log probabilities can be far longer. */
+export function choicesReader(): ResponseReader {
+  const json = jsonReader()
+  const pieces: Buffer[] = []
+  let length = 0
+  return {
+    keepsLength: true,
+    data(bytes, from, to, pass) {
+      length += to - from
+      if (length <= MODEL_READ_BYTES_MAX) pieces.push(Buffer.from(bytes.subarray(from, to)))
+      return json.data(bytes, from, to, pass)
+    },
+    reading() {
+      const choices = memberOf(parseJson(Buffer.concat(pieces).toString()), 'choices')
+      if (!Array.isArray(choices)) return json.reading()
+      const bytes = choices.reduce(
+        (sum: number, choice) => sum + Buffer.byteLength(outputOf(choice)),
+        0,
+      )
+      return { ...json.reading(), estimate: Math.ceil(bytes / BYTES_PER_TOKEN) }
+    },
+  }
+}
+
+function outputOf(choice: unknown): string {
+  const message = memberOf(choice, 'message')
+  const parts = ['content', 'reasoning_content', 'reasoning', 'tool_calls'].map((name) =>
+    memberOf(message, name),
+  )
+  return [memberOf(choice, 'text'), ...parts]
+    .map((part) => (typeof part === 'string' ? part : part ? JSON.stringify(part) : ''))
+    .join('')
 }
 
 /**

@@ -309,7 +309,7 @@ class RelyingParty {
       redirect_uri: this.#base(exchange) + this.#options.callbackPath,
       code_verifier: login.verifier,
     })
-    if (granted === 'unavailable') return TOKEN_REPLIES.unavailable
+    if (granted === 'unavailable' || granted === 'lost') return TOKEN_REPLIES.unavailable
     if (granted === 'refused') return failed
     if (granted.claims?.['nonce'] !== login.nonce) return failed
     const origin = {

@@ -32,8 +32,11 @@ export type Granted = {
   readonly seconds: number | null
 }
 
-/** `refused`: the provider refused, or its response was invalid. `unavailable`: it does not respond. */
-export type Grant = Granted | 'refused' | 'unavailable'
+/**
+ * `refused`: the provider refused, or its response was invalid. `unavailable`: it cannot be reached, or reports an outage. `lost`: it
+ * may have issued tokens that did not arrive or could not be verified, so the code or refresh token may be spent.
+ */
+export type Grant = Granted | 'refused' | 'unavailable' | 'lost'
 
 const KEYS_CACHE_MS = 600_000
 const SKEW_SECONDS_DEFAULT = 30
@@ -73,17 +76,19 @@ export class ProviderClient {
     const provider = await this.provider()
     if (provider === null) return 'unavailable'
     const answer = await this.#post(provider.tokenEndpoint, form)
-    if (answer === null || isOutage(answer)) return 'unavailable'
+    if (typeof answer === 'string') return answer
+    if (isOutage(answer)) return 'unavailable'
     const { status, body } = answer
     if (status !== 200 || body === null || typeof body !== 'object') return 'refused'
     const fields = body as Claims
     const idToken = tokenIn(fields['id_token'])
     const claims =
       idToken === null ? null : await this.#verify(idToken, provider, { needsExpiry: true })
-    if (typeof claims === 'string') return claims
+    if (typeof claims === 'string') return claims === 'unavailable' ? 'lost' : claims
     return {
       claims,
-      idToken,
+      // It doubles the size of the session cookie, and only a logout needs it.
+      idToken: this.#options.logoutPath === undefined ? null : idToken,
       userInfo: await this.#userInfo(provider, tokenIn(fields['access_token'])),
       refreshToken: tokenIn(fields['refresh_token']),
       seconds: secondsOf(fields['expires_in']),
@@ -141,10 +146,13 @@ export class ProviderClient {
     return clientSecret === undefined ? null : this.#parts.secrets.getFor(clientSecret.secret, url)
   }
 
-  async #post(url: string, form: Readonly<Record<string, string>>): Promise<RemoteResponse | null> {
+  async #post(
+    url: string,
+    form: Readonly<Record<string, string>>,
+  ): Promise<RemoteResponse | 'unavailable' | 'lost'> {
     const { clientId, clientSecret, clientAuth = 'basic' } = this.#options
     const secret = this.#secretFor(url)
-    if (clientSecret !== undefined && secret === null) return null
+    if (clientSecret !== undefined && secret === null) return 'unavailable'
     try {
       const { clientAuthorization } =
         await import('../../gateway/callers/credentials/remote-json.ts')
@@ -154,8 +162,9 @@ export class ProviderClient {
       }
       const shown = secret === null ? {} : { client_secret: secret }
       return await this.#call(url, { form: { ...form, client_id: clientId, ...shown } })
-    } catch {
-      return null
+    } catch (error) {
+      const { syscall } = Object(error) as { readonly syscall?: string }
+      return syscall === 'connect' || syscall === 'getaddrinfo' ? 'unavailable' : 'lost'
     }
   }
 

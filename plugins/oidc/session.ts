@@ -87,6 +87,8 @@ export async function refreshed(
 ): Promise<Session | Failure> {
   const form = { grant_type: 'refresh_token', refresh_token: session.refreshToken ?? '' }
   const granted = await client.grant(form)
+  // Some providers end the session if they get a refresh token twice.
+  if (granted === 'lost') return 'refused'
   return typeof granted === 'string' ? granted : withGrant(session, granted, epochMs())
 }
 

@@ -18,3 +18,6 @@ export const adoptionSchema = z.strictObject({
 })
 
 export type Adoption = z.infer<typeof adoptionSchema>
+
+/** How names of adopted Consumers begin. The hash of the key follows, so two gateways create the same Consumer. */
+export const ADOPTED_PREFIX = 'adopted-'

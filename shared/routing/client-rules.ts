@@ -33,22 +33,52 @@ export function differingClients(other: string, host: string): string {
   return `differs from \`clients\` of Certificate "${other}", which ${both}: use the same \`clients\` in both, or delete one`
 }
 
+/** The wildcard that covers a host. */
+export function wildcardOf(host: string): string {
+  return `*${host.slice(Math.max(0, host.indexOf('.')))}`
+}
+
 /**
- * Reports Certificates whose `clients` differ from those of an earlier one in the list for the same host. Otherwise a renewal
- * could turn client authentication off without anybody noticing.
+ * Reports Certificates that would turn client authentication off without anybody noticing: their `clients` differ from those of
+ * another one for the same host, or they take a host from a wildcard that requires client certificates. `kept` are the stored
+ * Certificates that stay as they are. Conflicts among them are not reported, so that they block no other write.
  */
-export function clientRuleIssues(definitions: readonly Definition[]): readonly CompileIssue[] {
-  const certificates = definitions.filter((each) => each.kind === 'Certificate')
-  if (certificates.every(({ spec }) => spec.clients === undefined)) return []
-  const firsts = new Map<string, { readonly name: string; readonly rules: string }>()
-  return certificates.flatMap(({ kind, name, spec }) => {
-    const rules = clientRulesText(spec.clients)
-    for (const host of servedHosts(spec)) {
-      const first = firsts.get(host) ?? { name, rules }
-      firsts.set(host, first)
-      if (first.rules === rules) continue
-      return [{ kind, name, path: 'spec.clients', message: differingClients(first.name, host) }]
+export function clientRuleIssues(
+  written: readonly Definition[],
+  kept: readonly Definition[] = [],
+): readonly CompileIssue[] {
+  const all = [...kept, ...written].filter((each) => each.kind === 'Certificate')
+  if (all.every(({ spec }) => spec.clients === undefined)) return []
+  const served = all.flatMap(({ name, spec }) =>
+    servedHosts(spec).map((host) => ({
+      name,
+      host,
+      mode: spec.clients?.mode,
+      rules: clientRulesText(spec.clients),
+    })),
+  )
+  const byHost = Map.groupBy(served, ({ host }) => host)
+  const isWritten = new Set(
+    written.filter(({ kind }) => kind === 'Certificate').map(({ name }) => name),
+  )
+  const messages = new Map<string, string>()
+  for (const { name, host, mode, rules } of served) {
+    const [first] = byHost.get(host) ?? []
+    if (first !== undefined && first.rules !== rules && isWritten.has(name)) {
+      messages.set(name, differingClients(first.name, host))
     }
-    return []
-  })
+    const wildcard = byHost.get(wildcardOf(host))?.find((other) => other.mode === 'require')
+    if (wildcard === undefined || mode === 'require' || wildcard.host === host) continue
+    const message =
+      `Certificate "${name}" would serve ${host} without the client certificates that Certificate "${wildcard.name}" requires: ` +
+      `require them in both, or list the protected hosts in \`hosts\` of "${wildcard.name}"`
+    const blamed = [name, wildcard.name].find((each) => isWritten.has(each))
+    if (blamed !== undefined) messages.set(blamed, message)
+  }
+  return Array.from(messages, ([name, message]) => ({
+    kind: 'Certificate',
+    name,
+    path: 'spec.clients',
+    message,
+  }))
 }

@@ -102,3 +102,20 @@ test('a certificate that clients would reject is accepted with a warning', async
   const hosts = ['*.shop.example', 'WWW.shop.example']
   expect((await apply({ ...wildcard, certificate, hosts })).said).not.toContain('note:')
 })
+
+test('a Certificate for one name cannot turn off the client certificates that a wildcard requires', async () => {
+  const put = async (name: string, host: string, more: object = {}) =>
+    call(node.url, `PUT /v1/certificates/${name}`, {
+      json: { spec: { ...(await authority.issue([host])), ...more } },
+    })
+  const clients = { mode: 'require', authorities: authority.pem }
+  expect((await put('wildcard', '*.closed.example', { clients })).status).toBe(201)
+  expect((await put('open', 'a.closed.example')).body.issues).toEqual([
+    { path: 'spec.clients', message: expect.stringContaining('"wildcard"') },
+  ])
+  expect((await put('closed', 'a.closed.example', { clients })).status).toBe(201)
+  expect(
+    (await put('wildcard', '*.closed.example', { clients, hosts: ['b.closed.example'] })).status,
+  ).toBe(200)
+  expect((await put('open', 'c.closed.example')).status).toBe(201)
+})

@@ -498,6 +498,26 @@ describe('tokens that end', () => {
     expect(browser.cookies.has('raftway-session')).toBe(false)
   })
 
+  test('a refresh token is not sent again after its response was lost', async () => {
+    const { bench, browser, provider } = await shop({ timeoutMs: 1_000 })
+    await browser.logIn('/a')
+    provider.habits.wait = new Promise(() => {})
+    bench.nowMs += 270_000
+    expect((await browser.get('/a')).status).toBe(302)
+    bench.nowMs += 5_000
+    await browser.get('/a')
+    expect(provider.grants.filter((form) => form.has('refresh_token'))).toHaveLength(1)
+  })
+
+  test('the ID token is kept in the cookie only for a logout', async () => {
+    const sizeWith = async (options: Partial<OidcOptions>): Promise<number> => {
+      const { browser } = await shop(options)
+      await browser.logIn('/a')
+      return browser.shown('/a').length
+    }
+    expect(await sizeWith({ logoutPath: '/out' })).toBeGreaterThan((await sizeWith({})) + 400)
+  })
+
   test('a refresh cannot change the user', async () => {
     const { bench, browser, provider } = await shop()
     await browser.logIn('/a')

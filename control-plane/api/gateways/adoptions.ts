@@ -3,7 +3,11 @@ import type { Definition, DefinitionInput } from '../../../shared/definitions/ki
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import { ADOPTED_CONSUMERS_MAX } from '../../../shared/limits/access-limits.ts'
-import { adoptionSchema, type Adoption } from '../../../shared/protocols/adoption-protocol.ts'
+import {
+  ADOPTED_PREFIX,
+  adoptionSchema,
+  type Adoption,
+} from '../../../shared/protocols/adoption-protocol.ts'
 import { adoptionsIn } from '../../access/adopted-keys.ts'
 import type { SnapshotView, StateReader } from '../../ports/state.ts'
 import type { Call } from '../calls.ts'
@@ -32,8 +36,6 @@ async function takeAdoption(api: ApiContext, request: Request, response: Respons
   sendResponse(response, answer)
 }
 
-/** How names of adopted Consumers begin. The hash of the key follows, so two gateways create the same Consumer. */
-const PREFIX = 'adopted-'
 const HASH_CHARS = 32
 
 async function adopt(
@@ -42,8 +44,12 @@ async function adopt(
   adoption: Adoption,
 ): Promise<ResponseContent> {
   const spec = adoptedSpec(plane.state, adoption, clock.now())
-  const name = PREFIX + (adoption.lowerCaseHash ?? adoption.hash).slice(0, HASH_CHARS)
-  const labels = plane.state.get('Api', adoption.api)?.labels
+  const name = ADOPTED_PREFIX + (adoption.lowerCaseHash ?? adoption.hash).slice(0, HASH_CHARS)
+  // Labels can grant access. Only an API's own `adopt` shows that its author may write Consumers.
+  const own = plane.state.get('Api', adoption.api)
+  const isOwn =
+    own !== undefined && adoptionsIn(own).some(({ adopt: { url } }) => url === adoption.url)
+  const labels = isOwn ? own.labels : undefined
   const current = plane.state.get('Consumer', name)
   if (current === undefined) checkRoom(plane.state)
   const respond = (revision: number | null): ResponseContent => ({
@@ -126,7 +132,7 @@ function isTaken(error: unknown): boolean {
 /** Throws if the cluster has ADOPTED_CONSUMERS_MAX of them. */
 function checkRoom(state: Pick<StateReader, 'view'>): void {
   const consumers = state.view('Consumer')
-  const count = placeOf(consumers, `${PREFIX}~`) - placeOf(consumers, PREFIX)
+  const count = placeOf(consumers, `${ADOPTED_PREFIX}~`) - placeOf(consumers, ADOPTED_PREFIX)
   if (count < ADOPTED_CONSUMERS_MAX) return
   const detail = `The cluster has ${count} adopted Consumers, and takes no more (ADOPTED_CONSUMERS_MAX).`
   throw new RaftwayError('FORBIDDEN', detail)

@@ -6,6 +6,7 @@ import {
   DEFAULT_HOST,
   differingClients,
   servedHosts,
+  wildcardOf,
 } from '../../../shared/routing/client-rules.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
@@ -292,6 +293,10 @@ export class Certificates {
     this.#byHost = new Map()
     for (const entry of entries) {
       for (const host of entry.hosts) {
+        // Many certificates list an address in passing. Only `hosts` may take it from a default that requires client certificates.
+        const isIncidental =
+          isIP(host) !== 0 && entry.spec.hosts === undefined && entry.mode !== 'require'
+        if (isIncidental && this.#byHost.get(DEFAULT_HOST)?.[0].mode === 'require') continue
         const group = this.#byHost.get(host)
         if (group === undefined) this.#byHost.set(host, [entry])
         else if (group[0].rules === entry.rules) group.push(entry)
@@ -313,10 +318,6 @@ export class Certificates {
  */
 function isFor(group: Group, host: string, tls: TlsFacts): boolean {
   return tls.serverName === withoutDot(host) || group.some(({ name }) => name === tls.certificate)
-}
-
-function wildcardOf(host: string): string {
-  return `*${host.slice(Math.max(0, host.indexOf('.')))}`
 }
 
 /** Removes a final dot: `a.test.` is the host `a.test`. */

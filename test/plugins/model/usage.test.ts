@@ -83,16 +83,17 @@ test.each([
   async (path, call, isEstimated) => {
     const bench = await modelBench({})
     const body = JSON.stringify({
-      choices: ['x'.repeat(400)],
+      choices: [
+        { message: { content: 'x'.repeat(200) }, logprobs: 'y'.repeat(5_000) },
+        { text: 'x'.repeat(200) },
+      ],
       usage: { prompt_tokens: 2, completion_tokens: 3 },
     })
     bench.first.respond = (response) =>
       response.writeHead(200, { 'Content-Type': 'application/json' }).end(body)
     await (await bench.post(path, call)).text()
     const tokens = (text: string) => Math.ceil(text.length / 4)
-    const [inputTokens, outputTokens] = isEstimated
-      ? [tokens(JSON.stringify(call)), tokens(body)]
-      : [2, 3]
+    const [inputTokens, outputTokens] = isEstimated ? [tokens(JSON.stringify(call)), 100] : [2, 3]
     expect(await bench.records(1)).toMatchObject([{ inputTokens, outputTokens }])
   },
 )
@@ -122,4 +123,13 @@ test.each([
     response.writeHead(200, EVENTS).end(chunk({}) + chunk({}, reason))
   const read = bench.post(PATH, { ...CALL, stream: true }).then((response) => response.text())
   expect(await Promise.allSettled([read])).toMatchObject([{ status }])
+})
+
+test('a stream whose usage has no output tokens is counted by the estimate', async () => {
+  const bench = await modelBench({})
+  const usage = { prompt_tokens: 10, completion_tokens: 0 }
+  bench.first.respond = (response) =>
+    response.writeHead(200, EVENTS).end(chunk({ usage }) + chunk({ usage }, 'stop'))
+  await (await bench.post(PATH, { ...CALL, stream: true })).text()
+  expect(await bench.records(1)).toMatchObject([{ inputTokens: 10, outputTokens: 21 }])
 })

@@ -137,6 +137,17 @@ test('a client without a server name gets the certificate for an IP address', as
   expect(await shown()).toBe('IP Address:127.0.0.1')
 })
 
+test('an IP address in a certificate does not turn off the client certificates that the default requires', async () => {
+  const rules = { default: true, clients: { mode: 'require', authorities: clients.pem } } as const
+  const one = await worker(
+    certificate('closed', await authority.issue(['a.test']), rules),
+    certificate('open', await authority.issue(['b.test', '127.0.0.1'])),
+  )
+  const socket = await secure(one.https, { servername: 'b.test' })
+  expect(await ask(socket, '127.0.0.1')).toMatch(/^HTTP\/1.1 4/)
+  socket.destroy()
+})
+
 test('an unknown host gets an alert, and a connection without TLS is closed', async () => {
   const gateway = await worker(certificate('one', await authority.issue(['one.test'])))
   await expect(secure(gateway.https, { servername: 'two.test' })).rejects.toThrow(

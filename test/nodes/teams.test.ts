@@ -1,0 +1,84 @@
+// What one team or a viewer can do to others, also through writes of an admin or of a gateway.
+import { expect, onTestFinished, test } from 'vitest'
+import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
+import { startCluster } from './cluster.ts'
+import { signIn } from './sessions.ts'
+import { addToken, callAs } from './tokens.ts'
+import { SEAL_KEYS } from './watched-node.ts'
+
+const [A, B] = [{ team: 'a' }, { team: 'b' }]
+const API = { routes: [{ path: '/' }], upstream: 'http://127.0.0.1:9001' }
+const ADOPTING = {
+  'key-auth': { adopt: { url: 'http://old.test/', until: '2099-01-01T00:00:00Z' } },
+}
+
+async function start() {
+  const cluster = await startCluster(1, { auth: 'on', sealKeys: SEAL_KEYS })
+  onTestFinished(() => cluster.close())
+  const as = (token: string) => async (line: string, json: object) =>
+    (await callAs(token, cluster.url(0), line, { json })).status
+  const gateway = as(await addToken(cluster, 'g', { role: 'gateway' }))
+  return {
+    cluster,
+    admin: as(cluster.adminToken),
+    a: as(await addToken(cluster, 'a', { role: 'editor', scope: { labels: A } })),
+    b: as(await addToken(cluster, 'b', { role: 'editor', scope: { labels: B } })),
+    adopt: () =>
+      gateway('POST /v1/gateways/g1/adoptions', {
+        api: 'shop',
+        url: 'http://old.test/',
+        hash: hashApiKey('old key'),
+      }),
+    consumers: () => [...cluster.node(0).state.view('Consumer')],
+  }
+}
+
+test('an admin cannot give a team a Secret whose name the API of another team uses', async () => {
+  const { a, admin } = await start()
+  const plugins = {
+    headers: { request: { set: { 'X-Key': '{{secret.k}}', 'X-Other': '{{secret.later}}' } } },
+  }
+  expect(await a('PUT /v1/secrets/k', { labels: A, spec: { value: 'of a' } })).toBe(201)
+  expect(await admin('PUT /v1/apis/shop', { labels: A, spec: { ...API, plugins } })).toBe(201)
+  expect(await admin('PUT /v1/secrets/k', { labels: B, spec: { value: 'of b' } })).toBe(422)
+  expect(await admin('PUT /v1/secrets/later', { labels: B, spec: { value: 'of b' } })).toBe(403)
+  expect(
+    await admin('PUT /v1/secrets/later', {
+      labels: B,
+      spec: { value: 'shared', usableBy: { labels: A }, hosts: ['http://127.0.0.1:9001'] },
+    }),
+  ).toBe(201)
+  expect(
+    await admin('PUT /v1/secrets/k', { labels: { ...A, tier: 'gold' }, spec: { value: 'of a' } }),
+  ).toBe(200)
+})
+
+test('a team cannot choose the labels of Consumers that Defaults adopt', async () => {
+  const { a, admin, adopt, consumers } = await start()
+  await admin('PUT /v1/defaults/default', { spec: { plugins: ADOPTING } })
+  await a('PUT /v1/apis/shop', { labels: { ...A, tier: 'admin' }, spec: API })
+  expect(await adopt()).toBe(200)
+  expect(consumers().map(({ labels }) => labels)).toEqual([undefined])
+})
+
+test('a team that replaces its config keeps its adopted Consumers', async () => {
+  const { a, adopt, consumers } = await start()
+  const config = {
+    definitions: [{ kind: 'Api', name: 'shop', labels: A, spec: { ...API, plugins: ADOPTING } }],
+  }
+  expect([
+    await a('PUT /v1/config', config),
+    await adopt(),
+    await a('PUT /v1/config', config),
+  ]).toEqual([200, 200, 200])
+  expect(consumers()).toMatchObject([{ labels: A }])
+})
+
+test('a viewer cannot begin sessions without limit, because each sign-out is a revision', async () => {
+  const { cluster } = await start()
+  const viewer = await addToken(cluster, 'v', { role: 'viewer' })
+  const statuses = new Set<number>()
+  for (let i = 0; i < 120; i++) statuses.add((await signIn(cluster.url(0), viewer)).status)
+  expect([...statuses]).toEqual([200, 429])
+  expect((await signIn(cluster.url(0), cluster.adminToken)).status).toBe(200)
+})

@@ -38,6 +38,7 @@ export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remar
   const hasGroups = groups !== null && !groups.isHidden
   const headers = callers.headersFor({ hasGroups, hasGuest: guest.anonymous !== undefined })
   plugins.authentication = { ...(strict.length > 1 && { require: 'all' }), ...guest, headers }
+  readCallerHeaders(draft, headers.consumer !== undefined, remarks)
   const told = Object.values(headers.metadata ?? {})
   for (const name of CALLER_HEADERS) if (!told.includes(name)) draft.request.remove.add(name)
   addGroups(draft, callers)
@@ -50,6 +51,39 @@ const CALLER_HEADERS = [
   'X-Credential-Identifier',
   'X-Anonymous-Consumer',
 ]
+
+/** Finds where a template or a script reads a header that the logins of Kong set. */
+const READS_CALLER =
+  /(?:\{\{header\.|request\.headers\.get\(")(x-(?:consumer-(?:username|id|custom-id|groups)|credential-(?:identifier|username)|anonymous-consumer|authenticated-groups|client-cert-(?:dn|san)))(?:\}\}|"\))/gi
+
+/**
+ * In Kong, transformers see the headers that the login has set. Here they would see those of the client. `hasNames`: Consumers are
+ * named like the users of Kong.
+ */
+function readCallerHeaders(draft: RouteDraft, hasNames: boolean, remarks: Remarks): void {
+  const translated = (text: string): string =>
+    text.replaceAll(READS_CALLER, (all, name: string) => {
+      if (hasNames && name.toLowerCase() === 'x-consumer-username')
+        return all.startsWith('{{') ? '{{consumer.name}}' : '(request.consumer?.name ?? null)'
+      remarks.lost(
+        draft.logins[0]?.place ?? '',
+        `a transformer reads ${name}, which this login sets; the paths respond with 503 until you use the name or a label of the Consumer`,
+      )
+      draft.closedBy ??= `the value of ${name}`
+      return all.startsWith('{{') ? '{{consumer.labels.unknown}}' : 'null'
+    })
+  for (const edits of [draft.request, draft.query]) {
+    for (const values of [edits.replace, edits.set, edits.add, edits.default])
+      for (const [name, value] of Object.entries(values)) values[name] = translated(value)
+  }
+  for (const [at, { ifPresent, ifAbsent, ...target }] of draft.computed.entries()) {
+    draft.computed[at] = {
+      ...target,
+      ifPresent: ifPresent && translated(ifPresent),
+      ifAbsent: ifAbsent && translated(ifAbsent),
+    }
+  }
+}
 
 function addGroups({ groups, plugins }: RouteDraft, callers: Callers): void {
   if (groups === null) return

@@ -90,6 +90,7 @@ export function planRoute(
   finishEdits(draft, { paths, place: route.place }, remarks)
   requireHttps(fields, draft, remarks)
   finishLogins(draft, callers, remarks)
+  Object.assign(draft.plugins, scriptFor(draft))
   if (usable === null && draft.plugins.reply === undefined && draft.internal === null) {
     if (!isFaulty) remarks.lost(route.place, 'the route has no service')
     draft.closedBy ??= 'the service of the route'
@@ -119,7 +120,6 @@ function finishEdits(
   remarks: Remarks,
 ): void {
   const { plugins, response, uri } = draft
-  Object.assign(plugins, scriptFor(draft))
   if (
     draft.computed.some(({ field }) => field === 'querystring') &&
     queryEdits(draft.query) !== undefined

@@ -1,4 +1,5 @@
 import type { ApiSpec } from '../../../../shared/definitions/api.ts'
+import { READ_BODY_BYTES_MAX } from '../../../../shared/limits/access-limits.ts'
 import type { PluginReader } from '../plugin-reader.ts'
 import type { Fields } from '../read/fields.ts'
 
@@ -33,6 +34,11 @@ export const readAiProxy: PluginReader = (config, draft, { extras, place, remark
   const name = model.text('name')
   const source = sourceOf(name, options)
   if (config.missing.length > 0) return
+  if (source !== null) {
+    remarks.note(
+      `${place}: a script writes the model and its options into each call, so calls above 4 MiB get 413. Remove it if clients send these themselves`,
+    )
+  }
   const isBearer = header.toLowerCase() === 'authorization'
   const value = isBearer ? key?.replace(/^Bearer +/i, '') : key
   const secret = value && extras.add('Secret', 'model-key', { value, hosts: [url.origin] })
@@ -45,7 +51,7 @@ export const readAiProxy: PluginReader = (config, draft, { extras, place, remark
         ...(secret && { key: { secret }, ...(!isBearer && { keyHeader: header }) }),
         ...(name !== undefined && { models: { [name]: [{}] } }),
       },
-      ...(source !== null && { script: { source } }),
+      ...(source !== null && { script: { source, bodyBytesMax: READ_BODY_BYTES_MAX } }),
     },
   }
   draft.internal = { api: extras.add('Api', `model-${name ?? ''}`, spec), path }

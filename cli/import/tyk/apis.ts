@@ -266,12 +266,18 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
   }
   const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
   const made = makeApi(unit)
+  for (const { field, path } of new Set(made.routes.flatMap(({ lost }) => lost ?? []))) {
+    context.report.lost(
+      field,
+      `paths that contain ${path.source} and another endpoint respond with 503: there are too many to combine. Begin the paths of endpoints with ^`,
+    )
+  }
   if (!context.input.options.keepErrors) return made
   return makeApi({ ...unit, errors: errorsOf(made, version.endsAt, context.nowMs) })
 }
 
 const SETTINGS =
-  'Where a path contains the text of two endpoints, Tyk applies the limits, checks and transforms of both. Here only those of one may apply'
+  'Where a path contains the text of two endpoints, Tyk applies the limits of both, and of two checks or transforms of one kind the first. Here those of the other may apply'
 
 const ALLOWED =
   'Allowed paths are the endpoint and what lies below it. Tyk also allows other paths that contain the text'

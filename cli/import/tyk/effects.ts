@@ -66,6 +66,11 @@ export function transformEffect(
   if (!parsed.ok) {
     return lostEffect(field, `the template for bodies of the ${part} ${parsed.reason}`, context)
   }
+  if (part === 'response') {
+    context.report.note(
+      `${field.place}: the template applies to responses with a status of 200 to 299. Other bodies pass unfiltered: use the plugin script if they may reveal something`,
+    )
+  }
   const options = writesXml ? { template, contentType: 'application/xml' } : { template }
   const plugins: Plugins = { transform: { [part]: options } }
   return { type: 'plugins', name: `transform-${part}`, plugins }

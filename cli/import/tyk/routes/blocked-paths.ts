@@ -18,7 +18,7 @@ export function blockedPaths(
   if (deep < 0) return pathsIn(path, region, listen)
   // The endpoint may lie within a segment that spans slashes, so everything from there on counts.
   const rest: Region = {
-    segments: [...region.segments.slice(0, deep), textSegment('')],
+    segments: [...region.segments.slice(0, deep), textSegment(region.segments[deep]?.start ?? '')],
     end: 'text',
   }
   return pathsIn(path, rest, listen)

@@ -17,6 +17,8 @@ export type Segment = {
   readonly text: string | null
   /** Whether the expression may match slashes. */
   readonly isDeep: boolean
+  /** The text with which the expression begins, if any text may follow it. */
+  readonly start?: string
 }
 
 /** Any one segment, as `{id}` stands for. */

@@ -13,6 +13,8 @@ export type Region = {
 /** Stands for a segment that no endpoint names. */
 const OTHER = '~other'
 
+const BETWEEN: Segment = { source: '.+', text: null, isDeep: true }
+
 /** Texts of which one fits most expressions for a segment. */
 const SAMPLES = [
   OTHER,
@@ -44,11 +46,68 @@ export function widerRegionsOf(path: EndpointPath, listen: Region): readonly Reg
   const [own] = regionsOf(path, listen)
   if (own === undefined) return []
   const end = path.isEnded ? 'alone' : 'text'
-  const between = { source: '.+', text: null, isDeep: true }
-  const further = { segments: [...listen.segments, between, ...path.meant], end } as const
+  const further = { segments: [...listen.segments, BETWEEN, ...path.meant], end } as const
   // After a parameter, any text fits anyway.
   const longer = own.segments.at(-1)?.text === null ? [] : [{ ...own, end } as const]
   return path.isAnchored ? longer : [...longer, further]
+}
+
+/** Returns the parts of a region in which Tyk finds an endpoint. It can begin within the segments of the region, or behind them. */
+export function overlapsOf(path: EndpointPath, region: Region, listen: Region): readonly Region[] {
+  const { segments } = region
+  const end = path.isEnded ? 'alone' : 'text'
+  const last = segments.at(-1)?.text ?? null
+  const isOpenEnded = region.end === 'text' && last !== null
+  const front = isOpenEnded ? segments.slice(0, -1) : segments
+  const starts = path.isAnchored
+    ? [0, listen.segments.length]
+    : [...segments.keys(), ...(isOpenEnded ? [] : [segments.length])]
+  const within = starts.flatMap((start): readonly Region[] => {
+    const length = start + path.meant.length
+    if (length > segments.length && region.end === 'alone') return []
+    if (length < segments.length && path.isEnded) return []
+    const narrowed = path.meant.map((wanted, at) => {
+      const here = segments[start + at]
+      if (here === undefined) return wanted
+      if (isOpenEnded && start + at === front.length)
+        return last === '' || wanted.text?.startsWith(last) === true ? wanted : here
+      if (here.text !== null || isAnySegment(wanted)) return here
+      const isPrefix = start + at === length - 1 && !path.isEnded
+      return isPrefix && wanted.text !== null ? beginning(wanted.text, false) : wanted
+    })
+    const all = [...segments.slice(0, start), ...narrowed, ...segments.slice(length)]
+    return [
+      { segments: all, end: length < segments.length || region.end === 'alone' ? region.end : end },
+    ]
+  })
+  const between = isOpenEnded ? beginning(last, true) : BETWEEN
+  const behind = { segments: [...front, between, ...path.meant], end } as const
+  const all = path.isAnchored || region.end === 'alone' ? within : [...within, behind]
+  return [...all, ...spannedBy(path, region)].filter((each) => {
+    const [sample] = samplesOf(each)
+    return path.fits(sample) && contains(region, sample)
+  })
+}
+
+/** Returns regions in which the endpoint lies within a segment that spans slashes, and the other segments follow. */
+function spannedBy({ meant, isEnded }: EndpointPath, { segments, end }: Region): readonly Region[] {
+  const last = meant.at(-1)?.text ?? null
+  const forms =
+    last === null ? [meant, [...meant, BETWEEN]] : [[...meant.slice(0, -1), beginning(last, true)]]
+  // The slash at the end of the endpoint may be the one before the next segment.
+  if (last === '') forms.push(meant.slice(0, -1))
+  return segments.flatMap((here, at) => {
+    if (!here.isDeep || isEnded) return []
+    const [front, rest] = [segments.slice(0, at), segments.slice(at + 1)]
+    return forms.flatMap((form) => [
+      { segments: [...front, ...form, ...rest], end },
+      { segments: [...front, here, ...form, ...rest], end },
+    ])
+  })
+}
+
+function beginning(start: string, isDeep: boolean): Segment {
+  return { source: `${quoteRegex(start)}${isDeep ? '.*' : '[^/]*'}`, text: null, isDeep, start }
 }
 
 /**
@@ -88,8 +147,9 @@ function samplesWith(
   ]
 }
 
-function sampleOf({ text, source }: Segment): string {
+function sampleOf({ text, source, start }: Segment): string {
   if (text !== null) return text
+  if (start !== undefined) return `${start}${OTHER}`
   const compiled = compileRegex(`^(?:${source})$`)
   return (
     (compiled.ok ? [...SAMPLES, written(source)].find(compiled.regex.test) : undefined) ?? OTHER
@@ -126,7 +186,7 @@ const TESTS = new WeakMap<Region, (path: string) => boolean>()
 export function literalOf({ segments }: Region): string {
   const at = segments.findIndex(({ text }) => text === null)
   const texts = segments.slice(0, at < 0 ? segments.length : at).map(({ text }) => `/${text}`)
-  return `${texts.join('')}${at < 0 ? '' : '/'}`
+  return `${texts.join('')}${at < 0 ? '' : `/${segments[at]?.start ?? ''}`}`
 }
 
 /** Whether all paths of the region begin with the same segments. */

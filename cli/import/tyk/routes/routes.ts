@@ -10,6 +10,7 @@ import {
   contains,
   isLiteral,
   literalOf,
+  overlapsOf,
   pathOfRegion,
   regionsOf,
   samplesOf,
@@ -38,6 +39,8 @@ export type PlacedRoute = {
   readonly samples: Samples
   /** Stands above it in the YAML. */
   readonly comment?: string
+  /** The route is closed, because this endpoint could not be combined with others. */
+  readonly lost?: Endpoint
 }
 
 /** Requests to a region that are treated alike. `methods` null: all that no other group has. */
@@ -51,13 +54,7 @@ type Written = {
 
 /** Returns the routes of an API. The first one takes the whole listen path. */
 export function routesOf(served: Served): readonly PlacedRoute[] {
-  const regions = allRegions(served)
-  const written = regions.flatMap((region): readonly Written[] => {
-    const samples = samplesOf(region)
-    const around = region === served.listen ? null : regionAround(region, samples, regions)
-    const groups = groupsOf(samples, around === null ? null : samplesOf(around), served)
-    return groups.length === 0 ? [] : [{ region, samples, groups }]
-  })
+  const { written, gaps } = writtenOf(served)
   const [base = [], ...others] = written.map((each) =>
     each.groups.flatMap((group) => routesOfGroup(each, group, { served, written })),
   )
@@ -66,7 +63,58 @@ export function routesOf(served: Served): readonly PlacedRoute[] {
       region.end === 'alone' && region.segments.length === served.listen.segments.length,
   )
   const exact = isTaken ? [] : finalSlash(served, base)
-  return [...base, ...exact, ...others.flat(), ...blocks(written, served)]
+  return [...base, ...exact, ...others.flat(), ...blocks(written, gaps, served)]
+}
+
+/** Overlaps multiply. Above this number of added regions, they are closed. */
+const OVERLAPS_MAX = 400
+
+/** A region whose routes would take requests to a filter without applying it, and the parts of it where that happens. */
+type Gap = { readonly each: Written; readonly filter: Endpoint; readonly parts: readonly Region[] }
+
+/** Returns the regions that need routes, with those where a filter meets another path. `gaps`: overlaps that have no region. */
+function writtenOf(served: Served): {
+  readonly written: readonly Written[]
+  readonly gaps: readonly Gap[]
+} {
+  const found = new Map(allRegions(served).map((region) => [idOf(region), region]))
+  const sizeMax = found.size + OVERLAPS_MAX
+  for (;;) {
+    const regions = [...found.values()]
+    const written = regions.flatMap((region): readonly Written[] => {
+      const samples = samplesOf(region)
+      const around = region === served.listen ? null : regionAround(region, samples, regions)
+      const groups = groupsOf(samples, around === null ? null : samplesOf(around), served)
+      return groups.length === 0 ? [] : [{ region, samples, groups }]
+    })
+    // Filters have their own regions within the listen path.
+    const gaps = written.slice(1).flatMap((each) =>
+      served.endpoints.flatMap((filter): readonly Gap[] => {
+        if (!isMissing(filter, each)) return []
+        const all = overlapsOf(filter.path, each.region, served.listen)
+        const parts = all.filter((part) => !found.has(idOf(part)))
+        return parts.length === 0 ? [] : [{ each, filter, parts }]
+      }),
+    )
+    for (const part of gaps.flatMap(({ parts }) => parts)) found.set(idOf(part), part)
+    if (gaps.length === 0 || found.size > sizeMax) return { written, gaps }
+  }
+}
+
+/** Whether an endpoint checks or filters messages, and a route of the region serves its method without one of that kind. */
+function isMissing(endpoint: Endpoint, { groups }: Written): boolean {
+  const { effect, method } = endpoint
+  if (effect.type !== 'plugins' || !isGuard(endpoint)) return false
+  const { headers, transform, validate } = effect.plugins
+  if ((headers ?? transform ?? validate) === undefined) return false
+  const own = groups.filter(({ methods }) => method === null || methods?.includes(method) === true)
+  return (own.length > 0 ? own : groups.filter(({ methods }) => methods === null)).some(
+    ({ outcome }) =>
+      outcome.type === 'served' &&
+      !outcome.endpoints.some(
+        (other) => other.effect.type === 'plugins' && other.effect.name === effect.name,
+      ),
+  )
 }
 
 /** Returns the region of the listen path, then those of endpoints, of their rewrites, and of paths that policies name. */
@@ -226,12 +274,23 @@ type Block = {
   /** Whether expressions come before the routes of the region anyway. */
   readonly isFirst: boolean
   readonly plugins: Plugins
+  readonly lost?: Endpoint
 }
 
 /** Returns routes that refuse what is blocked. Each region needs its own, since longer paths win. */
-function blocks(written: readonly Written[], served: Served): readonly PlacedRoute[] {
+function blocks(
+  written: readonly Written[],
+  gaps: readonly Gap[],
+  served: Served,
+): readonly PlacedRoute[] {
   const found = new Map<string, Block>()
-  for (const block of served.endpoints.flatMap((each) => blocksOf(each, written, served.listen))) {
+  const closed = gaps.flatMap(({ each, filter }) =>
+    blocksOf({ ...filter, effect: { type: 'block', cause: 'lost' } }, [each], served.listen).map(
+      (block): Block => ({ ...block, lost: filter }),
+    ),
+  )
+  const blocked = served.endpoints.flatMap((each) => blocksOf(each, written, served.listen))
+  for (const block of [...closed, ...blocked]) {
     const { expression, methods } = block
     const id = JSON.stringify([expression, methods === null])
     const before = found.get(id)?.methods ?? []
@@ -239,11 +298,11 @@ function blocks(written: readonly Written[], served: Served): readonly PlacedRou
     found.set(id, { ...block, isFirst, methods: methods && [...new Set([...before, ...methods])] })
   }
   const top = 1 + Math.max(...written.map((each) => precedenceOf(each, written).priority))
-  return [...found.values()].map(({ expression, methods, samples, isFirst, plugins }) => {
+  return [...found.values()].map(({ expression, methods, samples, isFirst, plugins, lost }) => {
     const only = methods === null ? {} : { methods: [...methods] }
     const priority = isFirst ? {} : { priority: top }
     const path = { path: expression, match: 'regex' } as const
-    return { route: { ...path, ...only, ...priority, plugins }, samples }
+    return { route: { ...path, ...only, ...priority, plugins }, samples, ...(lost && { lost }) }
   })
 }
 

@@ -46,6 +46,8 @@ type Given = {
   readonly internal: readonly Entry[]
   /** Endpoints whose responses are filtered in a way that does not carry over. */
   readonly filtered: readonly Entry[]
+  /** Endpoints that check the body of a POST. No request has a valid one. */
+  readonly checked: readonly Entry[]
   /** Of each policy of the key. Null: the policy names no paths. */
   readonly rights: readonly (readonly Right[] | null)[]
   readonly needsCertificate: boolean
@@ -91,6 +93,7 @@ const anyGiven: fc.Arbitrary<Given> = fc.record({
   limits: some(1),
   internal: rarely(some(1), []),
   filtered: rarely(some(1), []),
+  checked: fc.array(fc.record({ path: anyPath, method: fc.constant('POST') }), { maxLength: 1 }),
   rights: fc.array(fc.option(anyRights), { minLength: 1, maxLength: 2 }),
   needsCertificate: rarely(rarely(fc.constant(true), false), false),
   isSuffix: rarely(fc.constant(true), false),
@@ -119,6 +122,7 @@ const BLOCKED_BELOW_RIGHT: Given = {
   limits: [],
   internal: [],
   filtered: [],
+  checked: [],
   rights: [[{ url: '/lines/', methods: ['GET'] }]],
   needsCertificate: false,
   isSuffix: false,
@@ -166,6 +170,7 @@ function combinations({
   black,
   internal,
   filtered,
+  checked,
   white,
   headers,
   limits,
@@ -177,7 +182,7 @@ function combinations({
     ...rights.flatMap((urls) => urls ?? []).map(({ url }) => url),
     ...[...white, ...headers].map(({ path }) => path),
   ]
-  const refused = [...black, ...internal, ...filtered]
+  const refused = [...black, ...internal, ...filtered, ...checked]
   const around = refused.flatMap(({ path, method }) =>
     limits.map((last) => ({
       path: `c/${written(path)}/${written(last.path)}`.replaceAll('//', '/'),
@@ -308,6 +313,7 @@ function imported(given: Given): readonly DefinitionInput[] {
               ...each,
               template_data: { template_mode: 'file', template_source: 'missing.tmpl' },
             })),
+            validate_json: given.checked.map((each) => ({ ...each, schema: { required: ['a'] } })),
             size_limits: given.limits.map((each) => ({ ...each, size_limit: 1_000 })),
             hard_timeouts: given.limits.map((each) => ({ ...each, timeout: 5 })),
           },
@@ -351,7 +357,7 @@ function refusedByTyk(given: Given, { path, method, hasKey }: Asked): boolean {
   // No request has a certificate, and no client may see an unfiltered response.
   if (given.needsCertificate || has(given.internal) || has(given.filtered)) return true
   if (has(given.ignored)) return false
-  if (has(given.black)) return true
+  if (has(given.black) || has(given.checked)) return true
   if (given.white.length > 0 && !has(given.white)) return true
   if (given.isKeyless) return false
   if (!hasKey) return true

@@ -24,7 +24,7 @@ import {
 } from './documents.ts'
 import { errorsOf } from './errors.ts'
 import { certificatesOf, withHostOptions } from './host-options.ts'
-import { hostRedirects } from './host-redirects.ts'
+import { withHostRewrites } from './host-redirects.ts'
 import { hostOf, placesOf, servedHosts, takesHost, type Entry } from './hosts.ts'
 import { keyPlacesOf, timeoutsOf } from './options.ts'
 import type { PluginParts } from './plugins.ts'
@@ -46,7 +46,7 @@ export function importApiUmbrella(input: ImportInput): ImportOutput {
   const context: Context = { notes, original, input, names, parts, say, ...placedOf(original) }
   const certificates = certificatesOf(original, input, say)
   const apis = shareUpstreams(
-    [...backendApis(context), ...websiteApis(context), ...hostRedirects(context)].map((api) =>
+    withHostRewrites([...backendApis(context), ...websiteApis(context)], context).map((api) =>
       withHostOptions(api, original),
     ),
   )

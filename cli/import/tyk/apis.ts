@@ -269,7 +269,7 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
   for (const { field, path } of new Set(made.routes.flatMap(({ lost }) => lost ?? []))) {
     context.report.lost(
       field,
-      `paths that contain ${path.source} and another endpoint respond with 503: there are too many to combine. Begin the paths of endpoints with ^`,
+      `paths that contain two endpoints, such as ${path.source} and another one, respond with 503: there are too many to combine. Begin the paths of endpoints with ^`,
     )
   }
   if (!context.input.options.keepErrors) return made

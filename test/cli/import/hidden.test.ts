@@ -89,7 +89,11 @@ test('checks and filters of Tyk hold within the paths of rights and of other end
 
 test('where endpoints of Tyk overlap in too many ways, the overlaps are closed', async () => {
   const some = (name: string, more: object): object[] =>
-    Array.from('abcdefg', (each) => ({ path: `/${name}-${each}`, method: 'POST', ...more }))
+    Array.from('abcdefghijklmnop', (each) => ({
+      path: `/${name}-${each}`,
+      method: 'POST',
+      ...more,
+    }))
   const api = tykApi({
     validate_json: some('people', { schema }),
     transform_headers: some('hid', { delete_headers: ['x-role'] }),

@@ -123,7 +123,8 @@ function segmentsOf(expression: string): readonly Segment[] {
   const pieces = splitAtSlashes(expression.replace(/^\.\*(?=\/)/, ''))
   const [first = '', ...others] = pieces
   // Without a slash at its beginning, an expression may begin within a segment.
-  const sources = first === '' ? others : [`[^/]*${first}`, ...others]
+  const whole = first === `(${ANY_SEGMENT})` ? first : `[^/]*${first}`
+  const sources = first === '' ? others : [whole, ...others]
   return sources.length === 1 && sources[0] === '' ? [] : sources.map(segmentOf)
 }
 

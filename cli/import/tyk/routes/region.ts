@@ -62,17 +62,22 @@ export function overlapsOf(path: EndpointPath, region: Region, listen: Region): 
   const starts = path.isAnchored
     ? [0, listen.segments.length]
     : [...segments.keys(), ...(isOpenEnded ? [] : [segments.length])]
+  const isIn = (each: Region): boolean => {
+    const [sample] = samplesOf(each)
+    return path.fits(sample) && contains(region, sample)
+  }
   const within = starts.flatMap((start): readonly Region[] => {
-    const length = start + path.meant.length
+    const length = start + path.segments.length
     if (length > segments.length && region.end === 'alone') return []
     if (length < segments.length && path.isEnded) return []
-    const narrowed = path.meant.map((wanted, at) => {
+    const narrowed = path.segments.map((wanted, at) => {
       const here = segments[start + at]
       if (here === undefined) return wanted
       if (isOpenEnded && start + at === front.length)
         return last === '' || wanted.text?.startsWith(last) === true ? wanted : here
       if (here.text !== null || isAnySegment(wanted)) return here
       const isPrefix = start + at === length - 1 && !path.isEnded
+      if (isPrefix && wanted.text === '') return here
       return isPrefix && wanted.text !== null ? beginning(wanted.text, false) : wanted
     })
     const all = [...segments.slice(0, start), ...narrowed, ...segments.slice(length)]
@@ -81,21 +86,28 @@ export function overlapsOf(path: EndpointPath, region: Region, listen: Region): 
     ]
   })
   const between = isOpenEnded ? beginning(last, true) : BETWEEN
-  const behind = { segments: [...front, between, ...path.meant], end } as const
+  const behind = { segments: [...front, between, ...path.segments], end } as const
   const all = path.isAnchored || region.end === 'alone' ? within : [...within, behind]
-  return [...all, ...spannedBy(path, region)].filter((each) => {
-    const [sample] = samplesOf(each)
-    return path.fits(sample) && contains(region, sample)
+  return [...all, ...spannedBy(path, region)].flatMap((each) => {
+    if (isIn(each)) return [each]
+    // An expression of the region may allow only some texts behind that of the endpoint.
+    const exact = { ...each, segments: each.segments.map(bareOf) }
+    return isIn(exact) ? [each, exact] : []
   })
 }
 
 /** Returns regions in which the endpoint lies within a segment that spans slashes, and the other segments follow. */
-function spannedBy({ meant, isEnded }: EndpointPath, { segments, end }: Region): readonly Region[] {
-  const last = meant.at(-1)?.text ?? null
+function spannedBy(
+  { segments: wanted, isEnded }: EndpointPath,
+  { segments, end }: Region,
+): readonly Region[] {
+  const last = wanted.at(-1)?.text ?? null
   const forms =
-    last === null ? [meant, [...meant, BETWEEN]] : [[...meant.slice(0, -1), beginning(last, true)]]
+    last === null
+      ? [wanted, [...wanted, BETWEEN]]
+      : [[...wanted.slice(0, -1), beginning(last, true)]]
   // The slash at the end of the endpoint may be the one before the next segment.
-  if (last === '') forms.push(meant.slice(0, -1))
+  if (last === '') forms.push(wanted.slice(0, -1))
   return segments.flatMap((here, at) => {
     if (!here.isDeep || isEnded) return []
     const [front, rest] = [segments.slice(0, at), segments.slice(at + 1)]
@@ -104,6 +116,13 @@ function spannedBy({ meant, isEnded }: EndpointPath, { segments, end }: Region):
       { segments: [...front, here, ...form, ...rest], end },
     ])
   })
+}
+
+/** Returns a segment without the free text before or behind its own. */
+function bareOf(segment: Segment): Segment {
+  if (segment.isDeep) return segment
+  const text = segment.start ?? /^\[\^\/\]\*([\w-]+)$/.exec(segment.source)?.[1]
+  return text === undefined ? segment : textSegment(text)
 }
 
 function beginning(start: string, isDeep: boolean): Segment {
@@ -151,14 +170,18 @@ function sampleOf({ text, source, start }: Segment): string {
   if (text !== null) return text
   if (start !== undefined) return `${start}${OTHER}`
   const compiled = compileRegex(`^(?:${source})$`)
+  // The usual texts might fit other endpoints by chance.
+  const first = source.startsWith('[^/]*') ? written(source) : OTHER
   return (
-    (compiled.ok ? [...SAMPLES, written(source)].find(compiled.regex.test) : undefined) ?? OTHER
+    (compiled.ok ? [first, ...SAMPLES, written(source)].find(compiled.regex.test) : undefined) ??
+    OTHER
   )
 }
 
 /** Writes out a simple expression: `[A-Z]{2}-\d+` gives `AA-1`. */
 function written(source: string): string {
   return source
+    .replace(/^\[\^\/\]\*/, '~')
     .replaceAll(/\\d/g, '1')
     .replaceAll(/\\w/g, 'a')
     .replaceAll(/\[([^\]^])[^\]]*\]/g, '$1')

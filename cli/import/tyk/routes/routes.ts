@@ -1,5 +1,7 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'
+import { REGEX_CHARS_MAX } from '../../../../shared/limits/limits.ts'
+import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/regex.ts'
 import { CLOSED, REFUSE } from '../common-plugins.ts'
 import { blockedPaths } from './blocked-paths.ts'
 import type { Endpoint, Plugins } from '../model.ts'
@@ -79,16 +81,19 @@ function writtenOf(served: Served): {
 } {
   const found = new Map(allRegions(served).map((region) => [idOf(region), region]))
   const sizeMax = found.size + OVERLAPS_MAX
+  const parents = new Map<Region, Region>()
   for (;;) {
     const regions = [...found.values()]
     const written = regions.flatMap((region): readonly Written[] => {
       const samples = samplesOf(region)
-      const around = region === served.listen ? null : regionAround(region, samples, regions)
+      const around =
+        region === served.listen
+          ? null
+          : (parents.get(region) ?? regionAround(region, samples, regions))
       const groups = groupsOf(samples, around === null ? null : samplesOf(around), served)
       return groups.length === 0 ? [] : [{ region, samples, groups }]
     })
-    // Filters have their own regions within the listen path.
-    const gaps = written.slice(1).flatMap((each) =>
+    const gaps = written.flatMap((each) =>
       served.endpoints.flatMap((filter): readonly Gap[] => {
         if (!isMissing(filter, each)) return []
         const all = overlapsOf(filter.path, each.region, served.listen)
@@ -96,7 +101,12 @@ function writtenOf(served: Served): {
         return parts.length === 0 ? [] : [{ each, filter, parts }]
       }),
     )
-    for (const part of gaps.flatMap(({ parts }) => parts)) found.set(idOf(part), part)
+    for (const { each, parts } of gaps) {
+      for (const part of parts) {
+        found.set(idOf(part), part)
+        parents.set(part, each.region)
+      }
+    }
     if (gaps.length === 0 || found.size > sizeMax) return { written, gaps }
   }
 }
@@ -284,11 +294,14 @@ function blocks(
   served: Served,
 ): readonly PlacedRoute[] {
   const found = new Map<string, Block>()
-  const closed = gaps.flatMap(({ each, filter }) =>
-    blocksOf({ ...filter, effect: { type: 'block', cause: 'lost' } }, [each], served.listen).map(
-      (block): Block => ({ ...block, lost: filter }),
-    ),
-  )
+  const closed = [...Map.groupBy(gaps, ({ each }) => each)].flatMap(([each, own]) => {
+    const all = own.flatMap(({ filter }) =>
+      blocksOf({ ...filter, effect: { type: 'block', cause: 'lost' } }, [each], served.listen).map(
+        (block): Block => ({ ...block, lost: filter }),
+      ),
+    )
+    return joined(all, each.region)
+  })
   const blocked = served.endpoints.flatMap((each) => blocksOf(each, written, served.listen))
   for (const block of [...closed, ...blocked]) {
     const { expression, methods } = block
@@ -304,6 +317,32 @@ function blocks(
     const path = { path: expression, match: 'regex' } as const
     return { route: { ...path, ...only, ...priority, plugins }, samples, ...(lost && { lost }) }
   })
+}
+
+/** Joins blocks of one region into few expressions, since an Api has a limited number of routes. */
+function joined(all: readonly Block[], region: Region): readonly Block[] {
+  const front = `^${quoteRegex(literalOf(region))}`
+  const result: Block[] = []
+  for (const same of Map.groupBy(all, ({ methods }) => String(methods)).values()) {
+    let rests: string[] = []
+    for (const block of same) {
+      const rest = block.expression.slice(front.length)
+      const expression = `${front}(?:${[...rests, rest].join('|')})`
+      if (!block.expression.startsWith(front)) result.unshift(block)
+      else if (
+        rests.length > 0 &&
+        expression.length <= REGEX_CHARS_MAX &&
+        compileRegex(expression).ok
+      ) {
+        result[result.length - 1] = { ...block, expression }
+        rests.push(rest)
+      } else {
+        result.push(block)
+        rests = [rest]
+      }
+    }
+  }
+  return result
 }
 
 function blocksOf(

@@ -158,7 +158,17 @@ test('what Tyk refuses, the gateway refuses', async () => {
     ),
     {
       numRuns: RUNS,
-      examples: [[BLOCKED_BELOW_RIGHT, [{ path: 'lines/4/drivers', method: 'GET', hasKey: true }]]],
+      examples: [
+        [BLOCKED_BELOW_RIGHT, [{ path: 'lines/4/drivers', method: 'GET', hasKey: true }]],
+        [
+          {
+            ...BLOCKED_BELOW_RIGHT,
+            rights: [null],
+            checked: [{ path: '/{id}/a', method: 'POST' }],
+          },
+          [{ path: 'a', method: 'POST', hasKey: true }],
+        ],
+      ],
     },
   )
   // An import that refuses everything must not pass.

@@ -69,6 +69,9 @@ const anyPath = fc
   )
   .map(([start, segments, end]) => `${start}${segments.join('/')}${end}`)
 
+/** A check whose path may begin within a segment can be lost in an overlap, as the guide says. */
+const rootedPath = anyPath.filter((path) => /^\^?\//.test(path))
+
 const anyEntry = fc.record({ path: anyPath, method: fc.constantFrom(...METHODS) })
 
 const some = (maxLength: number): fc.Arbitrary<readonly Entry[]> =>
@@ -93,7 +96,7 @@ const anyGiven: fc.Arbitrary<Given> = fc.record({
   limits: some(1),
   internal: rarely(some(1), []),
   filtered: rarely(some(1), []),
-  checked: fc.array(fc.record({ path: anyPath, method: fc.constant('POST') }), { maxLength: 1 }),
+  checked: fc.array(fc.record({ path: rootedPath, method: fc.constant('POST') }), { maxLength: 1 }),
   rights: fc.array(fc.option(anyRights), { minLength: 1, maxLength: 2 }),
   needsCertificate: rarely(rarely(fc.constant(true), false), false),
   isSuffix: rarely(fc.constant(true), false),

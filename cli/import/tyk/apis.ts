@@ -4,6 +4,7 @@ import { PLACE, type ImportedDefinition } from '../source.ts'
 import { closedApi, hostsOf, makeApi, unknownVersions, type MadeApi, type Unit } from './api.ts'
 import { classicApi } from './classic/classic.ts'
 import type { Context } from './context.ts'
+import { isGuard } from './routes/routes.ts'
 import { EndpointPath } from './routes/endpoint-path.ts'
 import { errorsFor, EXPIRED_VERSION, refusedWith, UNKNOWN_VERSION } from './errors.ts'
 import type { Field } from './field.ts'
@@ -264,6 +265,7 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
   ) {
     context.report.note(SETTINGS)
   }
+  reportUnrooted(version.endpoints, ruled, context)
   const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
   const made = makeApi(unit)
   for (const { field, path } of new Set(made.routes.flatMap(({ lost }) => lost ?? []))) {
@@ -274,6 +276,24 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
   }
   if (!context.input.options.keepErrors) return made
   return makeApi({ ...unit, errors: errorsOf(made, version.endsAt, context.nowMs) })
+}
+
+/** A check whose path may begin within a segment cannot always be combined with the expressions of other paths. */
+function reportUnrooted(
+  endpoints: readonly Endpoint[],
+  ruled: readonly EndpointPath[],
+  { report }: Context,
+): void {
+  const all = [...endpoints.map(({ path }) => path), ...ruled]
+  const expressions = all.filter(({ segments }) => segments.some(({ text }) => text === null))
+  for (const { field, path } of endpoints.filter(isGuard)) {
+    if (/^\^?\//.test(path.source) || expressions.every((other) => other.source === path.source))
+      continue
+    report.changed(
+      field,
+      `this may not apply where another path with an expression matches too: begin ${path.source} with a slash`,
+    )
+  }
 }
 
 const SETTINGS =

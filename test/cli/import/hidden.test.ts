@@ -130,3 +130,23 @@ test('a rewrite of a host of API Umbrella that is lost closes its paths', async 
   )
   expect(differences).toEqual([])
 })
+
+test.each([
+  ['[0-9]+/people', 1],
+  ['/[0-9]+/people', 0],
+])('a check of Tyk at %s beside another expression has %i losses', (path, count) => {
+  const api = tykApi({
+    validate_json: [{ path, method: 'POST', schema }],
+    hard_timeouts: [{ path: '/slow/{id}', method: 'POST', timeout: 5 }],
+  })
+  const files = [{ name: 'shop.json', text: JSON.stringify({ ...api, use_keyless: true }) }]
+  const options = { defaults: false, keepErrors: false }
+  const { losses } = importTyk({
+    files,
+    read: () => undefined,
+    document: () => undefined,
+    env: {},
+    options,
+  })
+  expect(losses).toHaveLength(count)
+})

@@ -146,7 +146,7 @@ function allRegions({ listen, listenPath, endpoints, ruled }: Served): readonly 
 }
 
 /** Whether an endpoint refuses some requests or hides a part of them, so that other spellings of its path must not avoid it. */
-function isGuard({ effect }: Endpoint): boolean {
+export function isGuard({ effect }: Endpoint): boolean {
   if (effect.type !== 'plugins') return false
   const { cache, headers } = effect.plugins
   if (!headers) return cache === undefined

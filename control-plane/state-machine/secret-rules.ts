@@ -123,6 +123,7 @@ export function* referredSecretIssues(
   scope: TokenScope | undefined,
   listOf: (kind: Kind) => readonly Definition[],
 ): Generator<undefined, readonly CompileIssue[]> {
+  if (!changes.some(({ kind }) => kind === 'Secret')) return []
   const teams = listOf('Token').flatMap((token) =>
     token.kind === 'Token' ? (token.spec.scope ?? []) : [],
   )

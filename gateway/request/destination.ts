@@ -8,9 +8,10 @@ import {
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import type { Exchange } from './exchange.ts'
+import { bareAuthority } from './forward/translate-addresses.ts'
 
-/** Host and path of an absolute URL or path, without white space, which would separate two of them. */
-const DESTINATION = /^(?:https?:\/\/([^\s/\\?#@]+))?(\/[^\s?#]*)(?:\?\S*)?$/i
+/** Scheme, host and path of an absolute URL or path, without white space, which would separate two of them. */
+const DESTINATION = /^(?:(https?):\/\/([^\s/\\?#@]+))?(\/[^\s?#]*)(?:\?\S*)?$/i
 
 /**
  * Whether a MOVE or COPY may write to its Destination (RFC 4918 10.3). The target acts on that path too, so it must have passed the
@@ -23,7 +24,7 @@ export function allowsDestination(
 ): boolean {
   const given = exchange.header('destination')
   if (given === undefined) return true
-  const [, authority, path] = DESTINATION.exec(given) ?? []
+  const [, scheme = '', authority, path] = DESTINATION.exec(given) ?? []
   if (path === undefined) return false
   const { host, method } = exchange
   const request = { method, host, path, query: '', header: (name: string) => exchange.header(name) }
@@ -36,10 +37,8 @@ export function allowsDestination(
   if (rewritePath === KEEP_PATH.rewritePath) return true
   // A URL of another host is not translated, so the target would take its path for one of its own.
   const isOwn =
-    authority === undefined || withoutPort(authority) === withoutPort(exchange.authority)
+    authority === undefined ||
+    bareAuthority(authority, scheme.toLowerCase() === 'https') ===
+      bareAuthority(exchange.authority, exchange.isTls)
   return isOwn && other.traits.rewritePath(path) === rewritePath(path)
-}
-
-function withoutPort(authority: string): string {
-  return authority.toLowerCase().replace(/:(?:80|443)$/, '')
 }

@@ -1,6 +1,8 @@
 // Goal: a Certificate that would break handshakes is refused when it is written, and a doubtful one gets a warning.
 // Method: commands and API calls against a real node.
 import { afterAll, beforeAll, expect, test } from 'vitest'
+import { withRevision } from '../../shared/definitions/parse.ts'
+import { clientRuleIssues } from '../../shared/routing/client-rules.ts'
 import { call } from '../conformance/api-client.ts'
 import { TestAuthority, type Pair } from '../gateway/support/test-authority.ts'
 import { SEAL_KEYS } from '../nodes/watched-node.ts'
@@ -118,4 +120,18 @@ test('a Certificate for one name cannot turn off the client certificates that a 
     (await put('wildcard', '*.closed.example', { clients, hosts: ['b.closed.example'] })).status,
   ).toBe(200)
   expect((await put('open', 'c.closed.example')).status).toBe(201)
+})
+
+test('a conflict between stored Certificates does not block the write of another one', async () => {
+  const certificate = async (name: string, host: string, more: object = {}) => {
+    const spec = { ...(await authority.issue([host])), ...more }
+    return withRevision({ kind: 'Certificate', name, spec }, { revision: 1, createdRevision: 1 })
+  }
+  const clients = { mode: 'require', authorities: authority.pem }
+  const stored = [
+    await certificate('a', 'a.example', { clients }),
+    await certificate('b', 'a.example'),
+  ]
+  expect(clientRuleIssues(stored)).toHaveLength(1)
+  expect(clientRuleIssues([await certificate('c', 'c.example')], stored)).toEqual([])
 })

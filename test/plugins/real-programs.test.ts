@@ -194,6 +194,7 @@ test.each([
   ['/app/b', '/b'],
   ['http://inner.example/b', undefined],
   ['http://inner.example/app/b', undefined],
+  ['https://shop.example:80/app/b', undefined],
   ['/apple/b', undefined],
   ['/app/../b', undefined],
   ['/app/locked/b', undefined],

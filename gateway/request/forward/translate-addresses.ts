@@ -153,7 +153,7 @@ function targetsOf({ discovered, upstream }: RequestContext): readonly CompiledT
 }
 
 /** Returns an authority in lower case, without the default port of its scheme. */
-function bareAuthority(authority: string, isTls: boolean): string {
+export function bareAuthority(authority: string, isTls: boolean): string {
   return authority.toLowerCase().replace(isTls ? /\.?:443$/ : /\.?:80$/, '')
 }
 

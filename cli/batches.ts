@@ -1,4 +1,4 @@
-import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../shared/limits/limits.ts'
+import { API_BODY_BYTES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../shared/limits.ts'
 import { KIND_NAMES, type Kind } from '../shared/definitions/kinds.ts'
 import { parseDefinition } from '../shared/definitions/parse.ts'
 import { definitionKey } from '../shared/changes.ts'

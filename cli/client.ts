@@ -5,19 +5,18 @@ import { setTimeout as pause } from 'node:timers/promises'
 import type { z } from 'zod'
 import { describeError, type Issue } from '../shared/errors.ts'
 import { tlsMismatch } from '../shared/net/tls-mismatch.ts'
-import {
-  CLIENT_RESPONSE_BYTES_MAX,
-  CLIENT_CONNECT_MS,
-  CLIENT_DOUBT_MS,
-  CLIENT_REQUEST_MS,
-  CLIENT_RETRY_MS,
-  CLIENT_ROUNDS_MAX,
-} from '../shared/limits/limits.ts'
+import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../shared/limits.ts'
 import { WATCH_FORMAT_HEADER, watchFormatIssue } from '../shared/protocols/watch-format.ts'
-import { Connections, Silence } from './connections.ts'
+import { CLIENT_CONNECT_MS, Connections, Silence } from './connections.ts'
 import { EXIT } from './exit-codes.ts'
 import { ApiProblem, CommandFailure } from './failures.ts'
 import type { Progress } from './progress.ts'
+
+/** After this time without a response, check whether the node is alive, if there is another one to try. */
+const CLIENT_DOUBT_MS = 1_000
+/** Longest wait for a response, beyond what the command itself waits for. */
+const CLIENT_REQUEST_MS = 30_000
+const CLIENT_RESPONSE_BYTES_MAX = 1_024 * 1024 * 1024
 
 /** One call of the HTTP API. */
 export type Call = {

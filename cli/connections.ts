@@ -1,6 +1,9 @@
 import type * as Http from 'node:http'
 import { connectWithin } from '../shared/net/connect-within.ts'
-import { CLIENT_CONNECT_MS, CLIENT_IDLE_MS } from '../shared/limits/limits.ts'
+
+export const CLIENT_CONNECT_MS = 2_000
+/** How long an unused connection is kept. Nodes keep it longer. */
+const CLIENT_IDLE_MS = 4_000
 
 /** One HTTP request. */
 export type Outgoing = {

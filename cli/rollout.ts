@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import { WAIT_APPLIED_MS_MAX } from '../shared/limits/limits.ts'
+import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
 import { gatewaysResponse, type Rollout } from './responses.ts'
 import type { Call, ControlClient } from './client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from './command.ts'

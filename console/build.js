@@ -9,7 +9,7 @@ import { promisify } from 'node:util'
 import { brotliCompress, constants, gzip } from 'node:zlib'
 
 /** Everything that the console may import. The lockfile covers the libraries. */
-const SOURCES = ['console', 'shared', 'plugins', 'package-lock.json']
+const SOURCES = ['console', 'shared', 'plugins', 'extensions', 'package-lock.json']
 /** Holds the hash of the sources from which the other files were built. */
 const HASH_FILE = 'sources.sha256'
 

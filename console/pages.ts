@@ -34,7 +34,8 @@ export const PAGES: readonly Page[] = [
   {
     path: 'analytics',
     title: 'Analytics',
-    load: async () => (await import('./analytics/analytics-page.tsx')).AnalyticsPage,
+    load: async () =>
+      (await import('../extensions/analytics/console/analytics-page.tsx')).AnalyticsPage,
   },
   {
     path: 'definitions',

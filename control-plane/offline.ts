@@ -1,6 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { RaftwayError } from '../shared/errors.ts'
-import { REVISION_BUMP } from '../shared/limits/limits.ts'
+import { REVISION_BUMP } from '../shared/limits.ts'
 import type { Logger } from '../shared/logger.ts'
 import { refoundAlone, type Survivor } from './node/recovery/recover.ts'
 import type { NodeAddress, NodeId } from './ports.ts'

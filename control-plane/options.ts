@@ -1,29 +1,18 @@
 import { z } from 'zod'
 import { wordsOf } from '../shared/definitions/wording.ts'
+import { GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
 import {
-  BACKUP_EVERY_MS_DEFAULT,
-  BACKUP_EVERY_MS_MAX,
   BACKUPS_KEPT_DEFAULT,
-  BACKUPS_KEPT_MAX,
-  CERTIFICATE_LIFETIME_MS_DEFAULT,
-  DISK_RESERVE_BYTES_DEFAULT,
   ELECTION_MS_DEFAULT,
-  GATEWAY_FORGOTTEN_MS,
-  GATEWAY_FORGOTTEN_MS_MAX,
-  GATEWAY_FORGOTTEN_MS_MIN,
   HEARTBEAT_MS_DEFAULT,
-  MEMBERS_MAX,
-  OPENID_ROLES_MAX,
   OWN_HOSTS_MAX,
   REMOVE_DEAD_MS_MAX,
   REMOVE_DEAD_MS_MIN,
   REMOVE_DEAD_VOTERS_DEFAULT,
-  SCRUB_BYTES_PER_SECOND_DEFAULT,
-  SCRUB_REST_MS_DEFAULT,
   TICK_MS_DEFAULT,
   TOKEN_CHARS_MAX,
   TRUSTED_NETWORKS_MAX,
-} from '../shared/limits/limits.ts'
+} from '../shared/limits.ts'
 import { isDeniedNetwork } from '../shared/addresses/denied-targets.ts'
 import { isHostPattern } from '../shared/addresses/own-hosts.ts'
 import { nameSchema } from '../shared/definitions/common.ts'
@@ -33,6 +22,22 @@ import type { Logger } from '../shared/logger.ts'
 import type { ApiBounds } from './api/bounds.ts'
 import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
 import type { Retention } from './storage/history/retention.ts'
+
+/** Highest rate at which stored data is read to find damage. */
+const SCRUB_BYTES_PER_SECOND_DEFAULT = 2 * 1024 * 1024
+/** Pause between two passes. */
+const SCRUB_REST_MS_DEFAULT = 600_000
+/** Rules that give people roles in the console. */
+const OPENID_ROLES_MAX = 100
+/** How often a node with --backup-to makes a backup, and how many it keeps. */
+const BACKUP_EVERY_MS_DEFAULT = 3_600_000
+const BACKUP_EVERY_MS_MAX = 7 * 24 * 3_600_000
+const BACKUPS_KEPT_MAX = 10_000
+/** Free disk space that a node reserves. Below it, new writes are refused. Below half of it, nothing is written. */
+const DISK_RESERVE_BYTES_DEFAULT = 64 * 1024 * 1024
+const CERTIFICATE_LIFETIME_MS_DEFAULT = 30 * 24 * 3_600_000
+const GATEWAY_FORGOTTEN_MS_MIN = 1_000
+const GATEWAY_FORGOTTEN_MS_MAX = 30 * 86_400_000
 
 const endpointSchema = z.strictObject({ host: z.string().min(1), port: z.int().min(0).max(65_535) })
 const hostPortSchema = z

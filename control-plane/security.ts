@@ -4,7 +4,6 @@ import type { Alarms } from '../shared/alarms.ts'
 import { check } from '../shared/definitions/issues.ts'
 import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../shared/errors.ts'
-import { GATEWAY_CERTIFICATE_LIFETIME_MS_DEFAULT } from '../shared/limits/limits.ts'
 import type { Logger } from '../shared/logger.ts'
 import { RevocationList } from './access/revocations.ts'
 import { accessViewOf, verifyToken } from './access/verify-token.ts'
@@ -38,6 +37,8 @@ import type {
 import type { LinkPort } from './transport/links.ts'
 import { openPinnedCalls } from './transport/call-client.ts'
 import { tlsLinks } from './transport/tls-links.ts'
+
+const GATEWAY_CERTIFICATE_LIFETIME_MS_DEFAULT = 24 * 3_600_000
 
 export type SecurityContext = {
   readonly options: CheckedServerOptions

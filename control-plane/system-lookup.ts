@@ -1,8 +1,10 @@
 import { lookup as lookupBySystem } from 'node:dns'
 import { promises as dns } from 'node:dns'
 import { isIP } from 'node:net'
-import { DNS_QUERY_MS_MAX, DNS_TRIES } from '../shared/limits/limits.ts'
 import type { Lookup } from './ports.ts'
+
+const DNS_QUERY_MS_MAX = 1_000
+const DNS_TRIES = 2
 
 /**
  * Resolves hosts like the system does, including the hosts file, and services through its DNS servers. With `server`

@@ -1,53 +1,161 @@
-import { OWN_NAMES } from './own.ts'
+import type { PluginManifest } from '../shared/plugins/manifest.ts'
+import { OWN_NAMES } from '../shared/plugins/own.ts'
 
 /**
  * Every plugin, in the order in which they handle a request. To add a plugin, add one line here and its folder.
  * Gateways never load `declared`, because it needs the schemas. So the facts that they need at start are listed here.
  */
 export const PLUGINS = {
-  cors: { declared: () => import('./cors/options.ts'), refuses: false },
-  brownout: { declared: () => import('./brownout/options.ts') },
-  'require-https': { declared: () => import('./require-https/options.ts') },
-  'bot-deny': { declared: () => import('./bot-deny/options.ts') },
-  'ip-deny': { declared: () => import('./ip-deny/options.ts') },
-  'ip-allow': { declared: () => import('./ip-allow/options.ts') },
-  'referer-allow': { declared: () => import('./referer-allow/options.ts') },
-  'oauth-resource': { declared: () => import('./oauth-resource/options.ts'), refuses: false },
-  authentication: { declared: () => import('./authentication/options.ts') },
-  'key-auth': { declared: () => import('./key-auth/options.ts'), knowsCallers: true },
-  'basic-auth': { declared: () => import('./basic-auth/options.ts'), knowsCallers: true },
-  hmac: { declared: () => import('./hmac/options.ts'), knowsCallers: true },
-  mtls: { declared: () => import('./mtls/options.ts'), knowsCallers: true },
-  jwt: { declared: () => import('./jwt/options.ts'), knowsCallers: true },
-  'oauth2-introspection': {
-    declared: () => import('./oauth2-introspection/options.ts'),
+  cors: {
+    declared: () => import('./cors/options.ts'),
+    code: () => import('./cors/plugin.ts'),
+    refuses: false,
+  },
+  brownout: {
+    declared: () => import('./brownout/options.ts'),
+    code: () => import('./brownout/plugin.ts'),
+  },
+  'require-https': {
+    declared: () => import('./require-https/options.ts'),
+    code: () => import('./require-https/plugin.ts'),
+  },
+  'bot-deny': {
+    declared: () => import('./bot-deny/options.ts'),
+    code: () => import('./bot-deny/plugin.ts'),
+  },
+  'ip-deny': {
+    declared: () => import('./ip-deny/options.ts'),
+    code: () => import('./ip-deny/plugin.ts'),
+  },
+  'ip-allow': {
+    declared: () => import('./ip-allow/options.ts'),
+    code: () => import('./ip-allow/plugin.ts'),
+  },
+  'referer-allow': {
+    declared: () => import('./referer-allow/options.ts'),
+    code: () => import('./referer-allow/plugin.ts'),
+  },
+  'oauth-resource': {
+    declared: () => import('./auth/oauth-resource/options.ts'),
+    code: () => import('./auth/oauth-resource/plugin.ts'),
+    refuses: false,
+  },
+  authentication: {
+    declared: () => import('./auth/authentication/options.ts'),
+    code: () => import('./auth/authentication/plugin.ts'),
+  },
+  'key-auth': {
+    declared: () => import('./auth/key-auth/options.ts'),
+    code: () => import('./auth/key-auth/plugin.ts'),
     knowsCallers: true,
   },
-  oidc: { declared: () => import('./oidc/options.ts'), knowsCallers: true },
-  roles: { declared: () => import('./roles/options.ts') },
-  acl: { declared: () => import('./acl/options.ts') },
-  usage: { declared: () => import('./usage/options.ts'), refuses: false },
-  'size-limit': { declared: () => import('./size-limit/options.ts') },
-  'concurrency-limit': { declared: () => import('./concurrency-limit/options.ts') },
-  'rate-limit': { declared: () => import('./rate-limit/options.ts') },
-  quota: { declared: () => import('./quota/options.ts') },
-  validate: { declared: () => import('./validate/options.ts') },
-  'mcp-tools': { declared: () => import('./mcp-tools/options.ts') },
-  buffer: { declared: () => import('./buffer/options.ts') },
-  reply: { declared: () => import('./reply/options.ts'), refuses: isRefusal },
+  'basic-auth': {
+    declared: () => import('./auth/basic-auth/options.ts'),
+    code: () => import('./auth/basic-auth/plugin.ts'),
+    knowsCallers: true,
+  },
+  hmac: {
+    declared: () => import('./auth/hmac/options.ts'),
+    code: () => import('./auth/hmac/plugin.ts'),
+    knowsCallers: true,
+  },
+  mtls: {
+    declared: () => import('./auth/mtls/options.ts'),
+    code: () => import('./auth/mtls/plugin.ts'),
+    knowsCallers: true,
+  },
+  jwt: {
+    declared: () => import('./auth/jwt/options.ts'),
+    code: () => import('./auth/jwt/plugin.ts'),
+    knowsCallers: true,
+  },
+  'oauth2-introspection': {
+    declared: () => import('./auth/oauth2-introspection/options.ts'),
+    code: () => import('./auth/oauth2-introspection/plugin.ts'),
+    knowsCallers: true,
+  },
+  oidc: {
+    declared: () => import('./auth/oidc/options.ts'),
+    code: () => import('./auth/oidc/plugin.ts'),
+    knowsCallers: true,
+  },
+  roles: { declared: () => import('./roles/options.ts'), code: () => import('./roles/plugin.ts') },
+  acl: { declared: () => import('./acl/options.ts'), code: () => import('./acl/plugin.ts') },
+  usage: {
+    declared: () => import('./limits/usage/options.ts'),
+    code: () => import('./limits/usage/plugin.ts'),
+    refuses: false,
+  },
+  'size-limit': {
+    declared: () => import('./size-limit/options.ts'),
+    code: () => import('./size-limit/plugin.ts'),
+  },
+  'concurrency-limit': {
+    declared: () => import('./limits/concurrency-limit/options.ts'),
+    code: () => import('./limits/concurrency-limit/plugin.ts'),
+  },
+  'rate-limit': {
+    declared: () => import('./limits/rate-limit/options.ts'),
+    code: () => import('./limits/rate-limit/plugin.ts'),
+  },
+  quota: {
+    declared: () => import('./limits/quota/options.ts'),
+    code: () => import('./limits/quota/plugin.ts'),
+  },
+  validate: {
+    declared: () => import('./validate/options.ts'),
+    code: () => import('./validate/plugin.ts'),
+  },
+  'mcp-tools': {
+    declared: () => import('./mcp/tools/options.ts'),
+    code: () => import('./mcp/tools/plugin.ts'),
+  },
+  buffer: {
+    declared: () => import('./buffer/options.ts'),
+    code: () => import('./buffer/plugin.ts'),
+  },
+  reply: {
+    declared: () => import('./reply/options.ts'),
+    code: () => import('./reply/plugin.ts'),
+    refuses: isRefusal,
+  },
   // Before `transform` and `script`, which may change the response that it reads.
-  model: { declared: () => import('./model/options.ts') },
-  transform: { declared: () => import('./transform/options.ts') },
-  headers: { declared: () => import('./headers/options.ts'), refuses: false },
+  model: { declared: () => import('./model/options.ts'), code: () => import('./model/plugin.ts') },
+  transform: {
+    declared: () => import('./transform/options.ts'),
+    code: () => import('./transform/plugin.ts'),
+  },
+  headers: {
+    declared: () => import('./headers/options.ts'),
+    code: () => import('./headers/plugin.ts'),
+    refuses: false,
+  },
   // Its 410 protects nothing, so other spellings of a path need no care.
-  deprecation: { declared: () => import('./deprecation/options.ts'), refuses: false },
-  script: { declared: () => import('./script/options.ts') },
-  cache: { declared: () => import('./cache/options.ts'), refuses: false },
-  compress: { declared: () => import('./compress/options.ts'), refuses: false },
+  deprecation: {
+    declared: () => import('./deprecation/options.ts'),
+    code: () => import('./deprecation/plugin.ts'),
+    refuses: false,
+  },
+  script: {
+    declared: () => import('./script/options.ts'),
+    code: () => import('./script/plugin.ts'),
+  },
+  cache: {
+    declared: () => import('./cache/options.ts'),
+    code: () => import('./cache/plugin.ts'),
+    refuses: false,
+  },
+  compress: {
+    declared: () => import('./compress/options.ts'),
+    code: () => import('./compress/plugin.ts'),
+    refuses: false,
+  },
 } as const satisfies Readonly<Record<string, PluginLine>>
 
 type PluginLine = {
   readonly declared: () => Promise<object>
+  readonly code: () => Promise<object>
+  readonly manifest?: PluginManifest
   /** Whether the plugin may refuse requests: never, or only with some options. Missing: with any options. */
   readonly refuses?: false | ((options: unknown) => boolean)
   /** The plugin authenticates clients. */

@@ -24,7 +24,7 @@ const SLOW_GROUPS = {
   /** Outside servers and SDKs. */
   real: ['test/**/*.real.test.ts'],
   /** More random cases than `npm test` tries. */
-  simulation: ['test/simulation/storms-*.test.ts', 'test/shared/http2/fuzz/long.test.ts'],
+  simulation: ['test/simulation/storms-*.test.ts', 'test/gateway/http/http2/fuzz/long.test.ts'],
 } as const
 
 export type SlowGroup = keyof typeof SLOW_GROUPS

@@ -20,19 +20,16 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'shared/routing/',
     'gateway/',
-    'gateway/callers/signatures/',
   ],
   'shared/routing/': ['shared/', 'shared/definitions/', 'plugins/'],
   // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
   'shared/http1/': ['shared/'],
-  // The only engine of HTTP/2: frames, HPACK, streams and flow control, for any transport.
-  'shared/http2/': ['shared/'],
   'control-plane/': [
+    'extensions/',
     'shared/',
     'shared/definitions/',
     'shared/routing/',
     'control-plane/access/',
-    'control-plane/analytics/',
     'control-plane/api/',
     'control-plane/cluster/',
     'control-plane/node/',
@@ -42,8 +39,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   // Decides on rights, independently of calls, links and disks.
   'control-plane/access/': ['shared/', 'shared/definitions/'],
-  // Access records: their store, which is a process of its own, and what is asked of it.
-  'control-plane/analytics/': ['shared/', 'control-plane/'],
   'control-plane/raft/': ['shared/'],
   'control-plane/state-machine/': [
     'shared/',
@@ -79,7 +74,32 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/cluster/',
     'control-plane/access/',
   ],
+  'control-plane/fleet/': [
+    'shared/',
+    'shared/definitions/',
+    'shared/net/',
+    'control-plane/',
+    'control-plane/access/',
+    'control-plane/api/',
+  ],
+  'extensions/': [
+    'shared/',
+    'shared/definitions/',
+    'shared/routing/',
+    'shared/documents/',
+    'shared/http1/',
+    'plugins/',
+    'cli/',
+    'console/',
+    'gateway/',
+    'control-plane/',
+    'control-plane/access/',
+    'control-plane/api/',
+  ],
   'control-plane/api/': [
+    'extensions/',
+    'control-plane/fleet/',
+    'plugins/',
     'shared/',
     'shared/http1/',
     'shared/definitions/',
@@ -87,7 +107,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'control-plane/',
     'control-plane/access/',
-    'control-plane/analytics/',
   ],
   // How clients of nodes verify them, and HTTP calls requested by definitions.
   'shared/net/': ['shared/', 'shared/process/'],
@@ -95,10 +114,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'shared/documents/': ['shared/', 'shared/definitions/', 'shared/routing/'],
   // Content and format of error responses.
   'gateway/request/errors/': ['shared/', 'shared/definitions/', 'shared/routing/'],
-  // Verifies signatures of requests, for any transport.
-  'gateway/callers/signatures/': ['shared/', 'gateway/'],
-  // Converts between HTTP/2 header lists and HTTP/1.1.
-  'gateway/downstream/http2/': ['shared/', 'shared/http1/', 'shared/http2/'],
   'gateway/': [
     'shared/',
     'shared/definitions/',
@@ -107,12 +122,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/net/',
     'shared/documents/',
     'shared/http1/',
-    'shared/http2/',
-    'gateway/downstream/http2/',
     'gateway/request/errors/',
-    'gateway/callers/signatures/',
   ],
   'cli/': [
+    'extensions/',
     'shared/',
     'shared/definitions/',
     'shared/routing/',
@@ -123,7 +136,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'gateway/',
   ],
   // Pages for browsers. They know nodes only by their API.
-  'console/': ['shared/', 'shared/definitions/'],
+  'console/': ['extensions/', 'shared/', 'shared/definitions/'],
   // Makes packages out of the program. Their man pages come from the table of commands.
   'deploy/': ['cli/'],
   // Makes the reference pages out of everything that users meet.
@@ -139,11 +152,16 @@ const DOORS = [
   'gateway/main.ts',
   'gateway/process/options.ts',
   'gateway/process/worker-thread.ts',
-  'gateway/scripts/desk.ts',
+  'plugins/script/sandbox/desk.ts',
 ]
 
 /** Files from which shell rooms may import only types. */
-const PORTS = ['control-plane/ports.ts', 'control-plane/clock.ts', 'control-plane/options.ts']
+const PORTS = [
+  'control-plane/limits.ts',
+  'control-plane/ports.ts',
+  'control-plane/clock.ts',
+  'control-plane/options.ts',
+]
 
 /** Rooms without clock, randomness or I/O. */
 const PURE = [
@@ -152,15 +170,17 @@ const PURE = [
   'control-plane/raft/',
   'control-plane/state-machine/',
   'gateway/request/errors/',
-  'gateway/callers/signatures/',
   'gateway/downstream/forwarded.ts',
-  'gateway/downstream/proxy-protocol/',
+  'gateway/http/proxy-protocol/',
   'gateway/downstream/tls/client-hello.ts',
   'gateway/downstream/streams/port-rules.ts',
-  'gateway/downstream/http2/',
+  'gateway/http/http2/hpack/',
+  ...['connection', 'stream', 'frame-reader', 'frame-writer', 'raw-fields'].map(
+    (name) => `gateway/http/http2/${name}.ts`,
+  ),
   'gateway/callers/limits/',
   'gateway/request/forward/',
-  'gateway/observe/records/',
+  'gateway/request/records/',
   'gateway/upstream/discovery/endpoint-list.ts',
   'gateway/upstream/discovery/known-endpoints.ts',
   'gateway/upstream/dns/dns-answer.ts',
@@ -182,6 +202,8 @@ const REACHING = [
   'shared/documents/',
   'shared/net/',
   'shared/process/',
+  'shared/plugins/own.ts',
+  'shared/plugins/unpack.ts',
 ]
 /** Node modules allowed in pure rooms: they compute on bytes, without I/O. */
 const PURE_BUILTINS = ['node:crypto', 'node:zlib', 'node:buffer']

@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits/limits.ts'
+import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
 import {
   anyResponse,
   clusterResponse,

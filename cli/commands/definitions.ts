@@ -1,5 +1,5 @@
 import { isAccessKind, KIND_NAMES, writerOf, type Kind } from '../../shared/definitions/kinds.ts'
-import { PAGE_ITEMS_MAX } from '../../shared/limits/limits.ts'
+import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
 import {
   configResponse,
   definitionResponse,

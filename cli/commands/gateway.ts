@@ -1,4 +1,3 @@
-import { STORE_RESPONSE_MS_DEFAULT } from '../../shared/limits/access-limits.ts'
 import {
   CACHE_DISK_MIB_DEFAULT,
   CACHE_MEMORY_MIB_DEFAULT,
@@ -6,7 +5,8 @@ import {
   LIMIT_COUNTERS_DEFAULT,
   RECORDS_DISK_MIB_DEFAULT,
   ROUTE_DRAIN_MS_DEFAULT,
-} from '../../shared/limits/limits.ts'
+  STORE_RESPONSE_MS_DEFAULT,
+} from '../../shared/limits.ts'
 import { prepareWorkerThread } from '../../gateway/process/worker-thread.ts'
 import { defineCommand } from '../command.ts'
 import { UsageError } from '../failures.ts'

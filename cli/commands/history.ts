@@ -1,4 +1,4 @@
-import { PAGE_ITEMS_MAX } from '../../shared/limits/limits.ts'
+import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
 import {
   historyResponse,
   rollbackResponse,

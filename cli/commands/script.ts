@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
-import { runOnDesk, type DeskResult, type DeskStep } from '../../gateway/scripts/desk.ts'
+import { runOnDesk, type DeskResult, type DeskStep } from '../../plugins/script/sandbox/desk.ts'
 import { describeError } from '../../shared/errors.ts'
 import { secretsInScript } from '../../shared/text/script-names.ts'
 import { OUTPUT_OPTION } from '../client-options.ts'

@@ -7,7 +7,7 @@ import {
   REMOVE_DEAD_VOTERS_DEFAULT,
   REVISION_BUMP,
   TICK_MS_DEFAULT,
-} from '../../shared/limits/limits.ts'
+} from '../../shared/limits.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { OUTPUT_OPTION } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
@@ -23,7 +23,7 @@ import {
   nameOfHost,
 } from '../start/option-values.ts'
 import { ADMIN_TOKEN_OPTION, adminTokenTaker } from '../start/admin-token-file.ts'
-import { ANALYTICS_OPTIONS, readAnalyticsArguments } from '../start/analytics-options.ts'
+import { ANALYTICS_OPTIONS, readAnalyticsArguments } from '../../extensions/analytics/options.ts'
 import { BACKUP_OPTIONS, readBackupOptions } from '../start/backup-options.ts'
 import { OPENID_OPTIONS, readOpenIdArguments } from '../start/openid-options.ts'
 import { compileEarly } from '../start/compile-early.ts'

@@ -1,5 +1,5 @@
 import { SILENT } from '../../shared/logger.ts'
-import { REVISION_BUMP } from '../../shared/limits/limits.ts'
+import { REVISION_BUMP } from '../../shared/limits.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'

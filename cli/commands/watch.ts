@@ -1,5 +1,5 @@
 import { setTimeout as pause } from 'node:timers/promises'
-import { CLIENT_RETRY_MS, WATCH_LINE_BYTES_MAX } from '../../shared/limits/limits.ts'
+import { CLIENT_RETRY_MS, WATCH_LINE_BYTES_MAX } from '../../shared/limits.ts'
 import { watchLineResponse, type WatchLineResponse } from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'

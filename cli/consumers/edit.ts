@@ -1,5 +1,5 @@
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import { CLIENT_ROUNDS_MAX } from '../../shared/limits/limits.ts'
+import { CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
 import {
   definitionResponse,
   rolloutResponse,

@@ -2,10 +2,12 @@ import { makeDirectory } from '../../shared/process/own-directory.ts'
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { DEV_GATEWAYS_MAX, DEV_NODES_MAX } from '../../shared/limits/limits.ts'
 import { CommandFailure, UsageError } from '../failures.ts'
 import { EXIT } from '../exit-codes.ts'
 import { createServer, type AddressInfo } from 'node:net'
+
+const DEV_NODES_MAX = 7
+const DEV_GATEWAYS_MAX = 16
 
 const port = z.int().min(1).max(65_535)
 

@@ -1,5 +1,5 @@
 import type { RecordOptions } from '../../gateway/process/options.ts'
-import { RECORD_FILES_KEPT_DEFAULT } from '../../shared/limits/limits.ts'
+import { RECORD_FILES_KEPT_DEFAULT } from '../../shared/limits.ts'
 import type { ArgumentsOf, OptionSpecs } from '../command.ts'
 import { readByteSize } from './option-values.ts'
 

@@ -1,5 +1,5 @@
 import type { ServerOptions } from '../../control-plane/options.ts'
-import { BACKUPS_KEPT_DEFAULT } from '../../shared/limits/limits.ts'
+import { BACKUPS_KEPT_DEFAULT } from '../../shared/limits.ts'
 import type { ArgumentsOf, OptionSpecs } from '../command.ts'
 import { UsageError } from '../failures.ts'
 import { readDuration } from './option-values.ts'

@@ -10,7 +10,7 @@ import {
   HEAD_BYTES_MAX,
   HEAD_FIELDS_MAX,
   TARGET_LINE_BYTES_MAX,
-} from '../../shared/limits/limits.ts'
+} from '../../shared/limits.ts'
 import type { OptionSpecs } from '../command.ts'
 
 /** Limits on a gateway's clients. */

@@ -1,11 +1,11 @@
 import { getHeapSpaceStatistics, setFlagsFromString } from 'node:v8'
-import { settleHeap } from '../../shared/process/settle-heap.ts'
-import {
-  NODE_REST_MS,
-  NODE_YOUNG_BYTES,
-  NODE_YOUNG_LOOK_MS,
-  SETTLE_AGAIN_MS,
-} from '../../shared/limits/limits.ts'
+import { SETTLE_AGAIN_MS, settleHeap } from '../../shared/process/settle-heap.ts'
+
+/** A node is idle, and collects garbage, after this time without load. */
+export const NODE_REST_MS = 15_000
+/** How much a node may allocate between two collections of young objects. V8 uses twice this memory. */
+const NODE_YOUNG_BYTES = 16 * 1024 * 1024
+const NODE_YOUNG_LOOK_MS = 1_000
 
 /**
  * Configures garbage collection for a process that runs for months. Each setting was measured by

@@ -1,8 +1,8 @@
-import {
-  ATTEMPT_ADDRESSES_MAX,
-  ATTEMPTS_BURST,
-  ATTEMPTS_PER_SECOND,
-} from '../../shared/limits/limits.ts'
+/** Failed logins that one client address may make at once, and then per second. */
+export const ATTEMPTS_BURST = 20
+const ATTEMPTS_PER_SECOND = 1
+/** Client addresses whose failed logins are remembered. The longest inactive one is forgotten first. */
+const ATTEMPT_ADDRESSES_MAX = 10_000
 
 export type AttemptBounds = {
   readonly burst: number

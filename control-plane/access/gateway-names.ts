@@ -7,7 +7,7 @@ import {
   withEnrolled,
   type TokenUse,
 } from '../../shared/callers/token-uses.ts'
-import { TOKEN_USES_MAX } from '../../shared/limits/limits.ts'
+import { TOKEN_USES_MAX } from '../../shared/limits.ts'
 import type { Caller } from './caller.ts'
 import { refusalOfUse } from './token-uses.ts'
 import type { AccessView } from './verify-token.ts'

@@ -6,7 +6,7 @@ import {
   type SessionMark,
 } from '../../shared/definitions/consumers/access.ts'
 import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
-import { HOST_CHARS_MAX } from '../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX } from '../../shared/limits.ts'
 
 /** The roles that people can have. The others are for programs. */
 const PEOPLE_ROLES = ['admin', 'editor', 'viewer'] as const

@@ -1,11 +1,13 @@
 import { isRaftwayError } from '../../shared/errors.ts'
-import { AUDIT_NAMES_MAX } from '../../shared/limits/limits.ts'
 import { callerName } from '../access/caller.ts'
 import type { Need } from '../access/rights.ts'
 import type { ApiContext } from './context.ts'
-import type { ApiRequest, ApiResponse, RequestHead } from './gateways/exchange.ts'
+import type { ApiRequest, ApiResponse, RequestHead } from './exchange.ts'
 import { addressOf, type Admitted } from './authenticator.ts'
 import { FastResponse } from './fast-path/response.ts'
+
+/** Definitions named in one audit line. */
+const AUDIT_NAMES_MAX = 20
 
 /** The definitions that a call has written, for the audit log. */
 type Notes = { names: readonly string[]; count: number }

@@ -1,11 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import type { TokenMark } from '../../shared/callers/certificate.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import {
-  HOST_CHARS_MAX,
-  STREAM_EXPIRY_CHECK_MS,
-  TOKEN_CATCH_UP_MS_MAX,
-} from '../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX } from '../../shared/limits.ts'
 import type { ErrorCode } from '../../shared/errors.ts'
 import { Attempts } from '../access/attempts.ts'
 import {
@@ -41,10 +37,13 @@ import {
 import type { Clock } from '../clock.ts'
 import type { AppliedChange, ControlPlane } from '../ports.ts'
 import { sessionOf } from './console/session-cookie.ts'
-import type { RequestHead } from './gateways/exchange.ts'
+import type { RequestHead } from './exchange.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'
 import { FORWARDED_HEADER } from './cluster/forward.ts'
-import { memberVouching, type Peer } from './cluster/vouching.ts'
+import { TOKEN_CATCH_UP_MS_MAX, memberVouching, type Peer } from './cluster/vouching.ts'
+
+/** How often open streams are checked for expired tokens. */
+const STREAM_EXPIRY_CHECK_MS = 250
 
 /** Options for authentication. */
 export type AccessOptions = PageGuardOptions & {

@@ -1,18 +1,25 @@
-import {
-  API_BODY_BYTES_MAX,
-  API_DRAIN_MS,
-  API_STRANGERS_MAX,
-  BOOKMARK_MS,
-  READ_BARRIER_MS_MAX,
-  RECENT_CHANGES_BYTES_MAX,
-  REPLAY_REVISIONS,
-  REPLAY_TEXT_BYTES_MAX,
-  WATCHER_QUEUE_BYTES_MAX,
-  WATCHER_STALL_MS_MAX,
-  WATCHERS_MAX,
-} from '../../shared/limits/limits.ts'
+import { API_BODY_BYTES_MAX } from '../../shared/limits.ts'
 
-/** Limits of the API. Tests may use lower ones; the defaults are in `shared/limits/limits.ts`. */
+/** Open connections without an authenticated request. Beyond this, the oldest one is closed. */
+const API_STRANGERS_MAX = 1_024
+/** How long a stopping node asks its callers to connect elsewhere before it stops accepting connections. */
+const API_DRAIN_MS = 50
+const READ_BARRIER_MS_MAX = 5_000
+export const BOOKMARK_MS = 10_000
+/** Data queued for one watcher before it is disconnected. @limit Cluster and admin API */
+const WATCHER_QUEUE_BYTES_MAX = 16 * 1024 * 1024
+/** Open watches on one node. @limit Cluster and admin API */
+const WATCHERS_MAX = 10_000
+/** Encoded changes in memory, so that a short reconnect needs no disk. */
+const RECENT_CHANGES_BYTES_MAX = 512 * 1024
+/** How long a watcher may receive nothing of its snapshot before it is disconnected. */
+const WATCHER_STALL_MS_MAX = 30_000
+/** Cached text of changes while several watchers catch up. */
+const REPLAY_TEXT_BYTES_MAX = 16 * 1024 * 1024
+/** Revisions read from disk at once for that: some milliseconds of work. */
+const REPLAY_REVISIONS = 64
+
+/** Limits of the API. Tests may use lower ones. */
 export type ApiBounds = {
   readonly bodyBytesMax: number
   /** Connections without an admitted call. */

@@ -4,7 +4,7 @@ import { suggest } from '../../shared/text/suggest.ts'
 import type { Need } from '../access/rights.ts'
 import { audited, auditRefusal } from './audit.ts'
 import type { ApiContext } from './context.ts'
-import type { ApiRequest, ApiResponse } from './gateways/exchange.ts'
+import type { ApiRequest, ApiResponse } from './exchange.ts'
 import { isIdentified, type Admitted } from './authenticator.ts'
 
 /** Number of characters of an unknown path that the error message repeats. */

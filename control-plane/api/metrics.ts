@@ -1,6 +1,9 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { BackupReport, DiskRoom, Room, ScrubReport } from '../ports.ts'
-import { addAnalyticsMetrics, type AnalyticsSource } from './analytics/metrics.ts'
+import {
+  addAnalyticsMetrics,
+  type AnalyticsSource,
+} from '../../extensions/analytics/api/metrics.ts'
 
 /** Values that `/metrics` reads on each scrape. */
 export type MetricsSource = {

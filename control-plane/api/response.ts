@@ -1,5 +1,5 @@
 import type { ServerResponse } from 'node:http'
-import { RESPONSE_STALL_MS_MAX } from '../../shared/limits/limits.ts'
+import { RESPONSE_STALL_MS_MAX } from '../limits.ts'
 import type { FastResponse } from './fast-path/response.ts'
 import { otherWork } from '../../shared/process/turns.ts'
 

@@ -5,41 +5,34 @@ import { TargetGuard } from '../../shared/net/target-guard.ts'
 import { DENIED_NETWORKS, type DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import {
-  API_CLOSE_MS_MAX,
-  API_CONNECTIONS_MAX,
-  API_FAST_BODY_BYTES_MAX,
-  API_HEAD_BYTES_MAX,
-  API_HEADERS_MS_MAX,
-  API_LINGER_MS_MAX,
-  ELECTION_MS_DEFAULT,
-} from '../../shared/limits/limits.ts'
+import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX } from '../limits.ts'
+import { ELECTION_MS_DEFAULT } from '../../shared/limits.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { StoreOptions } from '../analytics/protocol.ts'
+import type { StoreOptions } from '../../extensions/analytics/store/protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, DiskRoom, OpenIdOptions, ScrubReport } from '../ports.ts'
-import { Traffic } from './analytics/traffic.ts'
+import { Traffic } from '../../extensions/analytics/api/traffic.ts'
 import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
-import { CountExchange } from './gateways/count-exchange.ts'
-import { FleetEvents } from './fleet/fleet-events.ts'
+import { CountExchange } from '../fleet/count-exchange.ts'
+import { FleetEvents } from '../fleet/fleet-events.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
 import { FastPath } from './fast-path/fast-path.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
 import { enrolBearer } from './gateways/gateway-enrolment.ts'
-import { GatewayBalance } from './gateways/gateway-balance.ts'
-import { GatewayRegistry } from './gateways/gateway-registry.ts'
+import { GatewayBalance } from '../fleet/gateway-balance.ts'
+import { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import { metricsSource } from './health.ts'
 import { openIdClient } from './console/openid-client.ts'
-import { KeptGateways } from './gateways/kept-gateways.ts'
-import { LeaderClient } from './cluster/leader-client.ts'
+import { KeptGateways } from '../fleet/kept-gateways.ts'
+import { API_FAST_BODY_BYTES_MAX, LeaderClient } from './cluster/leader-client.ts'
 import { Metrics, type DiskSource } from './metrics.ts'
 import { problemOf } from './problem.ts'
-import { QuotaAlerts } from './gateways/quota-alerts.ts'
-import { ReadingService } from './gateways/readings.ts'
-import { RolloutBoard } from './rollout.ts'
+import { QuotaAlerts } from '../fleet/quota-alerts.ts'
+import { ReadingService } from '../fleet/readings.ts'
+import { RolloutBoard } from '../fleet/rollout.ts'
 import { RenewalTable } from '../../shared/callers/renewal-table.ts'
 import { KeptList } from '../../shared/process/kept-list.ts'
 import { Strangers } from '../../shared/process/strangers.ts'
@@ -49,6 +42,10 @@ import { UsageRelay } from './gateways/usage-relay.ts'
 import { asksForLink } from './watch/watch.ts'
 import { WatchHub } from './watch/watch-hub.ts'
 
+const API_HEAD_BYTES_MAX = 32 * 1024
+/** Open connections to the admin API of one node. Further connections are closed. @limit Cluster and admin API */
+const API_CONNECTIONS_MAX = 20_000
+const API_CLOSE_MS_MAX = 5_000
 const TCP_KEEP_ALIVE_MS = 10_000
 const CLOSE_SWEEP_MS = 20
 const TIMEOUTS_CHECK_MS = 1_000

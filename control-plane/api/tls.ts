@@ -6,11 +6,11 @@ import type { Socket } from 'node:net'
 import { createSecureContext, type TLSSocket } from 'node:tls'
 import { judgeCertificate } from '../../shared/callers/certificate.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import { API_HEADERS_MS_MAX, LINK_SWEEP_MS } from '../../shared/limits/limits.ts'
+import { API_HEADERS_MS_MAX, LINK_SWEEP_MS } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { NodeCredentials, PairSource, Proof, Revocations } from '../ports.ts'
-import type { RequestHead } from './gateways/exchange.ts'
+import type { RequestHead } from './exchange.ts'
 import type { RemoteSocket } from './fast-path/request.ts'
 
 /** Server name that nodes use to get each other's certificate of the cluster authority. */

@@ -1,11 +1,13 @@
 import { describeError } from '../../shared/errors.ts'
-import { AUTHORITY_RETRY_MS, MEMBER_CALL_MS_MAX } from '../../shared/limits/limits.ts'
+import { MEMBER_CALL_MS_MAX } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, Transport } from '../ports.ts'
 import type { Credentials } from './credentials.ts'
 import { AUTHORITY_CALL, authorityResponseSchema } from './peer-enrolment.ts'
 
+/** Delay between two rounds of asking members for the cluster authority. */
+const AUTHORITY_RETRY_MS = 1_000
 /** How often a new member checks whether it knows other members yet. */
 const MEMBERS_LOOK_MS = 50
 

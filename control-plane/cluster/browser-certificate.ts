@@ -3,7 +3,7 @@ import { createPrivateKey, KeyObject, webcrypto, X509Certificate } from 'node:cr
 import { isIP } from 'node:net'
 import * as x509 from '@peculiar/x509'
 import { readCertificate, validityFault } from '../../shared/callers/certificate.ts'
-import { CERTIFICATE_BACKDATE_MS } from '../../shared/limits/limits.ts'
+import { CERTIFICATE_BACKDATE_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import { alternativeNames } from './authority.ts'

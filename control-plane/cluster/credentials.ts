@@ -16,7 +16,7 @@ import {
   type CertificateIdentity,
 } from '../../shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
-import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '../../shared/limits/limits.ts'
+import { CERTIFICATE_BACKDATE_MS, CERTIFICATE_CHECK_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { NodeCredentials } from '../ports.ts'

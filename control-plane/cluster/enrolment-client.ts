@@ -3,14 +3,17 @@ import type { KeyObject } from 'node:crypto'
 import { fingerprintOf, readCertificate, validityFault } from '../../shared/callers/certificate.ts'
 import { signEnrolment } from '../../shared/protocols/enrolment.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { ENROL_CALL_MS_MAX, ENROL_MS_MAX, ENROL_RETRY_MS } from '../../shared/limits/limits.ts'
 import { formatToken, parseToken, type TokenText } from '../../shared/callers/token-text.ts'
 import type { Lookup, Transport } from '../ports.ts'
 import { AUTHORITY_SEED_BYTES, openAuthority } from './authority.ts'
 import { Credentials, type CredentialsOptions, type Subject } from './credentials.ts'
 import { enrolmentResponseSchema, type EnrolmentResponse } from './enrolment.ts'
 import { expandJoin } from './join-list.ts'
-import { referralSchema } from './peer-enrolment.ts'
+import { ENROL_CALL_MS_MAX, referralSchema } from './peer-enrolment.ts'
+
+/** How long a new node looks for a member that enrols it before it exits. */
+const ENROL_MS_MAX = 60_000
+const ENROL_RETRY_MS = 500
 
 /** Calls to nodes of one authority, made without a client certificate. */
 type PinnedCalls = { readonly call: Transport['call']; close(): void }

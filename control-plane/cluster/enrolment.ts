@@ -5,16 +5,15 @@ import type { CertificateRole, TokenMark } from '../../shared/callers/certificat
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { keyOfEnrolment, type EnrolmentRequest } from '../../shared/protocols/enrolment.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import {
-  CERTIFICATE_HOSTS_MAX,
-  HOST_CHARS_MAX,
-  NAME_CHARS_MAX,
-} from '../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { TokenUse } from '../../shared/callers/token-uses.ts'
 import type { ControlPlane } from '../ports.ts'
 import type { Credentials } from './credentials.ts'
 import { countUse } from './token-uses.ts'
+
+/** Names and addresses in one certificate. */
+const CERTIFICATE_HOSTS_MAX = 32
 
 const hostSchema = z
   .string()

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { RaftwayError } from '../../shared/errors.ts'
-import { FORM_CONTACTS_MAX } from '../../shared/limits/limits.ts'
+import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { CommonOptions, NodeAddress, NodeId, PeerIdentity, PeerNote } from '../ports.ts'
 import { differenceOf } from './common-options.ts'

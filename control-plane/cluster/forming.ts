@@ -1,14 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
 import { describeError, isRaftwayError, levelOfFailure, RaftwayError } from '../../shared/errors.ts'
-import {
-  FORM_CALL_MS_MAX,
-  FORM_JOIN_MS_MAX,
-  FORM_LOG_MS,
-  FORM_POLL_MS,
-  FORM_PROPOSAL_MS_MAX,
-  FORM_RETRY_MS_MAX,
-} from '../../shared/limits/limits.ts'
+import { FORM_CALL_MS_MAX, FORM_LOG_MS } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Random } from '../../shared/random.ts'
 import type { Clock } from '../clock.ts'
@@ -25,6 +18,12 @@ import {
   type FormationState,
 } from './formation-state.ts'
 import { Survey, type Round, type SurveyResponse } from './survey.ts'
+
+const FORM_POLL_MS = 100
+const FORM_JOIN_MS_MAX = 10_000
+const FORM_RETRY_MS_MAX = 5_000
+/** If not every founder responds to a proposal in this time, it is dropped and the node asks others. */
+const FORM_PROPOSAL_MS_MAX = 10_000
 
 export { FormingResponder } from './forming-responder.ts'
 

@@ -1,5 +1,5 @@
 import { describeError } from '../../shared/errors.ts'
-import { FORM_CONTACTS_MAX } from '../../shared/limits/limits.ts'
+import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { HostPort, Lookup } from '../ports.ts'
 
 /** The addresses behind a join list at this moment. */

@@ -1,9 +1,10 @@
 import { z } from 'zod'
 import { RaftwayError } from '../../shared/errors.ts'
-import { ENROL_CALL_MS_MAX } from '../../shared/limits/limits.ts'
 import type { ControlPlane, PeerIdentity, PeerNote } from '../ports.ts'
 import type { Credentials } from './credentials.ts'
 import { enrolmentSchema, type EnrolmentResponse, type EnrolmentService } from './enrolment.ts'
+
+export const ENROL_CALL_MS_MAX = 10_000
 
 /** The request of a node without a certificate. The member responds with an EnrolmentResponse, or names the leader. */
 const enrolCallSchema = z.strictObject({ token: z.string().max(1_024), request: enrolmentSchema })

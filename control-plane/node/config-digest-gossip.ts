@@ -1,11 +1,12 @@
 import { z } from 'zod'
 import type { Alarm, Alarms } from '../../shared/alarms.ts'
-import { RECENT_HASHES_MAX } from '../../shared/limits/limits.ts'
 import { alarmsSchema } from '../../shared/protocols/watch-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { AppliedChange, Auth, BackupReport, DiskRoom, NodeId, Transport } from '../ports.ts'
 import type { ReplicatedState } from '../state-machine/state.ts'
 
+/** Revisions whose config hash is remembered, so that members at different revisions can be compared. */
+const RECENT_HASHES_MAX = 4_096
 /** How long this node may lack a revision that another member has before it counts as late. */
 const LATE_MS = 1_000
 

@@ -1,15 +1,15 @@
-import {
-  APPEND_BYTES_MAX,
-  COMMITTED_BYTES_MAX,
-  INFLIGHT_BYTES_MAX,
-  INFLIGHT_MESSAGES_MAX,
-  UNCOMMITTED_BYTES_MAX,
-} from '../../shared/limits/limits.ts'
+import { UNCOMMITTED_BYTES_MAX } from '../limits.ts'
 import { Random } from '../../shared/random.ts'
 import type { LogStorage } from '../raft/log/log-storage.ts'
 import type { RaftOptions } from '../raft/raw-node.ts'
 import type { Applier } from './applier.ts'
 import type { NodeOptions } from './node-options.ts'
+
+/** Entries in one append message. Heartbeats must still get through on a slow link. */
+const APPEND_BYTES_MAX = 1024 * 1024
+const COMMITTED_BYTES_MAX = 16 * 1024 * 1024
+const INFLIGHT_MESSAGES_MAX = 256
+const INFLIGHT_BYTES_MAX = 64 * 1024 * 1024
 
 /** The core's options. Converts times to ticks, and reads the log with the membership of the applied state. */
 export function coreOptions(options: NodeOptions, applier: Applier): RaftOptions {

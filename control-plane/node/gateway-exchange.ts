@@ -1,6 +1,6 @@
 import type { Counted } from '../../shared/protocols/count-sum.ts'
 import { z } from 'zod'
-import { GATEWAYS_MAX } from '../../shared/limits/limits.ts'
+import { GATEWAYS_MAX } from '../../shared/limits.ts'
 import {
   gatewayReadingsSchema,
   type CounterName,

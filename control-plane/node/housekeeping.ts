@@ -1,4 +1,3 @@
-import { STORE_REST_MS, USAGE_CHECK_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { DiskRoom } from '../ports.ts'
@@ -7,6 +6,11 @@ import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
 import { ConfirmedTime } from './confirmed-time.ts'
 import type { UsageService } from './usage-service.ts'
+
+/** How often a leader looks for unused counts, and how many owners it checks each time. */
+const USAGE_CHECK_MS = 5_000
+/** The store frees its buffers after this time without writes. The node waits twice as long before it collects. */
+export const STORE_REST_MS = 5_000
 
 /**
  * Runs in the background. Compacts the log and the history, drops unused usage counts, and frees memory while nobody

@@ -1,8 +1,4 @@
-import {
-  CONSUMERS_IN_IMAGE_MIN,
-  IMAGE_CHECK_MS,
-  IMAGE_REST_MS,
-} from '../../shared/limits/limits.ts'
+import { CONSUMERS_IN_IMAGE_MIN } from '../limits.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
@@ -10,6 +6,9 @@ import type { DiskRoom } from '../ports.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
 
+/** How often the age of the image is checked, and how old it must be to be replaced. */
+const IMAGE_CHECK_MS = 5_000
+const IMAGE_REST_MS = 10 * 60_000
 /** Pause between pieces of 256 KB, because the log is synced on the same disk. */
 const PIECE_REST_MS = 3
 /** On shutdown, the node waits at most this long until its database has reached the revision of the image. */

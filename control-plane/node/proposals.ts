@@ -1,5 +1,5 @@
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { PROPOSALS_PER_BATCH_MAX, UNCOMMITTED_BYTES_MAX } from '../../shared/limits/limits.ts'
+import { UNCOMMITTED_BYTES_MAX } from '../limits.ts'
 import type { Clock } from '../clock.ts'
 import type { WriteResponse, WriteCommand, WriteRequest, WriteResult } from '../ports.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
@@ -16,6 +16,9 @@ import {
 import type { ReplicatedState } from '../state-machine/state.ts'
 import type { FeatureGate } from './feature-gate.ts'
 import { inSlices, SMALL_WRITE_BYTES, SMALL_WRITE_OPERATIONS } from './slices.ts'
+
+/** Entries proposed at once. Larger batches would block the core for too long. */
+const PROPOSALS_PER_BATCH_MAX = 1_024
 
 type Pending = {
   readonly resolve: (result: Extract<WriteResult, { ok: true }>) => void

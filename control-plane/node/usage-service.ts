@@ -1,10 +1,5 @@
 import { RaftwayError } from '../../shared/errors.ts'
-import {
-  USAGE_COUNTS_GATHERED_MAX,
-  USAGE_COUNTS_MAX,
-  USAGE_GATHER_MS,
-  USAGE_HOLDERS_CHECKED_MAX,
-} from '../../shared/limits/limits.ts'
+import { USAGE_COUNTS_MAX } from '../../shared/limits.ts'
 import type { UsageResponse, UsageReport } from '../../shared/protocols/usage-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type {
@@ -22,6 +17,12 @@ import type { Usage, UsageApplied } from '../state-machine/usage.ts'
 import { UnusedCounts } from '../state-machine/unused-counts.ts'
 import type { Applier } from './applier.ts'
 import type { FeatureGate } from './feature-gate.ts'
+
+/** Counts that a leader combines into one command. */
+const USAGE_COUNTS_GATHERED_MAX = 20_000
+/** How long a leader gathers usage reports before it proposes them together. */
+const USAGE_GATHER_MS = 100
+const USAGE_HOLDERS_CHECKED_MAX = 1_000
 
 /** Usage data that is being collected, or was proposed but not applied yet. */
 type Batch = {

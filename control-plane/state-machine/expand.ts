@@ -13,7 +13,7 @@ import {
   writerOf,
 } from '../../shared/definitions/kinds.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
-import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits/limits.ts'
+import { ISSUES_MAX, OPERATIONS_PER_TRANSACTION_MAX } from '../../shared/limits.ts'
 import { withUses } from '../../shared/callers/token-uses.ts'
 import { isInScope } from '../../shared/definitions/token-scope.ts'
 import { mapInSteps } from '../../shared/steps.ts'

@@ -1,6 +1,10 @@
-import { IDEMPOTENCY_KEYS_MAX, IDEMPOTENCY_RESULTS_MAX } from '../../shared/limits/limits.ts'
 import type { AppliedRecord, IdempotencyRecord, WriteRequest, WriteResult } from '../ports.ts'
 import type { Refusal } from './transaction.ts'
+
+/** Idempotency keys whose results are kept. The oldest are evicted first. @limit Cluster and admin API */
+const IDEMPOTENCY_KEYS_MAX = 10_000
+/** Operations in all of these results together, so that large transactions do not fill the memory. */
+const IDEMPOTENCY_RESULTS_MAX = 200_000
 
 /** Limits of the window. They must be the same on all nodes of a cluster. */
 export type WindowBounds = { readonly keysMax: number; readonly resultsMax: number }

@@ -1,7 +1,7 @@
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
-import { QUOTA_PERIOD_MS_MAX } from '../../shared/limits/limits.ts'
+import { QUOTA_PERIOD_MS_MAX } from '../../shared/limits.ts'
 import { certificateName, readCounted } from '../../shared/callers/quota-count.ts'
 import type { ConsumerUsage, CountName, QuotaUsage } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'

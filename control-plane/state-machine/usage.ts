@@ -1,4 +1,4 @@
-import { QUOTA_PERIOD_MS_MAX, USAGE_SOURCES_MAX } from '../../shared/limits/limits.ts'
+import { GATEWAYS_MAX, QUOTA_PERIOD_MS_MAX } from '../../shared/limits.ts'
 import { holderOf } from '../../shared/callers/quota-count.ts'
 import { isFuture } from '../../shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '../../shared/protocols/usage-protocol.ts'
@@ -20,6 +20,12 @@ import {
   withEarlier,
   withoutFuture,
 } from './usage-periods.ts'
+
+/**
+ * Gateway processes whose last usage report is remembered, so that a repeated report counts once. Each start of a
+ * gateway is a new process.
+ */
+export const USAGE_SOURCES_MAX = 2 * GATEWAYS_MAX
 
 /** The effect of a usage command. */
 export type UsageApplied = {

@@ -4,10 +4,13 @@ import { open, rename, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Alarms } from '../../shared/alarms.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
-import { DISK_LOOK_MS, DISK_POLL_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { DiskRoom, Room } from '../ports.ts'
+
+/** How old the measured free space may be, and how often it is measured without writes. */
+const DISK_LOOK_MS = 5
+const DISK_POLL_MS = 250
 
 const BALLAST = 'ballast'
 /** A ballast file is created when free space falls below this number of reserves. */

@@ -1,9 +1,13 @@
 import { describeError } from '../../shared/errors.ts'
-import { SCRUB_PIECE_BYTES, SCRUB_RETRY_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { ScrubReport } from '../ports.ts'
 import type { Pace } from './table-check.ts'
+
+/** Pause between two passes while there is damage that could not be healed. */
+const SCRUB_RETRY_MS = 60_000
+/** Size of one read. */
+const SCRUB_PIECE_BYTES = 256 * 1024
 
 /** A check for one kind of stored data. */
 export type ScrubCheck = {

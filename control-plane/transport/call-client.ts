@@ -1,6 +1,6 @@
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import type { Frame } from '../../shared/protocols/framing.ts'
-import { PEER_CALL_IDLE_MS_MAX, PEER_CALLS_MAX } from '../../shared/limits/limits.ts'
+import { PEER_CALLS_MAX } from '../limits.ts'
 import type { PeerIdentity, PeerNote, Transport } from '../ports.ts'
 import { malformed } from './bytes.ts'
 import type { Connection } from './connection.ts'
@@ -8,6 +8,8 @@ import { type Adopt, dial } from './greeting.ts'
 import { decodeAnswer, decodeError, encodeJson, FRAME, toRaftwayError } from './wire.ts'
 import type { Clock } from '../clock.ts'
 import { pinnedLinks } from './tls-links.ts'
+
+const PEER_CALL_IDLE_MS_MAX = 10_000
 
 export type CallResponse = { readonly from: PeerIdentity; readonly body: unknown }
 

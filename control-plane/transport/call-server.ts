@@ -1,6 +1,6 @@
 import { AssertionError } from '../../shared/assert.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { PEER_CALLS_MAX } from '../../shared/limits/limits.ts'
+import { PEER_CALLS_MAX } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { PeerHandler, PeerIdentity } from '../ports.ts'
 import { malformed } from './bytes.ts'

@@ -1,6 +1,10 @@
-import { COMMIT_NEWS_HELD_MS, COMMIT_NEWS_HURRY_MS } from '../../shared/limits/limits.ts'
 import type { Clock } from '../clock.ts'
 import type { Message, NodeId } from '../raft/messages.ts'
+
+/** How long a new commit index waits for entries to travel with. */
+export const COMMIT_NEWS_HELD_MS = 2
+/** After a forwarded write, the commit index does not wait for this long. */
+export const COMMIT_NEWS_HURRY_MS = 200
 
 /**
  * Delays commit notifications, because the next entries usually carry the same commit index. A leader sends every new

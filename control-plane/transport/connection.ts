@@ -1,15 +1,14 @@
 import type { Duplex } from 'node:stream'
 import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { FrameDecoder, type Frame } from '../../shared/protocols/framing.ts'
-import {
-  FRAME_BYTES_MAX,
-  PEER_FRAME_MS_MAX,
-  PEER_HELLO_BYTES_MAX,
-  PEER_SILENT_MS_MAX,
-  PEER_SLOW_FRAME_MS,
-} from '../../shared/limits/limits.ts'
+import { FRAME_BYTES_MAX, FrameDecoder, type Frame } from '../../shared/protocols/framing.ts'
 import { FRAME, PING } from './wire.ts'
 
+export const PEER_HELLO_BYTES_MAX = 8 * 1024
+/** While one frame of a leader takes longer than this to arrive, each such period counts as a heartbeat. */
+const PEER_SLOW_FRAME_MS = 50
+export const PEER_SILENT_MS_MAX = 5_000
+/** How long one frame may take to arrive. Otherwise a corrupt length could make us wait forever. */
+const PEER_FRAME_MS_MAX = 30_000
 /** Time limit for sending a refusal before the connection is closed. */
 const REFUSAL_MS_MAX = 500
 

@@ -1,6 +1,6 @@
 import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import type { Frame } from '../../shared/protocols/framing.ts'
-import { PEER_HELLO_MS_MAX, PEER_STRANGER_BYTES_MAX } from '../../shared/limits/limits.ts'
+import { PEER_HELLO_MS_MAX } from '../limits.ts'
 import type { NodeId, PeerIdentity, Proof } from '../ports.ts'
 import { malformed } from './bytes.ts'
 import { Connection, unreachable, type ConnectionOwner } from './connection.ts'
@@ -18,6 +18,9 @@ import {
   type Protocols,
   type Purpose,
 } from './wire.ts'
+
+/** Largest frame of a caller that has not proven that it belongs to the cluster. */
+export const PEER_STRANGER_BYTES_MAX = 256 * 1024
 
 /** Takes over a connection synchronously when the handshake ends, so that no frame is lost between two owners. */
 export type Adopt = (connection: Connection, peer: PeerIdentity) => ConnectionOwner

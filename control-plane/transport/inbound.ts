@@ -1,10 +1,6 @@
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Frame } from '../../shared/protocols/framing.ts'
-import {
-  PEER_CONNECTIONS_MAX,
-  PEER_SNAPSHOTS_MAX,
-  REFUSAL_LOG_MS,
-} from '../../shared/limits/limits.ts'
+import { PEER_CONNECTIONS_MAX, REFUSAL_LOG_MS } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type {
   Membership,
@@ -23,6 +19,9 @@ import type { Link } from './links.ts'
 import { decodeMessage } from './message-codec.ts'
 import { SnapshotReceiver } from './snapshot-receiver.ts'
 import { decodeNote, FRAME, type Protocols, type Purpose } from './wire.ts'
+
+/** Concurrent incoming snapshots. */
+const PEER_SNAPSHOTS_MAX = 4
 
 export type InboundOptions = {
   readonly self: () => PeerIdentity

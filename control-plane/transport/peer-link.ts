@@ -1,10 +1,5 @@
 import { isRaftwayError, type RaftwayError } from '../../shared/errors.ts'
-import {
-  AWAY_MS_MAX,
-  PEER_QUEUE_BYTES_MAX,
-  PEER_RECONNECT_MS_MAX,
-  PEER_RECONNECT_MS_MIN,
-} from '../../shared/limits/limits.ts'
+import { AWAY_MS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Random } from '../../shared/random.ts'
 import type { NodeAddress } from '../ports.ts'
@@ -12,6 +7,10 @@ import type { MessageOf } from '../raft/messages.ts'
 import type { Connection } from './connection.ts'
 import type { Adopt } from './greeting.ts'
 
+/** Bytes queued for one peer. Beyond this, messages are dropped; consensus repeats those that matter. */
+export const PEER_QUEUE_BYTES_MAX = 64 * 1024 * 1024
+const PEER_RECONNECT_MS_MIN = 50
+const PEER_RECONNECT_MS_MAX = 2_000
 /** A connection that lasted this long counts as good: the next attempt follows immediately. */
 const LASTED_MS = 250
 /** With more queued bytes than this, a link counts as congested. */

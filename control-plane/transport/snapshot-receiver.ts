@@ -1,7 +1,6 @@
 import { AssertionError } from '../../shared/assert.ts'
 import { isRaftwayError, levelOfFailure, RaftwayError } from '../../shared/errors.ts'
 import { encodeFrame, type Frame } from '../../shared/protocols/framing.ts'
-import { SNAPSHOT_QUEUE_BYTES_MAX } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { PeerHandler, PeerIdentity } from '../ports.ts'
 import type { MessageOf } from '../raft/messages.ts'
@@ -9,6 +8,9 @@ import { malformed } from './bytes.ts'
 import { unreachable, type Connection, type ConnectionOwner } from './connection.ts'
 import { decodeMessage } from './message-codec.ts'
 import { encodeError, FRAME } from './wire.ts'
+
+/** Chunks of an incoming snapshot that wait for the disk. Beyond this, its link is paused. */
+export const SNAPSHOT_QUEUE_BYTES_MAX = 1024 * 1024
 
 /**
  * Receives one snapshot over its own connection and passes it to the handler in chunks. Pauses the connection while

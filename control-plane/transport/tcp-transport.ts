@@ -3,7 +3,6 @@ import { assert } from '../../shared/assert.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import { isSameRelease } from '../../shared/features.ts'
 import { FRAME_HEAD_BYTES, sealFrame } from '../../shared/protocols/framing.ts'
-import { PEER_ATTEMPTS_BY_LOG, PEER_PING_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { Random } from '../../shared/random.ts'
 import type {
@@ -29,6 +28,11 @@ import { encodeMessage } from './message-codec.ts'
 import { PeerLink } from './peer-link.ts'
 import { streamSnapshot } from './snapshot-sender.ts'
 import { encodeJson, FRAME, PROTOCOLS, type Protocols, type Purpose } from './wire.ts'
+
+/** Attempts to reach a member at the address in the log, before its own announced address is tried. */
+export const PEER_ATTEMPTS_BY_LOG = 4
+/** How often each side of a link sends something, at least. A link that is silent for PEER_SILENT_MS_MAX is dead. */
+export const PEER_PING_MS = 1_000
 
 /** Connections always use the machine's clock. */
 const MACHINE_TIME: Pick<Clock, 'monotonic' | 'after'> = {

@@ -13,7 +13,7 @@ import {
   PEER_CONNECTIONS_MAX,
   PEER_HELLO_MS_MAX,
   REFUSAL_LOG_MS,
-} from '../../shared/limits/limits.ts'
+} from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { Lookup, NodeCredentials, Proof, Revocations } from '../ports.ts'

@@ -1,69 +1,69 @@
-import { readFileSync } from 'node:fs'
-import * as accessLimits from '../../shared/limits/access-limits.ts'
-import * as limits from '../../shared/limits/limits.ts'
-import * as modelLimits from '../../shared/limits/model-limits.ts'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { code, page, table } from './markdown.ts'
 
-const FOLDER = new URL('../../shared/limits/', import.meta.url)
+const ROOT = join(import.meta.dirname, '../..')
 
-/** Files in the order of the page, with the heading of what stands before their first one. */
-const FILES: readonly (readonly [file: string, heading: string, values: Values])[] = [
-  ['limits.ts', 'Definitions', limits],
-  ['access-limits.ts', 'Callers', accessLimits],
-  ['token-limits.ts', 'Tokens of callers', limits],
-  ['gateway-limits.ts', 'Gateways', limits],
-  ['model-limits.ts', 'Model APIs', modelLimits],
-  ['sink-limits.ts', 'Sinks', limits],
-  ['node-limits.ts', 'Nodes', limits],
-  ['fleet-limits.ts', 'Large fleets', limits],
+const SECTIONS = [
+  'Definitions',
+  'Routing',
+  'Upstreams',
+  'Clients',
+  'Consumers and rate limits',
+  'Authentication',
+  'Request validation',
+  'Other plugins',
+  'Access records and metrics',
+  'Cluster and admin API',
+  'Command line',
 ]
 
-type Values = Readonly<Record<string, unknown>>
+/** A constant whose docstring ends in `@limit SECTION`. */
+const LIMIT =
+  /\/\*\*(?<about>(?:(?!\*\/)[^])*)@limit (?<section>[\w ]+?)\s+\*\/\n(?:export )?const (?<name>\w+) = (?<value>.+)/g
 
-type Limit = { readonly name: string; readonly value: string; readonly about: string }
-
-/** Every bound and default by name: what constants say of themselves, and their values. */
+/** Returns the page of the limits that users can reach. Throws for an unknown section, or a value that is not a product of numbers. */
 export function limitsPage(): string {
-  const sections = FILES.flatMap((file) => [...sectionsOf(...file)])
+  const files = globSync('{cli,control-plane,extensions,gateway,plugins,shared}/**/*.ts', {
+    cwd: ROOT,
+  })
+  const rows = new Map(SECTIONS.map((section) => [section, new Array<string[]>()]))
+  for (const file of files) {
+    for (const { groups = {} } of readFileSync(join(ROOT, file), 'utf8').matchAll(LIMIT)) {
+      const { about = '', section = '', name = '', value = '' } = groups
+      const product = value
+        .replaceAll('_', '')
+        .split('*')
+        .reduce((all, factor) => all * Number(factor), 1)
+      const list = rows.get(section)
+      if (list === undefined || Number.isNaN(product)) {
+        throw new Error(
+          `${file}: ${name} must be a product of numbers, in one of the sections ${SECTIONS.join(', ')}`,
+        )
+      }
+      list.push([
+        code(name),
+        shown(name, product),
+        about
+          .replace(/\s*\n \*/g, ' ')
+          .replace(/ +/g, ' ')
+          .trim(),
+      ])
+    }
+  }
   return page(
     '# Limits',
-    'Error messages name the limit that was reached. Only an option of a command can change one. ' +
-      '`_MAX` is the most, `_MIN` the least, `_DEFAULT` what holds when you say nothing.',
-    ...sections.map(([heading, found]) => {
-      const rows = found.map(({ name, value, about }) => [code(name), value, about])
-      return `## ${heading}\n\n${table(['limit', 'value', 'what it bounds'], rows)}`
+    'These limits are fixed, unless the description calls the value a default. The pages of the ' +
+      '[kinds and plugins](README.md) list the range of each field.',
+    ...[...rows].map(([section, list]) => {
+      const sorted = list.toSorted(([a = ''], [b = '']) => (a < b ? -1 : 1))
+      return `## ${section}\n\n${table(['limit', 'value', 'description'], sorted)}`
     }),
   )
 }
 
-/** The limits of a file under its comments that stand alone, which are headings. */
-function sectionsOf(
-  file: string,
-  first: string,
-  values: Values,
-): ReadonlyMap<string, readonly Limit[]> {
-  const sections = new Map<string, Limit[]>()
-  let heading = first
-  const text = readFileSync(new URL(file, FOLDER), 'utf8')
-  const pattern =
-    /\n\n\/\/ (?<heading>[^\n.]+)\n\n|(?:\/\*\*(?<about>(?:(?!\*\/)[^])*)\*\/\n)?export const (?<name>\w+_(?:MAX|MIN|DEFAULT))\b/g
-  for (const { groups } of text.matchAll(pattern)) {
-    if (groups?.['heading'] !== undefined) {
-      heading = groups['heading']
-      continue
-    }
-    const about = (groups?.['about'] ?? '').replace(/\n \*/g, ' ').replace(/\s+/g, ' ').trim()
-    const name = groups?.['name'] ?? ''
-    const limit = { name, value: shown(name, values[name]), about }
-    sections.set(heading, [...(sections.get(heading) ?? []), limit])
-  }
-  return sections
-}
-
-/** A value with its unit, which is a word of the name. */
-function shown(name: string, value: unknown): string {
-  if (typeof value !== 'number') return String(value)
-  if (value >= Number.MAX_SAFE_INTEGER) return 'any'
+/** Formats a value with its unit, which is a word of the name. */
+function shown(name: string, value: number): string {
   const words = name.split('_')
   if (words.includes('MS')) return duration(value)
   if (words.includes('SECONDS')) return duration(value * 1_000)

@@ -1,6 +1,6 @@
-import { recordFormat } from '../../gateway/observe/records/request-record.ts'
-import { recordedRefusal } from '../../gateway/observe/records/record-format.ts'
-import { RecordLines } from '../../gateway/observe/records/record-lines.ts'
+import { recordFormat } from '../../gateway/request/records/request-record.ts'
+import { recordedRefusal } from '../../gateway/request/records/record-format.ts'
+import { RecordLines } from '../../gateway/request/records/record-lines.ts'
 import { code, page, table } from './markdown.ts'
 
 /** What each field of an access record tells. */

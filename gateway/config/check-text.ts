@@ -1,6 +1,6 @@
 import { parseDefinition } from '../../shared/definitions/parse.ts'
 import { describeError } from '../../shared/errors.ts'
-import { QUARANTINE_REASON_CHARS_MAX } from '../../shared/limits/limits.ts'
+import { QUARANTINE_REASON_CHARS_MAX } from '../../shared/limits.ts'
 
 /**
  * Returns why this version cannot use a definition, or null. Loads the schemas and zod. So it is only imported for

@@ -3,25 +3,26 @@ import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import { type Counted, CountSum } from '../../shared/protocols/count-sum.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
-import {
-  COUNTS_RESPONSE_MS_MAX,
-  COUNTS_MS,
-  COUNTS_SEED_MS,
-  ENDED_SESSIONS_MS,
-} from '../../shared/limits/limits.ts'
+import { COUNTS_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type {
   CounterName,
   ReadingRequest,
   Readings,
 } from '../../shared/protocols/reading-protocol.ts'
-import type { SessionKeeper } from '../callers/sessions/session-keeper.ts'
-import type { ControlAccess } from './nodes/control-access.ts'
-import { LinkedCounts } from './nodes/linked-counts.ts'
-import type { NodeLink } from './nodes/node-link.ts'
-import { readCountsResponse } from './nodes/node-responses.ts'
-import { postJson } from './nodes/post-json.ts'
+import type { SessionKeeper } from '../../plugins/auth/oidc/session-keeper.ts'
+import type { ControlAccess } from '../control/control-access.ts'
+import { LinkedCounts } from '../control/linked-counts.ts'
+import type { NodeLink } from '../control/node-link.ts'
+import { readCountsResponse } from '../control/node-responses.ts'
+import { postJson } from '../control/post-json.ts'
 
+/** Counts without a response after this time are sent again. A node that was only slow then has them twice. */
+const COUNTS_RESPONSE_MS_MAX = 5_000
+/** How often a gateway asks a new cluster for the seed of shared keys. */
+const COUNTS_SEED_MS = 500
+/** How often a gateway asks for sessions revoked elsewhere, and how often all of them are sent again. */
+const ENDED_SESSIONS_MS = 1_000
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
 
 /** Reads this gateway's counters. Null if that takes too long. */

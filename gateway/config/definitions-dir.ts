@@ -14,13 +14,13 @@ import { ConfigHash } from '../../shared/config-hash.ts'
 import { parseDefinition, withRevision } from '../../shared/definitions/parse.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import {
-  DEFINITIONS_POLL_MS,
-  DEFINITIONS_SETTLE_MS,
-  ISSUES_MAX,
-} from '../../shared/limits/limits.ts'
+import { ISSUES_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { compileTable } from '../../shared/routing/table.ts'
+
+const DEFINITIONS_POLL_MS = 2_000
+/** Delay after the first file change, so that files written together are read together. */
+const DEFINITIONS_SETTLE_MS = 50
 
 /** All definitions of a directory, complete and compiled once. */
 export type DirectoryConfig = {

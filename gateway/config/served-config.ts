@@ -1,7 +1,7 @@
 import { DEFAULTS_KEY } from '../../shared/changes.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { Quarantined } from '../../shared/routing/types.ts'
-import { keyOf, nameOfKey, nameOfText, type DefinitionName } from './definition-text.ts'
+import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { LoadedConfig, SavedConfig } from './last-good/last-good-file.ts'
 import type { ConsumerSlots } from '../callers/consumers/consumer-index.ts'
 import type { LastGoodChange } from './last-good/last-good-format.ts'

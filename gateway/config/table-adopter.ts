@@ -1,11 +1,11 @@
 import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
 import { describeError } from '../../shared/errors.ts'
-import { QUARANTINED_MAX } from '../../shared/limits/limits.ts'
+import { QUARANTINED_MAX } from '../../shared/limits.ts'
 import { adoptChanges, upstreamOf, type Adopted } from '../../shared/routing/table.ts'
 import type { Definition, Quarantined } from '../../shared/routing/types.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
-import type { CurrentTable } from './current-table.ts'
-import { keyOf, nameOfText, type DefinitionName } from './definition-text.ts'
+import type { CurrentTable } from '../base/current-table.ts'
+import { keyOf, nameOfText, type DefinitionName } from '../base/definition-text.ts'
 
 /**
  * Applies config changes to a worker: compiles them, swaps the routing table, and updates the live upstreams, in one

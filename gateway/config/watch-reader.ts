@@ -1,8 +1,8 @@
-import { DEFINITIONS_MAX } from '../../shared/limits/limits.ts'
+import { DEFINITIONS_MAX } from '../../shared/limits.ts'
 import type { ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
 import type { WatchLine } from '../../shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
-import { readReadingRequest } from './nodes/node-responses.ts'
+import { readReadingRequest } from '../control/node-responses.ts'
 
 /** Result of one line of a watch. */
 export type LineResult =

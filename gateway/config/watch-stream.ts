@@ -3,11 +3,7 @@ import type { Socket } from 'node:net'
 import type { Readable } from 'node:stream'
 import { describeError } from '../../shared/errors.ts'
 import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
-import {
-  LINK_UPGRADE_MS_MAX,
-  WATCH_LINE_BYTES_MAX,
-  WATCH_SILENCE_MS_MAX,
-} from '../../shared/limits/limits.ts'
+import { WATCH_LINE_BYTES_MAX } from '../../shared/limits.ts'
 import { AFFINITY_KEY_HEADER } from '../../shared/protocols/affinity-key.ts'
 import { LineSplitter } from '../../shared/protocols/line-splitter.ts'
 import { LINK_PROTOCOL } from '../../shared/protocols/link-protocol.ts'
@@ -17,9 +13,14 @@ import {
   WATCH_FORMAT_HEADER,
   watchFormatIssue,
 } from '../../shared/protocols/watch-format.ts'
-import { controlRequest } from './nodes/control-request.ts'
-import { NodeLink } from './nodes/node-link.ts'
-import { isRefusedFor, refusalText } from './nodes/node-responses.ts'
+import { controlRequest } from '../control/control-request.ts'
+import { NodeLink } from '../control/node-link.ts'
+import { isRefusedFor, refusalText } from '../control/node-responses.ts'
+
+/** How long a gateway waits for a first response to its upgrade. Then it asks for a plain watch. */
+const LINK_UPGRADE_MS_MAX = 5_000
+/** How long a node may send nothing before the gateway leaves it. Nodes send a bookmark every BOOKMARK_MS. */
+export const WATCH_SILENCE_MS_MAX = 25_000
 
 /** Events of a stream: `onOpen`, then lines, then `onEnd` once. Or only `onEnd`. Nothing follows `close`. */
 export type WatchStreamHandler = {

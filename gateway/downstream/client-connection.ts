@@ -1,31 +1,30 @@
 import type { Socket } from 'node:net'
-import {
-  CLIENT_DROPPED_BYTES_MAX,
-  CLIENT_HALF_CLOSED_MS,
-  CLIENT_LINGER_MS_MAX,
-} from '../../shared/limits/limits.ts'
+import { CLIENT_DROPPED_BYTES_MAX } from '../base/limits.ts'
 import { errorMessage } from '../../shared/traffic-messages.ts'
-import { breakOff } from './break-off.ts'
-import type { Deadline } from '../process/deadlines.ts'
-import type { ByteStream, TlsFacts } from '../request/exchange.ts'
-import { BODY, BodyReader } from '../../shared/http1/body-reader.ts'
+import { breakOff } from '../http/break-off.ts'
+import type { Deadline } from '../base/deadlines.ts'
+import type { ByteStream, TlsFacts } from '../http/exchange.ts'
+import { BODY, BodyReader } from '../http/body-reader.ts'
 import { HeadReader, MORE, REFUSED } from '../../shared/http1/head-reader.ts'
 import { HEAD_TIMEOUT, type Refusal } from '../../shared/http1/head-bounds.ts'
 import { RequestHead } from '../../shared/http1/request-head.ts'
 import { CLOSE_LINE, lengthLine, statusLine } from '../../shared/http1/serialise.ts'
-import { WriteBatcher } from './write-batcher.ts'
-import { messageReply, refusedRequest, replyLines } from '../request/reply.ts'
+import { WriteBatcher } from '../http/write-batcher.ts'
+import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
 import type { ClientFacts } from './client-facts.ts'
 import type { ConnectionParts } from './connection-parts.ts'
 import type { DirectReads, ReadTaker, SocketInput } from './direct-reads.ts'
 import { withLastBytes } from './last-bytes.ts'
-import { LingeringClose } from './lingering-close.ts'
+import { CLIENT_LINGER_MS_MAX, LingeringClose } from './lingering-close.ts'
 import { Http1Exchange } from './http1-exchange.ts'
 import { HostCache } from './host-cache.ts'
 import { prefaceIn } from './preface.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
 import { readTargetFor, type Scheme } from './request-target.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
+
+/** How long a client may wait after closing its sending side. We cannot tell it from a client that is gone. */
+const CLIENT_HALF_CLOSED_MS = 3_000
 
 /** `serving`: a request is in progress. `gone`: the socket is closed or was handed over. */
 type Step = 'head' | 'serving' | 'gone'

@@ -1,6 +1,6 @@
 import type { HostCache } from './host-cache.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
-import type { TlsFacts } from '../request/exchange.ts'
+import type { TlsFacts } from '../http/exchange.ts'
 
 /** What is known about the client of a connection. */
 export type ClientFacts = {

@@ -1,6 +1,6 @@
 import type { ClientBounds } from './client-bounds.ts'
-import type { Deadlines } from '../process/deadlines.ts'
-import type { RefusedRequest, ServeExchange } from '../request/exchange.ts'
+import type { Deadlines } from '../base/deadlines.ts'
+import type { RefusedRequest, ServeExchange } from '../http/exchange.ts'
 import type { HeadBounds } from '../../shared/http1/head-bounds.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
 

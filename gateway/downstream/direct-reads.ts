@@ -1,5 +1,7 @@
 import type { Socket } from 'node:net'
-import { READ_BYTES } from '../../shared/limits/limits.ts'
+
+/** Size of one read from a client. */
+const READ_BYTES = 64 * 1024
 
 /**
  * One read buffer for all connections of the thread. Each read is processed before the next one, and kept parts are

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { Deadline, Deadlines } from '../process/deadlines.ts'
+import type { Deadline, Deadlines } from '../base/deadlines.ts'
 
 /**
  * Result of a look at the first bytes. Undecided: look again once `needed` bytes are there in all. Decided: the first

@@ -1,7 +1,9 @@
-import { FORWARDED_HOPS_MAX } from '../../shared/limits/limits.ts'
 import { formatAddress, parseAddress } from '../../shared/addresses/ip-address.ts'
 import { listElements } from '../../shared/text/quoted-lists.ts'
 import type { Networks } from '../../shared/addresses/networks.ts'
+
+/** Addresses that are read from X-Forwarded-For or Forwarded, starting with the last. @limit Clients */
+export const FORWARDED_HOPS_MAX = 32
 
 /** Header fields in which proxies name their client. */
 export const CLIENT_FIELDS = ['x-forwarded-for', 'forwarded'] as const

@@ -1,13 +1,13 @@
 import { assert } from '../../shared/assert.ts'
-import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../request/exchange.ts'
+import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../http/exchange.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import { CHUNKED_LINE, lastChunk, lengthLine, statusLine } from '../../shared/http1/serialise.ts'
 import { OPTION } from '../../shared/http1/connection-options.ts'
-import { removeNamedByConnection } from '../request/forward/hop-by-hop.ts'
+import { removeNamedByConnection } from '../http/hop-by-hop.ts'
 import type { ConnectionFacts } from './client-facts.ts'
 import type { RequestTarget } from './request-target.ts'
 import type { RequestHead } from '../../shared/http1/request-head.ts'
-import type { WriteBatcher } from './write-batcher.ts'
+import type { WriteBatcher } from '../http/write-batcher.ts'
 import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
 
 /** The parts of a connection that an exchange uses. */

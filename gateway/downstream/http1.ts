@@ -1,16 +1,11 @@
 import type { Socket } from 'node:net'
-import {
-  DRAIN_LAST_REPLY_MS,
-  DRAIN_TELL_SHARE,
-  KEEP_ALIVE_MARGIN_MS,
-} from '../../shared/limits/limits.ts'
-import { carriedBy } from './break-off.ts'
+import { carriedBy } from '../http/break-off.ts'
 import type { ClientBounds } from './client-bounds.ts'
-import type { Deadlines } from '../process/deadlines.ts'
-import type { ServeExchange } from '../request/exchange.ts'
+import type { Deadlines } from '../base/deadlines.ts'
+import type { ServeExchange } from '../http/exchange.ts'
 import { headBounds } from '../../shared/http1/head-bounds.ts'
 import { keepAliveLines } from '../../shared/http1/serialise.ts'
-import type { ClientCount } from '../observe/metrics/client-count.ts'
+import type { ClientCount } from '../base/metrics/client-count.ts'
 import { takeProxyHeader } from './proxy-intake.ts'
 import type { ProxyProtocol, TrustedProxies } from './trusted-proxies.ts'
 import type { TlsAcceptor } from './tls/tls-acceptor.ts'
@@ -22,6 +17,12 @@ import { Http2Connection } from './http2-connection.ts'
 import type { Http2Parts } from './http2-parts.ts'
 import { ListeningPort, type ListenAddress } from './listening-port.ts'
 
+/** Clients learn that their connections will close after 1/DRAIN_TELL_SHARE of that time. */
+const DRAIN_TELL_SHARE = 10
+/** How long a client has to receive its last response after the drain time. */
+const DRAIN_LAST_REPLY_MS = 1_000
+/** How much longer a connection stays open than the client was told. */
+const KEEP_ALIVE_MARGIN_MS = 1_000
 /** Listening sockets of a worker. It accepts as many connections in a turn. */
 const SOCKETS_A_PORT = 16
 

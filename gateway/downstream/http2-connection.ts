@@ -1,25 +1,24 @@
 import type { Socket } from 'node:net'
-import type { Abuse } from '../../shared/http2/abuse-budget.ts'
-import type { EngineEvents, Http2Engine } from '../../shared/http2/connection.ts'
-import { ERROR, type RawFields } from '../../shared/http2/frames.ts'
-import type { Http2Stream } from '../../shared/http2/stream.ts'
-import {
-  CLIENT_LINGER_MS,
-  HTTP2_HEAD_BYTES_MAX,
-  HTTP2_UNSENT_BYTES_MAX,
-} from '../../shared/limits/limits.ts'
-import { FrameSocket } from '../http2/frame-socket.ts'
-import { UNREAD } from '../http2/unread.ts'
-import type { Deadline, Deadlines } from '../process/deadlines.ts'
-import { messageReply, refusedRequest, replyLines } from '../request/reply.ts'
+import type { Abuse } from '../http/http2/abuse-budget.ts'
+import type { EngineEvents, Http2Engine } from '../http/http2/connection.ts'
+import { ERROR, type RawFields } from '../http/http2/frames.ts'
+import type { Http2Stream } from '../http/http2/stream.ts'
+import { CLIENT_LINGER_MS, HTTP2_HEAD_BYTES_MAX } from '../base/limits.ts'
+import { FrameSocket } from '../http/http2/frame-socket.ts'
+import { UNREAD } from '../http/http2/unread.ts'
+import type { Deadline, Deadlines } from '../base/deadlines.ts'
+import { messageReply, refusedRequest, replyLines } from '../http/reply.ts'
 import type { ConnectionFacts } from './client-facts.ts'
 import type { ConnectionParts } from './connection-parts.ts'
 import type { SocketInput } from './direct-reads.ts'
 import { Http2Exchange } from './http2-exchange.ts'
 import type { Http2Parts } from './http2-parts.ts'
 import { readHttp2Request, requestLineOf, type Http2Refusal } from './http2-request.ts'
-import { addLines } from './http2/outgoing-fields.ts'
+import { addLines } from '../http/http2/outgoing-fields.ts'
 import { free, FREED_BYTES_MIN } from './read-memory.ts'
+
+/** Response bytes that wait for one HTTP/2 client. Beyond this, its new streams are refused, and it may retry them. */
+export const HTTP2_UNSENT_BYTES_MAX = 32 * 1024 * 1024
 
 /**
  * - `ending`: the connection closes as soon as no stream is open.
@@ -29,7 +28,7 @@ import { free, FREED_BYTES_MIN } from './read-memory.ts'
 type Step = 'open' | 'ending' | 'closing' | 'ended'
 
 /**
- * One HTTP/2 client connection. The engine (`shared/http2/`) speaks the protocol. This class turns streams into
+ * One HTTP/2 client connection. The engine (`gateway/http/http2/`) speaks the protocol. This class turns streams into
  * exchanges, and decides how long the connection lives.
  */
 export class Http2Connection implements EngineEvents {

@@ -1,5 +1,5 @@
-import type { Abuse } from '../../shared/http2/abuse-budget.ts'
-import type { Counter, CounterSink } from '../observe/metrics/counters.ts'
+import type { Abuse } from '../http/http2/abuse-budget.ts'
+import type { Counter, CounterSink } from '../base/metrics/counters.ts'
 
 /** The values of `--http2`: the listeners that speak HTTP/2. */
 export const HTTP2_MODES = ['on', 'off', 'http-only', 'https-only'] as const

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
-import { breakOff } from './break-off.ts'
+import { breakOff } from '../http/break-off.ts'
 
 /** Returns a stream for a client that has closed its side. It reads `last`, then ends. It writes to the socket. */
 export function withLastBytes(socket: Socket, last: Buffer): Duplex {

@@ -1,9 +1,12 @@
 import type { Socket } from 'node:net'
-import { CLIENT_LINGER_MS, CLIENT_LINGER_MS_MAX } from '../../shared/limits/limits.ts'
-import { breakOff } from './break-off.ts'
-import type { Deadline, Deadlines } from '../process/deadlines.ts'
+import { CLIENT_LINGER_MS } from '../base/limits.ts'
+import { breakOff } from '../http/break-off.ts'
+import type { Deadline, Deadlines } from '../base/deadlines.ts'
 import type { ClientBounds } from './client-bounds.ts'
 import { free } from './read-memory.ts'
+
+/** How long a client that is still sending may continue. Many clients read only after they have sent everything. */
+export const CLIENT_LINGER_MS_MAX = 30_000
 
 /**
  * Closes a connection after its last response. First closes our side, then reads and drops what the client still sends.

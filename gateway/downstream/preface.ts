@@ -1,4 +1,4 @@
-import { PREFACE } from '../../shared/http2/frames.ts'
+import { PREFACE } from '../http/http2/frames.ts'
 
 /** Whether the first `end` bytes of a connection are the HTTP/2 preface. `part`: too few bytes to tell. */
 export function prefaceIn(bytes: Buffer, end: number): 'none' | 'part' | 'whole' {

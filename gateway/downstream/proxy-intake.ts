@@ -1,9 +1,11 @@
 import type { Socket } from 'node:net'
-import { PROXY_HEADER_MS_MAX } from '../../shared/limits/limits.ts'
-import type { Deadlines } from '../process/deadlines.ts'
-import type { ProxyEndpoints } from './proxy-protocol/proxy-header.ts'
-import { readProxyHeader, type ProxyRead } from './proxy-protocol/read-proxy-header.ts'
+import type { Deadlines } from '../base/deadlines.ts'
+import type { ProxyEndpoints } from '../http/proxy-protocol/proxy-header.ts'
+import { readProxyHeader, type ProxyRead } from '../http/proxy-protocol/read-proxy-header.ts'
 import { FirstBytes } from './first-bytes.ts'
+
+/** How long a client may take to send its PROXY header. */
+const PROXY_HEADER_MS_MAX = 5_000
 
 export type ProxyIntakeParts = {
   readonly deadlines: Deadlines

@@ -1,6 +1,6 @@
 import { clientBehind, saysHttps, type ClientField } from './forwarded.ts'
 import type { Networks } from '../../shared/addresses/networks.ts'
-import type { TlsFacts } from '../request/exchange.ts'
+import type { TlsFacts } from '../http/exchange.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 
 /** The peers that may name a client's address, and the header field in which they do. */

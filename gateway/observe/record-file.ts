@@ -4,9 +4,13 @@ import { promisify } from 'node:util'
 import type { Alarms } from '../../shared/alarms.ts'
 import { hasCode } from '../../shared/process/files.ts'
 import { describeError } from '../../shared/errors.ts'
-import { RECORD_CLOSE_MS_MAX, RECORD_RETRY_MS } from '../../shared/limits/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { RecordDestination } from './records/settings.ts'
+import type { RecordDestination } from '../request/records/settings.ts'
+
+/** How long a stopping gateway waits for a blocked access log. */
+const RECORD_CLOSE_MS_MAX = 2_000
+/** Delay before writing again to an output that is not ready. */
+const RECORD_RETRY_MS = 50
 
 type Batch = { readonly lines: Uint8Array; readonly records: number; readonly onTaken: () => void }
 

@@ -1,4 +1,5 @@
-import { LATENESS_LOOK_MS } from '../../shared/limits/limits.ts'
+/** How often a worker measures its event-loop delay. */
+const LATENESS_LOOK_MS = 20
 
 /** Measures regularly how late a timer fires, and reports it. Returns a function that stops this. */
 export function watchLateness(now: () => number, onLook: (lateMs: number) => void): () => void {

@@ -2,36 +2,46 @@ import { availableParallelism } from 'node:os'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError, type Issue } from '../../shared/errors.ts'
 import {
-  CONTROL_URLS_MAX,
   DRAIN_MS_DEFAULT,
   HOST_CHARS_MAX,
-  LABEL_CHARS_MAX,
   LABELS_MAX,
-  ROUTE_DRAIN_MS_DEFAULT,
+  LABEL_CHARS_MAX,
   LIMIT_COUNTERS_DEFAULT,
-  LIMIT_COUNTERS_MAX,
-  LIMIT_COUNTERS_MIN,
+  ROUTE_DRAIN_MS_DEFAULT,
   TIMEOUT_MS_MAX,
   URL_CHARS_MAX,
   WORKERS_MAX,
-} from '../../shared/limits/limits.ts'
+} from '../../shared/limits.ts'
 import {
   readClientOptions,
   type ClientBounds,
   type ClientOptions,
 } from '../downstream/client-bounds.ts'
-import { readCacheOptions, type CacheOptions, type CacheSettings } from '../cache/cache-options.ts'
-import { readNetworkOptions, type NetworkOptions, type NetworkSettings } from './network-options.ts'
-import { METRICS_LEVELS, type MetricsLevel } from '../observe/metrics/slots.ts'
-import type { TraceSettings } from '../observe/tracing/settings.ts'
+import {
+  readCacheOptions,
+  type CacheOptions,
+  type CacheSettings,
+} from '../../plugins/cache/store/cache-options.ts'
+import {
+  readNetworkOptions,
+  type NetworkOptions,
+  type NetworkSettings,
+} from '../downstream/network-options.ts'
+import { METRICS_LEVELS, type MetricsLevel } from '../base/metrics/slots.ts'
+import type { TraceSettings } from '../request/tracing/settings.ts'
 import { readRedisOptions, type RedisSettings } from '../callers/redis/redis-settings.ts'
 import { readRecordsDisk } from '../observe/delivery/settings.ts'
-import type { BlockSettings } from '../observe/records/settings.ts'
+import type { BlockSettings } from '../request/records/settings.ts'
 import {
   readRecordOptions,
   type RecordOptions,
   type RecordPlan,
-} from '../observe/records/record-options.ts'
+} from '../request/records/record-options.ts'
+
+const LIMIT_COUNTERS_MIN = 64
+const LIMIT_COUNTERS_MAX = 16_777_216
+/** Control-plane URLs of one gateway. */
+const CONTROL_URLS_MAX = 64
 
 /** Options of a gateway, from the command line or a test. */
 export type GatewayOptions = {

@@ -1,9 +1,10 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import type { OwnHosts } from '../../shared/addresses/own-hosts.ts'
-import { STATUS_HEAD_BYTES_MAX } from '../../shared/limits/limits.ts'
-import { http } from './node-http.ts'
+import { http } from '../base/node-http.ts'
 import type { Address } from './options.ts'
+
+const STATUS_HEAD_BYTES_MAX = 8 * 1024
 
 const UNREADY = {
   NO_CONFIG: 'no config is applied',

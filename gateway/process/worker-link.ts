@@ -1,19 +1,19 @@
 import type { MessagePort, Worker } from 'node:worker_threads'
 import type { Denial } from '../../shared/net/target-guard.ts'
 import { describeError } from '../../shared/errors.ts'
-import { READINGS_MS_MAX, TARGETS_ASK_MS_MAX } from '../../shared/limits/limits.ts'
+import { READINGS_MS_MAX } from '../../shared/limits.ts'
 import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import type { Quarantined } from '../../shared/routing/types.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../shared/protocols/count-sum.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
-import { keyOf, nameOfText, type DefinitionName } from '../config/definition-text.ts'
+import { keyOf, nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { WorkerChange } from '../config/served-config.ts'
-import type { GatheredEvents } from '../observe/events/request-events.ts'
-import type { RecordBlock } from '../observe/records/record-blocks.ts'
+import type { GatheredEvents } from '../request/request-events.ts'
+import type { RecordBlock } from '../request/records/record-blocks.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
-import type { RenewalMessage } from '../callers/sessions/renewals.ts'
-import type { AdoptionRequest } from '../callers/adoption/adoption-request.ts'
+import type { RenewalMessage } from '../../plugins/auth/oidc/renewals.ts'
+import type { AdoptionRequest } from '../../plugins/auth/key-auth/adoption-request.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
 import type {
   Addresses,
@@ -24,6 +24,9 @@ import type {
   WorkerStart,
 } from './worker-protocol.ts'
 import { startWorkerThread } from './worker-thread.ts'
+
+/** How long the status port waits for a worker's report on its targets. */
+const TARGETS_ASK_MS_MAX = 1_000
 
 /** Events of a worker, for the pool. */
 export type LinkHandler = {

@@ -1,57 +1,72 @@
-import type { AffinityMemory } from '../config/affinity-key.ts'
+import type { AffinityMemory } from '../base/affinity-key.ts'
 import { randomInt } from 'node:crypto'
 import type { MessagePort } from 'node:worker_threads'
 import type { Denial } from '../../shared/net/target-guard.ts'
 import type { DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { ATTEMPT_ADDRESSES_MAX, NONCES_MAX } from '../../shared/limits/access-limits.ts'
 import { RaftwayError } from '../../shared/errors.ts'
-import {
-  DRAIN_GRACE_MS,
-  DRAIN_QUIET_MS_MAX,
-  DRAIN_QUIET_SHARE,
-  TICKET_KEY_MS,
-  WORKER_RESTART_MS_MAX,
-  WORKER_RESTART_MS_MIN,
-} from '../../shared/limits/limits.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { makeCacheMemory, type CacheMemory, type FilePlace } from '../cache/cache-memory.ts'
-import { releaseCache } from '../cache/release-cache.ts'
+import {
+  makeCacheMemory,
+  type CacheMemory,
+  type FilePlace,
+} from '../../plugins/cache/store/cache-memory.ts'
+import { releaseCache } from '../../plugins/cache/store/release-cache.ts'
 import type { ClientBounds } from '../downstream/client-bounds.ts'
 import type { WorkerChange } from '../config/served-config.ts'
 import type { ConsumerMemory } from '../callers/consumers/consumer-memory.ts'
-import type { GatheredEvents } from '../observe/events/request-events.ts'
+import type { GatheredEvents } from '../request/request-events.ts'
 import type { Webhooks } from '../observe/events/webhooks.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
-import { makeMetrics, type MetricsLevel, type MetricsMemory } from '../observe/metrics/slots.ts'
-import type { NetworkSettings } from './network-options.ts'
+import { makeMetrics, type MetricsLevel, type MetricsMemory } from '../base/metrics/slots.ts'
+import type { NetworkSettings } from '../downstream/network-options.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../shared/protocols/count-sum.ts'
 import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
 import type { CountReporter } from '../config/count-reporter.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
-import type { RenewalRelay } from '../callers/sessions/renewal-relay.ts'
-import type { RenewalMessage } from '../callers/sessions/renewals.ts'
-import type { AdoptionRequest } from '../callers/adoption/adoption-request.ts'
-import type { KeyAdopter } from '../callers/adoption/key-adopter.ts'
+import type { RenewalRelay } from '../../plugins/auth/oidc/renewal-relay.ts'
+import type { RenewalMessage } from '../../plugins/auth/oidc/renewals.ts'
+import type { AdoptionRequest } from '../../plugins/auth/key-auth/adoption-request.ts'
+import type { KeyAdopter } from '../../plugins/auth/key-auth/key-adopter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import type { RedisSettings } from '../callers/redis/redis-settings.ts'
-import { Warnings } from './warnings.ts'
+import { Warnings } from '../base/warnings.ts'
 import { RedisTroubles } from '../callers/redis/redis-troubles.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
-import type { RecordBlock } from '../observe/records/record-blocks.ts'
+import type { RecordBlock } from '../request/records/record-blocks.ts'
 import type { RecordFile } from '../observe/record-file.ts'
-import type { BlockSettings, RecordSettings } from '../observe/records/settings.ts'
-import type { EndedMemory } from '../callers/sessions/ended-table.ts'
+import type { BlockSettings, RecordSettings } from '../request/records/settings.ts'
+import type { EndedMemory } from '../../plugins/auth/oidc/ended-table.ts'
 import { canSharePorts, checkPortIsFree } from './shared-port.ts'
 import { TicketKeyMaker } from '../downstream/tls/ticket-keys.ts'
 import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
-import type { TraceSettings } from '../observe/tracing/settings.ts'
+import type { TraceSettings } from '../request/tracing/settings.ts'
 import { WorkerLink, type LinkHandler, type WholePart, type WorkerDetails } from './worker-link.ts'
 import type { Addresses, Applied, Ports } from './worker-protocol.ts'
+
+/** Addresses with failed logins that are counted individually. Beyond this they are counted in groups. */
+const ATTEMPT_ADDRESSES_MAX = 65_536
+/**
+ * Nonces that a gateway remembers. When the table is full, signatures with a new nonce are rejected.
+ * @limit Authentication
+ */
+const NONCES_MAX = 100_000
+/** How often the key for TLS session tickets changes. The previous key stays valid for the same time. */
+export const TICKET_KEY_MS = 12 * 3_600_000
+/**
+ * How long a stopping gateway leaves idle connections open: at most this long, and at most 1/DRAIN_QUIET_SHARE of its
+ * drain time.
+ */
+const DRAIN_QUIET_MS_MAX = 1_000
+const DRAIN_QUIET_SHARE = 20
+/** How long a worker may take beyond the drain time before it is terminated. */
+const DRAIN_GRACE_MS = 3_000
+const WORKER_RESTART_MS_MIN = 50
+const WORKER_RESTART_MS_MAX = 5_000
 
 export type PoolParts = {
   readonly workers: number

@@ -1,7 +1,7 @@
 import type { Random } from '../../shared/random.ts'
-import type { WorkerMetrics } from '../observe/metrics/worker-metrics.ts'
-import { RecordBatch } from '../observe/records/record-batch.ts'
-import { RecordBlocks } from '../observe/records/record-blocks.ts'
+import type { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
+import { RecordBatch } from '../request/records/record-batch.ts'
+import { RecordBlocks } from '../request/records/record-blocks.ts'
 import type { FromWorker, WorkerStart } from './worker-protocol.ts'
 
 type RecordsParts = {

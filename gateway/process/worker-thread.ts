@@ -1,8 +1,13 @@
 import { getCompileCacheDir } from 'node:module'
 import { dirname } from 'node:path'
 import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
-import { WORKER_YOUNG_MIB_MAX } from '../../shared/limits/limits.ts'
 import type { WorkerStart } from './worker-protocol.ts'
+
+/**
+ * Memory for the young objects of a worker, in MiB. V8 grows to it only under load. With a quarter of it, hundreds of
+ * requests in flight outlive two collections, and a request over HTTP/2 costs a sixth more (test/bench/proxy.ts).
+ */
+const WORKER_YOUNG_MIB_MAX = 24
 
 /** Data of a new thread. It loads its code, then waits on this port for its `WorkerStart`. */
 export type WorkerThreadData = { readonly startPort: MessagePort }

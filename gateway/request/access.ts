@@ -1,6 +1,6 @@
-import { IDENTITY_FIELDS } from '../callers/credentials/identity-fields.ts'
+import { IDENTITY_FIELDS } from '../callers/consumers/identity-fields.ts'
 import { shedLoad } from './phases/shed-load.ts'
-import type { StageResult } from './reply.ts'
+import type { StageResult } from '../http/reply.ts'
 import type { Check, RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 

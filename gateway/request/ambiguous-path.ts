@@ -6,7 +6,7 @@ import {
   type CompiledDefaults,
 } from '../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
-import { errorReply, type Reply } from './reply.ts'
+import { errorReply, type Reply } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { SharedServices } from './phases/plugin.ts'
 

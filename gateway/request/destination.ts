@@ -7,7 +7,7 @@ import {
 } from '../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
-import type { Exchange } from './exchange.ts'
+import type { Exchange } from '../http/exchange.ts'
 import { bareAuthority } from './forward/translate-addresses.ts'
 
 /** Scheme, host and path of an absolute URL or path, without white space, which would separate two of them. */

@@ -1,5 +1,5 @@
 import type { Fields } from '../../shared/http1/fields.ts'
-import type { Reply } from './reply.ts'
+import type { Reply } from '../http/reply.ts'
 
 /** The head of a fetched response. */
 export type FetchedHead = {

@@ -1,5 +1,5 @@
-import type { Exchange } from './exchange.ts'
-import type { Reply } from './reply.ts'
+import type { Exchange } from '../http/exchange.ts'
+import type { Reply } from '../http/reply.ts'
 
 const HTTPS_PORT = 443
 

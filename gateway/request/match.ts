@@ -15,12 +15,12 @@ import {
   OTHER_DESTINATION,
   SERVER_OPTIONS,
   type StageResult,
-} from './reply.ts'
+} from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { allowsDestination } from './destination.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
-import { McpCall } from './forward/mcp/call.ts'
+import { McpCall } from '../../plugins/mcp/call.ts'
 import { branchKey } from './forward/choose-branch.ts'
 import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
 

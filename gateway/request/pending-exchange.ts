@@ -1,6 +1,6 @@
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { RequestContext } from './context.ts'
-import type { CutOff, ExchangeHandler } from './exchange.ts'
+import type { CutOff, ExchangeHandler } from '../http/exchange.ts'
 
 /** Is notified when the client has disconnected, or when the request must end now. */
 type PendingExchangeOwner = Pick<ExchangeHandler, 'onAbort' | 'onCutOff'>

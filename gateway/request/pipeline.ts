@@ -1,5 +1,5 @@
-import type { Exchange } from './exchange.ts'
-import { errorReply, NOT_FOUND, type Reply, type StageResult } from './reply.ts'
+import type { Exchange } from '../http/exchange.ts'
+import { errorReply, NOT_FOUND, type Reply, type StageResult } from '../http/reply.ts'
 import { RequestContext, type Forwarder } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { requestIdOf } from './request-id.ts'

@@ -1,6 +1,8 @@
-import type { Exchange } from './exchange.ts'
+import type { Exchange } from '../http/exchange.ts'
 import { randomBytes } from 'node:crypto'
-import { REQUEST_ID_CHARS_MAX } from '../../shared/limits/limits.ts'
+
+/** Length of a client's X-Request-Id. A longer one is replaced. @limit Clients */
+const REQUEST_ID_CHARS_MAX = 128
 
 /** Creates ids for requests without one: a random prefix for each worker, then a counter. Unique across all gateways. */
 export class RequestIds {

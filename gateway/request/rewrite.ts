@@ -1,6 +1,6 @@
 import { KEEP_PATH } from '../../shared/routing/compile/rewrite.ts'
 import { requestEdits } from './phases/head-edits.ts'
-import { errorReply, type StageResult } from './reply.ts'
+import { errorReply, type StageResult } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { requestIdOf, type RequestIds } from './request-id.ts'

@@ -1,11 +1,13 @@
-import { ROUTE_CHECK_MS } from '../../shared/limits/limits.ts'
 import { isUnchanged, matchRoute, type RoutingTable } from '../../shared/routing/table.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
-import type { CurrentTable } from '../config/current-table.ts'
-import type { Deadline, Deadlines } from '../process/deadlines.ts'
-import type { CutOff } from './exchange.ts'
+import type { CurrentTable } from '../base/current-table.ts'
+import type { Deadline, Deadlines } from '../base/deadlines.ts'
+import type { CutOff } from '../http/exchange.ts'
 import type { Caller, RevocationCheck } from './revocation-check.ts'
 import type { RequestContext } from './context.ts'
+
+/** How often long requests check whether their route still exists, if the config has changed. */
+export const ROUTE_CHECK_MS = 250
 
 /** A long request: an event stream, a tunnel, a large body. */
 export type RouteHolder = {

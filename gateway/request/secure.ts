@@ -1,6 +1,6 @@
 import { httpsRedirect } from './https-redirect.ts'
-import { hasAllowedOrigin } from './forward/mcp/origin.ts'
-import { errorReply, MISDIRECTED, type StageResult } from './reply.ts'
+import { hasAllowedOrigin } from '../../plugins/mcp/origin.ts'
+import { errorReply, MISDIRECTED, type StageResult } from '../http/reply.ts'
 import type { RequestContext } from './context.ts'
 import type { RequestServices } from './services.ts'
 

@@ -1,5 +1,5 @@
-import { breakOff } from '../downstream/break-off.ts'
-import type { ByteStream } from './exchange.ts'
+import { breakOff } from '../http/break-off.ts'
+import type { ByteStream } from '../http/exchange.ts'
 
 /** Events of a splice. */
 export type SpliceOwner = {

@@ -1,6 +1,5 @@
 import { isVisible } from '../../shared/http1/bytes.ts'
-import { ADDRESS_CHARS_MAX } from '../../shared/limits/limits.ts'
-import { encoded } from '../../shared/routing/rewrite/address.ts'
+import { ADDRESS_CHARS_MAX, encoded } from '../../shared/routing/rewrite/address.ts'
 import {
   rewriteAddress,
   type AddressRewrite,
@@ -9,7 +8,7 @@ import type { RouteSettings } from '../../shared/routing/types.ts'
 import type { ChosenAddress, RequestContext } from './context.ts'
 import { hasDotSegment } from './dot-segments.ts'
 import { variableValue } from './phases/template-value.ts'
-import { DOT_SEGMENT, errorReply, type Reply } from './reply.ts'
+import { DOT_SEGMENT, errorReply, type Reply } from '../http/reply.ts'
 
 const MALFORMED = errorReply('BAD_REQUEST.target')
 const NO_VALUE = errorReply('BAD_REQUEST.address')

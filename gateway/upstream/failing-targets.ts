@@ -1,4 +1,4 @@
-import { FAILING_TARGETS_MAX, REPORT_MS } from '../../shared/limits/gateway-limits.ts'
+import { FAILING_TARGETS_MAX, REPORT_MS } from '../../shared/limits.ts'
 import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { TargetReport, UpstreamReport } from './report.ts'
 

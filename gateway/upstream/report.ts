@@ -1,8 +1,10 @@
-import { TARGETS_SHOWN_MAX } from '../../shared/limits/limits.ts'
 import type { Discovery } from './discovery/discovery.ts'
 import type { BreakerState } from './breaker.ts'
 import type { LiveUpstream, LiveTarget } from './live-upstreams.ts'
 import type { TargetState } from './target-state.ts'
+
+/** Targets that a worker reports one by one. The rest are summed up. */
+export const TARGETS_SHOWN_MAX = 2_000
 
 /** From best to worst. `out` has weight 0. `starting` does not yet have its full share. */
 const TARGET_STANDINGS = ['up', 'starting', 'out', 'ejected', 'down'] as const

@@ -1,5 +1,7 @@
-import { RETRY_TOKENS_MAX } from '../../shared/limits/limits.ts'
 import type { RetryBudgetOptions } from '../../shared/routing/types.ts'
+
+/** Retries that an upstream's budget can save up. */
+const RETRY_TOKENS_MAX = 100_000
 
 /**
  * Limits the retries of an upstream to a share of its requests, plus some per second for quiet upstreams. Without this

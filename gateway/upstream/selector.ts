@@ -1,9 +1,13 @@
 import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
-import { SLOW_START_STEPS, TARGETS_LOOKED_THROUGH_MAX } from '../../shared/limits/limits.ts'
 import type { Random } from '../../shared/random.ts'
 import type { CompiledHealth } from '../../shared/routing/types.ts'
 import { selectTarget, type Candidate, type Selection } from './balance.ts'
 import { largeSet, type Picker } from './large-set.ts'
+
+/** Steps in which a slow-starting target reaches its full share. */
+const SLOW_START_STEPS = 10
+/** With up to this many targets, each request scans all of them. Larger groups are kept sorted. */
+const TARGETS_LOOKED_THROUGH_MAX = 16
 
 /** A target whose weight follows its health. */
 export type HealthCandidate = Candidate & {

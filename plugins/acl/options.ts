@@ -1,7 +1,9 @@
 import { z } from 'zod'
-import { ACL_RULES_MAX, ACL_VALUES_MAX } from '../../shared/limits/access-limits.ts'
-import { LABEL_CHARS_MAX } from '../../shared/limits/limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { LABEL_CHARS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+const ACL_RULES_MAX = 100
+const ACL_VALUES_MAX = 1_000
 
 const ruleSchema = z.strictObject({
   label: z.string().min(1).max(LABEL_CHARS_MAX),

@@ -1,7 +1,8 @@
 import { z } from 'zod'
-import { USER_AGENT_PATTERNS_MAX } from '../../shared/limits/access-limits.ts'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '../../shared/limits/limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+const USER_AGENT_PATTERNS_MAX = 1_000
 
 const agentSchema = z.union([
   z.string().min(1).max(PREDICATE_CHARS_MAX),

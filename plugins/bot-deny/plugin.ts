@@ -2,8 +2,8 @@ import type { BotDenyOptions, declaration, UserAgentPattern } from './options.ts
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { Check } from '../../gateway/request/context.ts'
 import { compileRegex } from '../../shared/routing/compile/regex.ts'
-import { errorReply } from '../../gateway/request/reply.ts'
-import { DecisionCache } from '../../gateway/callers/decision-cache.ts'
+import { errorReply } from '../../gateway/http/reply.ts'
+import { DecisionCache } from '../../shared/decision-cache.ts'
 
 export const compile: CompilePlugin<typeof declaration> = (options) => ({
   request: botDeny(options),

@@ -1,7 +1,10 @@
 import { z } from 'zod'
-import { BROWNOUTS_MAX, BROWNOUT_MESSAGE_CHARS_MAX } from '../../shared/limits/access-limits.ts'
 import { momentSchema } from '../../shared/definitions/common.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+/** Planned outages of an Api, and the message during one. */
+const BROWNOUTS_MAX = 100
+const BROWNOUT_MESSAGE_CHARS_MAX = 1_024
 
 const periodSchema = z
   .strictObject({

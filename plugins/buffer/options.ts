@@ -1,6 +1,8 @@
 import { z } from 'zod'
-import { BUFFERED_BYTES_MAX } from '../../shared/limits/access-limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+/** Size of a body that `buffer` collects. Each request in flight may use this much memory. @limit Other plugins */
+const BUFFERED_BYTES_MAX = 64 * 1_024 * 1_024
 
 const bufferSchema = z.strictObject({
   bytesMax: z

@@ -1,10 +1,10 @@
 import type { Identity } from '../../gateway/callers/consumers/identity.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import { without } from '../../gateway/http/hop-by-hop.ts'
 import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
 import { pluginsOf } from '../../shared/routing/table.ts'
-import { OWN_NAMES } from '../own.ts'
-import type { PluginSet } from '../schema.ts'
+import { OWN_NAMES } from '../../shared/plugins/own.ts'
+import type { PluginSet } from '../../shared/plugins/schema.ts'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token of one caller, and tell a target nothing about who calls. */

@@ -1,13 +1,15 @@
 import { z } from 'zod'
 import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
-import {
-  CACHE_KEY_PARTS_MAX,
-  CACHE_SECONDS_MAX,
-  CACHED_BODY_BYTES_MAX,
-} from '../../shared/limits/access-limits.ts'
 import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { errors } from './errors.ts'
+
+/** Times in the options of `cache`: a year. */
+const CACHE_SECONDS_MAX = 31_536_000
+/** Templates in the key of `cache`. */
+const CACHE_KEY_PARTS_MAX = 16
+/** Highest `bodyBytesMax` of `cache`. @limit Other plugins */
+const CACHED_BODY_BYTES_MAX = 1_024 * 1_024 * 1_024
 
 const secondsSchema = z.int().min(0).max(CACHE_SECONDS_MAX)
 

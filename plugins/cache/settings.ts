@@ -1,8 +1,10 @@
-import { CACHED_BODY_BYTES_DEFAULT } from '../../shared/limits/access-limits.ts'
 import { typeMatcher } from '../../shared/text/type-patterns.ts'
-import { compressibleTypes } from '../compressible-types.ts'
-import type { PluginSet } from '../schema.ts'
+import { compressibleTypes } from '../../shared/plugins/compressible-types.ts'
+import type { PluginSet } from '../../shared/plugins/schema.ts'
 import type { CacheOptions } from './options.ts'
+
+/** The largest body that `cache` stores, and the largest that options may ask for. */
+const CACHED_BODY_BYTES_DEFAULT = 10 * 1_024 * 1_024
 
 /** The options of the plugin, with the defaults for what they leave out. */
 export type CacheSettings = {

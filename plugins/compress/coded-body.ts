@@ -1,14 +1,15 @@
 import type { Transform } from 'node:stream'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import type { CutOff, ExchangeHandler, ResponseWriter } from '../../gateway/request/exchange.ts'
+import type { CutOff, ExchangeHandler, ResponseWriter } from '../../gateway/http/exchange.ts'
 import { attachGuarded } from '../../gateway/request/phases/guarded-plugin.ts'
-import { errorReply, type ResponseHandler } from '../../gateway/request/reply.ts'
+import { errorReply, type ResponseHandler } from '../../gateway/http/reply.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
-import {
-  CODED_BLOCK_BYTES,
-  UNPACKED_BYTES_FREE,
-  UNPACKED_RATIO_MAX,
-} from '../../shared/limits/access-limits.ts'
+
+/** A streamed body is compressed in blocks of at least this size, unless the target pauses. */
+const CODED_BLOCK_BYTES = 32 * 1_024
+/** A response that is decompressed for a client ends if it is larger than this, and also so many times larger than it came. */
+export const UNPACKED_BYTES_FREE = 16 * 1_024 * 1_024
+const UNPACKED_RATIO_MAX = 200
 
 const MALFORMED = errorReply('UPSTREAM_BAD_RESPONSE')
 

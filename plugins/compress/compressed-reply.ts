@@ -1,5 +1,5 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
-import type { Reply } from '../../gateway/request/reply.ts'
+import type { Reply } from '../../gateway/http/reply.ts'
 import { parseAcceptEncoding, type Coding } from './accept-encoding.ts'
 import { compressWhole } from './codecs.ts'
 import { planResponse, type PlanFacts, type PlanRules } from './response-plan.ts'

@@ -1,6 +1,5 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
-import type { ResponseWriter } from '../../gateway/request/exchange.ts'
-import { COMPRESSED_AT_ONCE_BYTES_MAX } from '../../shared/limits/access-limits.ts'
+import type { ResponseWriter } from '../../gateway/http/exchange.ts'
 import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
 import { wishesOf } from './compressed-reply.ts'
 import { compressor, compressWhole, decompressor } from './codecs.ts'
@@ -10,6 +9,9 @@ import {
   type PlanRules,
   type ResponsePlan,
 } from './response-plan.ts'
+
+/** Complete bodies up to this size are compressed at once. Larger ones are streamed through the thread pool. */
+const COMPRESSED_AT_ONCE_BYTES_MAX = 16 * 1_024
 
 /**
  * Compresses a response for its client, or decompresses it if the client does not accept the target's coding. A small body is gathered:

@@ -1,7 +1,9 @@
 import { z } from 'zod'
-import { COMPRESSED_BYTES_MIN_MAX } from '../../shared/limits/access-limits.ts'
 import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+/** The highest value of `bytesMin` of `compress`. */
+const COMPRESSED_BYTES_MIN_MAX = 1_024 * 1_024
 
 const compressSchema = z.strictObject({
   types: typePatternsSchema

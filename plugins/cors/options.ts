@@ -1,13 +1,12 @@
 import { z } from 'zod'
 import { methodsSchema } from '../../shared/definitions/common.ts'
 import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import {
-  CORS_AGE_SECONDS_MAX,
-  CORS_HEADERS_MAX,
-  CORS_ORIGINS_MAX,
-} from '../../shared/limits/access-limits.ts'
-import { REGEX_CHARS_MAX, URL_CHARS_MAX } from '../../shared/limits/limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { CORS_AGE_SECONDS_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+/** Origins of `cors`. @limit Other plugins */
+const CORS_ORIGINS_MAX = 1_000
+const CORS_HEADERS_MAX = 100
 
 const originSchema = z.union([
   z

@@ -1,11 +1,11 @@
 import type { CorsOptions, declaration } from './options.ts'
 import { compileRegex, quoteRegex } from '../../shared/routing/compile/regex.ts'
-import type { Exchange } from '../../gateway/request/exchange.ts'
-import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import type { Exchange } from '../../gateway/http/exchange.ts'
+import { errorReply, type Reply } from '../../gateway/http/reply.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { PluginSet } from '../schema.ts'
-import { DecisionCache } from '../../gateway/callers/decision-cache.ts'
+import type { PluginSet } from '../../shared/plugins/schema.ts'
+import { DecisionCache } from '../../shared/decision-cache.ts'
 
 const DENIED = errorReply('ORIGIN_DENIED')
 

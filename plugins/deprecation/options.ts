@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { momentSchema } from '../../shared/definitions/common.ts'
-import { URL_CHARS_MAX } from '../../shared/limits/limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { URL_CHARS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { errors } from './errors.ts'
 
 const deprecationSchema = z

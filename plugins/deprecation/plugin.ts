@@ -1,5 +1,5 @@
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import { errorOf } from '../error-of.ts'
+import { errorOf } from '../../gateway/request/phases/error-of.ts'
 import { errors } from './errors.ts'
 import type { declaration } from './options.ts'
 

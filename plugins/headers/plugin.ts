@@ -5,7 +5,7 @@ import {
   UNUSABLE_SECRET,
   type Value,
 } from '../../gateway/request/phases/template-value.ts'
-import { errorReply } from '../../gateway/request/reply.ts'
+import { errorReply } from '../../gateway/http/reply.ts'
 import type { declaration, HeaderEdits } from './options.ts'
 
 const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { networksSchema } from '../../shared/definitions/common.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 
 /** Addresses and networks. */
 const ipListSchema = z.strictObject({

@@ -1,5 +1,5 @@
 import { Networks } from '../../shared/addresses/networks.ts'
-import { errorReply } from '../../gateway/request/reply.ts'
+import { errorReply } from '../../gateway/http/reply.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { declaration } from './options.ts'
 

@@ -1,8 +1,12 @@
 import type { TakeBytes } from '../../gateway/request/phases/body-filter.ts'
-import { MODEL_READ_BYTES_MAX } from '../../shared/limits/model-limits.ts'
 import { memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 
+/**
+ * Size of a line in an event stream, or of a compressed response, from which `model` reads token counts.
+ * @limit Other plugins
+ */
+export const MODEL_READ_BYTES_MAX = 16 * 1_024 * 1_024
 const LF = 10
 const CR = 13
 const LOWER_D = 100

@@ -1,4 +1,5 @@
-import { MODEL_MEMBERS_MAX } from '../../shared/limits/model-limits.ts'
+/** Members at the top level of a request or response body. */
+const MODEL_MEMBERS_MAX = 256
 
 /** A member at the top level of a JSON object. */
 export type Member = {

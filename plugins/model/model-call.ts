@@ -1,9 +1,9 @@
 import type { ModelRequest, RequestContext } from '../../gateway/request/context.ts'
 import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
-import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { errorReply, type Reply } from '../../gateway/http/reply.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
-import { codingOf } from '../unpack.ts'
+import { codingOf } from '../../shared/plugins/unpack.ts'
 import {
   deploymentOf,
   endpointOf,

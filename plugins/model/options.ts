@@ -1,19 +1,21 @@
 import { z } from 'zod'
 import { byLabelSchema, nameSchema } from '../../shared/definitions/common.ts'
-import { modelNameSchema } from '../../shared/definitions/consumers/counted.ts'
+import { MODELS_MAX, modelNameSchema } from '../../shared/definitions/consumers/counted.ts'
 import { headerNameSchema } from '../../shared/definitions/key-source.ts'
 import { secretNameSchema } from '../../shared/definitions/token-checks.ts'
 import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { URL_CHARS_MAX } from '../../shared/limits/limits.ts'
-import {
-  MODEL_BODY_BYTES_MAX,
-  MODEL_CHOICES_MAX,
-  MODEL_PRICE_MAX,
-  MODEL_PROVIDERS_MAX,
-  MODELS_MAX,
-} from '../../shared/limits/model-limits.ts'
+import { URL_CHARS_MAX } from '../../shared/limits.ts'
 import { suggest } from '../../shared/text/suggest.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+/** Providers of one `model` plugin. @limit Other plugins */
+const MODEL_PROVIDERS_MAX = 64
+/** Providers that one call may try. @limit Other plugins */
+const MODEL_CHOICES_MAX = 8
+/** The highest price of a million tokens. */
+const MODEL_PRICE_MAX = 1_000_000
+/** Highest `bodyBytesMax` of `model`. @limit Other plugins */
+const MODEL_BODY_BYTES_MAX = 128 * 1_024 * 1_024
 
 const keyHeaderSchema = headerNameSchema
   .refine(isEditable, { message: 'is a header that only the gateway sets' })

@@ -1,5 +1,5 @@
-import { without } from '../../gateway/request/forward/hop-by-hop.ts'
-import { JSON_LINE, type Reply } from '../../gateway/request/reply.ts'
+import { without } from '../../gateway/http/hop-by-hop.ts'
+import { JSON_LINE, type Reply } from '../../gateway/http/reply.ts'
 import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
 import type { Format } from './endpoints.ts'
 

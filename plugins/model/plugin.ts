@@ -2,13 +2,15 @@ import type { RequestContext } from '../../gateway/request/context.ts'
 import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
 import { dropFields, dropParameter } from '../../gateway/request/phases/header-edits.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import { MODEL_BODY_BYTES_DEFAULT } from '../../shared/limits/model-limits.ts'
 import { queryValues } from '../../shared/routing/match/query-parameters.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
 import type { declaration } from './options.ts'
 import { providerError } from './own-responses.ts'
 import { callerFields, compileProviders } from './providers.ts'
+
+/** The largest request body of a model call, unless `bodyBytesMax` of the plugin says otherwise. */
+const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
 
 /** Serves calls to models: sends each to a provider, and reads the tokens that it used. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { api }) => {

@@ -1,16 +1,18 @@
 import { secretsOf } from '../../gateway/callers/secrets/request-secrets.ts'
-import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { errorReply, type Reply } from '../../gateway/http/reply.ts'
 import { NO_RETRY_LINE } from './own-responses.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import { without } from '../../gateway/http/hop-by-hop.ts'
 import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
 import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
 import { definitionKey } from '../../shared/changes.ts'
-import { MODEL_SILENCE_MS_DEFAULT } from '../../shared/limits/model-limits.ts'
 import { upstreamOf } from '../../shared/routing/table.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
 import type { Format } from './endpoints.ts'
 import type { ModelOptions } from './options.ts'
+
+/** How long a provider may be silent, unless its upstream has `timeouts`. The providers' own clients wait as long. */
+const MODEL_SILENCE_MS_DEFAULT = 600_000
 
 /** Who serves calls. */
 export type Provider = {

@@ -1,5 +1,5 @@
-import { errorReply, type Reply } from '../../gateway/request/reply.ts'
-import { MODEL_NAME_CHARS_MAX } from '../../shared/limits/model-limits.ts'
+import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import { MODEL_NAME_CHARS_MAX } from '../../shared/limits.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
 import { JsonMembers, memberOf, type Member } from './json-members.ts'

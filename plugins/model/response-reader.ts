@@ -1,8 +1,7 @@
 import { brotliDecompressSync, constants, unzipSync, zstdDecompressSync } from 'node:zlib'
 import type { StreamedBody, TakeBytes } from '../../gateway/request/phases/body-filter.ts'
-import { errorReply, type Reply } from '../../gateway/request/reply.ts'
-import { MODEL_READ_BYTES_MAX } from '../../shared/limits/model-limits.ts'
-import { EventReader } from './event-reader.ts'
+import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import { MODEL_READ_BYTES_MAX, EventReader } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 

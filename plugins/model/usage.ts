@@ -1,7 +1,9 @@
 import { sizeOfJson } from '../../shared/json-schema/json-size.ts'
-import { MODEL_TOKENS_MAX } from '../../shared/limits/model-limits.ts'
 import { memberOf, parseJson } from './json-members.ts'
 import type { Price } from './options.ts'
+
+/** The most tokens of one type that one call counts. */
+const MODEL_TOKENS_MAX = 1_000_000_000
 
 /** The tokens of a call. Null: the provider has not told. `input` includes `cacheRead` and `cacheWrite`. */
 export type Usage = {

@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { REFERERS_MAX, URL_CHARS_MAX } from '../../shared/limits/limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { REFERERS_MAX, URL_CHARS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 
 /** Allows only requests from these pages. */
 const refererAllowSchema = z.strictObject({

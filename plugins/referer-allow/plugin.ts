@@ -2,7 +2,7 @@ import type { declaration, RefererAllowOptions } from './options.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { Check } from '../../gateway/request/context.ts'
 import { Referers } from '../../gateway/callers/consumers/referers.ts'
-import { errorReply } from '../../gateway/request/reply.ts'
+import { errorReply } from '../../gateway/http/reply.ts'
 
 const NOT_FROM_THERE = errorReply('ACCESS_DENIED.page')
 

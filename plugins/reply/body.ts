@@ -1,8 +1,9 @@
-import { REPLY_FILLED_CHARS_MAX } from '../../shared/limits/access-limits.ts'
 import { escaped, quotesAfter, type Escaping } from '../../shared/text/error-template.ts'
 import { isJson } from '../../shared/text/json-fault.ts'
 import { parseValueTemplate, secretsIn, type Variable } from '../../shared/text/value-template.ts'
 import { xmlFault } from '../../shared/text/xml-fault.ts'
+
+const REPLY_FILLED_CHARS_MAX = 1_024 * 1_024
 
 /** A variable in a body, and whether the text has quotation marks around it. */
 type Place = { readonly variable: Variable; readonly isQuoted: boolean }

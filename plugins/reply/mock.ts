@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
 import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
-import { errorReply, NOT_FOUND, type Reply } from '../../gateway/request/reply.ts'
+import { errorReply, NOT_FOUND, type Reply } from '../../gateway/http/reply.ts'
 import { readOpenApi } from '../../shared/openapi/document.ts'
 import { findOperation, methodsOf } from '../../shared/openapi/find-operation.ts'
 import { exampleResponse, type ExampleResponse, type Wanted } from './example-response.ts'

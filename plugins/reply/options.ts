@@ -3,10 +3,13 @@ import { headerNameSchema } from '../../shared/definitions/key-source.ts'
 import { openApiSchema } from '../../shared/definitions/openapi.ts'
 import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
 import { isEditable } from '../../shared/http1/gateway-fields.ts'
-import { EDITED_HEADERS_MAX, REPLY_BODY_CHARS_MAX } from '../../shared/limits/access-limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { EDITED_HEADERS_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { bodyFault } from './body.ts'
 import { redirectFault } from './redirect-fault.ts'
+
+/** Length of the body template of `reply`. @limit Other plugins */
+const REPLY_BODY_CHARS_MAX = 64 * 1_024
 
 const REDIRECTS = [301, 302, 303, 307, 308]
 /** These have no body (RFC 9110 15.3.5, 15.3.6). */

@@ -1,6 +1,8 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
-import { variableValue } from '../../gateway/request/phases/template-value.ts'
-import { HEADER_VALUE_CHARS_MAX } from '../../shared/limits/access-limits.ts'
+import {
+  HEADER_VALUE_CHARS_MAX,
+  variableValue,
+} from '../../gateway/request/phases/template-value.ts'
 import { asTargetText } from '../../shared/routing/compile/rewrite.ts'
 import { rawPathValue } from '../../shared/routing/compile/template.ts'
 import { parseValueTemplate, type Variable } from '../../shared/text/value-template.ts'

@@ -1,7 +1,7 @@
 import type { declaration } from './options.ts'
 import { httpsRedirect, httpsUrl } from '../../gateway/request/https-redirect.ts'
-import { errorReply, type Reply, type StageResult } from '../../gateway/request/reply.ts'
-import type { Exchange } from '../../gateway/request/exchange.ts'
+import { errorReply, type Reply, type StageResult } from '../../gateway/http/reply.ts'
+import type { Exchange } from '../../gateway/http/exchange.ts'
 import type { Check, RequestContext } from '../../gateway/request/context.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 

@@ -1,8 +1,10 @@
 import { z } from 'zod'
 import { roleSchema } from '../../shared/definitions/common.ts'
-import { ROLE_GROUPS_MAX } from '../../shared/limits/access-limits.ts'
-import { ROLES_MAX } from '../../shared/limits/limits.ts'
-import { declarePlugin } from '../declare.ts'
+import { ROLES_MAX } from '../../shared/limits.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
+
+/** Groups of roles. A caller needs one role of each. */
+const ROLE_GROUPS_MAX = 16
 
 const rolesSchema = z.array(roleSchema).min(1).max(ROLES_MAX)
 

@@ -2,7 +2,7 @@ import type { declaration, RolesOptions } from './options.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { Check } from '../../gateway/request/context.ts'
 import { roleGroupsOf } from '../../shared/routing/compile/merge-roles.ts'
-import { errorReply } from '../../gateway/request/reply.ts'
+import { errorReply } from '../../gateway/http/reply.ts'
 
 const NOT_THE_ROLES = errorReply('ACCESS_DENIED.roles')
 

@@ -1,9 +1,9 @@
 import type { ChosenAddress, HeadEdits } from '../../gateway/request/context.ts'
-import { without } from '../../gateway/request/forward/hop-by-hop.ts'
+import { without } from '../../gateway/http/hop-by-hop.ts'
 import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
-import type { Reply } from '../../gateway/request/reply.ts'
-import type { Changes, HeaderChange, ScriptOutput } from '../../gateway/scripts/changes.ts'
-import type { ScriptBody } from '../../gateway/scripts/sandbox.ts'
+import type { Reply } from '../../gateway/http/reply.ts'
+import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
+import type { ScriptBody } from './sandbox/sandbox.ts'
 
 /** Headers that are wrong for another body (RFC 9110 8.4 and 8.8, RFC 9530). Scripts read and write bodies without compression. */
 const OF_BODY = [

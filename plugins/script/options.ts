@@ -1,9 +1,11 @@
 import { z } from 'zod'
-import { SCRIPT_CHARS_MAX } from '../../shared/limits/access-limits.ts'
-import { bodyOptions } from '../body-options.ts'
-import { declarePlugin } from '../declare.ts'
+import { bodyOptions } from '../../shared/plugins/body-options.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { syntaxFault } from './check-syntax.ts'
 import { errors } from './errors.ts'
+
+/** Length of a script. @limit Other plugins */
+const SCRIPT_CHARS_MAX = 64 * 1_024
 
 const scriptSchema = z.strictObject({
   source: z

@@ -1,7 +1,7 @@
 import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import { bodyRules } from '../body-rules.ts'
+import { bodyRules } from '../../gateway/request/phases/body-rules.ts'
 import { withAddress } from '../../gateway/request/target-address.ts'
 import { chosenAddress, editHead, editLines } from './edits.ts'
 import { plainBody } from './message.ts'

@@ -1,6 +1,6 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
-import type { ResponseWriter } from '../../gateway/request/exchange.ts'
-import { replyLines, type Reply, type ResponseHandler } from '../../gateway/request/reply.ts'
+import type { ResponseWriter } from '../../gateway/http/exchange.ts'
+import { replyLines, type Reply, type ResponseHandler } from '../../gateway/http/reply.ts'
 import { editLines } from './edits.ts'
 import { pairsInLines, plainBody } from './message.ts'
 import type { RouteScript } from './route-script.ts'

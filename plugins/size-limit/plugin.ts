@@ -1,7 +1,7 @@
 import type { RequestContext } from '../../gateway/request/context.ts'
 import { boundedBody } from '../../gateway/request/phases/body-filters.ts'
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import { BODY_TOO_LARGE, errorReply } from '../../gateway/request/reply.ts'
+import { BODY_TOO_LARGE, errorReply } from '../../gateway/http/reply.ts'
 import type { declaration } from './options.ts'
 
 const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')

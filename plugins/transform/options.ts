@@ -1,10 +1,12 @@
 import { z } from 'zod'
-import { BODY_TEMPLATE_CHARS_MAX } from '../../shared/limits/access-limits.ts'
 import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
-import { bodyOptions } from '../body-options.ts'
-import { declarePlugin } from '../declare.ts'
+import { bodyOptions } from '../../shared/plugins/body-options.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { errors } from './errors.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
+
+/** Length of a `transform` template. @limit Other plugins */
+const BODY_TEMPLATE_CHARS_MAX = 64 * 1_024
 
 const bodySchema = z
   .strictObject({

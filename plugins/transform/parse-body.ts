@@ -1,9 +1,8 @@
 import { isAscii, isUtf8 } from 'node:buffer'
-import { TRANSFORMED_ELEMENTS_MAX } from '../../shared/limits/access-limits.ts'
-import { RawText, type BodyData } from '../../shared/text/body-template/values.ts'
+import { RawText, type BodyData } from './values.ts'
 import { parseJsonBody } from '../validate/json-body.ts'
 import { isJsonType, isXmlType, mediaType } from './output-format.ts'
-import { parseXmlBody } from './xml-body.ts'
+import { TRANSFORMED_ELEMENTS_MAX, parseXmlBody } from './xml-body.ts'
 
 const FORM = 'application/x-www-form-urlencoded'
 

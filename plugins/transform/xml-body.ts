@@ -1,9 +1,10 @@
 import { SaxesParser } from 'saxes'
-import {
-  TRANSFORMED_DEPTH_MAX,
-  TRANSFORMED_ELEMENTS_MAX,
-} from '../../shared/limits/access-limits.ts'
-import { ATTRIBUTE, TEXT } from '../../shared/text/body-template/values.ts'
+import { ATTRIBUTE, TEXT } from './values.ts'
+
+/** Nesting depth of an XML body that `transform` reads. @limit Other plugins */
+const TRANSFORMED_DEPTH_MAX = 100
+/** Elements and attributes of an XML body, or fields of a form, that `transform` reads. @limit Other plugins */
+export const TRANSFORMED_ELEMENTS_MAX = 20_000
 
 type Members = Record<string, unknown>
 

@@ -1,16 +1,16 @@
 import { isUtf8 } from 'node:buffer'
-import {
-  VALIDATED_BYTES_MAX,
-  VALIDATED_FORM_BYTES_MAX,
-  VALIDATED_LISTS_MAX,
-} from '../../shared/limits/access-limits.ts'
 import type { Run } from '../../shared/json-schema/run.ts'
 import { typesOf } from '../../shared/json-schema/text-values.ts'
 import { isJsonType, type MediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
 import { formValue, splitForm } from './form-values.ts'
-import { parseJsonBody, type JsonBody } from './json-body.ts'
+import { VALIDATED_LISTS_MAX, parseJsonBody, type JsonBody } from './json-body.ts'
 import { splitMultipart } from './multipart.ts'
+
+/** Size of a body that `validate` checks. @limit Request validation */
+export const VALIDATED_BYTES_MAX = 1_024 * 1_024
+/** Size of a multipart form that `validate` checks. @limit Request validation */
+const VALIDATED_FORM_BYTES_MAX = 16 * 1_024 * 1_024
 
 /** Turns the bytes of a body into values for the schema. */
 export type BodyReader = {

@@ -1,12 +1,15 @@
 import { isUtf8 } from 'node:buffer'
-import {
-  VALIDATED_DEPTH_MAX,
-  VALIDATED_LISTS_MAX,
-  VALIDATED_NAMES_IN_ALL_MAX,
-  VALIDATED_NAMES_MAX,
-} from '../../shared/limits/access-limits.ts'
 import { sizeOfJson, type JsonSize } from '../../shared/json-schema/json-size.ts'
 import { setOwn } from '../../shared/text/canonical-json.ts'
+
+/** Nesting depth of a JSON body. @limit Request validation */
+const VALIDATED_DEPTH_MAX = 100
+/** Arrays and objects in a JSON body. @limit Request validation */
+export const VALIDATED_LISTS_MAX = 10_000
+/** Properties of one object in a JSON body. @limit Request validation */
+const VALIDATED_NAMES_MAX = 10_000
+/** Properties of all objects in a JSON body. @limit Request validation */
+const VALIDATED_NAMES_IN_ALL_MAX = 50_000
 
 /** A JSON text as targets may read it, or why it cannot be one. */
 export type JsonBody =

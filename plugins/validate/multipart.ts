@@ -1,6 +1,8 @@
-import { VALIDATED_PARTS_MAX } from '../../shared/limits/access-limits.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { FormPart } from './form-values.ts'
+
+/** Parts of a multipart form. @limit Request validation */
+const VALIDATED_PARTS_MAX = 1_000
 
 /** Names and file names stand in quotation marks. Only `filename*` (RFC 8187) does not. */
 const DISPOSITION =

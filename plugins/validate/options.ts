@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { jsonSchemaSchema, openApiSchema } from '../../shared/definitions/openapi.ts'
-import { declarePlugin } from '../declare.ts'
+import { declarePlugin } from '../../shared/plugins/declare.ts'
 
 const validateSchema = z
   .strictObject({

@@ -5,20 +5,22 @@ import type {
   PluginServices,
   PluginSite,
 } from '../../gateway/request/phases/plugin.ts'
-import { errorReply, type Reply } from '../../gateway/request/reply.ts'
+import { errorReply, type Reply } from '../../gateway/http/reply.ts'
 import type { Issue } from '../../shared/errors.ts'
 import { NeedsDeadline, Run, TooMuchToCheck, type Finding } from '../../shared/json-schema/run.ts'
-import { REQUEST_ISSUES_MAX, VALIDATED_BYTES_MAX } from '../../shared/limits/access-limits.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
-import { bodyReaderFor, type BodyReader } from './body-reader.ts'
+import { VALIDATED_BYTES_MAX, bodyReaderFor, type BodyReader } from './body-reader.ts'
 import { withDeadline } from './deadline.ts'
 import { invalidReply } from './invalid-reply.ts'
 import type { declaration, ValidateOptions } from './options.ts'
 import { requestPartsOf } from './request-parts.ts'
 import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
-import { Preparation, whenReady, type Awaitable } from '../preparation.ts'
-import { codingOf, isKnownCoding, unpacked } from '../unpack.ts'
+import { Preparation, whenReady, type Awaitable } from '../../gateway/request/phases/preparation.ts'
+import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
+
+/** Issues listed in one response. @limit Request validation */
+const REQUEST_ISSUES_MAX = 20
 
 /** What the body of a request must be, once its head is valid. */
 type ExpectedBody = {

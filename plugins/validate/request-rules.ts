@@ -23,7 +23,7 @@ import type { Parameter } from '../../shared/openapi/parameters.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
 import { isOdd, mostLenient } from '../../shared/routing/match/normal-path.ts'
 import type { ValidateOptions } from './options.ts'
-import { Preparation } from '../preparation.ts'
+import { Preparation } from '../../gateway/request/phases/preparation.ts'
 
 /** What one request must have. */
 export type RequestRules = {

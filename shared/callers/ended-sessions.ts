@@ -1,5 +1,5 @@
 import type { Counted, CountSum } from '../protocols/count-sum.ts'
-import { ENDED_SESSIONS_MAX, LIMIT_WINDOW_MS_MAX } from '../limits/limits.ts'
+import { ENDED_SESSIONS_MAX, LIMIT_WINDOW_MS_MAX } from '../limits.ts'
 
 /** A session that its user has logged out of, identified by 64 bits of a hash in two halves. */
 export type EndedSession = {

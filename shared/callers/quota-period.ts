@@ -1,6 +1,6 @@
 import { unreachable } from '../assert.ts'
 import type { CalendarPeriod, QuotaSpec } from '../definitions/consumers/quota.ts'
-import { CLOCK_SKEW_MS_MAX } from '../limits/limits.ts'
+import { CLOCK_SKEW_MS_MAX } from '../limits.ts'
 
 type Span = { readonly startMs: number; readonly periodMs: number }
 

@@ -1,5 +1,7 @@
-import { RENEWALS_CHARS_MAX, SESSION_OVERLAP_MS } from '../limits/limits.ts'
+import { SESSION_OVERLAP_MS } from '../limits.ts'
 import type { RenewalCall, RenewalState } from '../protocols/renewal-protocol.ts'
+
+export const RENEWALS_CHARS_MAX = 64_000_000
 
 type Entry = {
   readonly owner: string

@@ -1,13 +1,13 @@
 import { z } from 'zod'
 import type { ErrorCode } from '../errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../text/error-template.ts'
-import {
-  ERROR_DATA_CHARS_MAX,
-  ERROR_DATA_MAX,
-  ERROR_TEMPLATE_CHARS_MAX,
-} from '../limits/access-limits.ts'
 import { TRAFFIC_MESSAGES } from '../traffic-messages.ts'
 import { headerNameSchema } from './key-source.ts'
+
+/** Length of an error template. @limit Routing */
+const ERROR_TEMPLATE_CHARS_MAX = 64 * 1_024
+const ERROR_DATA_CHARS_MAX = 4_096
+const ERROR_DATA_MAX = 100
 
 /** Codes of the errors that gateways send. Each has a message. */
 const CODES = [

@@ -1,22 +1,23 @@
 import { z } from 'zod'
 import {
   BODY_BYTES_BOUND_MAX,
-  EDITED_PARAMETERS_MAX,
   HOSTS_PER_API_MAX,
   PATH_CHARS_MAX,
   PREDICATE_CHARS_MAX,
-  PREDICATES_PER_ROUTE_MAX,
   PRIORITY_MAX,
   REGEX_CHARS_MAX,
   ROUTES_PER_API_MAX,
-} from '../limits/limits.ts'
-import { pluginsOrOffSchema } from '../../plugins/schema.ts'
+} from '../limits.ts'
+import { pluginsOrOffSchema } from '../plugins/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
 import { hostSchema, methodSchema, methodsSchema, millisecondsSchema } from './common.ts'
 import { headerNameSchema } from './key-source.ts'
 import { patternSchema } from './pattern.ts'
-import { mirrorSchema, splitSchema } from './upstreams/split.ts'
+import { PREDICATES_PER_ROUTE_MAX, mirrorSchema, splitSchema } from './upstreams/split.ts'
 import { upstreamSchema } from './upstreams/upstream.ts'
+
+/** Query parameters of one kind that `rewrite` edits. */
+const EDITED_PARAMETERS_MAX = 100
 
 /** How a route's path is compared with the path of a request. */
 export const MATCHES = ['prefix', 'text-prefix', 'exact', 'template', 'regex'] as const

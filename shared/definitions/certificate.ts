@@ -1,12 +1,11 @@
 import { z } from 'zod'
-import {
-  CERTIFICATE_CHARS_MAX,
-  HOSTS_PER_CERTIFICATE_MAX,
-  HOST_CHARS_MAX,
-  OCSP_CHARS_MAX,
-} from '../limits/limits.ts'
+import { CERTIFICATE_CHARS_MAX, HOST_CHARS_MAX } from '../limits.ts'
 import { pairFault, pemFault } from './certificate-checks.ts'
 import { secretSchema } from './secrets/secret.ts'
+
+/** Hosts of one Certificate. @limit Definitions */
+const HOSTS_PER_CERTIFICATE_MAX = 256
+const OCSP_CHARS_MAX = 16 * 1024
 
 const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'
 const NAME = new RegExp(`^(\\*\\.)?${LABEL}(\\.${LABEL})*$`)

@@ -2,14 +2,17 @@ import { z } from 'zod'
 import { isNetwork } from '../addresses/networks.ts'
 import {
   HOST_CHARS_MAX,
-  LABEL_CHARS_MAX,
   LABELS_MAX,
-  METHODS_PER_ROUTE_MAX,
+  LABEL_CHARS_MAX,
   NAME_CHARS_MAX,
-  NETWORKS_PER_LIST_MAX,
   ROLE_CHARS_MAX,
   TIMEOUT_MS_MAX,
-} from '../limits/limits.ts'
+} from '../limits.ts'
+
+/** Methods of one route. @limit Routing */
+const METHODS_PER_ROUTE_MAX = 16
+/** Networks in one list. @limit Consumers and rate limits */
+const NETWORKS_PER_LIST_MAX = 10_000
 
 /** Lower-case letters, digits, `.` and `-`, as in DNS. */
 export const NAME_PATTERN = /^[a-z0-9]([a-z0-9.-]{0,61}[a-z0-9])?$/

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { pluginsSchema } from '../../plugins/schema.ts'
+import { pluginsSchema } from '../plugins/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
 
 /** The spec of Defaults: what every Api has unless it says otherwise. */

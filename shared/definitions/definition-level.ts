@@ -1,4 +1,4 @@
-import { declarationOf } from '../../plugins/declared.ts'
+import { declarationOf } from '../plugins/declared.ts'
 import { FEATURES } from '../features.ts'
 import { KINDS, type DefinitionInput, type KindSpec } from './kinds.ts'
 

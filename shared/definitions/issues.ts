@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import type { Issue } from '../errors.ts'
-import { ISSUES_MAX } from '../limits/limits.ts'
+import { ISSUES_MAX } from '../limits.ts'
 import { suggest } from '../text/suggest.ts'
 import { placeOfField } from './field-places.ts'
 import { isSecretSchema, SECRET_MESSAGE, secretSchema } from './secrets/secret.ts'

@@ -1,5 +1,6 @@
 import { z } from 'zod'
-import { COOKIE_NAME_CHARS_MAX } from '../limits/limits.ts'
+
+const COOKIE_NAME_CHARS_MAX = 128
 
 export const headerNameSchema = z
   .string()

@@ -3,11 +3,16 @@ import type { Issue } from '../errors.ts'
 import { jsonSchemaIssues } from '../json-schema/json-schema-issues.ts'
 import { PatternSet } from '../json-schema/pattern-set.ts'
 import { sizeOfJson } from '../json-schema/json-size.ts'
-import { SCHEMA_PARTS_MAX } from '../limits/access-limits.ts'
 import { readOpenApi } from '../openapi/document.ts'
 import { documentsIn } from '../openapi/documents.ts'
 import { isObject, type Members } from '../openapi/json.ts'
 import { requestIssues } from '../openapi/operation-rules.ts'
+
+/**
+ * Lists, objects and names in all JSON Schemas that stand in a definition as such. Each node and gateway parses them with the
+ * definition, in one go. A text with an OpenAPI document has other bounds.
+ */
+const SCHEMA_PARTS_MAX = 30_000
 
 /** The JSON text of an OpenAPI document. `documentIssues` checks what it says. */
 export const openApiSchema = z.string()

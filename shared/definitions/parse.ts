@@ -1,7 +1,7 @@
 import type { z } from 'zod'
 import { canonical } from '../text/canonical-json.ts'
 import type { Issue } from '../errors.ts'
-import { DEFINITION_BYTES_MAX, ISSUES_MAX, NAME_CHARS_MAX } from '../limits/limits.ts'
+import { DEFINITION_BYTES_MAX, ISSUES_MAX, NAME_CHARS_MAX } from '../limits.ts'
 import { runToEnd } from '../steps.ts'
 import { suggest, unknownField } from '../text/suggest.ts'
 import { labelsSchema, nameSchema } from './common.ts'

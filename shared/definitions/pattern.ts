@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '../limits/limits.ts'
+import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '../limits.ts'
 
 /** A condition on a header, query parameter or cookie. */
 export const patternSchema = z.union([

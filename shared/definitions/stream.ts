@@ -1,7 +1,10 @@
 import { z } from 'zod'
-import { HOSTS_PER_STREAM_MAX, STREAM_CONNECTIONS_MAX } from '../limits/limits.ts'
+import { STREAM_CONNECTIONS_MAX } from '../limits.ts'
 import { hostSchema, millisecondsSchema } from './common.ts'
 import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './upstreams/upstream.ts'
+
+/** Hosts of one Stream. @limit Definitions */
+const HOSTS_PER_STREAM_MAX = 256
 
 /** The spec of a Stream: a port, and where its connections go, byte for byte. */
 export const streamSpecSchema = z

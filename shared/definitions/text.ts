@@ -1,5 +1,7 @@
-import { DEFINITION_TEXTS_CHARS_KEPT } from '../limits/limits.ts'
 import type { DefinitionInput } from './kinds.ts'
+
+/** Characters of cached definition texts: enough for all writes in progress between log, watchers and disk. */
+export const DEFINITION_TEXTS_CHARS_KEPT = 1024 * 1024
 
 /** Caches the newest texts in two halves. When the newer half is full, the older one is dropped. */
 let newer = new WeakMap<DefinitionInput, string>()

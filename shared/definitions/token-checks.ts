@@ -2,17 +2,17 @@ import { z } from 'zod'
 import { nameSchema } from './common.ts'
 import { upstreamTlsSchema } from './upstreams/upstream-tls.ts'
 import { cookieNameSchema, headerNameSchema } from './key-source.ts'
-import {
-  CLAIM_PATH_CHARS_MAX,
-  CLAIM_VALUES_MAX,
-  REMOTE_CACHE_SECONDS_MAX,
-  REMOTE_TIMEOUT_MS_MAX,
-  SCOPES_MAX,
-  SUBJECT_CHARS_MAX,
-  TOKEN_ISSUERS_MAX,
-  TOKEN_SKEW_SECONDS_MAX,
-  URL_CHARS_MAX,
-} from '../limits/limits.ts'
+import { SUBJECT_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
+
+/** Issuers that one plugin accepts. @limit Authentication */
+const TOKEN_ISSUERS_MAX = 64
+const TOKEN_SKEW_SECONDS_MAX = 3_600
+const CLAIM_PATH_CHARS_MAX = 256
+const CLAIM_VALUES_MAX = 256
+export const SCOPES_MAX = 256
+/** Longest timeout for calls to authorization servers. */
+const REMOTE_TIMEOUT_MS_MAX = 30_000
+const REMOTE_CACHE_SECONDS_MAX = 604_800
 
 /** A reference to a Secret. */
 export const secretNameSchema = z.strictObject({ secret: nameSchema.describe('Name of a Secret.') })

@@ -1,6 +1,8 @@
 import { z } from 'zod'
-import { TOKEN_SCOPE_BYTES_MAX } from '../limits/access-limits.ts'
 import { hostSchema, labelsSchema } from './common.ts'
+
+/** Labels and hosts in the scope of one token. Nodes forward them in a header of each call. */
+const TOKEN_SCOPE_BYTES_MAX = 8 * 1_024
 
 /** A path that all servers read alike: no escapes, parameters, dot segments or double slashes. */
 const PLAIN_PATH = /^(\/(?!\.{1,2}(\/|$))[\p{L}\p{M}\p{N}._~!$&'()+=:@-]+)*\/?$/u

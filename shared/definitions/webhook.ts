@@ -1,9 +1,11 @@
 import { z } from 'zod'
-import { WEBHOOK_APIS_MAX } from '../limits/access-limits.ts'
+import { DESCRIPTION_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
 import { EVENT_NAMES } from '../events.ts'
-import { DESCRIPTION_CHARS_MAX, URL_CHARS_MAX } from '../limits/limits.ts'
 import { secretNameSchema } from './token-checks.ts'
 import { nameSchema } from './common.ts'
+
+/** APIs that one Webhook can select. @limit Definitions */
+const WEBHOOK_APIS_MAX = 1_000
 
 /** The spec of a Webhook: it receives events of gateways, quotas and the fleet. */
 export const webhookSpecSchema = z.strictObject({

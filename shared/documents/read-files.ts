@@ -1,7 +1,12 @@
 import { readdir, readFile, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describeFileError } from '../errors.ts'
-import { DEFINITIONS_MAX, INPUT_BYTES_MAX, INPUT_DEPTH_MAX } from '../limits/limits.ts'
+import { DEFINITIONS_MAX } from '../limits.ts'
+
+/** Size of one input file, or of standard input. @limit Command line */
+export const INPUT_BYTES_MAX = 256 * 1024 * 1024
+/** Depth of the folders below a folder given with `-f`. @limit Command line */
+const INPUT_DEPTH_MAX = 32
 
 /** One input text. `file` is its path, or `<stdin>`. */
 export type InputText = { readonly file: string; readonly text: string }

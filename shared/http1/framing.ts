@@ -1,4 +1,4 @@
-import { CONTENT_LENGTH_DIGITS_MAX } from '../limits/limits.ts'
+import { CONTENT_LENGTH_DIGITS_MAX } from '../limits.ts'
 import { errorMessage } from '../traffic-messages.ts'
 import { COLON, CR, equalsLower, SPACE, TAB } from './bytes.ts'
 import type { Refusal } from './head-bounds.ts'

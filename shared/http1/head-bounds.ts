@@ -1,4 +1,4 @@
-import { HEAD_BYTES_MAX, HEAD_FIELDS_MAX, TARGET_LINE_BYTES_MAX } from '../limits/limits.ts'
+import { HEAD_BYTES_MAX, HEAD_FIELDS_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
 import { errorMessage, type ErrorMessage } from '../traffic-messages.ts'
 
 /** The size limits of a request head, with the error for each. Created once for all connections. */

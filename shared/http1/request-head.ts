@@ -1,4 +1,4 @@
-import { METHOD_BYTES_MAX } from '../limits/limits.ts'
+import { METHOD_BYTES_MAX } from '../limits.ts'
 import { errorMessage } from '../traffic-messages.ts'
 import {
   CR,

@@ -1,9 +1,11 @@
-import { SCHEMA_NAME_PATTERNS_MAX } from '../limits/access-limits.ts'
 import { isObject, memberOf, type Members } from '../openapi/json.ts'
 import type { Run } from './run.ts'
 import type { Seen } from './seen.ts'
 import type { Checker, CompileKeyword, Site } from './types.ts'
 import { isCount } from './value-keywords.ts'
+
+/** Patterns in one `patternProperties`. */
+const SCHEMA_NAME_PATTERNS_MAX = 250
 
 /** Checks the members of an object by name. Null: no schema counts for the name. */
 type MemberCheckers = (name: string, run: Run) => readonly Checker[] | null

@@ -1,6 +1,7 @@
-import { SCHEMA_REGEX_SIZE_MAX } from '../limits/access-limits.ts'
 import { compilePattern, type CompiledPattern } from './pattern.ts'
 
+/** Total size of the regular expressions in the schemas of one plugin. @limit Request validation */
+const SCHEMA_REGEX_SIZE_MAX = 20_000
 /** What a pattern counts at least: to compile it takes some time, however short it is. */
 const SIZE_MIN = 20
 

@@ -1,5 +1,9 @@
 import type { Issue } from '../errors.ts'
-import { SCHEMA_DEPTH_MAX, SCHEMA_STEPS_MAX } from '../limits/access-limits.ts'
+
+/** Steps that the validation of one value may take. @limit Request validation */
+const SCHEMA_STEPS_MAX = 300_000
+/** Nesting depth of schemas during one validation. @limit Request validation */
+const SCHEMA_DEPTH_MAX = 1_000
 
 /** The check of a value takes more steps than SCHEMA_STEPS_MAX, or goes deeper than SCHEMA_DEPTH_MAX. */
 export class TooMuchToCheck extends Error {

@@ -1,12 +1,15 @@
 import type { Issue } from '../errors.ts'
-import { ISSUES_MAX } from '../limits/limits.ts'
-import { SCHEMA_FORMS_MAX, SCHEMAS_MAX } from '../limits/access-limits.ts'
+import { ISSUES_MAX } from '../limits.ts'
 import { isObject } from '../openapi/json.ts'
 import { suggest } from '../text/suggest.ts'
 import { KEYWORD_NAMES } from './keywords.ts'
 import { compileAll } from './compile-all.ts'
 import type { SchemaNode } from './schema-node.ts'
 
+/** Schemas that the requests of one OpenAPI document use. @limit Request validation */
+const SCHEMAS_MAX = 50_000
+/** Schemas that check one and the same value, one within the other, counted for each way that leads to them. */
+const SCHEMA_FORMS_MAX = 10_000
 /** Schemas that check the same value one within the other. Each level needs the call stack. */
 const LEVELS_MAX = 200
 

@@ -1,11 +1,13 @@
 import { isObject, memberOf, type Members } from '../openapi/json.ts'
 import type { Issue } from '../errors.ts'
 import { DIALECT_WORDS, dialectOf, type Dialect } from './dialect.ts'
-import { SCHEMA_ENTRIES_MAX } from '../limits/access-limits.ts'
 import { KEYWORDS } from './keywords.ts'
 import type { Run } from './run.ts'
 import { Seen } from './seen.ts'
 import type { Check, Checker, Site } from './types.ts'
+
+/** Values of one `enum`, and members of one `properties`. */
+const SCHEMA_ENTRIES_MAX = 10_000
 
 /** The document that schemas stand in. */
 export type Surroundings = {

@@ -1,8 +1,10 @@
 import { isObject, memberOf, resolvePointer, type Members } from '../openapi/json.ts'
-import { SCHEMA_ANCHORS_MAX } from '../limits/access-limits.ts'
 import type { Dialect } from './dialect.ts'
 import { PatternSet } from './pattern-set.ts'
 import { SchemaNode, type SchemaPlace, type Surroundings } from './schema-node.ts'
+
+/** Schemas of a document with an `$id` or an anchor. */
+export const SCHEMA_ANCHORS_MAX = 2_000
 
 export type SchemaSetOptions = {
   readonly dialect: Dialect

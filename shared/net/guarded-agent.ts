@@ -1,7 +1,11 @@
 import type { ConnectionOptions } from 'node:tls'
 import { Agent, buildConnector, request } from 'undici'
-import { HEAD_BYTES_MAX, REMOTE_CONNECTIONS_MAX, ALERT_RESPONSE_MS_MAX } from '../limits/limits.ts'
+import { HEAD_BYTES_MAX } from '../limits.ts'
 import type { TargetGuard } from './target-guard.ts'
+
+const ALERT_RESPONSE_MS_MAX = 5_000
+/** Connections to one authorization server, and documents of such servers that one worker caches. */
+const REMOTE_CONNECTIONS_MAX = 16
 
 const AGENTS = new WeakMap<TargetGuard, Agent>()
 

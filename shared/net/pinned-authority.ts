@@ -1,12 +1,12 @@
 import type { IncomingMessage } from 'node:http'
 import { fingerprintOf, readCertificate } from '../callers/certificate.ts'
 import { RaftwayError } from '../errors.ts'
-import {
-  AUTHORITY_RESPONSE_BYTES_MAX,
-  AUTHORITY_RESPONSE_MS_MAX,
-  AUTHORITY_CONNECT_MS_MAX,
-} from '../limits/limits.ts'
 import { connectWithin } from './connect-within.ts'
+
+/** How long a node may take to send its authority's certificate, and how large the response may be. */
+const AUTHORITY_RESPONSE_MS_MAX = 5_000
+const AUTHORITY_CONNECT_MS_MAX = 2_000
+const AUTHORITY_RESPONSE_BYTES_MAX = 64 * 1024
 
 /**
  * Fetches the certificate of a node's cluster authority, as PEM, and checks it against a fingerprint. The request

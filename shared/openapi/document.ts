@@ -1,15 +1,17 @@
 import type { Issue } from '../errors.ts'
 import { sizeOfJson } from '../json-schema/json-size.ts'
-import {
-  OPENAPI_BASE_PATHS_MAX,
-  OPENAPI_LISTS_MAX,
-  OPENAPI_PATHS_MAX,
-  OPENAPI_SERVERS_MAX,
-} from '../limits/access-limits.ts'
-import { ISSUES_MAX, PATH_CHARS_MAX } from '../limits/limits.ts'
+import { ISSUES_MAX, PATH_CHARS_MAX } from '../limits.ts'
 import { BadJson, parseJsonInSteps } from '../text/json-in-steps.ts'
 import { isObject, memberOf, resolvePointer, type Members } from './json.ts'
 import { compilePath, type PathTemplate } from './path-template.ts'
+
+/** Arrays and objects in an OpenAPI document. @limit Request validation */
+const OPENAPI_LISTS_MAX = 100_000
+/** Servers of an OpenAPI document. @limit Request validation */
+const OPENAPI_SERVERS_MAX = 2_000
+const OPENAPI_BASE_PATHS_MAX = 20
+/** Paths of an OpenAPI document, counted once for each base path of its servers. @limit Request validation */
+const OPENAPI_PATHS_MAX = 2_500
 
 /** An OpenAPI document of version 3. Schemas, parameters and responses are still as they were written. */
 export type OpenApi = {

@@ -1,6 +1,6 @@
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError, type Issue } from '../errors.ts'
-import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits/limits.ts'
+import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits.ts'
 import { documentsIn } from './documents.ts'
 import { memberOf } from './json.ts'
 import { requestDocument } from './request-document.ts'

@@ -9,18 +9,18 @@ import {
 import { PatternSet } from '../json-schema/pattern-set.ts'
 import type { SchemaNode } from '../json-schema/schema-node.ts'
 import { schemaIssues } from '../json-schema/schema-issues.ts'
-import { SchemaSet } from '../json-schema/schema-set.ts'
-import {
-  OPENAPI_INPUTS_MAX,
-  OPENAPI_MEDIA_TYPES_MAX,
-  OPENAPI_PARAMETERS_MAX,
-  SCHEMA_ANCHORS_MAX,
-} from '../limits/access-limits.ts'
-import { ISSUES_MAX } from '../limits/limits.ts'
+import { SCHEMA_ANCHORS_MAX, SchemaSet } from '../json-schema/schema-set.ts'
+import { ISSUES_MAX } from '../limits.ts'
 import { deref, type OpenApi, type Operation } from './document.ts'
 import { isObject, memberOf } from './json.ts'
 import { parametersOf, type Parameter } from './parameters.ts'
 import { requestBodyOf, type RequestBodyRules } from './request-body.ts'
+
+const OPENAPI_MEDIA_TYPES_MAX = 500
+/** Parameters of one OpenAPI operation. @limit Request validation */
+const OPENAPI_PARAMETERS_MAX = 500
+/** Parameters and media types of all operations. Operations may share them, and each counts. */
+const OPENAPI_INPUTS_MAX = 50_000
 
 /** What requests of an operation must have. */
 export type OperationRules = {

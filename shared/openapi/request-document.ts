@@ -1,5 +1,5 @@
 import { KEYWORD_NAMES } from '../json-schema/keywords.ts'
-import { DEFINITION_BYTES_MAX } from '../limits/limits.ts'
+import { DEFINITION_BYTES_MAX } from '../limits.ts'
 import { setOwn } from '../text/canonical-json.ts'
 import { METHODS } from './document.ts'
 import { isObject, memberOf, resolvePointer, stepsOf, type Members } from './json.ts'

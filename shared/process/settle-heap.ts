@@ -1,14 +1,19 @@
 import { performance } from 'node:perf_hooks'
 import { getHeapStatistics, setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import {
-  SETTLE_AGAIN_MS,
-  SETTLE_BUSY_PERCENT_MAX,
-  SETTLE_GROWTH_BYTES,
-  SETTLE_HEAP_BYTES_MAX,
-  SETTLE_LATE_MS_MAX,
-  SETTLE_LOOK_MS,
-} from '../limits/limits.ts'
+
+/**
+ * A thread checks this often whether it is idle and can collect garbage. Idle means: busy for at most this percentage,
+ * and the check was at most this late.
+ */
+export const SETTLE_LOOK_MS = 1_000
+const SETTLE_BUSY_PERCENT_MAX = 5
+const SETTLE_LATE_MS_MAX = 50
+/** The thread collects again once its heap has grown by this much since the last time, and this long after it. */
+export const SETTLE_GROWTH_BYTES = 8 * 1024 * 1024
+export const SETTLE_AGAIN_MS = 15_000
+/** With more live objects than this, a collection would pause the thread for a tenth of a second. */
+const SETTLE_HEAP_BYTES_MAX = 64 * 1024 * 1024
 
 /** The size of a heap right after a collection. */
 type Settled = { readonly atMs: number; readonly usedBytes: number; readonly residentBytes: number }

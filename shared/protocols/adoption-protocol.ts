@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { nameSchema } from '../definitions/common.ts'
-import { URL_CHARS_MAX } from '../limits/limits.ts'
+import { URL_CHARS_MAX } from '../limits.ts'
 
 const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits')
 

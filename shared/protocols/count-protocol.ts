@@ -1,6 +1,6 @@
 import { z } from 'zod'
-import { SHARED_ALGORITHMS, type Counted } from './count-sum.ts'
-import { COUNTS_MAX, LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../limits/limits.ts'
+import { COUNTS_MAX, SHARED_ALGORITHMS, type Counted } from './count-sum.ts'
+import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../limits.ts'
 
 const halfSchema = z
   .int()

@@ -1,5 +1,8 @@
-import { COUNTS_MAX, LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../limits/limits.ts'
+import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../limits.ts'
 import { isMadeUp } from '../made-up-keys.ts'
+
+/** Keys in one exchange of shared counts. */
+export const COUNTS_MAX = 10_000
 
 // No schemas here, so that gateways can load this file.
 

@@ -1,7 +1,10 @@
 import { crc32 } from 'node:zlib'
 import { assert } from '../assert.ts'
 import { RaftwayError } from '../errors.ts'
-import { FRAME_BYTES_MAX } from '../limits/limits.ts'
+import { ENTRY_BYTES_MAX } from '../limits.ts'
+
+/** Largest frame between nodes: the largest entry, and the message around it. */
+export const FRAME_BYTES_MAX = ENTRY_BYTES_MAX + 1 * 1024 * 1024
 
 // A frame, big-endian:
 //

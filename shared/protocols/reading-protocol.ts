@@ -1,12 +1,8 @@
 import { z } from 'zod'
 import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
-import {
-  COUNTERS_READ_MAX,
-  GATEWAYS_MAX,
-  LIMIT_MAX,
-  READING_ID_CHARS_MAX,
-  WORKERS_MAX,
-} from '../limits/limits.ts'
+import { COUNTERS_READ_MAX, GATEWAYS_MAX, LIMIT_MAX, WORKERS_MAX } from '../limits.ts'
+
+const READING_ID_CHARS_MAX = 36
 
 /** The fields of a limit that decide how it counts. */
 export type CountedLimit = Pick<

@@ -1,5 +1,8 @@
 import { z } from 'zod'
-import { NAME_CHARS_MAX, USAGE_COUNTS_MAX, USAGE_ID_CHARS_MAX } from '../limits/limits.ts'
+import { NAME_CHARS_MAX, USAGE_COUNTS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
+
+/** Longest name of a quota, with its Api and a credential. User names are the longest credentials. */
+const USAGE_ID_CHARS_MAX = 2 * NAME_CHARS_MAX + 2 + USERNAME_CHARS_MAX
 
 const countSchema = z.strictObject({
   consumer: z.string().min(1).max(NAME_CHARS_MAX),

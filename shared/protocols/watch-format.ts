@@ -1,4 +1,5 @@
-import { RECONNECTS_PER_SECOND_MAX } from '../limits/limits.ts'
+/** Gateways that reconnect in a second after their node has gone. Each waits a random time to make it so. */
+const RECONNECTS_PER_SECOND_MAX = 2_500
 
 // No schemas here, so that gateways can load this file.
 

@@ -2,8 +2,7 @@ import { z } from 'zod'
 import { ALARM_CHARS_MAX, ALARMS_MAX } from '../alarms.ts'
 import type { DefinitionChange } from '../changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../definitions/kinds.ts'
-import { FAILING_TARGETS_MAX } from '../limits/gateway-limits.ts'
-import { QUARANTINED_MAX } from '../limits/limits.ts'
+import { FAILING_TARGETS_MAX, QUARANTINED_MAX } from '../limits.ts'
 import type { ReadingRequest } from './reading-protocol.ts'
 
 /**

@@ -1,5 +1,5 @@
 import { RaftwayError } from '../errors.ts'
-import { RECORD_TEXT_CHARS_MAX } from '../limits/limits.ts'
+import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
 import { RECORD_FIELDS, type FieldKind } from './access-record.ts'
 import {
   AMOUNT_PARTS,

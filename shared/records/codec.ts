@@ -1,13 +1,13 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { RaftwayError } from '../errors.ts'
-import {
-  RECORDS_BODY_BYTES_MAX,
-  RECORDS_PER_BATCH_MAX,
-  RECORDS_PLAIN_BYTES_MAX,
-} from '../limits/limits.ts'
+import { RECORDS_PER_BATCH_MAX } from '../limits.ts'
 import { RECORD_FIELDS, type AccessRecord, type RecordField } from './access-record.ts'
 import { readBlock } from './block-reader.ts'
 import { BLOCK_FIELDS, RecordWriter, type KnownTexts } from './record-writer.ts'
+
+/** A batch of access records for a node or a Sink: compressed, uncompressed, and how many records. */
+export const RECORDS_BODY_BYTES_MAX = 4 * 1024 * 1024
+const RECORDS_PLAIN_BYTES_MAX = 8 * 1024 * 1024
 
 /** Access records as one array a field. All have `count` values. */
 export type RecordColumns = {

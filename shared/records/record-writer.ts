@@ -1,4 +1,4 @@
-import { RECORD_TEXT_CHARS_MAX } from '../limits/limits.ts'
+import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
 import { RECORD_FIELDS, type FieldKind, type RecordField } from './access-record.ts'
 
 // A block of records. Numbers are varints: seven bits a byte, the lowest first.

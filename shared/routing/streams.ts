@@ -1,15 +1,15 @@
 import { definitionKey } from '../changes.ts'
 import type { ProxyHeaderSent } from '../definitions/upstreams/upstream.ts'
 import type { Definition } from '../definitions/kinds.ts'
-import {
-  STREAM_CONNECTIONS_MAX,
-  STREAM_IDLE_MS_DEFAULT,
-  STREAMS_PER_PORT_MAX,
-} from '../limits/limits.ts'
+import { STREAM_CONNECTIONS_MAX } from '../limits.ts'
 import { compileUpstream } from './compile/compile-upstream.ts'
 import { ANY_HOST, parseHost, type HostPattern } from './match/hosts.ts'
 import { sameJson } from './same-json.ts'
 import type { CompiledUpstream, CompileIssue } from './types.ts'
+
+/** Streams that share one port. @limit Definitions */
+const STREAMS_PER_PORT_MAX = 1_000
+const STREAM_IDLE_MS_DEFAULT = 3_600_000
 
 export type StreamDefinition = Extract<Definition, { kind: 'Stream' }>
 

@@ -4,7 +4,7 @@ import type { Balance, ProxyHeaderSent, UpstreamSpec } from '../definitions/upst
 import type { CheckType } from '../definitions/upstreams/health.ts'
 import type { ApiErrors } from '../definitions/api-errors.ts'
 import type { AmbiguousPaths, Match, RouteSpec } from '../definitions/api.ts'
-import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
+import type { PluginSet, PluginsOrOff } from '../plugins/schema.ts'
 import type { Issue } from '../errors.ts'
 import type { AddressRewrite } from './rewrite/address-rewrite.ts'
 import type { Predicate } from './match/predicates.ts'

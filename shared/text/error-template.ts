@@ -1,6 +1,8 @@
-import { ERROR_BODY_CHARS_MAX } from '../limits/access-limits.ts'
 import { isJson } from './json-fault.ts'
 import { xmlFault } from './xml-fault.ts'
+
+/** Length of a rendered error. A longer one is replaced by the default response. @limit Routing */
+const ERROR_BODY_CHARS_MAX = 128 * 1_024
 
 /** Formats of error responses. */
 export type ErrorFormat = 'json' | 'xml' | 'csv' | 'html'

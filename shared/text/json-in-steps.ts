@@ -1,7 +1,9 @@
-import { BODY_DEPTH_MAX, BODY_MEMBERS_MAX } from '../limits/limits.ts'
+import { BODY_DEPTH_MAX } from '../limits.ts'
 import { setOwn } from './canonical-json.ts'
 import { findJsonFault } from './json-fault.ts'
 
+/** Members of one list or object in a body. No call needs more. */
+export const BODY_MEMBERS_MAX = 32_768
 /** Text parsed in one step, which takes some milliseconds in the worst case. */
 const PIECE_CHARS = 64 * 1024
 

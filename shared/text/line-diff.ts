@@ -1,4 +1,5 @@
-import { DIFF_EDITS_MAX } from '../limits/limits.ts'
+/** Differing lines between two texts. Beyond this, a diff shows the whole old text, then the whole new one. */
+export const DIFF_EDITS_MAX = 2_000
 
 /** One line of a diff. */
 export type DiffLine = { readonly type: 'same' | 'removed' | 'added'; readonly text: string }

@@ -1,6 +1,7 @@
 import { z } from 'zod'
-import { HEADER_TEMPLATE_CHARS_MAX } from '../limits/access-limits.ts'
 import { parseValueTemplate, secretsIn } from './value-template.ts'
+
+const HEADER_TEMPLATE_CHARS_MAX = 4_096
 
 /** A text of one line with variables, such as `for {{client.address}}`. */
 export const valueTemplateSchema = z

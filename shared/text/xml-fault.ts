@@ -1,4 +1,5 @@
-import { XML_DEPTH_MAX } from '../limits/access-limits.ts'
+/** Nesting depth of elements in an XML template. */
+const XML_DEPTH_MAX = 32
 
 const NAME = '[A-Za-z_:][A-Za-z0-9_:.-]*'
 const REFERENCE = /&(?!(?:[A-Za-z][A-Za-z0-9]*|#[0-9]+|#x[0-9a-fA-F]+);)/

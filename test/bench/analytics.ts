@@ -5,7 +5,7 @@ import { benchNode } from './analytics/node.ts'
 import { blockCost } from './gateway/in-process.ts'
 import { percentile, printFigure } from './figures.ts'
 import { WatchedNode } from '../nodes/watched-node.ts'
-import { ANALYTICS } from '../control-plane/analytics/store-options.ts'
+import { ANALYTICS } from '../extensions/analytics/store/store-options.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 15)
 const REQUESTS_PER_ROUND = 8_000

@@ -5,7 +5,7 @@ import { readFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'
 import { DirectReads, type ReadTaker } from '../../gateway/downstream/direct-reads.ts'
-import { WriteBatcher } from '../../gateway/downstream/write-batcher.ts'
+import { WriteBatcher } from '../../gateway/http/write-batcher.ts'
 
 const [port = '0', tlsPort = '0', url = ''] = process.argv.slice(2)
 

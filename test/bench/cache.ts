@@ -4,8 +4,8 @@
 // BENCH_ROUNDS, BENCH_ROUND_MS (whole seconds) and BENCH_SERVERS (prefixes of servers, ours is always included) make the run shorter.
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { makeCacheMemory } from '../../gateway/cache/cache-memory.ts'
-import { CacheStore } from '../../gateway/cache/cache-store.ts'
+import { makeCacheMemory } from '../../plugins/cache/store/cache-memory.ts'
+import { CacheStore } from '../../plugins/cache/store/cache-store.ts'
 import { programOf } from '../programs.ts'
 import { BenchServer } from './proxy/bench-server.ts'
 import { printFigure, percentile } from './figures.ts'

@@ -9,7 +9,7 @@
 // With BENCH_TOGETHER=1, all servers have their load at the same time, and share the core. A change of the machine's
 // speed then meets all alike, so ratios of processor time vary by a few percent only. Rates and latencies say nothing.
 import { setTimeout as pause } from 'node:timers/promises'
-import { SETTLE_LOOK_MS } from '../../shared/limits/limits.ts'
+import { SETTLE_LOOK_MS } from '../../shared/process/settle-heap.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
 import { programOf } from '../programs.ts'
 import { percentile, printFigure } from './figures.ts'

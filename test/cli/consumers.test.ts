@@ -7,7 +7,7 @@ import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { csvRecords } from '../../cli/consumers/import/csv.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import { IMPORT_BATCH_ROWS } from '../../shared/limits/limits.ts'
+import { IMPORT_BATCH_ROWS } from '../../cli/consumers/import/send.ts'
 import { CommandBench } from './command-bench.ts'
 import type { Around, Ran } from './terminal.ts'
 

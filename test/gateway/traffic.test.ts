@@ -9,8 +9,8 @@ import { startImpatientWorker, startOneWorker, type OneWorker } from './support/
 import { openRaw, readUntil, sendRaw } from './support/raw-client.ts'
 import { deadUrl, startRawTarget, startTarget, type TestTarget } from './support/target.ts'
 import { until } from './support/until.ts'
-import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '../../shared/limits/limits.ts'
-import { SLOT } from '../../gateway/observe/metrics/slots.ts'
+import { HEAD_BYTES_MAX, TARGET_LINE_BYTES_MAX } from '../../shared/limits.ts'
+import { SLOT } from '../../gateway/base/metrics/slots.ts'
 
 const closing: (() => Promise<void>)[] = []
 

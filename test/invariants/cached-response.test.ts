@@ -1,7 +1,7 @@
 // Invariant 3: a cached response belongs to everything the target was told, and to its route.
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
-import type { PluginSet } from '../../plugins/schema.ts'
+import type { PluginSet } from '../../shared/plugins/schema.ts'
 import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startTarget } from '../gateway/support/target.ts'

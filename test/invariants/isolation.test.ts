@@ -3,13 +3,13 @@
  * while another request waits at the target. Callbacks that throw need a process: see test/processes/plugin-phases.test.ts.
  */
 import { expect, test } from 'vitest'
-import { SLOT } from '../../gateway/observe/metrics/slots.ts'
+import { SLOT } from '../../gateway/base/metrics/slots.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
-import type { ResponseWriter } from '../../gateway/request/exchange.ts'
+import type { ResponseWriter } from '../../gateway/http/exchange.ts'
 import { isWhole, type BodyFilter } from '../../gateway/request/phases/body-filter.ts'
 import type { CompiledPlugin } from '../../gateway/request/phases/plugin.ts'
-import { NOT_FOUND } from '../../gateway/request/reply.ts'
-import { loadPluginCode, type PluginCode } from '../../plugins/code.ts'
+import { NOT_FOUND } from '../../gateway/http/reply.ts'
+import { loadPluginCode, type PluginCode } from '../../gateway/request/phases/code.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { startImpatientWorker } from '../gateway/support/one-worker.ts'
 import { startTarget } from '../gateway/support/target.ts'

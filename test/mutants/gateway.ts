@@ -11,10 +11,10 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'script-keeps-memory',
     fatal: 'a script sees what it has kept of the request of another consumer',
-    file: 'gateway/scripts/sandbox.ts',
+    file: 'plugins/script/sandbox/sandbox.ts',
     text: `memory.set(bytes, STACK_BYTES)`,
     replacement: `if (usedBytes === 0) memory.set(bytes, STACK_BYTES)`,
-    suites: ['test/plugins/script-attacks.test.ts'],
+    suites: ['test/plugins/script/script-attacks.test.ts'],
   },
   {
     name: 'framing-takes-length-beside-chunks',
@@ -75,7 +75,7 @@ export const GATEWAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'half-a-response-ends-in-order',
     fatal: 'clients of HTTP/1.0 keep half a file for all of it when a gateway stops',
-    file: 'gateway/downstream/break-off.ts',
+    file: 'gateway/http/break-off.ts',
     text: `carrier.resetAndDestroy()`,
     replacement: `carrier.destroy()`,
     suites: ['test/gateway/process/drain.test.ts'],

@@ -1,9 +1,10 @@
 import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
-import { insufficientScope, TOKEN_REPLIES } from '../../gateway/callers/credentials/bearer.ts'
-import type { PluginDeclaration } from '../../plugins/declare.ts'
-import { DECLARATIONS } from '../../plugins/declared.ts'
+import { insufficientScope, TOKEN_REPLIES } from '../../plugins/auth/tokens/bearer.ts'
+import { PLUGINS, type PluginName } from '../../plugins/list.ts'
+import type { PluginDeclaration } from '../../shared/plugins/declare.ts'
+import { DECLARATIONS } from '../../shared/plugins/declared.ts'
 import { ERROR_CODES } from '../../shared/errors.ts'
 
 const ROOT = join(import.meta.dirname, '../..')
@@ -14,13 +15,18 @@ test.each(ALL)('the example of %s is good', (_name, { example, options }) => {
 })
 
 test.each(ALL)('%s declares the codes that its code refuses with', (name, { codes = [] }) => {
-  expect(codes).toEqual([...codesIn(`plugins/${name}/plugin.ts`)].toSorted())
+  expect(codes).toEqual([...codesIn(codeFileOf(name))].toSorted())
 })
 
 test('each plugin folder is in the list', () => {
-  const folders = globSync('plugins/*/options.ts', { cwd: ROOT }).map((path) => path.split('/')[1])
-  expect(new Set(folders)).toEqual(new Set(Object.keys(DECLARATIONS)))
+  const files = globSync('plugins/**/plugin.ts', { cwd: ROOT })
+  expect(new Set(files)).toEqual(new Set(Object.keys(DECLARATIONS).map(codeFileOf)))
 })
+
+function codeFileOf(name: string): string {
+  const [, path = ''] = /'(.*)'/.exec(String(PLUGINS[name as PluginName].code)) ?? []
+  return join('plugins', path)
+}
 
 /** The error codes in a file, including those from modules for callers that it imports. */
 function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
@@ -31,10 +37,10 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
   for (const [, code = ''] of text.matchAll(/error(?:Reply|Message)\(\s*'(\w+)/g)) codes.add(code)
   for (const [, names = '', from = ''] of text.matchAll(/import \{([^}]*)\} from '([^']+)'/g)) {
     const target = normalize(join(dirname(path), from))
-    if (target === 'gateway/request/reply.ts') {
+    if (target === 'gateway/http/reply.ts') {
       for (const name of names.split(/[\s,]+/)) if (name in ERROR_CODES) codes.add(name)
     }
-    if (target === 'gateway/callers/credentials/bearer.ts') {
+    if (target === 'plugins/auth/tokens/bearer.ts') {
       for (const code of bearerCodesIn(text)) codes.add(code)
       continue
     }

@@ -4,8 +4,8 @@
  */
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
-import type { PluginSet } from '../../plugins/schema.ts'
-import { declaration } from '../../plugins/rate-limit/options.ts'
+import type { PluginSet } from '../../shared/plugins/schema.ts'
+import { declaration } from '../../plugins/limits/rate-limit/options.ts'
 import { api, targets } from '../gateway/support/definitions.ts'
 import { readPage } from '../pages.ts'
 import { consumer, plan, pluginBench, T0, withKey, type PluginBench } from './support.ts'

@@ -6,7 +6,7 @@ import type { WindowBounds } from '../../control-plane/state-machine/idempotency
 import type { Retention } from '../../control-plane/storage/history/retention.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import { OWN_RELEASE, type Release } from '../../shared/features.ts'
-import { FORWARD_MS_MAX } from '../../shared/limits/limits.ts'
+import { FORWARD_MS_MAX } from '../../control-plane/limits.ts'
 import { Random } from '../../shared/random.ts'
 import type { Life, Pace } from './life.ts'
 import { Machine, type Beginning, type Surroundings, type Witness } from './machine.ts'

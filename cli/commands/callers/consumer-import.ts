@@ -1,4 +1,3 @@
-import { IMPORT_ROWS_MAX } from '../../../shared/limits/limits.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
 import { defineCommand, type Terminal } from '../../command.ts'
@@ -13,6 +12,8 @@ import { sendRows, type Write } from '../../consumers/import/send.ts'
 import { counted, printJson } from '../../output.ts'
 import { reportRollout, WAIT_OPTIONS, type WaitArguments } from '../../rollout.ts'
 
+/** Rows of one Consumer import. @limit Command line */
+const IMPORT_ROWS_MAX = 1_000_000
 /** Issues from nodes that are printed one by one. */
 const SAID_MAX = 1_000
 /** Line numbers printed for each ignored field. */

@@ -1,4 +1,4 @@
-import { PASSWORD_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { PASSWORD_CHARS_MAX } from '../../../shared/limits.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand, type Terminal } from '../../command.ts'
 import { changeCredential, credentialPath } from '../../consumers/credentials.ts'

@@ -1,4 +1,4 @@
-import { LIMIT_MAX } from '../../../shared/limits/limits.ts'
+import { LIMIT_MAX } from '../../../shared/limits.ts'
 import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
 import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
 import { QUOTA_PERIODS, type QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'

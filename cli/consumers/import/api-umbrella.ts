@@ -2,9 +2,9 @@ import { z } from 'zod'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { check } from '../../../shared/definitions/issues.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { DESCRIPTION_CHARS_MAX } from '../../../shared/limits/limits.ts'
-import { limitSchema, limitsOf } from '../../import/api-umbrella/limits.ts'
-import { roleName } from '../../import/api-umbrella/protection.ts'
+import { DESCRIPTION_CHARS_MAX } from '../../../shared/limits.ts'
+import { limitSchema, limitsOf } from '../../../extensions/importers/api-umbrella/limits.ts'
+import { roleName } from '../../../extensions/importers/api-umbrella/protection.ts'
 
 const textSchema = z.string().nullish()
 const flagSchema = z.boolean().nullish()

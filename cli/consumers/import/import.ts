@@ -7,7 +7,7 @@ import { definitionPath } from '../../parse/kind-argument.ts'
 import type { KeyFile, MadeKey } from './key-file.ts'
 import { mergeRow, type Merged } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
-import { WATCH_LINE_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { WATCH_LINE_BYTES_MAX } from '../../../shared/limits.ts'
 import { splitLines } from '../../render/split-lines.ts'
 
 const KEY_BYTES = 32

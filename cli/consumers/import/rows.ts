@@ -4,7 +4,7 @@ import type { ConsumerSpec } from '../../../shared/definitions/consumers/consume
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { unknownField } from '../../../shared/text/suggest.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { API_KEY_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { umbrellaUser } from './api-umbrella.ts'
 import { csvRecords } from './csv.ts'
 

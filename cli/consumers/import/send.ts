@@ -1,8 +1,3 @@
-import {
-  IMPORT_BATCH_BYTES,
-  IMPORT_BATCH_ROWS,
-  IMPORT_BATCHES_AT_ONCE,
-} from '../../../shared/limits/limits.ts'
 import { writeResponse, type WriteResponse } from '../../responses.ts'
 import type { ControlClient } from '../../client.ts'
 import type { Terminal } from '../../command.ts'
@@ -10,6 +5,12 @@ import { ApiProblem } from '../../failures.ts'
 import { writeAndWait, type WaitArguments } from '../../rollout.ts'
 import type { Merged } from './merge.ts'
 import type { Row, RowIssue } from './rows.ts'
+
+/** Consumers in one transaction of an import, and roughly their bytes. */
+export const IMPORT_BATCH_ROWS = 1_000
+const IMPORT_BATCH_BYTES = 4 * 1024 * 1024
+/** Concurrent transactions of an import. */
+const IMPORT_BATCHES_AT_ONCE = 2
 
 /** A row to be written. */
 export type Write = { readonly row: Row; readonly merged: Merged }

@@ -1,11 +1,11 @@
 import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  API_BODIES_BYTES_MAX,
-  API_BODY_BYTES_PER_SECOND_MIN,
-  API_BODY_GRACE_MS,
-  API_LOCAL_BODIES_BYTES_MAX,
-} from '../../../shared/limits/limits.ts'
 
+/** How long a body may take to arrive. It gets more time while it arrives at this rate. */
+export const API_BODY_GRACE_MS = 60_000
+export const API_BODY_BYTES_PER_SECOND_MIN = 16 * 1024
+/** All request bodies in progress: of authenticated callers, and of others. */
+const API_BODIES_BYTES_MAX = 256 * 1024 * 1024
+const API_LOCAL_BODIES_BYTES_MAX = 32 * 1024 * 1024
 /** A body that started later is too young for a fair measurement of its rate. */
 const YOUNG_MS = 1_000
 /** Pieces are collected in blocks of this size, because a piece may have a single byte. */

@@ -1,6 +1,6 @@
 import { unknownField } from '../../../shared/text/suggest.ts'
 import { RaftwayError, type Issue } from '../../../shared/errors.ts'
-import { ISSUES_MAX } from '../../../shared/limits/limits.ts'
+import { ISSUES_MAX } from '../../../shared/limits.ts'
 
 /** For URLs without a query. Must not be modified. */
 const NO_PARAMETERS = new URLSearchParams()

@@ -1,12 +1,16 @@
 import { once } from 'node:events'
 import { Worker } from 'node:worker_threads'
 import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  YAML_BODIES_WAITING_MAX,
-  YAML_BODY_BYTES_MAX,
-  YAML_BODY_MS_MAX,
-} from '../../../shared/limits/limits.ts'
 import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
+
+/**
+ * Size of a YAML body. YAML takes a hundred times as long to parse as JSON, so larger bodies must be JSON.
+ * @limit Cluster and admin API
+ */
+const YAML_BODY_BYTES_MAX = 128 * 1024
+/** How long parsing one may take, and how many bodies may wait. */
+const YAML_BODY_MS_MAX = 10_000
+const YAML_BODIES_WAITING_MAX = 16
 
 // The compiled package contains only JavaScript.
 const THREAD_FILE = import.meta.url.endsWith('.ts') ? './yaml-thread.ts' : './yaml-thread.js'

@@ -1,6 +1,6 @@
 import type { Request, Response } from 'express'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../../shared/limits.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import { pathName, type Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'

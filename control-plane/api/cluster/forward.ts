@@ -1,16 +1,16 @@
 import type { IncomingMessage } from 'node:http'
 import { describeError, ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import {
-  FORWARD_LOOK_MS,
-  FORWARD_RETRY_MS_MAX,
-  FORWARD_RETRY_MS_MIN,
-} from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, NodeAddress, NodeId } from '../../ports.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Metrics } from '../metrics.ts'
+
+/** How often a refused call checks whether there is a new leader. */
+const FORWARD_LOOK_MS = 2
+const FORWARD_RETRY_MS_MIN = 10
+const FORWARD_RETRY_MS_MAX = 100
 
 /** Header with the name of the forwarding node. A call with this header is never forwarded again. */
 export const FORWARDED_HEADER = 'raftway-forwarded'

@@ -1,12 +1,7 @@
 import { Agent, buildConnector } from 'undici'
 import { judgeCertificate, readCertificate } from '../../../shared/callers/certificate.ts'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import {
-  API_FAST_BODY_BYTES_MAX,
-  FORWARD_CONNECT_MS_MAX,
-  FORWARD_CONNECTIONS_MAX,
-  FORWARD_MS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Clock } from '../../clock.ts'
 import type { ForwardedRequest, ForwardPort } from './forward.ts'
@@ -14,6 +9,10 @@ import type { StateReader } from '../../ports.ts'
 import { NODE_SERVER_NAME, type ApiTls } from '../tls.ts'
 import { LeaderPipeline, PASSED_HEADERS } from './leader-pipeline.ts'
 
+export const API_FAST_BODY_BYTES_MAX = 64 * 1024
+/** Connections to the leader for forwarded calls. */
+export const FORWARD_CONNECTIONS_MAX = 256
+const FORWARD_CONNECT_MS_MAX = 3_000
 /** Connections to one leader that pipeline requests. */
 const PIPELINES_MAX = 2
 

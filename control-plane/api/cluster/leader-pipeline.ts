@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { buildConnector } from 'undici'
-import { FORWARD_MS_MAX } from '../../../shared/limits/limits.ts'
+import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
 import { NOT_CONNECTED, type ForwardedRequest } from './forward.ts'
 

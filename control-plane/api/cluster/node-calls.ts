@@ -1,10 +1,14 @@
 import { Agent, type Dispatcher } from 'undici'
 import { ERROR_CODES, RaftwayError, type ErrorCode } from '../../../shared/errors.ts'
-import { FORWARD_CONNECTIONS_MAX, FORWARD_MS_MAX } from '../../../shared/limits/limits.ts'
+import { FORWARD_MS_MAX } from '../../limits.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, MemberStatus } from '../../ports.ts'
 import { FORWARDED_HEADER } from './forward.ts'
-import { connectorToNodes, type LeaderClientOptions } from './leader-client.ts'
+import {
+  FORWARD_CONNECTIONS_MAX,
+  connectorToNodes,
+  type LeaderClientOptions,
+} from './leader-client.ts'
 
 /** How long a node that this one does not hear may take to respond. */
 const SILENT_MS_MAX = 1_000

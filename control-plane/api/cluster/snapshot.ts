@@ -1,12 +1,16 @@
 import type { Request, Response } from 'express'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import { BACKUP_STALL_MS_MAX, BACKUPS_MAX } from '../../../shared/limits/limits.ts'
 import type { OutgoingBackup } from '../../ports.ts'
 import { otherWork } from '../../../shared/process/turns.ts'
 import type { Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { Query } from '../bodies/query.ts'
 import { CONSISTENCY, finishRead } from '../definitions/reads.ts'
+
+/** Concurrent backups of one node. Each one delays the removal of deleted data. @limit Cluster and admin API */
+const BACKUPS_MAX = 2
+/** How long a client may receive nothing of its backup before it is disconnected. */
+const BACKUP_STALL_MS_MAX = 30_000
 
 /** `GET /v1/snapshot`: a backup of the whole replicated state in one file. */
 export function snapshotCalls(api: ApiContext): Call[] {

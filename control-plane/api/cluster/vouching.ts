@@ -1,7 +1,9 @@
 import type { TokenMark } from '../../../shared/callers/certificate.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { TOKEN_CATCH_UP_MS_MAX } from '../../../shared/limits/limits.ts'
 import type { ControlPlane, NodeId } from '../../ports.ts'
+
+/** How long a node may catch up before it refuses a token that it does not know. */
+export const TOKEN_CATCH_UP_MS_MAX = 1_000
 
 /** The holder of a client certificate from the cluster's authority. */
 export type Peer = {

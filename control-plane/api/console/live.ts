@@ -1,10 +1,11 @@
 import type { Request, Response } from 'express'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { LIVE_STREAMS_MAX } from '../../../shared/limits/limits.ts'
 import { Query } from '../bodies/query.ts'
 import type { Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 
+/** Open live streams of the console on one node. A browser has one for all its tabs. */
+const LIVE_STREAMS_MAX = 200
 /** Changes within this time are told together. People do not see the difference. */
 const GATHER_MS = 100
 /** How often the stream says that the node is still there. */

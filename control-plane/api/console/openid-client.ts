@@ -3,7 +3,7 @@ import type { JWTPayload } from 'jose'
 import { Agent, fetch } from 'undici'
 import { z } from 'zod'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import { HOST_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
 import type { OpenIdOptions } from '../../ports.ts'
 
 const PROVIDER_MS_MAX = 5_000

@@ -1,6 +1,6 @@
 import type { Request, Response } from 'express'
 import { ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { URL_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { URL_CHARS_MAX } from '../../../shared/limits.ts'
 import { parametersOf, Query } from '../bodies/query.ts'
 import type { Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'

@@ -6,7 +6,7 @@ import {
 } from '../../../shared/protocols/console-session.ts'
 import type { SignedSession } from '../../access/signed-session.ts'
 import type { Identity } from '../../ports.ts'
-import type { RequestHead } from '../gateways/exchange.ts'
+import type { RequestHead } from '../exchange.ts'
 
 /**
  * Returns the session that a call presents, or null unless it has both parts. Throws UNAUTHENTICATED if a page of another

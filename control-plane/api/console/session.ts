@@ -1,6 +1,6 @@
 import type { Request, Response } from 'express'
 import { isRaftwayError } from '../../../shared/errors.ts'
-import { TOKEN_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { TOKEN_CHARS_MAX } from '../../../shared/limits.ts'
 import type { Caller } from '../../access/caller.ts'
 import { missingRight, type Right } from '../../access/rights.ts'
 import { signOutWrite } from '../../access/signed-session.ts'

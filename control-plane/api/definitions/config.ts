@@ -1,6 +1,6 @@
 import type { Request, Response } from 'express'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits/limits.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
 import { streamResponse } from '../response.ts'
 import type { Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'

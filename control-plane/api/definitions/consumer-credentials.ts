@@ -4,15 +4,13 @@ import { momentSchema, nameSchema } from '../../../shared/definitions/common.ts'
 import { openSecret } from '../../../shared/definitions/secrets/seal.ts'
 import { isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
+import { KEY_OVERLAP_SECONDS_DEFAULT, KEY_SECONDS_MAX, PASSWORD_CHARS_MIN } from '../../limits.ts'
 import {
-  KEY_OVERLAP_SECONDS_DEFAULT,
-  KEY_SECONDS_MAX,
   NAME_CHARS_MAX,
+  PASSWORD_CHARS_MAX,
   SECRET_CHARS_MAX,
   USERNAME_CHARS_MAX,
-  PASSWORD_CHARS_MAX,
-  PASSWORD_CHARS_MIN,
-} from '../../../shared/limits/limits.ts'
+} from '../../../shared/limits.ts'
 import {
   momentText,
   withKey,
@@ -31,7 +29,7 @@ import type { WritePlan } from './carry-out-write.ts'
 import { planEdit } from './consumer-edit.ts'
 import type { ApiContext } from '../context.ts'
 import { Envelope } from './envelope.ts'
-import type { ApiRequest, ApiResponse } from '../gateways/exchange.ts'
+import type { ApiRequest, ApiResponse } from '../exchange.ts'
 import { hashPassword } from './password-hash.ts'
 import { Query } from '../bodies/query.ts'
 import { CONSISTENCY, finishRead } from './reads.ts'

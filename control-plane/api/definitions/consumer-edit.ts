@@ -8,7 +8,7 @@ import type { ResponseContent } from '../response.ts'
 import type { WritePlan } from './carry-out-write.ts'
 import { pathName } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../gateways/exchange.ts'
+import type { ApiRequest } from '../exchange.ts'
 import { placed, sealingFailed } from './sealing.ts'
 import { readWriteOptions } from './write-options.ts'
 

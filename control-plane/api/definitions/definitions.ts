@@ -11,18 +11,14 @@ import {
 import { parseDefinitionInSteps } from '../../../shared/definitions/parse.ts'
 import { StoredDefinition } from '../../../shared/definitions/stored.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  LABEL_FILTERS_MAX,
-  NAME_CHARS_MAX,
-  PAGE_ITEMS_DEFAULT,
-  PAGE_ITEMS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { PAGE_ITEMS_DEFAULT } from '../../limits.ts'
+import { NAME_CHARS_MAX, PAGE_ITEMS_MAX } from '../../../shared/limits.ts'
 import type { OperationResult } from '../../ports.ts'
 import { sendResponse, streamResponse, type ResponseContent } from '../response.ts'
 import { noteSubject } from '../audit.ts'
 import { pathName, type Call, type FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest, ApiResponse } from '../gateways/exchange.ts'
+import type { ApiRequest, ApiResponse } from '../exchange.ts'
 import { Query } from '../bodies/query.ts'
 import { CONSISTENCY, finishRead } from './reads.ts'
 import { readGuard, type Guard } from './write-options.ts'
@@ -31,6 +27,8 @@ import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
 import { runInSlices, sliced } from '../../../shared/process/slices.ts'
 import { runWrite } from './writes.ts'
+
+const LABEL_FILTERS_MAX = 16
 
 /** Calls for single definitions: `/v1/apis/{name}`, and the same for every other kind. */
 export const DEFINITION_CALLS: readonly FastCall[] = KIND_NAMES.map((kind) => ({

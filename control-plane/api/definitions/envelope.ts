@@ -1,6 +1,7 @@
 import { unknownField } from '../../../shared/text/suggest.ts'
 import { RaftwayError, type Issue } from '../../../shared/errors.ts'
-import { ISSUES_MAX, MESSAGE_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { MESSAGE_CHARS_MAX } from '../../limits.ts'
+import { ISSUES_MAX } from '../../../shared/limits.ts'
 
 /** Reads the members of a request body strictly. Collects all issues; `finish` throws them at once. */
 export class Envelope {

@@ -1,5 +1,5 @@
 import type { Request, Response } from 'express'
-import { EXPLAIN_HEADERS_MAX, TARGET_LINE_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { TARGET_LINE_BYTES_MAX } from '../../../shared/limits.ts'
 import { fieldSeparator } from '../../../shared/text/cookies.ts'
 import {
   readStreamUrl,
@@ -13,6 +13,8 @@ import { Query } from '../bodies/query.ts'
 import { CONSISTENCY, finishRead } from './reads.ts'
 import { seenByName } from './shown.ts'
 import { runInSlices } from '../../../shared/process/slices.ts'
+
+const EXPLAIN_HEADERS_MAX = 64
 
 /**
  * `GET /v1/explain`: the route that a request would take, or the Stream for a connection, and why the next candidates

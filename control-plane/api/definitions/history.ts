@@ -6,11 +6,8 @@ import {
   type Definition,
   type Kind,
 } from '../../../shared/definitions/kinds.ts'
-import {
-  NAME_CHARS_MAX,
-  PAGE_ITEMS_DEFAULT,
-  PAGE_ITEMS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { PAGE_ITEMS_DEFAULT } from '../../limits.ts'
+import { NAME_CHARS_MAX, PAGE_ITEMS_MAX } from '../../../shared/limits.ts'
 import type { Need } from '../../access/rights.ts'
 import type { HistoryRecord, Origin } from '../../ports.ts'
 import { streamResponse } from '../response.ts'

@@ -1,7 +1,9 @@
 import { argon2, randomBytes } from 'node:crypto'
 import { ARGON2_SALT_BYTES, argon2Call } from '../../../shared/callers/argon2-hash.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { PASSWORDS_WAITING_MAX } from '../../../shared/limits/limits.ts'
+
+/** Calls that wait for a password hash. Further calls are refused. */
+const PASSWORDS_WAITING_MAX = 64
 
 let last: Promise<unknown> = Promise.resolve()
 let waiting = 0

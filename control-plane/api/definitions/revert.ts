@@ -9,7 +9,7 @@ import {
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../gateways/exchange.ts'
+import type { ApiRequest } from '../exchange.ts'
 import type { WritePlan } from './carry-out-write.ts'
 import { Envelope, isRevision } from './envelope.ts'
 import { seenBy, type Sees } from './shown.ts'

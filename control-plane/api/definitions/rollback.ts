@@ -10,7 +10,7 @@ import type { WriteResponse } from '../../ports.ts'
 import type { WritePlan } from './carry-out-write.ts'
 import type { ApiContext } from '../context.ts'
 import { Envelope } from './envelope.ts'
-import type { ApiRequest } from '../gateways/exchange.ts'
+import type { ApiRequest } from '../exchange.ts'
 import { sliced } from '../../../shared/process/slices.ts'
 import { readWriteOptions } from './write-options.ts'
 

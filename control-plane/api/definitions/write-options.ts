@@ -5,8 +5,8 @@ import {
   AUTHOR_CHARS_MAX,
   IDEMPOTENCY_KEY_CHARS_MAX,
   WAIT_APPLIED_MS_DEFAULT,
-  WAIT_APPLIED_MS_MAX,
-} from '../../../shared/limits/limits.ts'
+} from '../../limits.ts'
+import { WAIT_APPLIED_MS_MAX } from '../../../shared/limits.ts'
 import { Query } from '../bodies/query.ts'
 
 /** The parts of a request that contain the options. */

@@ -1,6 +1,5 @@
 import { definitionKey } from '../../../shared/changes.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { GATEWAYS_ASK_MS_MAX } from '../../../shared/limits/limits.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import { noteWritten } from '../audit.ts'
 import { withBody } from '../bodies/body.ts'
@@ -8,9 +7,12 @@ import { parseBody } from '../bodies/body-syntax.ts'
 import type { FastEntry } from '../calls.ts'
 import { carryOutWrite, type WritePlan } from './carry-out-write.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest, ApiResponse } from '../gateways/exchange.ts'
+import type { ApiRequest, ApiResponse } from '../exchange.ts'
 import { isForwarded, type LeaderCall } from '../cluster/forward.ts'
 import { forwardedTarget, readWriteOptions, type WriteOptions } from './write-options.ts'
+
+/** How long a write that waits for gateways asks other nodes for theirs. */
+const GATEWAYS_ASK_MS_MAX = 1_000
 
 /** Parses the body of a write. Throws INVALID_DEFINITION or INVALID_REQUEST with all issues. */
 type PlanWrite = (

@@ -1,10 +1,6 @@
 import type { IncomingMessage, Server, ServerResponse } from 'node:http'
 import type { Socket } from 'node:net'
-import {
-  API_HEADERS_MS_MAX,
-  API_LINGER_MS_MAX,
-  API_PIPELINE_MAX,
-} from '../../../shared/limits/limits.ts'
+import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX } from '../../limits.ts'
 import { isForwarded } from '../cluster/forward.ts'
 import { FastConnection } from './connection.ts'
 import type { FastRequest } from './request.ts'
@@ -12,6 +8,8 @@ import type { FastResponse } from './response.ts'
 import type { Strangers } from '../../../shared/process/strangers.ts'
 import { takeTurn } from '../../../shared/process/turns.ts'
 
+/** Pipelined requests of one connection. A client that sends more is disconnected. */
+const API_PIPELINE_MAX = 32
 const SWEEP_MS = 500
 /** The first byte of a TLS connection (RFC 8446 5.1). */
 const TLS_HANDSHAKE = 0x16

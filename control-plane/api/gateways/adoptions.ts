@@ -2,7 +2,6 @@ import type { Request, Response } from 'express'
 import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { ADOPTED_CONSUMERS_MAX } from '../../../shared/limits/access-limits.ts'
 import {
   ADOPTED_PREFIX,
   adoptionSchema,
@@ -15,6 +14,9 @@ import type { ApiContext } from '../context.ts'
 import { runOnLeader } from '../definitions/writes.ts'
 import { sendResponse, type ResponseContent } from '../response.ts'
 import { checkReporter, parseReport, reporting } from './gateway-report.ts'
+
+/** Consumers that gateways may create by adopting keys. @limit Authentication */
+const ADOPTED_CONSUMERS_MAX = 200_000
 
 /**
  * `POST /v1/gateways/{name}/adoptions`: a gateway has found out that an old gateway accepts a key. Gateways may write no

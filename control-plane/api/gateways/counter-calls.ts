@@ -3,7 +3,7 @@ import { readingsResponseSchema } from '../../../shared/protocols/reading-protoc
 import { sendResponse } from '../response.ts'
 import type { FastCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest, ApiResponse } from './exchange.ts'
+import type { ApiRequest, ApiResponse } from '../exchange.ts'
 import { readReport, reporting } from './gateway-report.ts'
 
 /** Gateways report what they counted, and answer how their counters stand. */

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { LINK_CALLS_MAX, LINK_LINE_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { LINK_LINE_BYTES_MAX } from '../../../shared/limits.ts'
 import { otherWork, takeTurn } from '../../../shared/process/turns.ts'
 import { isCounted, type Counted } from '../../../shared/protocols/count-sum.ts'
 import { LineSplitter } from '../../../shared/protocols/line-splitter.ts'
@@ -14,8 +14,11 @@ import type { ApiContext } from '../context.ts'
 import { logFailure, problemOf } from '../problem.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Watcher } from '../watch/watcher.ts'
-import type { CountSubscription } from './count-exchange.ts'
+import type { CountSubscription } from '../../fleet/count-exchange.ts'
 import { parseReport, reachable } from './gateway-report.ts'
+
+/** Calls on the connection of one watch that wait for their response. */
+const LINK_CALLS_MAX = 4
 
 const progressSchema = gatewayReportSchema.pick({ revision: true, hash: true, routes: true })
 

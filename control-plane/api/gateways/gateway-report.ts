@@ -7,9 +7,9 @@ import { withBody } from '../bodies/body.ts'
 import { parseBody } from '../bodies/body-syntax.ts'
 import { pathName, type RequestLine } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from './exchange.ts'
+import type { ApiRequest } from '../exchange.ts'
 import { Query } from '../bodies/query.ts'
-import { HOST_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
 
 /** The right that a gateway needs for its own reporting calls. */
 export function reporting(request: RequestLine): Need {

@@ -1,5 +1,4 @@
 import type { Request, Response } from 'express'
-import { RENEWAL_HANDOVER_MS } from '../../../shared/limits/limits.ts'
 import {
   renewalCallSchema,
   type RenewalCall,
@@ -10,6 +9,9 @@ import type { ApiContext } from '../context.ts'
 import { runOnLeader } from '../definitions/writes.ts'
 import { sendResponse } from '../response.ts'
 import { checkReporter, parseReport, reporting } from './gateway-report.ts'
+
+/** How long a new leader grants no renewal that the previous leader may have granted. */
+const RENEWAL_HANDOVER_MS = 10_000
 
 /**
  * `POST /v1/gateways/{name}/renewals`: the leader decides which worker in the fleet renews a login session, and passes the

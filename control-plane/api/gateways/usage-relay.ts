@@ -1,11 +1,6 @@
 import { z } from 'zod'
 import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  GATEWAYS_MAX,
-  USAGE_COUNTS_MAX,
-  USAGE_COUNTS_WAITING_MAX,
-  USAGE_REPORTS_PER_SECOND_MAX,
-} from '../../../shared/limits/limits.ts'
+import { GATEWAYS_MAX, USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
 import {
   usageReportSchema,
   type UsageReport,
@@ -16,6 +11,11 @@ import type { Clock } from '../../clock.ts'
 import type { ControlPlane } from '../../ports.ts'
 import type { Forwarder } from '../cluster/forward.ts'
 import type { ResponseContent } from '../response.ts'
+
+/** Reports with used quota that a node passes to the log in a second. Gateways add up their use while they wait. */
+export const USAGE_REPORTS_PER_SECOND_MAX = 1_000
+/** Counts of usage reports that wait in a node for their turn. */
+const USAGE_COUNTS_WAITING_MAX = 500_000
 
 /** The call with which a node passes the reports of many gateways to the leader. */
 export const USAGE_BATCH_PATH = '/v1/usage-reports'

@@ -1,13 +1,8 @@
 import { z } from 'zod'
 import { consumerSpecSchema } from '../../../shared/definitions/consumers/consumer.ts'
 import { planSpecSchema } from '../../../shared/definitions/consumers/plan.ts'
-import {
-  KEY_OVERLAP_SECONDS_DEFAULT,
-  KEY_SECONDS_MAX,
-  LIMIT_MAX,
-  PASSWORD_CHARS_MAX,
-  PASSWORD_CHARS_MIN,
-} from '../../../shared/limits/limits.ts'
+import { KEY_OVERLAP_SECONDS_DEFAULT, KEY_SECONDS_MAX, PASSWORD_CHARS_MIN } from '../../limits.ts'
+import { LIMIT_MAX, PASSWORD_CHARS_MAX } from '../../../shared/limits.ts'
 import type { Operation, Operations } from './operation.ts'
 import {
   momentSchema,

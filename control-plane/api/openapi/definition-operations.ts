@@ -3,11 +3,8 @@ import { labelsSchema } from '../../../shared/definitions/common.ts'
 import { KIND_NAMES, KINDS, writerOf, type Kind } from '../../../shared/definitions/kinds.ts'
 import { purgeSelectionSchema } from '../../../shared/definitions/purge.ts'
 import { SPEC_SCHEMAS } from '../../../shared/definitions/spec-schemas.ts'
-import {
-  OPERATIONS_PER_TRANSACTION_MAX,
-  PAGE_ITEMS_DEFAULT,
-  PAGE_ITEMS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { PAGE_ITEMS_DEFAULT } from '../../limits.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX, PAGE_ITEMS_MAX } from '../../../shared/limits.ts'
 import type { Operation, Operations } from './operation.ts'
 import {
   anyDefinitionSchema,

@@ -8,8 +8,8 @@ import {
   IDEMPOTENCY_KEY_CHARS_MAX,
   MESSAGE_CHARS_MAX,
   WAIT_APPLIED_MS_DEFAULT,
-  WAIT_APPLIED_MS_MAX,
-} from '../../../shared/limits/limits.ts'
+} from '../../limits.ts'
+import { WAIT_APPLIED_MS_MAX } from '../../../shared/limits.ts'
 
 export const revisionSchema = z.int().min(0)
 export const kindSchema = z.enum(KIND_NAMES as [Kind, ...Kind[]])

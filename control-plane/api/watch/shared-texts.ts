@@ -1,11 +1,12 @@
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
 import { holdsSecrets } from '../../../shared/definitions/secrets/redact.ts'
-import { SNAPSHOT_TEXT_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import type { Clock } from '../../clock.ts'
 import type { StateReader } from '../../ports.ts'
 import { ReplayText, type ReplayBounds } from './replay-text.ts'
 import { SnapshotText, type WatchView } from './snapshot-text.ts'
 
+/** Cached text of all snapshots that watchers read. */
+const SNAPSHOT_TEXT_BYTES_MAX = 64 * 1024 * 1024
 /**
  * How long a text is kept after its last use. Gateways that reconnect together do not arrive at exactly the same time.
  */

@@ -13,7 +13,7 @@ import {
 } from '../../../shared/protocols/watch-format.ts'
 import type { Call, FastEntry, RequestLine } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../gateways/exchange.ts'
+import type { ApiRequest } from '../exchange.ts'
 import { GatewayLink } from '../gateways/gateway-link.ts'
 import { checkGatewayName } from '../gateways/gateway-report.ts'
 import { parametersOf, Query } from '../bodies/query.ts'

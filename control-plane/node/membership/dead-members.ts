@@ -1,11 +1,14 @@
 import { describeError } from '../../../shared/errors.ts'
-import { DEAD_CHECK_MS_MAX, FORM_LOG_MS } from '../../../shared/limits/limits.ts'
+import { FORM_LOG_MS } from '../../limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { NodeAddress, NodeId, Transport } from '../../ports.ts'
 import type { Applier } from '../applier.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MembershipChanges } from './membership-changes.ts'
+
+/** How often a leader looks for dead members to remove, at least. */
+const DEAD_CHECK_MS_MAX = 1_000
 
 /** When a silent member is removed automatically. */
 export type DeadMemberRule = {

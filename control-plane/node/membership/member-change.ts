@@ -1,7 +1,7 @@
 import { z } from 'zod'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { isSameRelease, releaseSchema } from '../../../shared/features.ts'
-import { MEMBERS_MAX } from '../../../shared/limits/limits.ts'
+import { MEMBERS_MAX } from '../../limits.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'
 
 const addressSchema = z.strictObject({

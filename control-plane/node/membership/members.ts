@@ -1,5 +1,5 @@
 import type { RaftwayError } from '../../../shared/errors.ts'
-import { MEMBER_CALL_MS_MAX } from '../../../shared/limits/limits.ts'
+import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Auth, FleetCommand, FleetMemory, NodeAddress, NodeId } from '../../ports.ts'
 import type { RawNode } from '../../raft/raw-node.ts'
 import { encodeCommand } from '../../state-machine/command.ts'

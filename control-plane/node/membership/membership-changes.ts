@@ -1,5 +1,5 @@
 import { levelOfFailure, RaftwayError } from '../../../shared/errors.ts'
-import { MEMBERS_MAX } from '../../../shared/limits/limits.ts'
+import { MEMBERS_MAX } from '../../limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { NodeAddress, NodeId } from '../../ports.ts'

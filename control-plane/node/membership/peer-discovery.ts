@@ -4,8 +4,7 @@ import {
   FORM_CONTACTS_MAX,
   FORM_LOG_MS,
   MEMBER_CALL_MS_MAX,
-  PEER_DISCOVERY_MS,
-} from '../../../shared/limits/limits.ts'
+} from '../../limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { Identity, NodeAddress, NodeId, Transport } from '../../ports.ts'
@@ -13,6 +12,9 @@ import type { ReplicatedState } from '../../state-machine/state.ts'
 import type { Leadership } from '../leadership.ts'
 import { isSameAddress, parseMembers } from './member-change.ts'
 import type { MembershipChanges } from './membership-changes.ts'
+
+/** How often a node checks that the cluster knows its addresses, and that it knows the cluster's. */
+const PEER_DISCOVERY_MS = 500
 
 /** A member that answered, and the members that it knows. */
 type Contact = { readonly from: NodeAddress; readonly members: readonly NodeAddress[] }

@@ -1,11 +1,6 @@
 import { z } from 'zod'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import {
-  HEAL_GRACE_MS,
-  HEAL_MS_MAX,
-  HEAL_REST_MS,
-  MEMBER_CALL_MS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { MEMBER_CALL_MS_MAX } from '../../limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { nextTurn, type Clock } from '../../clock.ts'
 import type { NodeAddress, NodeId, RestoredState, Transport } from '../../ports.ts'
@@ -17,6 +12,12 @@ import type { Leadership } from '../leadership.ts'
 import type { Snapshots } from './snapshots.ts'
 import type { ConfigDigestGossip } from '../config-digest-gossip.ts'
 
+/** How long a copy of the state may take to arrive. Nothing is applied meanwhile. */
+const HEAL_MS_MAX = 60_000
+/** How long a follower waits for members it has not heard from before it accepts the leader's copy. */
+const HEAL_GRACE_MS = 3_000
+/** Delay between two attempts to heal. */
+const HEAL_REST_MS = 1_000
 const CHECK_MS = 250
 
 const callSchema = z.object({ index: z.int().min(0) })

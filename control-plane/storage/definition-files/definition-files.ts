@@ -3,15 +3,6 @@ import { definitionKey, type DefinitionChange } from '../../../shared/changes.ts
 import type { Kind } from '../../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../../shared/definitions/stored.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import {
-  DEFINITION_FILES_CLOSE_MS,
-  DEFINITION_FILES_OF_A_KIND_MAX,
-  DEFINITION_FILES_PAUSE_MS,
-  DEFINITION_FILES_REST,
-  DEFINITION_FILES_REST_MS_MAX,
-  DEFINITION_FILES_RETRY_MS_MAX,
-  DEFINITION_FILES_RETRY_MS_MIN,
-} from '../../../shared/limits/limits.ts'
 import { Alarms } from '../../../shared/alarms.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -26,6 +17,19 @@ import {
 } from './definition-directory.ts'
 import { otherWork } from './definition-bundles.ts'
 import { assertRoom } from '../disk-space.ts'
+
+/** Definitions of one kind with a file each. For a larger kind, many share a file. */
+const DEFINITION_FILES_OF_A_KIND_MAX = 10_000
+/** Pause between two rounds of definition files. Each sync delays those of the log on the same disk. */
+const DEFINITION_FILES_PAUSE_MS = 250
+/** While changes arrive, the writer pauses after each file for this many times as long as writing it took. */
+const DEFINITION_FILES_REST = 100
+/** All such pauses of one round together. */
+const DEFINITION_FILES_REST_MS_MAX = 600_000
+/** How long a stopping node may write files. */
+const DEFINITION_FILES_CLOSE_MS = 2_000
+const DEFINITION_FILES_RETRY_MS_MIN = 100
+const DEFINITION_FILES_RETRY_MS_MAX = 10_000
 
 /** The source of the definitions. */
 export type Followed = Pick<ControlPlane, 'onApplied' | 'onReset'> & {

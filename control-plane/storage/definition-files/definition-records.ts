@@ -2,13 +2,15 @@ import { ConfigHash } from '../../../shared/config-hash.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { StoredDefinition } from '../../../shared/definitions/stored.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { IMAGE_CHANGES_MAX } from '../../../shared/limits/limits.ts'
 import { Consumers } from '../../state-machine/consumers.ts'
 import type { ConsumerImage, ImageContents } from '../consumer-image.ts'
 import type { Disk } from '../disk.ts'
 import { historyPart } from '../history/history-values.ts'
 import { definitionRanges, definitionSuffix, historyPlaceOf, historyRange } from '../keys.ts'
 import { recordPages } from '../record-pages.ts'
+
+/** Changes that a start applies to an image. With more, loading all Consumers is faster. */
+const IMAGE_CHANGES_MAX = 200_000
 
 /** The state to read. */
 type Source = {

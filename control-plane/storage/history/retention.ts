@@ -1,17 +1,21 @@
-import {
-  HISTORY_BYTES_MAX,
-  HISTORY_HOURS_MIN,
-  HISTORY_REVISIONS_MIN,
-  LOG_BYTES_FOR_MEMBERS_MAX,
-  LOG_BYTES_RETAINED,
-  LOG_ENTRIES_FOR_MEMBERS_MAX,
-  LOG_ENTRIES_IN_MEMORY,
-  LOG_ENTRIES_RETAINED,
-  LOG_SEGMENT_BYTES,
-  SNAPSHOT_CHUNK_BYTES,
-} from '../../../shared/limits/limits.ts'
+const LOG_ENTRIES_RETAINED = 5_000
+/** Newest log entries kept in memory, for followers that keep up and for applying. */
+const LOG_ENTRIES_IN_MEMORY = 256
+const LOG_BYTES_RETAINED = 64 * 1024 * 1024
+/** Size of one log file. A larger entry gets a file of its own size. */
+const LOG_SEGMENT_BYTES = 4 * 1024 * 1024
+/** How much of the log is kept for a connected member that is still catching up. */
+const LOG_ENTRIES_FOR_MEMBERS_MAX = 100_000
+const LOG_BYTES_FOR_MEMBERS_MAX = 128 * 1024 * 1024
+/** Revisions that the history always keeps. @limit Cluster and admin API */
+export const HISTORY_REVISIONS_MIN = 10_000
+/** Time that the history keeps a revision, unless the history exceeds HISTORY_BYTES_MAX. @limit Cluster and admin API */
+export const HISTORY_HOURS_MIN = 24
+/** Size of the history on disk, above which only HISTORY_REVISIONS_MIN revisions are kept. @limit Cluster and admin API */
+const HISTORY_BYTES_MAX = 128 * 1024 * 1024
+export const SNAPSHOT_CHUNK_BYTES = 256 * 1024
 
-/** How much log and history a node keeps. Tests may use lower limits; the defaults are in `shared/limits/limits.ts`. */
+/** How much log and history a node keeps. Tests may use lower limits. */
 export type Retention = {
   readonly logEntries: number
   readonly logBytes: number

@@ -1,8 +1,10 @@
 import { crc32 } from 'node:zlib'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { SNAPSHOT_RECORD_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import { VERSION } from '../../../shared/version.ts'
 import type { SnapshotMeta } from '../../raft/messages.ts'
+
+/** Largest record in a snapshot: a change with the definition it replaced, or the result of the largest transaction. */
+const SNAPSHOT_RECORD_BYTES_MAX = 32 * 1024 * 1024
 
 // Snapshot stream format: a stream of records, split into chunks of a fixed size:
 //

@@ -1,5 +1,7 @@
 import { assert } from '../../../shared/assert.ts'
-import { CONSUMER_STORE_BYTES_MAX } from '../../../shared/limits/access-limits.ts'
+
+/** Size of all records together. This reserves only address space; memory is used as Consumers arrive. */
+const CONSUMER_STORE_BYTES_MAX = 4 * 1_024 ** 3
 
 /**
  * The shared memory that holds all Consumers of a gateway, once for all threads. The supervisor writes, workers read.

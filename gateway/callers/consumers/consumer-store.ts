@@ -1,7 +1,6 @@
 import { randomInt } from 'node:crypto'
 import { assert } from '../../../shared/assert.ts'
-import { CONSUMER_RECORDS_MAX } from '../../../shared/limits/access-limits.ts'
-import { DEFINITIONS_MAX } from '../../../shared/limits/limits.ts'
+import { DEFINITIONS_MAX } from '../../../shared/limits.ts'
 import { hashesIn, hashOfShown, nameIn } from './consumer-hash.ts'
 import {
   BYTES,
@@ -20,6 +19,9 @@ import {
 import { PlaceAllocator } from './place-allocator.ts'
 import { ConsumerSearch, ConsumerIndex, type ConsumerSlots } from './consumer-index.ts'
 import { packedBytesMax, packText, unpackBytes } from '../../../shared/callers/consumer-text.ts'
+
+/** Records of Consumers: current ones, and replaced ones that a worker may still read. */
+const CONSUMER_RECORDS_MAX = 4_194_304
 
 /** Ids of the records that were added and removed. */
 export type ConsumerDelta = {

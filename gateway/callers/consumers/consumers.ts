@@ -1,8 +1,7 @@
-import { CONSUMERS_UNPACKED_MAX } from '../../../shared/limits/access-limits.ts'
+import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import type { SecretPlace } from '../../../shared/definitions/secrets/seal.ts'
-import { API_KEY_CHARS_MAX, KNOWN_KEYS_MAX } from '../../../shared/limits/limits.ts'
 import { certificateName } from '../../../shared/callers/quota-count.ts'
 import { consumerOf, momentOf, type Consumer } from './consumer.ts'
 import type { ShownAs } from './consumer-hash.ts'
@@ -11,6 +10,11 @@ import type { ConsumerSlots } from './consumer-index.ts'
 import { ConsumerView } from './consumer-view.ts'
 import { Grants } from './grants.ts'
 import { Identity, validityFor, type Validity } from './identity.ts'
+
+/** Recently used API keys that a worker remembers. A multiple of 2. */
+const KNOWN_KEYS_MAX = 16_384
+/** Consumers that a worker keeps decompressed. Each takes some 3 KB, and decompressing one takes some 10 µs. */
+const CONSUMERS_UNPACKED_MAX = 4_096
 
 /** A known API key. */
 export type KnownKey = {

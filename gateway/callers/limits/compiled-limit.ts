@@ -4,9 +4,9 @@ import { countsTokens, isForModels } from '../../../shared/callers/model-counts.
 import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import type { CountedLimit, CounterName } from '../../../shared/protocols/reading-protocol.ts'
-import { claimText } from '../credentials/claims.ts'
+import { claimText } from '../consumers/claims.ts'
 import type { RequestContext } from '../../request/context.ts'
-import { KeyHash, type KeyParts } from './key-hash.ts'
+import { KeyHash, type KeyParts } from '../../base/key-hash.ts'
 import { isFor } from './limit-scope.ts'
 import type { Rule } from './rules.ts'
 

@@ -1,5 +1,7 @@
-import { HOLDS_PER_WORKER_MAX } from '../../../shared/limits/limits.ts'
 import { NUMBERS_PER_COUNTER } from './rules.ts'
+
+/** Counts of one worker that are released when their request ends. */
+export const HOLDS_PER_WORKER_MAX = 32_768
 
 /** The counters that all workers of a gateway share. The supervisor creates them and passes them to every worker. */
 export type CounterMemory = {

@@ -1,10 +1,6 @@
 import { isMadeUp } from '../../../shared/made-up-keys.ts'
 import {
-  GIVE_BACK_TRIES_MAX,
   HOLDS_PER_WORKER_MAX,
-  LIMITS_PER_REQUEST_MAX,
-} from '../../../shared/limits/limits.ts'
-import {
   COUNTERS_PER_PAGE,
   FULL_AT,
   FULL_FOR_MADE_UP_AT,
@@ -18,8 +14,8 @@ import {
   workersOf,
   type CounterMemory,
 } from './counter-memory.ts'
-import type { KeyHash } from './key-hash.ts'
-import { PageLocks } from './page-locks.ts'
+import type { KeyHash } from '../../base/key-hash.ts'
+import { PageLocks } from '../../base/page-locks.ts'
 import {
   count,
   NUMBERS_PER_COUNTER,
@@ -30,6 +26,10 @@ import {
   type RuleCharge,
   type Rule,
 } from './rules.ts'
+
+/** Limits that apply to one request: those of its route, its Consumer and its Plans. */
+const LIMITS_PER_REQUEST_MAX = 64
+const GIVE_BACK_TRIES_MAX = 10
 
 /** A charge of a request against one counter, and its result. The objects are reused. */
 export type Charge = {

@@ -1,5 +1,5 @@
 import { unreachable } from '../../../shared/assert.ts'
-import type { RateLimitOptions } from '../../../plugins/rate-limit/options.ts'
+import type { RateLimitOptions } from '../../../plugins/limits/rate-limit/options.ts'
 import type { CompiledLimit } from './compiled-limit.ts'
 import type { Charge } from './counters.ts'
 

@@ -1,6 +1,6 @@
 import type { CompiledLimit } from './compiled-limit.ts'
 import type { Counters, Charge } from './counters.ts'
-import { errorReply, type Reply } from '../../request/reply.ts'
+import { errorReply, type Reply } from '../../http/reply.ts'
 import type { RequestContext } from '../../request/context.ts'
 import { withRetryAfter } from './retry-after.ts'
 

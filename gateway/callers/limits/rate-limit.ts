@@ -3,7 +3,7 @@ import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-l
 import { placeOf } from './limit-place.ts'
 import type { PluginServices } from '../../request/phases/plugin.ts'
 import { countByGroups } from './client-groups.ts'
-import { KeyHash } from './key-hash.ts'
+import { KeyHash } from '../../base/key-hash.ts'
 import { limitFields, type LimitState } from './limit-fields.ts'
 import { MergedLimits } from './merged-limits.ts'
 import type { CompiledLimit } from './compiled-limit.ts'

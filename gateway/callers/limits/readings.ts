@@ -1,7 +1,7 @@
 import type { CounterName, Readings } from '../../../shared/protocols/reading-protocol.ts'
 import { namedCounter } from './compiled-limit.ts'
 import type { Counters } from './counters.ts'
-import { KeyHash } from './key-hash.ts'
+import { KeyHash } from '../../base/key-hash.ts'
 import type { LimitStore } from './limit-store.ts'
 import { StoreKey, STORE_SEED } from './store-key.ts'
 

@@ -1,6 +1,7 @@
-import { RETRY_AFTER_SECONDS_MAX } from '../../../shared/limits/limits.ts'
-import type { Reply } from '../../request/reply.ts'
+import type { Reply } from '../../http/reply.ts'
 
+/** Longest Retry-After that callers get. */
+const RETRY_AFTER_SECONDS_MAX = 31 * 86_400
 /** Longer than a program should sleep before it reports an error to its user. */
 const PATIENCE_SECONDS = 60
 

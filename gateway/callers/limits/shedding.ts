@@ -1,4 +1,7 @@
-import { SHED_STEP_DOWN, SHED_STEP_UP, SHED_STEPS } from '../../../shared/limits/limits.ts'
+/** The share of requests to shed changes in steps: their number, and how many each check goes up or down. */
+const SHED_STEPS = 40
+const SHED_STEP_UP = 4
+const SHED_STEP_DOWN = 1
 
 /**
  * Decides how many requests to refuse while a worker is overloaded. A timer that fires too late raises the share of

@@ -1,10 +1,16 @@
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import { QUOTAS_WATCHED_MAX, USAGE_ASK_MS, USAGE_KEPT_MS } from '../../../shared/limits/limits.ts'
 import { holderOf } from '../../../shared/callers/quota-count.ts'
 import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
 import type { UsageCount, UsageTotal } from '../../../shared/protocols/usage-protocol.ts'
-import { KeyHash } from '../limits/key-hash.ts'
+import { KeyHash } from '../../base/key-hash.ts'
 import { EVERY, HANDED, KNOWN, PENDING, START, USED_AT, UsageTable } from './usage-table.ts'
+
+/** How often a worker asks for the total of an active quota. */
+export const USAGE_ASK_MS = 500
+/** How long a quota stays active after its last request. */
+export const USAGE_KEPT_MS = 60_000
+/** Active quotas whose totals a worker asks for. With more, it asks for the most recently used. */
+const QUOTAS_WATCHED_MAX = 4_096
 
 /** The owner of a quota: a Consumer, one of its keys, or a group that shares it. */
 export type QuotaOwner = {

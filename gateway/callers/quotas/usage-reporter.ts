@@ -1,26 +1,25 @@
 import { randomBytes } from 'node:crypto'
 import type { Agent } from 'node:http'
 import { describeError } from '../../../shared/errors.ts'
-import {
-  USAGE_RESPONSE_MS_MAX,
-  USAGE_COUNTS_MAX,
-  USAGE_RETRY_MS_MAX,
-  USAGE_RETRY_MS_MIN,
-} from '../../../shared/limits/limits.ts'
+import { USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type {
   UsageResponse,
   UsageCount,
   UsageReport,
 } from '../../../shared/protocols/usage-protocol.ts'
-import type { ControlAccess } from '../../config/nodes/control-access.ts'
+import type { ControlAccess } from '../../control/control-access.ts'
 import type { KeptList } from '../../../shared/process/kept-list.ts'
-import type { NodeLink } from '../../config/nodes/node-link.ts'
-import { readUsageResponse, refusalText } from '../../config/nodes/node-responses.ts'
-import { postJson } from '../../config/nodes/post-json.ts'
+import type { NodeLink } from '../../control/node-link.ts'
+import { readUsageResponse, refusalText } from '../../control/node-responses.ts'
+import { postJson } from '../../control/post-json.ts'
 import { columnsOf, eachUsed, type UsageColumn } from './usage-columns.ts'
 import { UsedByName } from './used-by-name.ts'
 
+/** How long to wait for the response to a usage report before sending it again. */
+const USAGE_RESPONSE_MS_MAX = 5_000
+const USAGE_RETRY_MS_MIN = 100
+const USAGE_RETRY_MS_MAX = 2_000
 const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
 
 /** A worker that receives the totals of its reported use. */

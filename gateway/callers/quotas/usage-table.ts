@@ -1,6 +1,10 @@
-import { QUOTA_ENTRIES_MAX } from '../../../shared/limits/limits.ts'
-import type { KeyHash } from '../limits/key-hash.ts'
+import type { KeyHash } from '../../base/key-hash.ts'
 
+/**
+ * Quotas that a worker tracks, at 80 bytes each. The least recently used ones are evicted.
+ * @limit Consumers and rate limits
+ */
+export const QUOTA_ENTRIES_MAX = 262_144
 /**
  * The numbers of one entry: 64 bytes, one cache line of the processor. The first two numbers hold four integers.
  *

@@ -1,12 +1,13 @@
-import {
-  LEASE_MS,
-  LEASES_AT_ONCE_MAX,
-  STORE_OPEN_MS_MAX,
-} from '../../../shared/limits/access-limits.ts'
 import type { LimitStore, StoreDecision, StoreCharge } from '../limits/limit-store.ts'
 import { RedisLink, type LinkParts } from './redis-link.ts'
 import type { RedisSettings } from './redis-settings.ts'
 import { DECIDE, RENEW } from './scripts.ts'
+
+/** How long a worker waits for its first Redis connection before it serves. */
+const STORE_OPEN_MS_MAX = 1_000
+/** How long Redis counts a request as running without news from its gateway. Gateways renew three times as often. */
+const LEASE_MS = 15_000
+const LEASES_AT_ONCE_MAX = 1_000
 
 type RedisLimitsParts = {
   readonly link: Pick<RedisLink, 'run' | 'remove' | 'close'>

@@ -1,15 +1,16 @@
 import { isIP } from 'node:net'
 import { Redis } from 'ioredis'
-import {
-  STORE_RETRY_MS_MAX,
-  STORE_RETRY_MS_MIN,
-  STORE_STEADY_MS,
-} from '../../../shared/limits/access-limits.ts'
+import { CONNECT_MS_DEFAULT } from '../../../shared/limits.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { CONNECT_MS_DEFAULT } from '../../../shared/limits/limits.ts'
 import type { Random } from '../../../shared/random.ts'
 import type { RedisSettings } from './redis-settings.ts'
 import type { Script } from './scripts.ts'
+
+/** Delay before reconnecting to Redis. It doubles each time, with jitter so that gateways do not return at once. */
+const STORE_RETRY_MS_MIN = 50
+const STORE_RETRY_MS_MAX = 2_000
+/** After this time without errors, Redis counts as available again. */
+const STORE_STEADY_MS = 1_000
 
 export type LinkParts = {
   readonly random: Random

@@ -1,9 +1,7 @@
-import {
-  STORE_RESPONSE_MS_DEFAULT,
-  STORE_RESPONSE_MS_MAX,
-} from '../../../shared/limits/access-limits.ts'
+import { STORE_RESPONSE_MS_DEFAULT, URL_CHARS_MAX } from '../../../shared/limits.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { URL_CHARS_MAX } from '../../../shared/limits/limits.ts'
+
+const STORE_RESPONSE_MS_MAX = 10_000
 
 /** Address and credentials of a Redis. */
 export type RedisSettings = {

@@ -1,7 +1,7 @@
 import { hash } from 'node:crypto'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
-import type { Reply } from '../../request/reply.ts'
+import type { Reply } from '../../http/reply.ts'
 import { Placeholders, type SecretValue } from './placeholders.ts'
 import type { Secrets } from './secrets.ts'
 

@@ -9,7 +9,7 @@ import {
 import type { SecretSpec } from '../../../shared/definitions/secrets/secret.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Quarantined } from '../../../shared/routing/types.ts'
-import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../config/definition-text.ts'
+import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 
 /**

@@ -13,16 +13,11 @@ import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { hasCode, syncDirectory } from '../../../shared/process/files.ts'
 import { describeError } from '../../../shared/errors.ts'
-import {
-  LAST_GOOD_CHANGES_BYTES_MAX,
-  LAST_GOOD_SAVE_MS,
-  LAST_GOOD_SMALL_BYTES,
-} from '../../../shared/limits/limits.ts'
 import { Alarms } from '../../../shared/alarms.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { VERSION } from '../../../shared/version.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
-import { keyOf, nameOfText, type DefinitionName } from '../definition-text.ts'
+import { keyOf, nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import {
   changesHeader,
   encodeChange,
@@ -32,6 +27,13 @@ import {
   type LastGoodChange,
 } from './last-good-format.ts'
 import { readBase, readChanges } from './last-good-reading.ts'
+
+/** Shortest time between two saves of the config. A new config is on disk after this time at the latest. */
+const LAST_GOOD_SAVE_MS = 50
+/** A last-good file up to this size is rewritten for each change. For a larger one, changes go into a separate file. */
+export const LAST_GOOD_SMALL_BYTES = 1024 * 1024
+/** Changes in the separate file before the last-good file is rewritten. */
+const LAST_GOOD_CHANGES_BYTES_MAX = 8 * 1024 * 1024
 
 /** The config that a gateway serves, with everything that a restart needs. */
 export type SavedConfig = {

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { DefinitionName } from '../definition-text.ts'
+import type { DefinitionName } from '../../base/definition-text.ts'
 
 /**
  * The last-good file, one line each:

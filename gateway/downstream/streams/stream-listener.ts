@@ -1,5 +1,4 @@
 import type { Socket } from 'node:net'
-import { CLIENT_HELLO_MS_MAX } from '../../../shared/limits/limits.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import {
   matchStream,
@@ -7,12 +6,15 @@ import {
   type StreamPort,
 } from '../../../shared/routing/streams.ts'
 import type { Networks } from '../../../shared/addresses/networks.ts'
-import type { Deadlines } from '../../process/deadlines.ts'
+import type { Deadlines } from '../../base/deadlines.ts'
 import { FirstBytes } from '../first-bytes.ts'
 import { takeProxyHeader } from '../proxy-intake.ts'
 import { ListeningPort, type ListenAddress } from '../listening-port.ts'
-import type { ProxyEndpoints } from '../proxy-protocol/proxy-header.ts'
+import type { ProxyEndpoints } from '../../http/proxy-protocol/proxy-header.ts'
 import { readClientHello, type HelloRead } from '../tls/client-hello.ts'
+
+/** How long a client may take to send its ClientHello, if Streams are chosen by name. */
+const CLIENT_HELLO_MS_MAX = 5_000
 
 /** A connection that matches a Stream. The socket is paused, and first returns the bytes that were peeked at. */
 export type Arrival = {

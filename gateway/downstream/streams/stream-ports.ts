@@ -1,12 +1,15 @@
 import type { Socket } from 'node:net'
 import { describeError } from '../../../shared/errors.ts'
-import { STREAM_CONNECTIONS_MAX, STREAM_RETRY_MS } from '../../../shared/limits/limits.ts'
+import { STREAM_CONNECTIONS_MAX } from '../../../shared/limits.ts'
 import { streamPort, type CompiledStream } from '../../../shared/routing/streams.ts'
 import type { CompiledUpstream, Quarantined } from '../../../shared/routing/types.ts'
 import type { Networks } from '../../../shared/addresses/networks.ts'
 import { whyNotOpen, type PortRules } from './port-rules.ts'
 import { StreamConnection, type StreamConnectionParts } from './stream-connection.ts'
 import { StreamListener, type Arrival } from './stream-listener.ts'
+
+/** How often to retry ports that could not be opened. */
+const STREAM_RETRY_MS = 1_000
 
 export type StreamPortsParts = StreamConnectionParts & {
   readonly host: string

@@ -11,14 +11,16 @@ import {
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { TLS_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import type { Quarantined } from '../../../shared/routing/types.ts'
-import type { Exchange, TlsFacts } from '../../request/exchange.ts'
-import { nameOfText, type DefinitionName } from '../../config/definition-text.ts'
+import type { Exchange, TlsFacts } from '../../http/exchange.ts'
+import { nameOfText, type DefinitionName } from '../../base/definition-text.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 import { Authorities } from './authorities.ts'
 import type { TicketKeys } from './ticket-keys.ts'
+
+/** Time to complete a TLS handshake. @limit Clients */
+export const TLS_HANDSHAKE_MS_MAX = 10_000
 
 /** What a handshake uses: up to one Certificate per key type. Open connections keep what they were given. */
 export type ShownCertificate = {

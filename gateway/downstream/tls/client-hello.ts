@@ -1,8 +1,9 @@
-import {
-  CLIENT_HELLO_BYTES_MAX,
-  CLIENT_HELLO_RECORDS_MAX,
-  HOST_CHARS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
+
+/** Largest ClientHello. Post-quantum keys take 2 KiB of it. */
+export const CLIENT_HELLO_BYTES_MAX = 16 * 1024
+/** TLS records that a ClientHello may span. */
+export const CLIENT_HELLO_RECORDS_MAX = 64
 
 /** Result of reading the start of a TLS connection. */
 export type HelloRead =

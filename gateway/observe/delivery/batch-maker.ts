@@ -1,8 +1,11 @@
 import { randomBytes } from 'node:crypto'
 import { promisify } from 'node:util'
 import { constants, zstdCompress } from 'node:zlib'
-import { RECORDS_BATCH_BYTES, RECORDS_BATCH_MS } from '../../../shared/limits/limits.ts'
 import type { Batch } from './batch.ts'
+
+/** Uncompressed bytes after which a batch is closed, and the longest time until then. */
+const RECORDS_BATCH_BYTES = 2 * 1024 * 1024
+const RECORDS_BATCH_MS = 250
 
 const compress = promisify(zstdCompress)
 /** Larger levels cost more than they gain: `npm run bench -- analytics`. */

@@ -1,22 +1,24 @@
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Alarms } from '../../../shared/alarms.ts'
-import {
-  ANALYTICS_ASK_MS,
-  ANALYTICS_RETRY_MS,
-  RECORDS_SEGMENT_BYTES,
-} from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { ControlAccess } from '../../config/nodes/control-access.ts'
-import { nodeOrder } from '../../config/nodes/node-order.ts'
-import { Lines } from '../metrics/lines.ts'
-import type { RecordBlock } from '../records/record-blocks.ts'
+import type { ControlAccess } from '../../control/control-access.ts'
+import { nodeOrder } from '../../control/node-order.ts'
+import { Lines } from '../../base/metrics/lines.ts'
+import type { RecordBlock } from '../../request/records/record-blocks.ts'
 import type { Batch, BatchSender } from './batch.ts'
 import { BatchMaker } from './batch-maker.ts'
 import { Delivery, type DeliveryStatus, type Gather } from './delivery.ts'
 import { DeliveryAlarm } from './delivery-alarm.ts'
 import { DiskSpace } from './disk-space.ts'
 import { NodeSender } from './node-sender.ts'
+
+/** How long a gateway waits before it asks nodes without analytics again. */
+const ANALYTICS_ASK_MS = 60_000
+/** The same if one of them did not respond. */
+const ANALYTICS_RETRY_MS = 2_000
+/** Stored records are deleted in files of this size. */
+const RECORDS_SEGMENT_BYTES = 4 * 1024 * 1024
 
 type DeliveriesParts = {
   /** Name of the gateway. */

@@ -1,18 +1,20 @@
 import { describeError } from '../../../shared/errors.ts'
-import {
-  DELIVERY_CLOSE_MS_MAX,
-  DELIVERY_LOG_MS,
-  DELIVERY_MEMORY_BYTES_MAX,
-  DELIVERY_MEMORY_MS_MAX,
-  DELIVERY_PAUSE_MS_MAX,
-  DELIVERY_PAUSE_MS_MIN,
-} from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { BatchRefused, type Batch, type Batches, type BatchSender } from './batch.ts'
 import { withoutBody, type DeliveryAlarm } from './delivery-alarm.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { Spool, type GroupLimit } from './spool.ts'
 
+/** What may wait in memory for one destination. Then it goes to the disk. */
+const DELIVERY_MEMORY_BYTES_MAX = 8 * 1024 * 1024
+const DELIVERY_MEMORY_MS_MAX = 5_000
+/** Pause after a failed attempt. It doubles with each failure. */
+const DELIVERY_PAUSE_MS_MIN = 250
+const DELIVERY_PAUSE_MS_MAX = 30_000
+/** How long a stopping gateway tries to deliver what is in memory. */
+const DELIVERY_CLOSE_MS_MAX = 2_000
+/** Shortest time between two log lines about lost records of one destination. */
+const DELIVERY_LOG_MS = 60_000
 /** Consecutive failures that raise the alarm. A single one is normal when a node restarts. */
 const FAILURES_FOR_ALARM = 2
 /** An attempt that fails after this long raises the alarm at once. */

@@ -1,11 +1,13 @@
 import type { Agent } from 'node:http'
 import type { Socket } from 'node:net'
-import { DELIVERY_RESPONSE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { encodeRecords } from '../../../shared/records/codec.ts'
-import type { ControlAccess } from '../../config/nodes/control-access.ts'
-import { controlRequest } from '../../config/nodes/control-request.ts'
-import { refusalText } from '../../config/nodes/node-responses.ts'
+import type { ControlAccess } from '../../control/control-access.ts'
+import { controlRequest } from '../../control/control-request.ts'
+import { refusalText } from '../../control/node-responses.ts'
 import { BatchRefused, type Attempt, type Batch, type Batches, type BatchSender } from './batch.ts'
+
+/** How long a node may take to store a batch. */
+const DELIVERY_RESPONSE_MS_MAX = 10_000
 
 type NodeResponse = { readonly status: number; readonly text: string }
 

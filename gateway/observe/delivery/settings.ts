@@ -1,6 +1,7 @@
 import type { Issue } from '../../../shared/errors.ts'
-import { RECORDS_DISK_MIB_DEFAULT, RECORDS_DISK_MIB_MAX } from '../../../shared/limits/limits.ts'
+import { RECORDS_DISK_MIB_DEFAULT } from '../../../shared/limits.ts'
 
+const RECORDS_DISK_MIB_MAX = 1_048_576
 const MIB = 1_048_576
 
 /** Returns the disk space for records that are not delivered. Problems are added to `issues`. */

@@ -1,9 +1,9 @@
 import { X509Certificate } from 'node:crypto'
-import {
-  CERTIFICATE_TOLD_MS,
-  CERTIFICATE_WARNING_MS,
-} from '../../../shared/limits/access-limits.ts'
 import type { CERTIFICATE_EVENT } from '../../../shared/events.ts'
+
+/** How long before expiry we warn about a Certificate, and how often. */
+const CERTIFICATE_WARNING_MS = 30 * 86_400_000
+const CERTIFICATE_TOLD_MS = 86_400_000
 
 /** A Certificate expires soon or has expired. */
 export type CertificateEvent = {

@@ -1,4 +1,3 @@
-import { COUNTERS_LOOK_MS, COUNTERS_QUIET_MS } from '../../../shared/limits/access-limits.ts'
 import type { COUNTERS_EVENT } from '../../../shared/events.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import {
@@ -7,7 +6,13 @@ import {
   sumSlots,
   type CounterTable,
   type MetricsMemory,
-} from '../metrics/slots.ts'
+} from '../../base/metrics/slots.ts'
+
+/**
+ * How often we check whether tables of counters are full, and how long a table must have had room before we warn again.
+ */
+const COUNTERS_LOOK_MS = 1_000
+const COUNTERS_QUIET_MS = 60_000
 
 /** A table of counters is full. */
 export type CountersEvent = { readonly event: typeof COUNTERS_EVENT; readonly table: CounterTable }

@@ -1,20 +1,19 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import {
-  EVENTS_FLUSH_MS_MAX,
-  EVENTS_GATHER_MS,
-  EVENTS_WAITING_MAX,
-} from '../../../shared/limits/access-limits.ts'
+import { ALERT_TRIES_MAX, EVENTS_WAITING_MAX } from '../../../shared/limits.ts'
 import type { WebhookSpec } from '../../../shared/definitions/webhook.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { ALERT_TRIES_MAX } from '../../../shared/limits/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 import type { CertificateEvent } from './certificate-events.ts'
 import type { CountersEvent } from './full-counters.ts'
-import type { RequestEvent } from './request-events.ts'
+import type { RequestEvent } from '../../request/request-events.ts'
 import type { TargetEvent } from './target-events.ts'
 
+/** How long a gateway gathers events before it posts them together. */
+const EVENTS_GATHER_MS = 1_000
+/** How long a stopping gateway may take to send its last events. */
+const EVENTS_FLUSH_MS_MAX = 3_000
 const RETRY_MS = 1_000
 
 /** Any event that a Webhook can subscribe to. */

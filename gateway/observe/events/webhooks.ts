@@ -1,17 +1,19 @@
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { EVENTS_LOOK_MS } from '../../../shared/limits/access-limits.ts'
 import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { WebhookSpec } from '../../../shared/definitions/webhook.ts'
 import { CERTIFICATE_EVENT, REQUEST_EVENTS, TARGET_EVENTS } from '../../../shared/events.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { DefinitionName } from '../../config/definition-text.ts'
+import type { DefinitionName } from '../../base/definition-text.ts'
 import { Secrets } from '../../callers/secrets/secrets.ts'
 import type { UpstreamReport } from '../../upstream/report.ts'
 import { CertificateEvents } from './certificate-events.ts'
-import { bitOf, makeWantedEvents, type GatheredEvents } from './request-events.ts'
+import { bitOf, makeWantedEvents, type GatheredEvents } from '../../request/request-events.ts'
 import { TargetEvents } from './target-events.ts'
 import { WebhookPoster, type GatewayEvent } from './webhook-poster.ts'
+
+/** How often a gateway checks its targets and Certificates, if a Webhook subscribes to them. */
+const EVENTS_LOOK_MS = 1_000
 
 const API = '{"kind":"Api",'
 const WEBHOOK = '{"kind":"Webhook",'

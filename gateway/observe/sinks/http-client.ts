@@ -1,12 +1,15 @@
 import { isIP } from 'node:net'
 import { Agent, request } from 'undici'
 import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
-import { SINK_RESPONSE_BYTES_MAX, SINK_RESPONSE_MS_MAX } from '../../../shared/limits/limits.ts'
 import { guardedConnector } from '../../../shared/net/guarded-agent.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { TlsSource } from '../../upstream/connections/target-tls.ts'
 import { RecordsRefused } from './sink.ts'
 
+/** Time that a Sink has to confirm a batch. @limit Access records and metrics */
+export const SINK_RESPONSE_MS_MAX = 30_000
+/** The longest response that we read from a sink: that of OpenSearch has a line for each refused record. */
+const SINK_RESPONSE_BYTES_MAX = 16 * 1024 * 1024
 const REASON_CHARS_MAX = 300
 
 /**

@@ -1,18 +1,18 @@
 import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
-import {
-  SINK_BATCH_BYTES_DEFAULT,
-  SINK_BATCH_RECORDS_DEFAULT,
-  SINK_BATCH_SECONDS_DEFAULT,
-  SINK_FILE_BYTES_DEFAULT,
-  SINK_FILE_RECORDS_DEFAULT,
-  SINK_FILE_SECONDS_DEFAULT,
-} from '../../../shared/limits/limits.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { BatchSender } from '../delivery/batch.ts'
 import { CarefulSender } from './careful-sender.ts'
 import { SecretsOfSink, type SinkSecrets } from './secrets-of-sink.ts'
 import { selectRecords, type LabelsOf } from './select-records.ts'
 import type { SinkPlace } from './sink.ts'
+
+const SINK_BATCH_RECORDS_DEFAULT = 5_000
+const SINK_BATCH_BYTES_DEFAULT = 4 * 1024 * 1024
+const SINK_BATCH_SECONDS_DEFAULT = 2
+/** Files in a bucket are for analysis: fewer and larger ones. */
+const SINK_FILE_RECORDS_DEFAULT = 50_000
+const SINK_FILE_BYTES_DEFAULT = 16 * 1024 * 1024
+const SINK_FILE_SECONDS_DEFAULT = 300
 
 /** What every place needs. */
 export type PlaceParts = {

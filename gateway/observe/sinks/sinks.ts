@@ -1,7 +1,7 @@
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { keyOf, type DefinitionName } from '../../config/definition-text.ts'
+import { keyOf, type DefinitionName } from '../../base/definition-text.ts'
 import { Secrets } from '../../callers/secrets/secrets.ts'
 import type { Deliveries } from '../delivery/deliveries.ts'
 import { SinkDestination } from './sink-destination.ts'

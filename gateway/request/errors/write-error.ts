@@ -7,9 +7,11 @@ import {
 } from '../../../shared/text/error-template.ts'
 import { assert } from '../../../shared/assert.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { ERROR_NESTING_MAX } from '../../../shared/limits/access-limits.ts'
 import type { CompiledErrors } from './compile-errors.ts'
 import type { ChosenFormat } from './format-of.ts'
+
+/** Nesting depth of variables within values of variables. */
+const ERROR_NESTING_MAX = 4
 
 /** An error of the gateway, with values of the request for templates. */
 export type ErrorFacts = {

@@ -1,6 +1,6 @@
 import { readLines } from '../../../shared/http1/read-lines.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
-import { API_CALLS_MAX } from '../../../shared/limits/limits.ts'
+import { API_CALLS_MAX } from '../../../shared/limits.ts'
 import { internalHost } from '../../../shared/routing/match/hosts.ts'
 import type {
   UpstreamCall,
@@ -11,8 +11,8 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 import { streamPair } from '../../upstream/connections/stream-pair.ts'
 import type { RequestContext } from '../context.ts'
-import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../exchange.ts'
-import { VIA, without } from './hop-by-hop.ts'
+import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http/exchange.ts'
+import { VIA, without } from '../../http/hop-by-hop.ts'
 
 /** Serves a request that one Api sends to another. `caller` is the request that it continues. */
 export type ServeCall = (exchange: CalledExchange, caller: RequestContext) => void

@@ -5,10 +5,10 @@ import type { LiveTarget, LiveUpstream } from '../../upstream/live-upstreams.ts'
 import { backoffMs, isIdempotent, mayRetry, mayRetryStatus } from '../../upstream/retry-policy.ts'
 import { callEnded } from '../../upstream/target-state.ts'
 import type { RequestContext } from '../context.ts'
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
 import { chooseTarget } from './choose-target.ts'
-import { LOST_SESSION } from './mcp/call.ts'
+import { LOST_SESSION } from '../../../plugins/mcp/call.ts'
 import {
   isTargetsFault,
   noTargetReply,

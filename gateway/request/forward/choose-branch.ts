@@ -3,7 +3,7 @@ import { branchByCondition, branchByWeight } from '../../../shared/routing/split
 import { upstreamOf } from '../../../shared/routing/table.ts'
 import type { Branch, CompiledRoute } from '../../../shared/routing/types.ts'
 import { hashText } from '../../upstream/balance.ts'
-import type { Exchange } from '../exchange.ts'
+import type { Exchange } from '../../http/exchange.ts'
 import type { RequestServices } from '../services.ts'
 import { stickyToken } from './sticky.ts'
 

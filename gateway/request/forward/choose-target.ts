@@ -1,5 +1,5 @@
 import { keyOf } from '../../../shared/routing/match/request-key.ts'
-import type { Exchange } from '../exchange.ts'
+import type { Exchange } from '../../http/exchange.ts'
 import type { LiveTarget, LiveUpstream } from '../../upstream/live-upstreams.ts'
 import { stuckTarget } from './sticky.ts'
 

@@ -5,8 +5,8 @@ import {
   type BodyFilter,
   type StreamedBody,
 } from '../phases/body-filter.ts'
-import type { CutOff, ResponseWriter } from '../exchange.ts'
-import { errorReply, replyLines, type Reply, type ResponseHandler } from '../reply.ts'
+import type { CutOff, ResponseWriter } from '../../http/exchange.ts'
+import { errorReply, replyLines, type Reply, type ResponseHandler } from '../../http/reply.ts'
 import type { RequestContext } from '../context.ts'
 import { keepLength, responseFilters } from '../phases/body-filters.ts'
 import { GatheredBody } from '../phases/gathered-body.ts'

@@ -1,4 +1,4 @@
-import type { ByteStream } from '../exchange.ts'
+import type { ByteStream } from '../../http/exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import type { LiveTarget } from '../../upstream/live-upstreams.ts'

@@ -1,7 +1,6 @@
-import { MIRROR_WAITING_BYTES_MAX, MIRRORS_UNDER_WAY_MAX } from '../../../shared/limits/limits.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { callWithSecrets } from '../../callers/secrets/call-with-secrets.ts'
-import type { ByteStream } from '../exchange.ts'
+import type { ByteStream } from '../../http/exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
 import type { RequestServices } from '../services.ts'
@@ -13,6 +12,14 @@ import type {
   UpstreamHandler,
 } from '../../upstream/connections/upstream-connection.ts'
 import { hostFor, proxyHeaderOf, wholeBodyOf } from './upstream-request.ts'
+
+/** Mirrored requests in flight from one worker to one upstream. Further requests are not mirrored. @limit Upstreams */
+const MIRRORS_UNDER_WAY_MAX = 128
+/**
+ * Body bytes buffered for a mirror that is slower than the target. The mirrored request is aborted above this size.
+ * @limit Upstreams
+ */
+const MIRROR_WAITING_BYTES_MAX = 256 * 1024
 
 type MirrorServices = Pick<RequestServices, 'upstreams' | 'now'>
 

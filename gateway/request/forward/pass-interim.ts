@@ -1,7 +1,7 @@
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
-import { httpDate } from '../http-date.ts'
+import { httpDate } from '../../http/http-date.ts'
 import { rewriteResponse } from './rewrite-response.ts'
 
 /**

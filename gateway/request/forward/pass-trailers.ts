@@ -1,7 +1,7 @@
 import { FIELD, type FieldId } from '../../../shared/http1/field-names.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
-import { namedByConnection, without } from './hop-by-hop.ts'
+import { namedByConnection, without } from '../../http/hop-by-hop.ts'
 import { ADDED } from './rewrite-request.ts'
 
 /** Fields that describe the body. They come too late after it. */

@@ -1,6 +1,6 @@
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { FilterChain, isStreamed } from '../phases/body-filter.ts'
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../../http/reply.ts'
 import type { RequestContext } from '../context.ts'
 import type { UpstreamCall } from '../../upstream/connections/upstream-connection.ts'
 import type { Mirror } from './mirror.ts'

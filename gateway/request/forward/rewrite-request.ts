@@ -1,9 +1,11 @@
-import { GATEWAY_HOPS_MAX } from '../../../shared/limits/limits.ts'
-import type { Exchange } from '../exchange.ts'
+import type { Exchange } from '../../http/exchange.ts'
 import { FIELD } from '../../../shared/http1/field-names.ts'
-import { IDENTITY_FIELDS } from '../../callers/credentials/identity-fields.ts'
+import { IDENTITY_FIELDS } from '../../callers/consumers/identity-fields.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
-import { VIA, without } from './hop-by-hop.ts'
+import { VIA, without } from '../../http/hop-by-hop.ts'
+
+/** Gateways that a request may pass through, according to its Via header. More are treated as a loop. @limit Routing */
+export const GATEWAY_HOPS_MAX = 10
 
 /** The request header lines for a target, each with its CRLF. `isLoop`: the request has passed too many gateways. */
 export type RewrittenHead = {

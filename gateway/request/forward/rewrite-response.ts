@@ -1,7 +1,7 @@
 import { FIELD } from '../../../shared/http1/field-names.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
-import type { Exchange } from '../exchange.ts'
-import { isHopByHop, namedByConnection, VIA, without } from './hop-by-hop.ts'
+import type { Exchange } from '../../http/exchange.ts'
+import { isHopByHop, namedByConnection, VIA, without } from '../../http/hop-by-hop.ts'
 
 const VIA_LINE = `Via: ${VIA}\r\n`
 

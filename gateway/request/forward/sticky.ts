@@ -1,6 +1,6 @@
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import type { StickyOptions } from '../../../shared/routing/types.ts'
-import type { Exchange } from '../exchange.ts'
+import type { Exchange } from '../../http/exchange.ts'
 import { tokenOf, type LiveTarget, type LiveUpstream } from '../../upstream/live-upstreams.ts'
 
 /** The target of the client's sticky session. Null if there is none, or if it takes no requests now. */

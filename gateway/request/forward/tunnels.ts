@@ -1,13 +1,17 @@
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { rewriteUpgrade } from './rewrite-response.ts'
-import type { ByteStream, CutOff } from '../exchange.ts'
-import { TUNNEL_CHECK_MS, TUNNEL_IDLE_MS_MAX } from '../../../shared/limits/limits.ts'
-import type { Deadline, Deadlines } from '../../process/deadlines.ts'
+import type { ByteStream, CutOff } from '../../http/exchange.ts'
+import type { Deadline, Deadlines } from '../../base/deadlines.ts'
 import type { RouteDrain, RouteHolder } from '../route-drain.ts'
 import type { RequestContext } from '../context.ts'
-import { httpDate } from '../http-date.ts'
+import { httpDate } from '../../http/http-date.ts'
 import { translateAddresses } from './translate-addresses.ts'
 import { Splice, type SpliceOwner } from '../splice.ts'
+
+/** How often a tunnel checks for inactivity. */
+const TUNNEL_CHECK_MS = 2_000
+/** Time that a WebSocket or another tunnel may be idle. @limit Clients */
+const TUNNEL_IDLE_MS_MAX = 3_600_000
 
 /** The two ends of a tunnel, and the request that opened it. */
 export type TunnelEnds = {

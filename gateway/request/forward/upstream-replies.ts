@@ -1,5 +1,5 @@
-import { grpcStatusOf } from '../grpc.ts'
-import { errorReply, GATEWAY_STOPPING, type Reply } from '../reply.ts'
+import { grpcStatusOf } from '../../http/grpc.ts'
+import { errorReply, GATEWAY_STOPPING, type Reply } from '../../http/reply.ts'
 import type { LiveUpstream } from '../../upstream/live-upstreams.ts'
 import type { UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
 

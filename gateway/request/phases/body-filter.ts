@@ -1,4 +1,4 @@
-import type { Reply } from '../reply.ts'
+import type { Reply } from '../../http/reply.ts'
 
 /** Receives a piece of a body. Returns false to pause the sender. The caller reuses the bytes afterwards. */
 export type TakeBytes = (bytes: Buffer, from: number, to: number) => boolean

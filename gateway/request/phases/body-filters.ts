@@ -1,4 +1,4 @@
-import { BODY_TOO_LARGE } from '../reply.ts'
+import { BODY_TOO_LARGE } from '../../http/reply.ts'
 import { isWhole, type BodyFilter, type StreamedBody } from './body-filter.ts'
 import type { RequestContext } from '../context.ts'
 

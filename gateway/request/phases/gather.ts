@@ -2,7 +2,7 @@ import { isWhole, type BodyFilter } from './body-filter.ts'
 import type { RequestContext } from '../context.ts'
 import { keepLength, requestFilters } from './body-filters.ts'
 import { GatheredBody } from './gathered-body.ts'
-import { BODY_TOO_LARGE, type Reply, type StageResult } from '../reply.ts'
+import { BODY_TOO_LARGE, type Reply, type StageResult } from '../../http/reply.ts'
 
 /** Prepares the filters for the request body. If a plugin needs the whole body, reads it before the request is forwarded. */
 export function gatherStage(context: RequestContext): StageResult {

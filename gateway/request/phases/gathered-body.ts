@@ -1,4 +1,4 @@
-import { BODY_TOO_LARGE, type Reply } from '../reply.ts'
+import { BODY_TOO_LARGE, type Reply } from '../../http/reply.ts'
 import { FilterChain, isWhole, type BodyFilter, type WholeBody } from './body-filter.ts'
 
 /** Gathers a body, then runs it through its filters. */

@@ -1,7 +1,7 @@
 import { isEditable } from '../../../shared/http1/gateway-fields.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { HeadEdits, RequestContext } from '../context.ts'
-import { without } from '../forward/hop-by-hop.ts'
+import { without } from '../../http/hop-by-hop.ts'
 import { dropFields, fieldLine } from './header-edits.ts'
 
 /** Edits the request headers for the target. */

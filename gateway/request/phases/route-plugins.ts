@@ -1,15 +1,15 @@
-import type { PluginCode } from '../../../plugins/code.ts'
+import type { PluginCode } from './code.ts'
 import {
   AUTHENTICATORS,
   FIRST_TO_COUNT,
   PLUGIN_NAMES,
   type PluginName,
 } from '../../../plugins/list.ts'
-import type { PluginSet } from '../../../plugins/schema.ts'
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { pluginsOf } from '../../../shared/routing/table.ts'
 import type { CompiledRoute, OwnPlugins } from '../../../shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
-import { dropForged } from '../../callers/credentials/identity-fields.ts'
+import { dropForged } from '../../callers/consumers/identity-fields.ts'
 import { guarded } from './guarded-plugin.ts'
 import type { Check, Phase, PluginPhases, RequestContext, RoutePhases } from '../context.ts'
 import type { Authenticator, CompiledPlugin, PluginServices, PluginSite } from './plugin.ts'

@@ -1,4 +1,4 @@
-import { errorReply, type Reply } from '../reply.ts'
+import { errorReply, type Reply } from '../../http/reply.ts'
 import type { RequestContext } from '../context.ts'
 import type { SharedServices } from './plugin.ts'
 

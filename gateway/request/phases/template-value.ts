@@ -1,13 +1,15 @@
 import { isUtf8 } from 'node:buffer'
-import { HEADER_VALUE_CHARS_MAX } from '../../../shared/limits/access-limits.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { pathValue } from '../../../shared/routing/compile/template.ts'
 import { parseValueTemplate, type Variable } from '../../../shared/text/value-template.ts'
 import { secretsOf } from '../../callers/secrets/request-secrets.ts'
-import { claimText, type Claims } from '../../callers/credentials/claims.ts'
+import { claimText, type Claims } from '../../callers/consumers/claims.ts'
 import type { RequestContext } from '../context.ts'
-import { errorReply } from '../reply.ts'
+import { errorReply } from '../../http/reply.ts'
 import type { PluginServices } from './plugin.ts'
+
+/** Length of a header value after its template is rendered. A longer header is not sent. @limit Other plugins */
+export const HEADER_VALUE_CHARS_MAX = 64 * 1_024
 
 /** The Secret does not exist, or cannot be decrypted. */
 export const UNUSABLE_SECRET = Symbol('unusable secret')

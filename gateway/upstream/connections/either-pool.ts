@@ -1,9 +1,8 @@
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { PROTOCOL_LEARNT_MS } from '../../../shared/limits/limits.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import type { ByteStream } from '../../request/exchange.ts'
+import type { ByteStream } from '../../http/exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
-import type { Deadlines } from '../../process/deadlines.ts'
+import type { Deadlines } from '../../base/deadlines.ts'
 import { Http2Pool } from './http2-pool.ts'
 import { TargetPool } from './target-pool.ts'
 import type {
@@ -12,6 +11,9 @@ import type {
   UpstreamHandler,
   UpstreamRequest,
 } from './upstream-connection.ts'
+
+/** How long to remember that a target chose HTTP/1.1 in the TLS handshake. */
+const PROTOCOL_LEARNT_MS = 600_000
 
 /**
  * This thread's connections to one target that may speak HTTP/1.1 and HTTP/2. With `protocol: auto` the TLS handshake

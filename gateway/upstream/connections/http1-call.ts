@@ -1,4 +1,4 @@
-import type { ByteStream } from '../../request/exchange.ts'
+import type { ByteStream } from '../../http/exchange.ts'
 import { assert } from '../../../shared/assert.ts'
 import { isVisible } from '../../../shared/http1/bytes.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'

@@ -1,4 +1,4 @@
-import type { RawFields } from '../../../shared/http2/frames.ts'
+import type { RawFields } from '../../http/http2/frames.ts'
 
 const STATUS = /^[1-9]\d\d$/
 

@@ -1,4 +1,8 @@
-import { REPLAY_BYTES_MAX } from '../../../shared/limits/limits.ts'
+/**
+ * How much of a sent body is kept until the response begins. If the target closes the connection unread, we can send it
+ * again.
+ */
+const REPLAY_BYTES_MAX = 64 * 1024
 
 /** A copy of the sent request body, kept while a replay is possible. */
 export class KeptBody {

@@ -1,8 +1,8 @@
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { headBounds } from '../../../shared/http1/head-bounds.ts'
-import type { ResponseRules } from '../../../shared/http1/response-head.ts'
+import type { ResponseRules } from '../../http/response-head.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import type { Deadlines } from '../../process/deadlines.ts'
+import type { Deadlines } from '../../base/deadlines.ts'
 import { TlsSource } from './target-tls.ts'
 
 const AGE_STEPS = 16

@@ -1,21 +1,20 @@
 import type { Socket } from 'node:net'
-import {
-  CONTINUE_MS,
-  INTERIM_RESPONSES_MAX,
-  TARGET_READ_BYTES,
-} from '../../../shared/limits/limits.ts'
+import { CONTINUE_MS, INTERIM_RESPONSES_MAX } from '../../base/limits.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
-import type { Deadline } from '../../process/deadlines.ts'
-import { BODY, BodyReader } from '../../../shared/http1/body-reader.ts'
+import type { Deadline } from '../../base/deadlines.ts'
+import { BODY, BodyReader } from '../../http/body-reader.ts'
 import { NO_FIELDS } from '../../../shared/http1/fields.ts'
 import { HeadReader, MORE, REFUSED } from '../../../shared/http1/head-reader.ts'
-import { ResponseHead, type ResponseFault } from '../../../shared/http1/response-head.ts'
+import { ResponseHead, type ResponseFault } from '../../http/response-head.ts'
 import { dial, failureOf, readyEvent } from './dial.ts'
 import type { PoolSettings } from './pool-settings.ts'
 import type { Http1Call } from './http1-call.ts'
 import { isIdempotent } from '../retry-policy.ts'
 import { RequestWriter } from './request-writer.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
+
+/** Size of one read from a target. A response that needs a second read waits for a turn of the event loop. */
+const TARGET_READ_BYTES = 128 * 1024
 
 /**
  * One read buffer for all connections of the thread. Each read is processed before the next one, and kept parts are

@@ -1,18 +1,20 @@
 import type { Socket } from 'node:net'
 import { assert } from '../../../shared/assert.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
-import type { EngineEvents, Http2Engine } from '../../../shared/http2/connection.ts'
-import type { RawFields } from '../../../shared/http2/frames.ts'
-import type { Http2Stream, StreamHandler } from '../../../shared/http2/stream.ts'
-import { HTTP2_TARGET_STREAMS_MAX } from '../../../shared/limits/limits.ts'
-import { FrameSocket } from '../../http2/frame-socket.ts'
-import { UNREAD } from '../../http2/unread.ts'
-import type { Deadline } from '../../process/deadlines.ts'
+import type { EngineEvents, Http2Engine } from '../../http/http2/connection.ts'
+import type { RawFields } from '../../http/http2/frames.ts'
+import type { Http2Stream, StreamHandler } from '../../http/http2/stream.ts'
+import { FrameSocket } from '../../http/http2/frame-socket.ts'
+import { UNREAD } from '../../http/http2/unread.ts'
+import type { Deadline } from '../../base/deadlines.ts'
 import { dial, failureOf, readyEvent } from './dial.ts'
 import { outliveFailedWrites } from './failed-writes.ts'
 import type { PoolSettings } from './pool-settings.ts'
 import { READ_BUFFER } from './target-connection.ts'
 import type { UpstreamFailure, UpstreamRequest } from './upstream-connection.ts'
+
+/** Concurrent requests on one HTTP/2 connection to a target, if it allows as many. */
+const HTTP2_TARGET_STREAMS_MAX = 256
 
 /** `leaving`: takes no further calls, and closes after the last one. `closing`: waits for the target to close too. */
 type Step = 'connecting' | 'ready' | 'leaving' | 'closing' | 'gone'

@@ -5,7 +5,10 @@ import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream
 import { AUTHORITY_NAME, identityOf, readCertificate } from '../../../shared/callers/certificate.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { CERTIFICATES_CHARS_MAX, CLIENT_CERTIFICATE_MS } from '../../../shared/limits/limits.ts'
+import { CERTIFICATES_CHARS_MAX } from '../../../shared/limits.ts'
+
+/** Age at which files of client certificates are read again, when a new connection is made. */
+const CLIENT_CERTIFICATE_MS = 60_000
 
 /** TLS options for connections to a target. */
 export type TargetTls = {

@@ -1,4 +1,4 @@
-import type { ByteStream } from '../../request/exchange.ts'
+import type { ByteStream } from '../../http/exchange.ts'
 import type { RequestContext } from '../../request/context.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'

@@ -1,6 +1,8 @@
-import { CALL_WAIT_MS_MAX } from '../../../shared/limits/limits.ts'
-import type { Deadline, Deadlines } from '../../process/deadlines.ts'
+import type { Deadline, Deadlines } from '../../base/deadlines.ts'
 import type { UpstreamFailure } from './upstream-connection.ts'
+
+/** Time that a request waits for a connection to its target before it gets 503 UPSTREAM_BUSY. @limit Upstreams */
+export const CALL_WAIT_MS_MAX = 10_000
 
 /** A call that can wait for a connection. */
 type Waiting = {

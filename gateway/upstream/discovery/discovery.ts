@@ -1,5 +1,5 @@
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { CALLS_WAITING_PER_TARGET_MAX } from '../../../shared/limits/limits.ts'
+import { CALLS_WAITING_PER_TARGET_MAX } from '../../base/limits.ts'
 import type { DiscoveryOptions } from '../../../shared/routing/types.ts'
 import { KnownEndpoints, type Endpoint } from './known-endpoints.ts'
 import { sourceOf, type Ask } from './sources.ts'

@@ -1,4 +1,4 @@
-import { TARGET_WEIGHT_MAX, TARGETS_PER_UPSTREAM_MAX } from '../../../shared/limits/limits.ts'
+import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '../../../shared/limits.ts'
 import type { ListOptions } from '../../../shared/routing/types.ts'
 import type { Endpoint } from './known-endpoints.ts'
 

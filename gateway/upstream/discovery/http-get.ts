@@ -1,7 +1,10 @@
 import type * as Https from 'node:https'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { DISCOVERY_BYTES_MAX, HEAD_BYTES_MAX } from '../../../shared/limits/limits.ts'
-import { http } from '../../process/node-http.ts'
+import { HEAD_BYTES_MAX } from '../../../shared/limits.ts'
+import { http } from '../../base/node-http.ts'
+
+/** Size of a response or file that lists targets. @limit Upstreams */
+export const DISCOVERY_BYTES_MAX = 4 * 1024 * 1024
 
 /**
  * Fetches the body of a URL. Rejects unless the status is 200 and the body is complete and within DISCOVERY_BYTES_MAX.

@@ -1,8 +1,8 @@
-import {
-  DISCOVERY_EMPTY_CONFIRMED,
-  DISCOVERY_RETRY_MS_MAX,
-  DISCOVERY_RETRY_MS_MIN,
-} from '../../../shared/limits/limits.ts'
+/** Delay after a failed discovery: the first one, and the longest. */
+const DISCOVERY_RETRY_MS_MIN = 250
+const DISCOVERY_RETRY_MS_MAX = 30_000
+/** How many times in a row a source must return no targets before we accept that. */
+const DISCOVERY_EMPTY_CONFIRMED = 3
 
 /** One address that discovery found for an upstream. */
 export type Endpoint = {

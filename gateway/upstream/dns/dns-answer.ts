@@ -1,8 +1,9 @@
-import {
-  DNS_CHAIN_MAX,
-  DNS_NEGATIVE_MS_DEFAULT,
-  DNS_TTL_MS_MAX,
-} from '../../../shared/limits/limits.ts'
+/** Time that a DNS record is cached, regardless of its TTL. @limit Upstreams */
+const DNS_TTL_MS_MAX = 86_400_000
+/** How long a negative DNS response is cached if the zone does not say. */
+const DNS_NEGATIVE_MS_DEFAULT = 5_000
+/** CNAME records followed within one response. */
+const DNS_CHAIN_MAX = 16
 
 /** The record types that we query. */
 export type DnsType = 'A' | 'AAAA' | 'SRV'

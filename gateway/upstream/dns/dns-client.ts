@@ -3,7 +3,6 @@ import { createSocket } from 'node:dgram'
 import { connect, isIP } from 'node:net'
 import { decode, encode, RECURSION_DESIRED, type DecodedPacket } from 'dns-packet'
 import { describeError } from '../../../shared/errors.ts'
-import { DNS_MESSAGE_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import {
   isTruncated,
   readResponse,
@@ -12,6 +11,8 @@ import {
   type DnsType,
 } from './dns-answer.ts'
 import type { DnsServer } from './resolv-conf.ts'
+
+const DNS_MESSAGE_BYTES_MAX = 1_232
 
 type Question = { readonly name: string; readonly type: DnsType }
 

@@ -1,11 +1,10 @@
 import { isIP } from 'node:net'
-import {
-  DNS_ATTEMPTS_MAX,
-  DNS_NDOTS_MAX,
-  DNS_SEARCH_MAX,
-  DNS_SERVERS_MAX,
-  DNS_TIMEOUT_SECONDS_MAX,
-} from '../../../shared/limits/limits.ts'
+
+const DNS_SERVERS_MAX = 3
+const DNS_SEARCH_MAX = 32
+const DNS_NDOTS_MAX = 15
+const DNS_TIMEOUT_SECONDS_MAX = 30
+const DNS_ATTEMPTS_MAX = 5
 
 /** The settings of resolv.conf(5): which servers to query, and how. */
 export type ResolvConf = {

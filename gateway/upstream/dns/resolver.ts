@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import { isIP } from 'node:net'
-import { HOSTS_FILE_MS } from '../../../shared/limits/limits.ts'
 import { DnsClient } from './dns-client.ts'
 import {
   bestServices,
@@ -11,6 +10,9 @@ import {
 } from './dns-answer.ts'
 import { parseHosts } from './hosts-file.ts'
 import { namesToAsk, parseResolvConf, type DnsServer, type ResolvConf } from './resolv-conf.ts'
+
+/** How long the hosts file is cached. */
+const HOSTS_FILE_MS = 5_000
 
 /** The wanted address family. */
 export type Family = 'any' | 'ipv4' | 'ipv6'

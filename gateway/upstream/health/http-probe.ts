@@ -1,9 +1,9 @@
 import { once } from 'node:events'
 import type { Socket } from 'node:net'
-import { CHECK_RESPONSE_BYTES_MAX, HEAD_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { HEAD_BYTES_MAX } from '../../../shared/limits.ts'
 import type { ActiveCheck } from '../../../shared/routing/types.ts'
-import { http } from '../../process/node-http.ts'
-import { askHttp2 } from './http2-probe.ts'
+import { http } from '../../base/node-http.ts'
+import { CHECK_RESPONSE_BYTES_MAX, askHttp2 } from './http2-probe.ts'
 import { connect, isOnOtherPort, USER_AGENT, type Checked } from './probe-session.ts'
 
 /**

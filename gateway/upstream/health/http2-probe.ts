@@ -1,11 +1,14 @@
 import type { Socket } from 'node:net'
-import type { RawFields } from '../../../shared/http2/frames.ts'
-import type { StreamHandler } from '../../../shared/http2/stream.ts'
-import { CHECK_RESPONSE_BYTES_MAX, HTTP2_HEAD_BYTES_MAX } from '../../../shared/limits/limits.ts'
-import { FrameSocket } from '../../http2/frame-socket.ts'
-import { UNREAD } from '../../http2/unread.ts'
+import type { RawFields } from '../../http/http2/frames.ts'
+import type { StreamHandler } from '../../http/http2/stream.ts'
+import { HTTP2_HEAD_BYTES_MAX } from '../../base/limits.ts'
+import { FrameSocket } from '../../http/http2/frame-socket.ts'
+import { UNREAD } from '../../http/http2/unread.ts'
 import { statusOf } from '../connections/http2-status.ts'
 import { USER_AGENT, type Checked } from './probe-session.ts'
+
+/** Bytes that a health check reads of a response body before it ends the check. */
+export const CHECK_RESPONSE_BYTES_MAX = 64 * 1024
 
 /** The request of a check. Without a body, only the head of the response is awaited. */
 type ProbeRequest = {

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { ActiveCheck, CompiledTarget } from '../../../shared/routing/types.ts'
-import { writeProxyHeader } from '../../downstream/proxy-protocol/write-proxy-header.ts'
+import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import { dial, type DialOptions } from '../connections/dial.ts'
 import { targetTls } from '../connections/target-tls.ts'
 

@@ -1,4 +1,4 @@
-import { without } from '../../../gateway/request/forward/hop-by-hop.ts'
+import { without } from '../../../gateway/http/hop-by-hop.ts'
 import { parseDate } from './http-date.ts'
 import type { CacheRequest, ClientAnswer, FieldReader, StoredResponse } from './types.ts'
 import { opaqueTag } from './validation.ts'

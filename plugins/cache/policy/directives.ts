@@ -1,4 +1,4 @@
-import { readDictionary } from '../../../gateway/callers/signatures/structured-fields.ts'
+import { readDictionary } from '../../../shared/http1/structured-fields.ts'
 import { listElements } from '../../../shared/text/quoted-lists.ts'
 import type { FieldReader } from './types.ts'
 

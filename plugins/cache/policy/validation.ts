@@ -1,4 +1,4 @@
-import { without } from '../../../gateway/request/forward/hop-by-hop.ts'
+import { without } from '../../../gateway/http/hop-by-hop.ts'
 import type { FieldReader, StoredResponse } from './types.ts'
 
 const CONDITIONS: readonly string[] = [

@@ -1,6 +1,9 @@
 import { z } from 'zod'
-import { ACCESS_RULES_MAX, PATH_CHARS_MAX, ROUTES_PER_API_MAX } from '../../limits/limits.ts'
+import { PATH_CHARS_MAX, ROUTES_PER_API_MAX } from '../../limits.ts'
 import { methodsSchema, nameSchema } from '../common.ts'
+
+/** Access rules of one Consumer or Plan. @limit Consumers and rate limits */
+const ACCESS_RULES_MAX = 1_000
 
 /** Selects requests by Api, and optionally by route and method. */
 const accessRuleSchema = z.strictObject({

@@ -1,12 +1,10 @@
 import { z } from 'zod'
-import {
-  DESCRIPTION_CHARS_MAX,
-  HOST_CHARS_MAX,
-  TOKEN_NAMES_MAX,
-  TOKEN_USES_MAX,
-} from '../../limits/limits.ts'
+import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, TOKEN_USES_MAX } from '../../limits.ts'
 import { momentSchema, nameSchema } from '../common.ts'
 import { tokenScopeSchema } from '../token-scope.ts'
+
+/** Names or name patterns of one token. */
+const TOKEN_NAMES_MAX = 100
 
 /**
  * The rights of a token. admin: everything. editor: read, and write all kinds but Token and Revocation. viewer: read.

@@ -1,10 +1,10 @@
 import { z } from 'zod'
-import { readArgon2Hash } from '../../callers/argon2-hash.ts'
 import {
   ARGON2_LANES_MAX,
   ARGON2_MEMORY_KIB_MAX,
   ARGON2_PASSES_MAX,
-} from '../../limits/access-limits.ts'
+  readArgon2Hash,
+} from '../../callers/argon2-hash.ts'
 import {
   CREDENTIALS_PER_CONSUMER_MAX,
   DESCRIPTION_CHARS_MAX,
@@ -16,7 +16,7 @@ import {
   SUBJECT_CHARS_MAX,
   URL_CHARS_MAX,
   USERNAME_CHARS_MAX,
-} from '../../limits/limits.ts'
+} from '../../limits.ts'
 import { momentSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
 import { quotasSchema } from './quota.ts'
 import { rateLimitsSchema, replaceLimitsSchema } from './rate-limit.ts'

@@ -1,5 +1,8 @@
 import { z } from 'zod'
-import { MODEL_NAME_CHARS_MAX, MODELS_MAX } from '../../limits/model-limits.ts'
+import { MODEL_NAME_CHARS_MAX } from '../../limits.ts'
+
+/** Model names in one list: `models` or `prices` of the plugin, or `models` of a limit or quota. @limit Other plugins */
+export const MODELS_MAX = 1_000
 
 /** The name of a model, as clients or providers write it. */
 export const modelNameSchema = z.string().min(1).max(MODEL_NAME_CHARS_MAX)

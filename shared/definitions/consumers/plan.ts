@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { DESCRIPTION_CHARS_MAX, PRIORITY_MAX, ROLES_MAX } from '../../limits/limits.ts'
+import { DESCRIPTION_CHARS_MAX, PRIORITY_MAX, ROLES_MAX } from '../../limits.ts'
 import { accessRulesSchema } from './access-rule.ts'
 import { roleSchema } from '../common.ts'
 import { quotasSchema } from './quota.ts'

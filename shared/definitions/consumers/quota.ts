@@ -1,15 +1,16 @@
 import { z } from 'zod'
 import {
-  LIMIT_MAX,
   LIMITS_PER_OWNER_MAX,
-  QUOTA_ALERTS_MAX,
+  LIMIT_MAX,
   QUOTA_PERIOD_MS_MAX,
   QUOTA_PERIOD_MS_MIN,
   URL_CHARS_MAX,
-} from '../../limits/limits.ts'
+} from '../../limits.ts'
 import { accessRulesSchema } from './access-rule.ts'
 import { COUNTED_FIELDS } from './counted.ts'
 import { byLabelSchema, nameSchema } from '../common.ts'
+
+const QUOTA_ALERTS_MAX = 16
 
 export const CALENDAR_PERIODS = ['hour', 'day', 'week', 'month', 'year'] as const
 export const QUOTA_PERIODS = [...CALENDAR_PERIODS, 'forever'] as const

@@ -2,18 +2,21 @@ import { z } from 'zod'
 import {
   EXEMPT_CONSUMERS_MAX,
   LABELS_MAX,
-  LIMIT_COST_MAX,
-  LIMIT_KEY_PARTS_MAX,
+  LIMITS_PER_OWNER_MAX,
   LIMIT_MAX,
   LIMIT_WINDOW_MS_MAX,
-  LIMITS_PER_OWNER_MAX,
   ROLES_MAX,
-} from '../../limits/limits.ts'
+} from '../../limits.ts'
 import { countsTokens } from '../../callers/model-counts.ts'
 import { accessRulesSchema } from './access-rule.ts'
 import { COUNTED_FIELDS } from './counted.ts'
 import { byLabelSchema, labelsSchema, nameSchema, networksSchema, roleSchema } from '../common.ts'
 import { headerNameSchema } from '../key-source.ts'
+
+/** Highest cost of one request for a rate limit. @limit Consumers and rate limits */
+const LIMIT_COST_MAX = 1_000_000
+/** Parts of a rate limit's key. @limit Consumers and rate limits */
+const LIMIT_KEY_PARTS_MAX = 4
 
 /** Ways to count requests. */
 const LIMIT_ALGORITHMS = ['sliding-window', 'fixed-window', 'token-bucket', 'concurrency'] as const

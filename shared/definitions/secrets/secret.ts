@@ -1,13 +1,12 @@
 import { z } from 'zod'
-import { SECRET_HOSTS_MAX } from '../../limits/access-limits.ts'
-import {
-  DESCRIPTION_CHARS_MAX,
-  HOST_CHARS_MAX,
-  SEALED_CHARS_MAX,
-  SECRET_CHARS_MAX,
-} from '../../limits/limits.ts'
+import { DESCRIPTION_CHARS_MAX, HOST_CHARS_MAX, SECRET_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema } from '../common.ts'
 import { readSecretHost } from './secret-hosts.ts'
+
+/** The largest secret in UTF-8, sealed and encoded as base64. */
+const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
+/** Hosts that one Secret may be sent to. @limit Definitions */
+const SECRET_HOSTS_MAX = 64
 
 /** The kinds of definitions that can name a Secret. */
 export const KINDS_NAMING_SECRETS = ['Api', 'Defaults', 'Webhook', 'Sink'] as const

@@ -1,14 +1,13 @@
 import { z } from 'zod'
-import {
-  HOST_CHARS_MAX,
-  SINK_BROKERS_MAX,
-  SINK_NAME_CHARS_MAX,
-  URL_CHARS_MAX,
-} from '../../limits/limits.ts'
+import { HOST_CHARS_MAX, URL_CHARS_MAX } from '../../limits.ts'
 import { RECORD_FIELDS, type RecordField } from '../../records/access-record.ts'
 import { headerNameSchema } from '../key-source.ts'
 import { remoteUrlSchema, secretNameSchema } from '../token-checks.ts'
 import { upstreamTlsSchema } from '../upstreams/upstream-tls.ts'
+
+const SINK_BROKERS_MAX = 100
+/** Names of topics, tables, indexes, buckets and users. */
+const SINK_NAME_CHARS_MAX = 255
 
 // The places that can receive access records. One schema each, in the order of the reference page.
 

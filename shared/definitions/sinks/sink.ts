@@ -1,15 +1,17 @@
 import { z } from 'zod'
-import {
-  DESCRIPTION_CHARS_MAX,
-  SINK_APIS_MAX,
-  SINK_BATCH_BYTES_MAX,
-  SINK_BATCH_BYTES_MIN,
-  SINK_BATCH_RECORDS_MAX,
-  SINK_BATCH_SECONDS_MAX,
-  SINK_STATUSES_MAX,
-} from '../../limits/limits.ts'
+import { DESCRIPTION_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema, nameSchema } from '../common.ts'
 import { RECORD_FIELD_NAMES, SINK_PLACES } from './places.ts'
+
+/** Apis, labels and statuses that a Sink can select records by. */
+const SINK_APIS_MAX = 1_000
+const SINK_STATUSES_MAX = 100
+/** Records in one batch for a Sink. @limit Access records and metrics */
+const SINK_BATCH_RECORDS_MAX = 100_000
+const SINK_BATCH_BYTES_MIN = 64 * 1024
+/** Size of one batch for a Sink. @limit Access records and metrics */
+const SINK_BATCH_BYTES_MAX = 32 * 1024 * 1024
+const SINK_BATCH_SECONDS_MAX = 3_600
 
 const STATUS_CLASSES = ['1xx', '2xx', '3xx', '4xx', '5xx'] as const
 

@@ -1,13 +1,10 @@
 import { z } from 'zod'
-import {
-  DISCOVERY_MS_MIN,
-  HOST_CHARS_MAX,
-  JSON_PATH_CHARS_MAX,
-  PATH_CHARS_MAX,
-  TIMEOUT_MS_MAX,
-  URL_CHARS_MAX,
-} from '../../limits/limits.ts'
+import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX, URL_CHARS_MAX } from '../../limits.ts'
 import { millisecondsSchema } from '../common.ts'
+
+/** Shortest polling interval of service discovery. @limit Upstreams */
+const DISCOVERY_MS_MIN = 50
+const JSON_PATH_CHARS_MAX = 256
 
 const jsonPathSchema = z.string().max(JSON_PATH_CHARS_MAX)
 const intervalSchema = z.int().min(DISCOVERY_MS_MIN).max(TIMEOUT_MS_MAX)

@@ -1,14 +1,11 @@
 import { z } from 'zod'
-import {
-  CHECK_INTERVAL_MS_MIN,
-  CHECK_STATUSES_MAX,
-  CHECKS_IN_ROW_MAX,
-  FAILURES_IN_ROW_MAX,
-  HOST_CHARS_MAX,
-  PATH_CHARS_MAX,
-  TIMEOUT_MS_MAX,
-} from '../../limits/limits.ts'
+import { HOST_CHARS_MAX, PATH_CHARS_MAX, TIMEOUT_MS_MAX } from '../../limits.ts'
 import { millisecondsSchema } from '../common.ts'
+
+const CHECK_INTERVAL_MS_MIN = 50
+const CHECK_STATUSES_MAX = 32
+const CHECKS_IN_ROW_MAX = 100
+const FAILURES_IN_ROW_MAX = 1_000
 
 /** How gateways check the health of a target. */
 const CHECK_TYPES = ['http', 'tcp', 'grpc'] as const

@@ -1,14 +1,12 @@
 import { z } from 'zod'
-import {
-  BREAKER_PROBES_MAX,
-  BREAKER_REQUESTS_MAX,
-  BREAKER_WINDOW_MS_MIN,
-  RETRIES_MAX,
-  RETRIES_PER_SECOND_MAX,
-  RETRY_STATUSES_MAX,
-  TIMEOUT_MS_MAX,
-} from '../../limits/limits.ts'
+import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../limits.ts'
 import { millisecondsSchema } from '../common.ts'
+
+const RETRY_STATUSES_MAX = 32
+const RETRIES_PER_SECOND_MAX = 100_000
+const BREAKER_REQUESTS_MAX = 1_000_000
+const BREAKER_WINDOW_MS_MIN = 100
+const BREAKER_PROBES_MAX = 100
 
 const backoffSchema = z.strictObject({
   baseMs: millisecondsSchema.describe(

@@ -1,12 +1,13 @@
 import { z } from 'zod'
-import {
-  PREDICATES_PER_ROUTE_MAX,
-  SPLIT_BRANCHES_MAX,
-  TARGET_WEIGHT_MAX,
-} from '../../limits/limits.ts'
+import { TARGET_WEIGHT_MAX } from '../../limits.ts'
 import { cookieNameSchema, headerNameSchema, keySourceSchema } from '../key-source.ts'
 import { patternSchema } from '../pattern.ts'
 import { upstreamSchema } from './upstream.ts'
+
+/** Header conditions of one route, and likewise its query conditions. @limit Routing */
+export const PREDICATES_PER_ROUTE_MAX = 16
+/** Branches of a traffic split. @limit Upstreams */
+const SPLIT_BRANCHES_MAX = 32
 
 const whenSchema = z
   .strictObject({

@@ -1,6 +1,8 @@
 import { z } from 'zod'
-import { CERTIFICATES_CHARS_MAX, FILE_PATH_CHARS_MAX, HOST_CHARS_MAX } from '../../limits/limits.ts'
+import { CERTIFICATES_CHARS_MAX, HOST_CHARS_MAX } from '../../limits.ts'
 import { pemFault } from '../certificate-checks.ts'
+
+const FILE_PATH_CHARS_MAX = 4_096
 
 const fileSchema = z
   .string()

@@ -1,13 +1,10 @@
 import { z } from 'zod'
 import {
-  RESPONSE_HEAD_BYTES_BOUND_MAX,
-  RESPONSE_HEAD_FIELDS_BOUND_MAX,
-  CONNECTIONS_PER_TARGET_MAX,
   HOST_CHARS_MAX,
-  TARGET_WEIGHT_MAX,
   TARGETS_PER_UPSTREAM_MAX,
+  TARGET_WEIGHT_MAX,
   URL_CHARS_MAX,
-} from '../../limits/limits.ts'
+} from '../../limits.ts'
 import { millisecondsSchema, nameSchema, NAME_PATTERN } from '../common.ts'
 import { discoverSchema } from './discovery.ts'
 import { healthSchema } from './health.ts'
@@ -15,6 +12,11 @@ import { keySourceSchema } from '../key-source.ts'
 import { breakerSchema, hedgeSchema, retriesSchema } from './retries.ts'
 import { stickySchema } from './sticky.ts'
 import { upstreamTlsSchema } from './upstream-tls.ts'
+
+/** Highest connection limit that can be configured for a target. @limit Upstreams */
+const CONNECTIONS_PER_TARGET_MAX = 10_000
+const RESPONSE_HEAD_BYTES_BOUND_MAX = 4 * 1024 * 1024
+const RESPONSE_HEAD_FIELDS_BOUND_MAX = 10_000
 
 /** Strategies for choosing the next target. */
 const BALANCES = [

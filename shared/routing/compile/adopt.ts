@@ -1,6 +1,6 @@
 import { refusalOf, REFUSING } from '../../../plugins/list.ts'
 import { DEFAULTS_KEY } from '../../changes.ts'
-import { QUARANTINE_REASON_CHARS_MAX } from '../../limits/limits.ts'
+import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
 import { compileNamedUpstream, lastOfEach, missingUpstreams, unfitUpstreams } from './apply.ts'
 import { issuesOfLogins } from './check-logins.ts'

@@ -1,9 +1,5 @@
 import { definitionKey } from '../../changes.ts'
-import {
-  ISSUES_MAX,
-  QUARANTINE_REASON_CHARS_MAX,
-  SUGGESTION_NAMES_MAX,
-} from '../../limits/limits.ts'
+import { ISSUES_MAX, QUARANTINE_REASON_CHARS_MAX, SUGGESTION_NAMES_MAX } from '../../limits.ts'
 import { upstreamAt, type Pending, type RoutingTable, type TableDraft } from './draft.ts'
 import {
   compileStream,

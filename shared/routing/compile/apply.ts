@@ -1,6 +1,6 @@
 import { definitionKey } from '../../changes.ts'
 import type { Definition } from '../../definitions/kinds.ts'
-import { ISSUES_MAX } from '../../limits/limits.ts'
+import { ISSUES_MAX } from '../../limits.ts'
 import { issuesOfCalls } from './api-calls.ts'
 import { issuesOfStreams, neededByStreams, guessUpstream } from './apply-streams.ts'
 import {

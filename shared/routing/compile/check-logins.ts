@@ -1,4 +1,4 @@
-import type { OidcOptions } from '../../../plugins/oidc/options.ts'
+import type { OidcOptions } from '../../../plugins/auth/oidc/options.ts'
 import { endOfLiterals } from '../bytes.ts'
 import { acceptsRest, walkOf } from '../match/match.ts'
 import type { CompileIssue } from '../types.ts'

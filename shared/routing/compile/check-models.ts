@@ -1,4 +1,4 @@
-import type { PluginSet, PluginsOrOff } from '../../../plugins/schema.ts'
+import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
 import type { Report } from '../types.ts'

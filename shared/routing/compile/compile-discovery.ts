@@ -1,11 +1,10 @@
 import type { DiscoverSpec } from '../../definitions/upstreams/discovery.ts'
-import {
-  DISCOVERY_FILE_MS_DEFAULT,
-  DISCOVERY_HTTP_MS_DEFAULT,
-  DISCOVERY_TIMEOUT_MS_DEFAULT,
-  DNS_TTL_MS_MIN_DEFAULT,
-} from '../../limits/limits.ts'
 import type { CompiledTarget, DiscoveryOptions, ListOptions } from '../types.ts'
+
+const DISCOVERY_HTTP_MS_DEFAULT = 10_000
+const DISCOVERY_FILE_MS_DEFAULT = 1_000
+const DISCOVERY_TIMEOUT_MS_DEFAULT = 5_000
+const DNS_TTL_MS_MIN_DEFAULT = 1_000
 
 /** Returns discovery options with their defaults, or null for an upstream with fixed targets. */
 export function compileDiscovery(spec: DiscoverSpec | undefined): DiscoveryOptions | null {

@@ -1,18 +1,17 @@
 import type { HealthSpec } from '../../definitions/upstreams/health.ts'
 import { hostNamed } from '../../definitions/upstreams/host-header.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
-import {
-  CHECK_INTERVAL_MS_DEFAULT,
-  CHECK_TIMEOUT_MS_DEFAULT,
-  EJECT_LONGEST_MS_DEFAULT,
-  EJECT_MS_DEFAULT,
-  EJECT_PERCENT_DEFAULT,
-  FAILURES_IN_ROW_DEFAULT,
-  HEALTHY_AFTER_DEFAULT,
-  PANIC_PERCENT_DEFAULT,
-  UNHEALTHY_AFTER_DEFAULT,
-} from '../../limits/limits.ts'
 import type { ActiveCheck, CompiledHealth, PassiveJudgement } from '../types.ts'
+
+const CHECK_INTERVAL_MS_DEFAULT = 10_000
+const CHECK_TIMEOUT_MS_DEFAULT = 2_000
+const UNHEALTHY_AFTER_DEFAULT = 3
+const HEALTHY_AFTER_DEFAULT = 2
+const FAILURES_IN_ROW_DEFAULT = 5
+const EJECT_MS_DEFAULT = 30_000
+const EJECT_LONGEST_MS_DEFAULT = 300_000
+const EJECT_PERCENT_DEFAULT = 50
+const PANIC_PERCENT_DEFAULT = 10
 
 /** Shared by all upstreams without health options. */
 const UNJUDGED: CompiledHealth = {

@@ -1,6 +1,6 @@
 import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import { PLUGIN_NAMES } from '../../../plugins/list.ts'
-import type { PluginSet, PluginsOrOff } from '../../../plugins/schema.ts'
+import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { suggest } from '../../text/suggest.ts'
 import { mergeHeaders } from './merge-headers.ts'
 import { mergeRoles } from './merge-roles.ts'

@@ -1,14 +1,13 @@
 import type { BreakerSpec, HedgeSpec, RetriesSpec } from '../../definitions/upstreams/retries.ts'
-import {
-  BREAKER_FAILURE_PERCENT_DEFAULT,
-  BREAKER_LONGEST_OPEN_MS_DEFAULT,
-  BREAKER_OPEN_MS_DEFAULT,
-  BREAKER_PROBES_DEFAULT,
-  BREAKER_REQUESTS_DEFAULT,
-  BREAKER_WINDOW_MS_DEFAULT,
-  RETRIES_PER_SECOND_DEFAULT,
-} from '../../limits/limits.ts'
 import type { BreakerOptions, CompiledRetry } from '../types.ts'
+
+const RETRIES_PER_SECOND_DEFAULT = 10
+const BREAKER_FAILURE_PERCENT_DEFAULT = 50
+const BREAKER_REQUESTS_DEFAULT = 20
+const BREAKER_WINDOW_MS_DEFAULT = 10_000
+const BREAKER_OPEN_MS_DEFAULT = 5_000
+const BREAKER_LONGEST_OPEN_MS_DEFAULT = 60_000
+const BREAKER_PROBES_DEFAULT = 1
 
 /** Shared by all upstreams that set nothing but the number of attempts. */
 const PLAIN: CompiledRetry = {

@@ -1,6 +1,5 @@
 import type { ApiErrors } from '../../definitions/api-errors.ts'
 import type { AmbiguousPaths, ApiVersion, Match, RouteSpec } from '../../definitions/api.ts'
-import { SHARED_TRAITS_MAX } from '../../limits/limits.ts'
 import { compilePredicates, type Predicate } from '../match/predicates.ts'
 import { compileMirror, compileSplit } from './compile-split.ts'
 import { normalPath } from '../match/normal-path.ts'
@@ -11,6 +10,9 @@ import { asTargetText, withoutTrailingSlash } from './rewrite.ts'
 import { RouteEntry, type RouteTraits } from '../match/route-entry.ts'
 import { parseTemplate } from './template.ts'
 import { keyAt, placesOf } from './upstream-places.ts'
+
+/** Distinct settings that routes of an Api share in memory. */
+const SHARED_TRAITS_MAX = 256
 
 /** What all routes of an Api have from it. */
 export type ApiSettings = {

@@ -1,15 +1,5 @@
 import type { TargetSpec, UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
-import {
-  RESPONSE_HEAD_BYTES_MAX,
-  RESPONSE_HEAD_FIELDS_MAX,
-  CONNECT_MS_DEFAULT,
-  CONNECTION_AGE_MS_DEFAULT,
-  CONNECTIONS_PER_TARGET_DEFAULT,
-  FIRST_BYTE_MS_DEFAULT,
-  KEEP_ALIVE_MS_DEFAULT,
-  RETRIES_DEFAULT,
-  UPSTREAM_IDLE_MS_DEFAULT,
-} from '../../limits/limits.ts'
+import { CONNECT_MS_DEFAULT } from '../../limits.ts'
 import { compileDiscovery } from './compile-discovery.ts'
 import { compileHealth } from './compile-health.ts'
 import { compileBreaker, compileRetry } from './compile-retries.ts'
@@ -18,6 +8,16 @@ import { compileKeySource } from '../match/request-key.ts'
 import type { CompiledTarget, CompiledUpstream, StickyOptions } from '../types.ts'
 import type { StickySpec } from '../../definitions/upstreams/sticky.ts'
 
+/** Default size limit of a target's response head. A larger head results in 502. @limit Upstreams */
+const RESPONSE_HEAD_BYTES_MAX = 256 * 1024
+/** Default limit on the header fields of a target's response. More result in 502. @limit Upstreams */
+const RESPONSE_HEAD_FIELDS_MAX = 1_000
+const FIRST_BYTE_MS_DEFAULT = 30_000
+const UPSTREAM_IDLE_MS_DEFAULT = 60_000
+const KEEP_ALIVE_MS_DEFAULT = 60_000
+const CONNECTION_AGE_MS_DEFAULT = 300_000
+const CONNECTIONS_PER_TARGET_DEFAULT = 256
+const RETRIES_DEFAULT = 1
 /** Some servers send the first byte of a long call after 30 s. */
 const MCP_FIRST_BYTE_MS = 60_000
 /** For calls that change nothing. A client that meets one 503 while it connects falls back to an old version for good. */

@@ -1,6 +1,18 @@
 import { RE2JS, RE2JSException } from 're2js'
-import { REGEX_SIZE_MAX, REWRITE_STEPS_MAX, REWRITTEN_PATH_CHARS_MIN } from '../../limits/limits.ts'
 import { sizeOfRegex } from './regex-size.ts'
+
+/**
+ * Size of a regular expression with its repetitions expanded. Matching takes up to this many steps per character.
+ * @limit Routing
+ */
+export const REGEX_SIZE_MAX = 2_000
+/**
+ * Length of a path multiplied by the size of the expression that rewrites it. A longer path gets 414, unless it has at most 500
+ * characters.
+ * @limit Routing
+ */
+const REWRITE_STEPS_MAX = 300_000
+const REWRITTEN_PATH_CHARS_MIN = 500
 
 /** A part of a text: `[start, end]`. */
 export type Place = readonly [number, number]

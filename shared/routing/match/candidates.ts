@@ -1,4 +1,4 @@
-import { PATH_CHARS_MAX } from '../../limits/limits.ts'
+import { PATH_CHARS_MAX } from '../../limits.ts'
 import { endOfLiterals, endOfSegment, hashOfRange } from '../bytes.ts'
 import { find } from '../hash-map.ts'
 import { levelsOf, type HostIndex } from './host-index.ts'

@@ -1,4 +1,4 @@
-import { PATH_CHARS_MAX } from '../../limits/limits.ts'
+import { PATH_CHARS_MAX } from '../../limits.ts'
 import { hostsOf, levelsOf } from './host-index.ts'
 import { isInternalHost } from './hosts.ts'
 import type { RoutingTable } from '../compile/draft.ts'

@@ -1,4 +1,4 @@
-import type { PluginSet } from '../../../plugins/schema.ts'
+import type { PluginSet } from '../../plugins/schema.ts'
 import { isRepeatableMethod, operationOfHeaders, toolMatcher } from '../mcp.ts'
 import type { ExplainedMcpCall, RequestView } from '../types.ts'
 

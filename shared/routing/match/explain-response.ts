@@ -1,4 +1,4 @@
-import type { PluginSet } from '../../../plugins/schema.ts'
+import type { PluginSet } from '../../plugins/schema.ts'
 import type { ExplainedResponse } from '../types.ts'
 
 /**

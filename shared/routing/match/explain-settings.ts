@@ -1,4 +1,4 @@
-import type { PluginsOrOff } from '../../../plugins/schema.ts'
+import type { PluginsOrOff } from '../../plugins/schema.ts'
 import { PLUGIN_NAMES } from '../../../plugins/list.ts'
 import type { CompiledDefaults } from '../compile/compile-defaults.ts'
 import type { CompiledRoute, ExplainedSetting, SettingSource } from '../types.ts'

@@ -1,4 +1,4 @@
-import { EXPLAIN_CANDIDATES_MAX } from '../../limits/limits.ts'
+import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
 import type { RoutingTable } from '../compile/draft.ts'
 import { patternsOf, type CompiledStream } from '../streams.ts'
 

@@ -1,4 +1,4 @@
-import { EXPLAIN_CANDIDATES_MAX } from '../../limits/limits.ts'
+import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
 import { candidatesOf, type Candidate } from './candidates.ts'
 import { closestTo } from './closest.ts'
 import { explainAddress } from './explain-address.ts'

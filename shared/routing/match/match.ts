@@ -1,5 +1,4 @@
 import { unreachable } from '../../assert.ts'
-import { HOST_MEMO_MAX } from '../../limits/limits.ts'
 import {
   ByteScratch,
   endOfLiterals,
@@ -15,6 +14,9 @@ import type { PathIndex, PathNode, Place } from './path-index.ts'
 import type { RouteEntry } from './route-entry.ts'
 import { acceptsRequest, compareRoutes } from './routes.ts'
 import type { RequestView } from '../types.ts'
+
+/** Hosts for which a routing table caches the lookup. */
+export const HOST_MEMO_MAX = 10_000
 
 // Matching hashes the start of a path at every length that a text in the table has, the longest first, because longer
 // texts are more specific.

@@ -1,7 +1,12 @@
-import { ADDRESS_CHARS_MAX } from '../../limits/limits.ts'
 import type { Variable } from '../../text/value-template.ts'
 import { normalPath, pathBehind } from '../match/normal-path.ts'
-import { encoded, fillPath, type AddressTemplate, type WritePart } from './address.ts'
+import {
+  ADDRESS_CHARS_MAX,
+  encoded,
+  fillPath,
+  type AddressTemplate,
+  type WritePart,
+} from './address.ts'
 import { editQuery, pairOf, type Pair, type QueryEdits } from './query-edits.ts'
 import type { Place, Regex } from '../compile/regex.ts'
 import type { PathRewrite } from '../compile/rewrite.ts'

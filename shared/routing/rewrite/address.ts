@@ -1,7 +1,9 @@
-import { ADDRESS_CHARS_MAX } from '../../limits/limits.ts'
 import { parseValueTemplate, type Variable } from '../../text/value-template.ts'
 import { parameterName } from '../match/query-parameters.ts'
 import { asTargetText } from '../compile/rewrite.ts'
+
+/** Length of a rewritten URL. A longer one gets 414. @limit Routing */
+export const ADDRESS_CHARS_MAX = 64 * 1024
 
 /** A part of an address: text as it is sent, a variable, or the number of a group in a regular expression. */
 export type Part = string | Variable | number

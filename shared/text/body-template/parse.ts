@@ -1,4 +1,3 @@
-import { BODY_TEMPLATE_DEPTH_MAX } from '../../limits/access-limits.ts'
 import { quotesAfter } from '../error-template.ts'
 import { parseValueTemplate } from '../value-template.ts'
 import {
@@ -9,6 +8,8 @@ import {
   type OutputFormat,
   type TemplateNode,
 } from './syntax.ts'
+
+const BODY_TEMPLATE_DEPTH_MAX = 32
 
 type Parsed =
   | { readonly ok: true; readonly template: BodyTemplate }

@@ -3,7 +3,8 @@
 // BENCH_ROUTES sets the routes of each Api: 5 (the default) make a body of 14 MB.
 import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
-import { NODE_REST_MS, OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits/limits.ts'
+import { NODE_REST_MS } from '../../../cli/start/heap.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
 import { call, type Fleet } from '../../processes/processes.ts'
 import { printFigure } from '../figures.ts'
 import type { HealthThreadData } from '../hostile/health-thread.ts'

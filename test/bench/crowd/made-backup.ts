@@ -14,7 +14,7 @@ import {
 } from '../../../control-plane/storage/snapshots/snapshot-stream.ts'
 import type { AppliedMark } from '../../../control-plane/storage/state-records.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
-import { SNAPSHOT_CHUNK_BYTES } from '../../../shared/limits/limits.ts'
+import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
 import { VERSION } from '../../../shared/version.ts'
 
 const REVISION = 1_000

@@ -3,9 +3,12 @@
 // not unpack or parse the definitions of a snapshot: a real gateway does that on its own machine.
 import type { Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
-import { nodeOrder } from '../../../gateway/config/nodes/node-order.ts'
-import { reconnectMs } from '../../../gateway/config/nodes/reconnect.ts'
-import { WATCH_CONNECT_MS_MAX, WATCH_HANDSHAKE_MS_MAX } from '../../../shared/limits/limits.ts'
+import { nodeOrder } from '../../../gateway/control/node-order.ts'
+import { reconnectMs } from '../../../gateway/control/reconnect.ts'
+import {
+  WATCH_CONNECT_MS_MAX,
+  WATCH_HANDSHAKE_MS_MAX,
+} from '../../../gateway/control/control-request.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
 import { dial, Poster, streamReader, type Address } from './wire.ts'
 

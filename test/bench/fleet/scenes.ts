@@ -1,7 +1,9 @@
 // What happens to a fleet. Each scene returns its figures.
 import { setTimeout as pause } from 'node:timers/promises'
 import { describeError } from '../../../shared/errors.ts'
-import { COUNTS_MS, USAGE_ASK_MS, USAGE_REPORT_MS } from '../../../shared/limits/limits.ts'
+import { USAGE_ASK_MS } from '../../../gateway/callers/quotas/usage-book.ts'
+import { USAGE_REPORT_MS } from '../../../gateway/process/worker.ts'
+import { COUNTS_MS } from '../../../shared/limits.ts'
 import { until, type Json, type Process } from '../../processes/processes.ts'
 import { cpuMsOf } from '../cluster/load.ts'
 import { percentile } from '../figures.ts'

@@ -1,10 +1,10 @@
 // Measures metrics and access records alone in this process. On a busy machine, ratios of whole requests cannot show
 // nanoseconds.
-import { makeMetrics, type MetricsLevel } from '../../../gateway/observe/metrics/slots.ts'
-import { WorkerMetrics } from '../../../gateway/observe/metrics/worker-metrics.ts'
-import { RecordBatch } from '../../../gateway/observe/records/record-batch.ts'
-import { RecordBlocks } from '../../../gateway/observe/records/record-blocks.ts'
-import type { Recorded } from '../../../gateway/observe/records/record-format.ts'
+import { makeMetrics, type MetricsLevel } from '../../../gateway/base/metrics/slots.ts'
+import { WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
+import { RecordBatch } from '../../../gateway/request/records/record-batch.ts'
+import { RecordBlocks } from '../../../gateway/request/records/record-blocks.ts'
+import type { Recorded } from '../../../gateway/request/records/record-format.ts'
 import type { RequestContext } from '../../../gateway/request/context.ts'
 import { Random } from '../../../shared/random.ts'
 import { percentile } from '../figures.ts'

@@ -5,7 +5,7 @@
 import { Agent, request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { encodeCaller, type Caller } from '../../../control-plane/access/caller.ts'
-import { ATTEMPTS_BURST } from '../../../shared/limits/limits.ts'
+import { ATTEMPTS_BURST } from '../../../control-plane/access/attempts.ts'
 import { SILENT, type Logger } from '../../../shared/logger.ts'
 import { apiSpec, call, TestWatch, until, type Reply } from '../../conformance/api-client.ts'
 import { CALLS, EVERYBODY, MAY } from './rights-table.ts'

@@ -8,7 +8,7 @@ import type { ConsumerSpec } from '../../../shared/definitions/consumers/consume
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { openSecret, readSealKeys } from '../../../shared/definitions/secrets/seal.ts'
 import { isSealed } from '../../../shared/definitions/secrets/secret-values.ts'
-import { CREDENTIALS_PER_CONSUMER_MAX } from '../../../shared/limits/limits.ts'
+import { CREDENTIALS_PER_CONSUMER_MAX } from '../../../shared/limits.ts'
 import { call, type CallOptions, type Reply } from '../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 

@@ -10,7 +10,7 @@ import type { WriteCommand } from '../../../control-plane/ports.ts'
 import { levelOfCommand } from '../../../control-plane/state-machine/feature-level.ts'
 import { readInput, StoredDefinition, UnreadInput } from '../../../shared/definitions/stored.ts'
 import { OWN_RELEASE } from '../../../shared/features.ts'
-import { ENTRY_BYTES_MAX } from '../../../shared/limits/limits.ts'
+import { ENTRY_BYTES_MAX } from '../../../shared/limits.ts'
 import { api, del, put, write } from './samples.ts'
 
 const COMMAND = write([put(api('pets', null, { team: 'käse 🧀' }), 3), del('Upstream', 'old')], {

@@ -7,9 +7,9 @@ import type {
   UsageRecord,
   UsageSource,
 } from '../../../control-plane/ports.ts'
-import { Usage } from '../../../control-plane/state-machine/usage.ts'
+import { USAGE_SOURCES_MAX, Usage } from '../../../control-plane/state-machine/usage.ts'
 import { calendarStart, periodEnd } from '../../../shared/callers/quota-period.ts'
-import { QUOTA_PERIOD_MS_MAX, USAGE_SOURCES_MAX } from '../../../shared/limits/limits.ts'
+import { QUOTA_PERIOD_MS_MAX } from '../../../shared/limits.ts'
 import type { UsageCount, UsageReport } from '../../../shared/protocols/usage-protocol.ts'
 
 function count(used: number, more: Partial<UsageCount> = {}): UsageCount {

@@ -3,7 +3,7 @@ import type { IncomingSnapshot, OutgoingSnapshot } from '../../../control-plane/
 import { ReplicatedState } from '../../../control-plane/state-machine/state.ts'
 import type { NodeStore } from '../../../control-plane/storage/node-store.ts'
 import { OWN_RELEASE } from '../../../shared/features.ts'
-import { SNAPSHOT_CHUNK_BYTES } from '../../../shared/limits/limits.ts'
+import { SNAPSHOT_CHUNK_BYTES } from '../../../control-plane/storage/history/retention.ts'
 import { api, del, put, upstream, write } from '../state-machine/samples.ts'
 import {
   Applying,

@@ -1,8 +1,11 @@
 import { beforeEach, expect, test } from 'vitest'
 import type { Message } from '../../../control-plane/raft/messages.ts'
-import { CommitNews } from '../../../control-plane/transport/commit-news.ts'
+import {
+  COMMIT_NEWS_HELD_MS,
+  COMMIT_NEWS_HURRY_MS,
+  CommitNews,
+} from '../../../control-plane/transport/commit-news.ts'
 import { makeEntry } from '../../../control-plane/raft/entry.ts'
-import { COMMIT_NEWS_HELD_MS, COMMIT_NEWS_HURRY_MS } from '../../../shared/limits/limits.ts'
 import { ManualClock } from '../manual-clock.ts'
 
 let clock: ManualClock

@@ -1,11 +1,9 @@
 // Goal: a silent peer is detected. In its own file, because each test takes seconds.
 import { connect } from 'node:net'
 import { afterAll, expect, test } from 'vitest'
-import {
-  PEER_HELLO_MS_MAX,
-  PEER_PING_MS,
-  PEER_SILENT_MS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { PEER_HELLO_MS_MAX } from '../../../control-plane/limits.ts'
+import { PEER_SILENT_MS_MAX } from '../../../control-plane/transport/connection.ts'
+import { PEER_PING_MS } from '../../../control-plane/transport/tcp-transport.ts'
 import { TestNodes, until } from './nodes.ts'
 
 const nodes = new TestNodes()

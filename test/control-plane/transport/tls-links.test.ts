@@ -7,7 +7,6 @@ import type { Authority } from '../../../control-plane/cluster/authority.ts'
 import { TCP_LINKS } from '../../../control-plane/transport/links.ts'
 import { fingerprintOf } from '../../../shared/callers/certificate.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { PEER_STRANGER_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import {
   anAuthority,
   aPair,
@@ -18,7 +17,7 @@ import {
 } from '../tls/certificates.ts'
 import { TestNodes, until, type TestNode } from './nodes.ts'
 import { CallClient } from '../../../control-plane/transport/call-client.ts'
-import { dial } from '../../../control-plane/transport/greeting.ts'
+import { PEER_STRANGER_BYTES_MAX, dial } from '../../../control-plane/transport/greeting.ts'
 import { pinnedLinks } from '../../../control-plane/transport/tls-links.ts'
 import { SYSTEM_CLOCK } from '../../../control-plane/system-clock.ts'
 import { LineLogger } from '../../nodes/line-logger.ts'

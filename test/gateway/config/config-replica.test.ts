@@ -4,7 +4,7 @@ import type { DefinitionChange } from '../../../shared/changes.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { ConfigReplica } from '../../../gateway/config/config-replica.ts'
-import { nameOfText } from '../../../gateway/config/definition-text.ts'
+import { nameOfText } from '../../../gateway/base/definition-text.ts'
 
 function definition(name: string, path: string, revision: number): Definition {
   return {

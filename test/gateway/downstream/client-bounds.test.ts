@@ -9,8 +9,8 @@ import {
   type ClientBounds,
   type ClientOptions,
 } from '../../../gateway/downstream/client-bounds.ts'
-import { ClientCount } from '../../../gateway/observe/metrics/client-count.ts'
-import { makeMetrics, SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
+import { makeMetrics, SLOT } from '../../../gateway/base/metrics/slots.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { api, targets } from '../support/definitions.ts'

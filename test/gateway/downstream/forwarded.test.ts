@@ -1,7 +1,10 @@
 import { describe, expect, test } from 'vitest'
-import { clientBehind, type ClientField } from '../../../gateway/downstream/forwarded.ts'
+import {
+  FORWARDED_HOPS_MAX,
+  clientBehind,
+  type ClientField,
+} from '../../../gateway/downstream/forwarded.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
-import { FORWARDED_HOPS_MAX } from '../../../shared/limits/limits.ts'
 
 const TRUSTED = new Networks(['10.0.0.0/8', '2001:db8:ffff::/48'])
 

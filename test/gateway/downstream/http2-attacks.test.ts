@@ -3,11 +3,8 @@
 import type { ServerResponse } from 'node:http'
 import { constants } from 'node:http2'
 import { afterEach, expect, test } from 'vitest'
-import {
-  HTTP2_ABUSE_BUDGET_MAX,
-  HTTP2_RESET_COST,
-  HTTP2_STREAMS_MAX,
-} from '../../../shared/limits/limits.ts'
+import { HTTP2_ABUSE_BUDGET_MAX } from '../../../gateway/http/http2/abuse-budget.ts'
+import { HTTP2_RESET_COST, HTTP2_STREAMS_MAX } from '../../../gateway/http/http2/connection.ts'
 import { api, targets } from '../support/definitions.ts'
 import { END_HEADERS, END_STREAM, FRAME, frame, FrameClient, literals } from '../support/frames.ts'
 import { connectHttp2, fetchHttp2 } from '../support/http2-client.ts'

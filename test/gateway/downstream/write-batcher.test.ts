@@ -4,12 +4,12 @@ import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { setImmediate as turn } from 'node:timers/promises'
 import { afterEach, expect, test } from 'vitest'
 import { assert } from '../../../shared/assert.ts'
-import { WriteBatcher } from '../../../gateway/downstream/write-batcher.ts'
 import {
   GATHERED_CHARS_MAX,
   GATHERED_WRITES_MAX,
   SMALL_PIECE_BYTES_MAX,
-} from '../../../shared/limits/limits.ts'
+  WriteBatcher,
+} from '../../../gateway/http/write-batcher.ts'
 
 const closing: (() => void)[] = []
 

@@ -1,6 +1,5 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { Deadlines } from '../../../gateway/process/deadlines.ts'
-import { DEADLINE_STEP_MS } from '../../../shared/limits/limits.ts'
+import { DEADLINE_STEP_MS, Deadlines } from '../../../gateway/base/deadlines.ts'
 import { until } from '../support/until.ts'
 
 const now = (): number => performance.now()

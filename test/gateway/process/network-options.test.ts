@@ -1,7 +1,10 @@
 import { expect, test } from 'vitest'
-import { readNetworkOptions, trustedProxiesOf } from '../../../gateway/process/network-options.ts'
+import {
+  readNetworkOptions,
+  trustedProxiesOf,
+} from '../../../gateway/downstream/network-options.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { OWN_HOSTS_MAX, TRUSTED_NETWORKS_MAX } from '../../../shared/limits/limits.ts'
+import { OWN_HOSTS_MAX, TRUSTED_NETWORKS_MAX } from '../../../shared/limits.ts'
 
 function issuesOf(options: Parameters<typeof readNetworkOptions>[0]): readonly string[] {
   const issues: Issue[] = []

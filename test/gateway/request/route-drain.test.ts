@@ -2,8 +2,8 @@
 // to end. Method: streams of events, uploads and calls over HTTP/2 through real sockets, while definitions come and go.
 import type { ServerResponse } from 'node:http'
 import { afterEach, expect, test } from 'vitest'
-import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
-import { ROUTE_CHECK_MS } from '../../../shared/limits/limits.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { ROUTE_CHECK_MS } from '../../../gateway/request/route-drain.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { api, targets } from '../support/definitions.ts'
 import { responseOf, connectHttp2 } from '../support/http2-client.ts'

@@ -1,4 +1,4 @@
-import { nameOfText, type DefinitionName } from '../../../gateway/config/definition-text.ts'
+import { nameOfText, type DefinitionName } from '../../../gateway/base/definition-text.ts'
 import { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
 import { ConsumerStore } from '../../../gateway/callers/consumers/consumer-store.ts'
 

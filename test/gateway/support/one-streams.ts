@@ -1,17 +1,17 @@
 import { createServer, type AddressInfo, type Socket } from 'node:net'
 import { Networks } from '../../../shared/addresses/networks.ts'
-import { CurrentTable } from '../../../gateway/config/current-table.ts'
+import { CurrentTable } from '../../../gateway/base/current-table.ts'
 import { TableAdopter } from '../../../gateway/config/table-adopter.ts'
-import { Deadlines } from '../../../gateway/process/deadlines.ts'
+import { Deadlines } from '../../../gateway/base/deadlines.ts'
 import { Discovery, type Discover } from '../../../gateway/upstream/discovery/discovery.ts'
-import { StreamMetrics } from '../../../gateway/observe/metrics/stream-metrics.ts'
+import { StreamMetrics } from '../../../gateway/base/metrics/stream-metrics.ts'
 import {
   makeMetrics,
   STREAM_SERIES,
   type MetricsMemory,
-} from '../../../gateway/observe/metrics/slots.ts'
-import { sumSeries } from '../../../gateway/observe/metrics/series.ts'
-import type { ConnectionRecord } from '../../../gateway/observe/records/connection-record.ts'
+} from '../../../gateway/base/metrics/slots.ts'
+import { sumSeries } from '../../../gateway/base/metrics/series.ts'
+import type { ConnectionRecord } from '../../../gateway/request/records/connection-record.ts'
 import { StreamPorts } from '../../../gateway/downstream/streams/stream-ports.ts'
 import type { PortRules } from '../../../gateway/downstream/streams/port-rules.ts'
 import { activeChecks } from '../../../gateway/upstream/health/health-checks.ts'

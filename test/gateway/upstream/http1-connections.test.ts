@@ -13,7 +13,7 @@ import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
 import { anAuthority, aPair } from '../../control-plane/tls/certificates.ts'
-import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import { Http1Call } from '../../../gateway/upstream/connections/http1-call.ts'
 import type {
   UpstreamHandler,

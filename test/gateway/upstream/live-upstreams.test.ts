@@ -4,7 +4,7 @@ import { api, targets } from '../support/definitions.ts'
 import { startOneWorker, type OneWorker } from '../support/one-worker.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
 import { until } from '../support/until.ts'
-import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 
 const closing: (() => Promise<void>)[] = []
 

@@ -9,7 +9,7 @@ import {
   upstreamSpecSchema,
   type UpstreamSpec,
 } from '../../../shared/definitions/upstreams/upstream.ts'
-import { readProxyHeader } from '../../../gateway/downstream/proxy-protocol/read-proxy-header.ts'
+import { readProxyHeader } from '../../../gateway/http/proxy-protocol/read-proxy-header.ts'
 import { pathOf } from '../../programs.ts'
 import { needs } from '../../skips/needs.ts'
 import { startSecureNginx } from '../smuggling/fronts.ts'

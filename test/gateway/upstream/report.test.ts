@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest'
-import { TARGETS_SHOWN_MAX } from '../../../shared/limits/limits.ts'
 import { Random } from '../../../shared/random.ts'
 import { compileUpstream } from '../../../shared/routing/compile/compile-upstream.ts'
 import { LiveUpstreams } from '../../../gateway/upstream/live-upstreams.ts'
-import { reportUpstreams } from '../../../gateway/upstream/report.ts'
+import { TARGETS_SHOWN_MAX, reportUpstreams } from '../../../gateway/upstream/report.ts'
 
 test('a worker with very many targets tells of as many as it may, and adds the rest up', () => {
   const upstreams = new LiveUpstreams(

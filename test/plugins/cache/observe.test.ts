@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { CACHE_OUTCOMES, NOT_STORED } from '../../../gateway/cache/cache-outcome.ts'
-import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { CACHE_OUTCOMES, NOT_STORED } from '../../../plugins/cache/store/cache-outcome.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import { benchOf } from '../support.ts'
 
 const RECORDS = { gateway: 'gw1', format: 'json', query: 'mask', sample: 1 } as const

@@ -1,7 +1,7 @@
 import Anthropic from '@anthropic-ai/sdk'
 import OpenAI from 'openai'
 import { onTestFinished } from 'vitest'
-import type { PluginSet } from '../../../plugins/schema.ts'
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { AccessRecord } from '../../../shared/records/access-record.ts'

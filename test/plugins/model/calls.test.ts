@@ -6,7 +6,7 @@ import { brotliCompressSync, gzipSync, zstdCompressSync } from 'node:zlib'
 import { AuthenticationError as AnthropicAuthenticationError } from '@anthropic-ai/sdk'
 import { APIUserAbortError, AuthenticationError, type OpenAI } from 'openai'
 import { describe, expect, test } from 'vitest'
-import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import { until } from '../../gateway/support/until.ts'
 import {
   ALL_CALLS,

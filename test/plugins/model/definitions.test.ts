@@ -2,7 +2,7 @@
 import { expect, test } from 'vitest'
 import { secretRuleIssues } from '../../../control-plane/state-machine/secret-rules.ts'
 import { declaration } from '../../../plugins/model/options.ts'
-import type { PluginSet } from '../../../plugins/schema.ts'
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
 import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { withRevision } from '../../../shared/definitions/parse.ts'

@@ -4,7 +4,7 @@
  */
 import { BadRequestError } from 'openai'
 import { expect, test } from 'vitest'
-import { SLOT } from '../../../gateway/observe/metrics/slots.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import type { ModelOptions } from '../../../plugins/model/options.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { targets } from '../../gateway/support/definitions.ts'

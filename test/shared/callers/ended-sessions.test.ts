@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
-import { CountSum } from '../../../shared/protocols/count-sum.ts'
+import { COUNTS_MAX, CountSum } from '../../../shared/protocols/count-sum.ts'
 import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
 import { EndedSessions, endedSessionIn } from '../../../shared/callers/ended-sessions.ts'
-import { COUNTS_MAX, ENDED_SESSIONS_MAX } from '../../../shared/limits/limits.ts'
+import { ENDED_SESSIONS_MAX } from '../../../shared/limits.ts'
 
 const NOW = 1_000
 

@@ -2,7 +2,7 @@
 // names.
 import { expect, test } from 'vitest'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { ISSUES_MAX } from '../../../shared/limits/limits.ts'
+import { ISSUES_MAX } from '../../../shared/limits.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 const COUNT = 100_000

@@ -6,7 +6,7 @@ import {
   DEFINITION_BYTES_MAX,
   HOSTS_PER_API_MAX,
   ROUTES_PER_API_MAX,
-} from '../../../shared/limits/limits.ts'
+} from '../../../shared/limits.ts'
 
 const TARGETS = [{ url: 'http://127.0.0.1:9001' }]
 

@@ -1,11 +1,12 @@
 import { expect, test } from 'vitest'
 import {
+  PURGES_KEPT_CHARS_MAX,
+  PURGES_KEPT_MAX,
   purgeSelectionSchema,
   purgeSpecSchema,
   withPurge,
   type PurgeSpec,
 } from '../../../shared/definitions/purge.ts'
-import { PURGES_KEPT_CHARS_MAX, PURGES_KEPT_MAX } from '../../../shared/limits/access-limits.ts'
 
 const NOTHING: PurgeSpec = { forgotten: 0, purges: [] }
 

@@ -3,8 +3,7 @@ import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { StoredDefinition, UnreadInput } from '../../../shared/definitions/stored.ts'
-import { inputText } from '../../../shared/definitions/text.ts'
-import { DEFINITION_TEXTS_CHARS_KEPT } from '../../../shared/limits/limits.ts'
+import { DEFINITION_TEXTS_CHARS_KEPT, inputText } from '../../../shared/definitions/text.ts'
 
 function upstream(label: string): DefinitionInput {
   const parsed = parseDefinition({

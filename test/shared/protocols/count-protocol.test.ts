@@ -1,7 +1,6 @@
 import { expect, test } from 'vitest'
 import { countsReportSchema } from '../../../shared/protocols/count-protocol.ts'
-import { type Counted, CountSum } from '../../../shared/protocols/count-sum.ts'
-import { COUNTS_MAX } from '../../../shared/limits/limits.ts'
+import { COUNTS_MAX, type Counted, CountSum } from '../../../shared/protocols/count-sum.ts'
 import { asMadeUp } from '../../../shared/made-up-keys.ts'
 
 function counted(a: number, count = 1): Counted {

@@ -2,13 +2,13 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { RaftwayError } from '../../../shared/errors.ts'
 import {
+  FRAME_BYTES_MAX,
   encodeFrame,
   FRAME_HEAD_BYTES,
   FrameDecoder,
   sealFrame,
   type Frame,
 } from '../../../shared/protocols/framing.ts'
-import { FRAME_BYTES_MAX } from '../../../shared/limits/limits.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 const frames = fc.array(

@@ -2,7 +2,7 @@ import { zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { isRaftwayError } from '../../../shared/errors.ts'
-import { RECORD_TEXT_CHARS_MAX } from '../../../shared/limits/limits.ts'
+import { RECORD_TEXT_CHARS_MAX } from '../../../shared/limits.ts'
 import { RECORD_FIELDS, type AccessRecord } from '../../../shared/records/access-record.ts'
 import { decodeRecords, encodeRecords, recordsOf } from '../../../shared/records/codec.ts'
 import {

@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest'
 import { parseBodyTemplate } from '../../../shared/text/body-template/parse.ts'
-import { renderBodyTemplate } from '../../../shared/text/body-template/render.ts'
+import { renderBodyTemplate } from '../../../plugins/transform/render.ts'
 import type { OutputFormat } from '../../../shared/text/body-template/syntax.ts'
-import type { BodyData } from '../../../shared/text/body-template/values.ts'
+import type { BodyData } from '../../../plugins/transform/values.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 /** Fills in a template. Returns the text, or the reason for which there is none. */

@@ -1,5 +1,5 @@
 import { describeError } from '../../../../shared/errors.ts'
-import { CLOCK_SKEW_MS_MAX } from '../../../../shared/limits/limits.ts'
+import { CLOCK_SKEW_MS_MAX } from '../../../../shared/limits.ts'
 import type { Logger } from '../../../../shared/logger.ts'
 import { otherWork } from '../../../../shared/process/turns.ts'
 import type { Clock } from '../../../clock.ts'

@@ -1,10 +1,10 @@
 import { expect, test } from 'vitest'
-import { BodyRoom } from '../../../../control-plane/api/bodies/body-room.ts'
-import { isRaftwayError } from '../../../../shared/errors.ts'
 import {
   API_BODY_BYTES_PER_SECOND_MIN,
   API_BODY_GRACE_MS,
-} from '../../../../shared/limits/limits.ts'
+  BodyRoom,
+} from '../../../../control-plane/api/bodies/body-room.ts'
+import { isRaftwayError } from '../../../../shared/errors.ts'
 
 const KIB = 1024
 

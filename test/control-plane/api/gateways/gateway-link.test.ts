@@ -3,7 +3,7 @@
 import { once } from 'node:events'
 import { connect } from 'node:net'
 import { afterEach, beforeEach, expect, onTestFinished, test } from 'vitest'
-import { LINK_LINE_BYTES_MAX } from '../../../../shared/limits/limits.ts'
+import { LINK_LINE_BYTES_MAX } from '../../../../shared/limits.ts'
 import { LINK_PROTOCOL } from '../../../../shared/protocols/link-protocol.ts'
 import { apiSpec, until, type Line } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'

@@ -3,9 +3,11 @@
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { Forwarder } from '../../../../control-plane/api/cluster/forward.ts'
 import { LeaderClient } from '../../../../control-plane/api/cluster/leader-client.ts'
-import { UsageRelay } from '../../../../control-plane/api/gateways/usage-relay.ts'
+import {
+  USAGE_REPORTS_PER_SECOND_MAX,
+  UsageRelay,
+} from '../../../../control-plane/api/gateways/usage-relay.ts'
 import { SYSTEM_CLOCK } from '../../../../control-plane/system-clock.ts'
-import { USAGE_REPORTS_PER_SECOND_MAX } from '../../../../shared/limits/limits.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { call } from '../../../conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'

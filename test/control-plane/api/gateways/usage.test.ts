@@ -1,7 +1,7 @@
 // Goal: usage over HTTP: reports of gateways, and reads and changes by people. Method: real APIs of nodes without
 // consensus.
 import { afterEach, beforeEach, expect, test } from 'vitest'
-import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../../shared/limits/limits.ts'
+import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../../shared/limits.ts'
 import { call, TestWatch } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 

@@ -2,13 +2,14 @@ import { join } from 'node:path'
 import { beforeEach, expect, test } from 'vitest'
 import * as fc from 'fast-check'
 import {
+  HISTORY_HOURS_MIN,
+  HISTORY_REVISIONS_MIN,
   compactedUpTo,
   compactionPoint,
   surplusUpTo,
   DEFAULT_RETENTION,
 } from '../../../../control-plane/storage/history/retention.ts'
 import type { NodeStore } from '../../../../control-plane/storage/node-store.ts'
-import { HISTORY_HOURS_MIN, HISTORY_REVISIONS_MIN } from '../../../../shared/limits/limits.ts'
 import { Random } from '../../../../shared/random.ts'
 import type { Definition } from '../../../../shared/definitions/kinds.ts'
 import { api, del, put, upstream, write } from '../../state-machine/samples.ts'

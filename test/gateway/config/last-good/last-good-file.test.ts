@@ -3,13 +3,13 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import {
+  LAST_GOOD_SMALL_BYTES,
   LastGoodFile,
   type SavedConfig,
 } from '../../../../gateway/config/last-good/last-good-file.ts'
 import { LastGoodDecoder } from '../../../../gateway/config/last-good/last-good-decoder.ts'
 import { ConsumerStore } from '../../../../gateway/callers/consumers/consumer-store.ts'
 import { ConfigHash } from '../../../../shared/config-hash.ts'
-import { LAST_GOOD_SMALL_BYTES } from '../../../../shared/limits/limits.ts'
 import { Alarms } from '../../../../shared/alarms.ts'
 import { SILENT } from '../../../../shared/logger.ts'
 import { consumerText } from '../../callers/consumers/consumer-texts.ts'

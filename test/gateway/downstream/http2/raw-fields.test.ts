@@ -5,12 +5,8 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { FIELD } from '../../../../shared/http1/field-names.ts'
 import type { Fields } from '../../../../shared/http1/fields.ts'
-import { addLines } from '../../../../gateway/downstream/http2/outgoing-fields.ts'
-import {
-  isRefused,
-  readFields,
-  readTrailers,
-} from '../../../../gateway/downstream/http2/raw-fields.ts'
+import { addLines } from '../../../../gateway/http/http2/outgoing-fields.ts'
+import { isRefused, readFields, readTrailers } from '../../../../gateway/http/http2/raw-fields.ts'
 
 function fieldsOf(raw: readonly string[]): Fields {
   const read = readFields(raw, USUAL_BOUNDS)

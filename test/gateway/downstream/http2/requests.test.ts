@@ -3,8 +3,8 @@
 import { connect } from 'node:tls'
 import { afterEach, expect, test } from 'vitest'
 import type { Http2Mode } from '../../../../gateway/downstream/http2-parts.ts'
-import { SLOT } from '../../../../gateway/observe/metrics/slots.ts'
-import { ERROR, PREFACE } from '../../../../shared/http2/frames.ts'
+import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
+import { ERROR, PREFACE } from '../../../../gateway/http/http2/frames.ts'
 import { api, targets } from '../../support/definitions.ts'
 import {
   END_HEADERS,

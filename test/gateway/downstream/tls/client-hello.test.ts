@@ -1,10 +1,11 @@
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
-import { readClientHello, type HelloRead } from '../../../../gateway/downstream/tls/client-hello.ts'
 import {
   CLIENT_HELLO_BYTES_MAX,
   CLIENT_HELLO_RECORDS_MAX,
-} from '../../../../shared/limits/limits.ts'
+  readClientHello,
+  type HelloRead,
+} from '../../../../gateway/downstream/tls/client-hello.ts'
 
 function sized(bytes: number, ...parts: readonly Uint8Array[]): Buffer {
   const body = Buffer.concat(parts)

@@ -1,6 +1,6 @@
 import { afterEach, expect, test } from 'vitest'
 import { TicketKeyMaker, TicketKeys } from '../../../../gateway/downstream/tls/ticket-keys.ts'
-import { TICKET_KEY_MS } from '../../../../shared/limits/limits.ts'
+import { TICKET_KEY_MS } from '../../../../gateway/process/worker-pool.ts'
 import { until } from '../../support/until.ts'
 
 const makers: TicketKeyMaker[] = []

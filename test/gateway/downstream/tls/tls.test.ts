@@ -13,8 +13,8 @@ import { connect, type ConnectionOptions, type TLSSocket } from 'node:tls'
 import { promisify } from 'node:util'
 import { afterEach, beforeAll, expect, test } from 'vitest'
 import { Networks } from '../../../../shared/addresses/networks.ts'
-import { SLOT } from '../../../../gateway/observe/metrics/slots.ts'
-import { writeProxyHeader } from '../../../../gateway/downstream/proxy-protocol/write-proxy-header.ts'
+import { SLOT } from '../../../../gateway/base/metrics/slots.ts'
+import { writeProxyHeader } from '../../../../gateway/http/proxy-protocol/write-proxy-header.ts'
 import {
   TicketKeyMaker,
   type TicketMemory,
@@ -22,7 +22,7 @@ import {
 import type { CertificateSpec } from '../../../../shared/definitions/certificate.ts'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import { readSealKeys, sealSecret } from '../../../../shared/definitions/secrets/seal.ts'
-import { TICKET_KEY_MS } from '../../../../shared/limits/limits.ts'
+import { TICKET_KEY_MS } from '../../../../gateway/process/worker-pool.ts'
 import { pathOf } from '../../../programs.ts'
 import { needs } from '../../../skips/needs.ts'
 import { api, targets } from '../../support/definitions.ts'

@@ -14,7 +14,7 @@ import { startTarget, type TestTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
 import { WatchedNode } from '../../../nodes/watched-node.ts'
 import { decodeRecords } from '../../../../shared/records/codec.ts'
-import { ANALYTICS } from '../../../control-plane/analytics/store-options.ts'
+import { ANALYTICS } from '../../../extensions/analytics/store/store-options.ts'
 import type { NodeOptions } from '../../../nodes/node.ts'
 
 let directory: string

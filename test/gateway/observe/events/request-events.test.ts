@@ -4,10 +4,10 @@
  */
 import { expect, test } from 'vitest'
 import {
+  EVENTS_GATHERED_MAX,
   makeWantedEvents,
   RequestEvents,
-} from '../../../../gateway/observe/events/request-events.ts'
-import { EVENTS_GATHERED_MAX } from '../../../../shared/limits/access-limits.ts'
+} from '../../../../gateway/request/request-events.ts'
 import { consumer, pluginBench, withKey } from '../../../plugins/support.ts'
 
 test('each kind of refusal becomes one event, with a count and the credentials', async () => {

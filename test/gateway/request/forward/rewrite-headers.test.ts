@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest'
-import type { Exchange } from '../../../../gateway/request/exchange.ts'
+import type { Exchange } from '../../../../gateway/http/exchange.ts'
 import type { Fields } from '../../../../shared/http1/fields.ts'
 import { HeadReader } from '../../../../shared/http1/head-reader.ts'
-import { ResponseHead, type ResponseFault } from '../../../../shared/http1/response-head.ts'
+import { ResponseHead, type ResponseFault } from '../../../../gateway/http/response-head.ts'
 import { HostCache } from '../../../../gateway/downstream/host-cache.ts'
 import { RequestIds } from '../../../../gateway/request/request-id.ts'
-import { removeNamedByConnection } from '../../../../gateway/request/forward/hop-by-hop.ts'
+import { removeNamedByConnection } from '../../../../gateway/http/hop-by-hop.ts'
 import { rewriteRequest } from '../../../../gateway/request/forward/rewrite-request.ts'
 import {
   rewriteResponse,

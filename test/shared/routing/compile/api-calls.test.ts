@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { API_CALLS_MAX } from '../../../../shared/limits/limits.ts'
+import { API_CALLS_MAX } from '../../../../shared/limits.ts'
 import { applyChanges, explain } from '../../../../shared/routing/table.ts'
 import type { DefinitionChange } from '../../../../shared/routing/types.ts'
 import { bareApi, put, remove, request, tableOf, upstream } from '../samples.ts'

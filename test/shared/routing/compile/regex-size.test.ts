@@ -1,9 +1,8 @@
 import { expect, test } from 'vitest'
 import { parseDefinition, withRevision } from '../../../../shared/definitions/parse.ts'
-import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
+import { REGEX_SIZE_MAX, compileRegex } from '../../../../shared/routing/compile/regex.ts'
 import { sizeOfRegex } from '../../../../shared/routing/compile/regex-size.ts'
 import { compileTable } from '../../../../shared/routing/table.ts'
-import { REGEX_SIZE_MAX } from '../../../../shared/limits/limits.ts'
 
 test.each([
   ['', 0],

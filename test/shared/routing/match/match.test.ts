@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { HOST_MEMO_MAX } from '../../../../shared/limits/limits.ts'
+import { HOST_MEMO_MAX } from '../../../../shared/routing/match/match.ts'
 import { hashOf } from '../../../../shared/routing/bytes.ts'
 import { adoptChanges, EMPTY_TABLE, explain, matchRoute } from '../../../../shared/routing/table.ts'
 import { anyRequest, apiDefinition } from '../arbitraries.ts'

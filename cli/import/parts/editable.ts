@@ -1,6 +1,0 @@
-import { pluginsSchema } from '../../../plugins/schema.ts'
-
-/** Whether definitions may change a header. Some only the gateway sets. */
-export function isEditable(name: string): boolean {
-  return pluginsSchema.shape.headers.safeParse({ request: { remove: [name] } }).success
-}

@@ -1,0 +1,188 @@
+import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
+import type { ApiSpec } from '../../../shared/definitions/api.ts'
+import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import type { Entitled, Source } from '../../../shared/callers/entitlements.ts'
+import {
+  EVERYWHERE,
+  mergeLimits,
+  type GivenLimits,
+  type MergedLimit,
+} from '../../../shared/callers/merge-limits.ts'
+import { AUTHENTICATORS } from '../../../plugins/list.ts'
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import { mergePlugins } from '../../../shared/routing/compile/compile-plugins.ts'
+
+/** The Consumer whose limits are wanted. */
+type Caller = {
+  readonly name: string
+  readonly labels?: Readonly<Record<string, string>> | undefined
+  readonly spec: ConsumerSpec
+}
+
+/** A rate limit that applies to a Consumer, in one bucket. */
+export type HeldLimit = {
+  readonly limit: RateLimitSpec
+  readonly from: Source | { readonly type: 'api'; readonly name: string }
+  /** The name of an Api, `petstore/0` for a route, or the limit's own bucket. EVERYWHERE: all Apis share the count. */
+  readonly bucket: string
+  /**
+   * One counter, or one for each API key. Null if the key of the counter depends on the request, or nothing is counted.
+   */
+  readonly counters: readonly HeldCounter[] | null
+}
+
+type HeldCounter = {
+  /** Name of the API key. Null if keys are not counted apart. */
+  readonly credential: string | null
+  /** One text for each part of `by`, as gateways derive them from a request. */
+  readonly key: readonly string[]
+}
+
+type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
+
+/** A route of an Api, as access rules and counters name it. */
+type Place = { readonly api: string; readonly path: string; readonly id: string }
+
+/**
+ * Finds every rate limit that applies to a Consumer: its own, those of its Plans, and those of routes it may call that
+ * count by Consumer, key or label. Merges them as gateways do, and returns each counter once.
+ */
+export class HeldLimits {
+  readonly #caller: Caller
+  readonly #entitled: Entitled
+  readonly #given: GivenLimits
+  /** Whether the Consumer's limits or access rules can differ between routes of one Api. */
+  readonly #tellsRoutes: boolean
+  readonly #held = new Map<string, HeldLimit>()
+
+  constructor(caller: Caller, entitled: Entitled) {
+    this.#caller = caller
+    this.#entitled = entitled
+    const limits = entitled.limits.map(({ limit }) => limit)
+    this.#given = {
+      limits: new Map(limits.map((limit) => [limit.name, limit])),
+      replacesLimits: entitled.replacesLimits,
+    }
+    const access = entitled.access?.map(({ rule }) => rule) ?? []
+    const rules = [...access, ...limits.flatMap(({ only = [] }) => only)]
+    this.#tellsRoutes =
+      limits.some(countsByRoute) || rules.some(({ routes }) => routes !== undefined)
+  }
+
+  /** Adds the limits on the routes of an Api. `defaults`: the plugins of Defaults. */
+  addApi(api: string, spec: ApiSpec, defaults: PluginSet | null): void {
+    const access = this.#entitled.access?.map(({ rule }) => rule)
+    const ofApi = mergePlugins(defaults, spec.plugins)
+    const isTold = this.#tellsRoutes || ofApi?.['rate-limit']?.limits?.some(countsByRoute) === true
+    let isPlainDone = false
+    for (const [at, route] of spec.routes.entries()) {
+      // Most routes inherit everything from their Api. We check one of them for all, because there may be a million.
+      const isPlain = route.plugins === undefined && !isTold
+      if (isPlain && isPlainDone) continue
+      isPlainDone ||= isPlain
+      const place = { api, path: route.path, id: `${api}/${at}` }
+      if (!isNamed(access, place)) continue
+      const plugins = mergePlugins(ofApi, route.plugins)
+      // Without authentication there is no Consumer. Where the `usage` plugin is on, nothing is counted.
+      if (!AUTHENTICATORS.some((name) => plugins?.[name]) || plugins?.usage !== undefined) continue
+      const isOwn = route.plugins?.['rate-limit'] !== undefined
+      const own = plugins?.['rate-limit']?.limits ?? []
+      for (const merged of mergeLimits(own, this.#given, isOwn ? place.id : api))
+        this.#add(merged, place)
+    }
+  }
+
+  /** Returns the limits of the Consumer and its Plans first, even those that apply to no route. */
+  all(): readonly HeldLimit[] {
+    const held = [...this.#held.values()]
+    const given = this.#entitled.limits.flatMap(({ limit, from }): readonly HeldLimit[] => {
+      if (this.#isExempt(limit)) return []
+      const places = held.filter((each) => each.limit === limit)
+      if (places.length > 0) return places
+      const counters = this.#countersOf(limit, null)
+      return [{ limit, from, bucket: limit.bucket ?? EVERYWHERE, counters }]
+    })
+    return [...given, ...held.filter(({ from }) => from.type === 'api')]
+  }
+
+  #add({ limit, bucket: usual, takenBy }: MergedLimit, place: Place): void {
+    const given = this.#entitled.limits.find((each) => each.limit === limit)
+    if (limit.unlimited === true || !isNamed(limit.only, place) || this.#isExempt(limit)) return
+    if (given === undefined && (!countsCallers(limit) || isTaken(takenBy, place))) return
+    const bucket = limit.bucket ?? usual
+    const counters = this.#countersOf(limit, place)
+    const id = JSON.stringify([bucket, limit.name, limit.limit, limit.windowMs, counters])
+    if (this.#held.has(id)) return
+    const from = given?.from ?? ({ type: 'api', name: place.api } as const)
+    this.#held.set(id, { limit, from, bucket, counters })
+  }
+
+  /** Whether the limit never counts this Consumer. */
+  #isExempt({ authenticated, exempt }: RateLimitSpec): boolean {
+    if (authenticated === 'skip') return true
+    const { name, labels } = this.#caller
+    return (
+      exempt !== undefined &&
+      (exempt.consumers?.includes(name) === true ||
+        this.#entitled.roles.some(({ role }) => exempt.roles?.includes(role)) ||
+        Object.entries(exempt.labels ?? {}).some(([key, value]) => labels?.[key] === value))
+    )
+  }
+
+  #countersOf(limit: RateLimitSpec, place: Place | null): readonly HeldCounter[] | null {
+    if (limit.unlimited === true) return null
+    const parts = partsOf(limit)
+    const { keys = [] } = this.#caller.spec.credentials ?? {}
+    const counters: HeldCounter[] = []
+    for (const apiKey of parts.includes('key') ? keys : [null]) {
+      const key = parts.flatMap((part) => this.#textOf(part, place, apiKey) ?? [])
+      if (key.length < parts.length) return null
+      counters.push({ credential: apiKey?.name ?? null, key })
+    }
+    return counters.length === 0 ? null : counters
+  }
+
+  /** Returns the text that gateways derive for the Consumer. Undefined if it depends on the request. */
+  #textOf(part: Part, place: Place | null, apiKey: ApiKey | null): string | undefined {
+    if (part === 'consumer') return this.#caller.name
+    if (part === 'key') return typeof apiKey?.hash === 'string' ? apiKey.hash : undefined
+    if (part === 'api') return place?.api
+    if (part === 'route') return place?.id
+    return typeof part === 'object' && 'label' in part
+      ? this.#caller.labels?.[part.label]
+      : undefined
+  }
+}
+
+type Part = Exclude<NonNullable<RateLimitSpec['by']>, readonly unknown[]>
+
+function partsOf({ by = 'consumer' }: RateLimitSpec): readonly Part[] {
+  return [by].flat()
+}
+
+function countsByRoute(limit: RateLimitSpec): boolean {
+  return partsOf(limit).includes('route')
+}
+
+/** Whether a route's limit counts Consumers apart. */
+function countsCallers(limit: RateLimitSpec): boolean {
+  return partsOf(limit).some(
+    (part) =>
+      part === 'consumer' || part === 'key' || (typeof part === 'object' && 'label' in part),
+  )
+}
+
+/** Whether the rules cover any request to the route. */
+function isNamed(rules: readonly AccessRule[] | undefined, { api, path }: Place): boolean {
+  return (
+    rules === undefined ||
+    rules.some((rule) => rule.api === api && (rule.routes?.includes(path) ?? true))
+  )
+}
+
+/** Whether a caller's limit replaces the route's for all requests to it. */
+function isTaken(taking: RateLimitSpec | null, place: Place): boolean {
+  const rules = taking?.only?.filter(({ methods }) => methods === undefined)
+  return rules !== undefined && isNamed(rules, place)
+}

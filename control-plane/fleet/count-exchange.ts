@@ -1,0 +1,199 @@
+import { createHmac } from 'node:crypto'
+import { CountSum, type Counted } from '../../shared/protocols/count-sum.ts'
+import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
+import { EndedSessions, endedSessionIn } from '../../shared/callers/ended-sessions.ts'
+import { COUNTS_FORGOTTEN_MS, COUNTS_MS } from '../../shared/limits.ts'
+import { takeTurn } from '../../shared/process/turns.ts'
+import type { OwnNotices } from '../../shared/protocols/link-protocol.ts'
+import type { Clock } from '../clock.ts'
+import type { ControlPlane } from '../ports.ts'
+import { CountRounds, type RoundPosition } from './count-rounds.ts'
+
+/** Bytes of shared counts that a node sends to its gateways in a second. Beyond this, it sends them less often. */
+const COUNTS_BYTES_PER_SECOND_MAX = 64 * 1024 * 1024
+/** The same for the number of messages. Even the smallest one costs a write, and with TLS a record. */
+const COUNTS_LINES_PER_SECOND_MAX = 6_000
+/** Longest time between two rounds of shared counts. */
+export const COUNTS_ROUND_MS_MAX = 5_000
+const ENDED_SESSIONS_AGAIN_MS = 60_000
+
+type CountExchangeOptions = {
+  readonly plane: Pick<ControlPlane, 'gateways' | 'state'>
+  readonly clock: Pick<Clock, 'every' | 'monotonic'>
+}
+
+/** The progress of a receiver of ended sessions: its next position, and when it started. */
+type Listening = { next: number; beganMs: number }
+
+/** A gateway that polls this node. */
+type Polling = Listening & { position: RoundPosition; askedMs: number }
+
+/** Writes one line in two parts. Other gateways share `rest`. Returns false if the gateway is too slow to get it. */
+type SendLine = (head: string, rest: Buffer) => boolean
+
+/** A gateway with a link. Of its `notices`, closed rounds hold the first `closedNotices`. */
+type Subscriber = Listening & {
+  readonly send: SendLine
+  askedMs: number
+  notices: number
+  closedNotices: number
+}
+
+/** The counts of one link. `add` takes a notice of the gateway. */
+export type CountSubscription = { add(counts: readonly Counted[]): void; end(): void }
+
+/**
+ * Exchanges the counts of cluster-wide limits between gateways. The node adds all counts to one sum. It encodes that sum
+ * once a round and sends it to every gateway with a link. Other gateways poll.
+ *
+ * The counts stay in memory and never go into the log. If a node stops, the counts that it has not passed on are lost,
+ * which never refuses a request wrongly. Ended sessions are remembered, and also sent to gateways that connect later.
+ */
+export class CountExchange {
+  readonly #options: CountExchangeOptions
+  readonly #rounds = new CountRounds()
+  readonly #polling = new Map<string, Polling>()
+  readonly #subscribers = new Set<Subscriber>()
+  /** Counts for the other nodes, sent with the next note. */
+  readonly #outgoing = new CountSum()
+  readonly #ended = new EndedSessions()
+  readonly #others: Listening = { next: 0, beganMs: 0 }
+  readonly #stops: readonly (() => void)[]
+  /** The open round lasts at least until this time. */
+  #roundEndMs = 0
+  #knownSeed: { readonly secret: string; readonly seed: [number, number] } | null = null
+
+  constructor(options: CountExchangeOptions) {
+    this.#options = options
+    this.#stops = [
+      options.plane.gateways.onCounts((counts) => void this.#take(counts)),
+      options.clock.every(COUNTS_MS, () => this.#passOn()),
+    ]
+  }
+
+  /** Records the counts of a gateway that polls, and returns those of the others. */
+  exchange(gateway: string, counts: readonly Counted[]): CountsResponse {
+    const nowMs = this.#options.clock.monotonic()
+    const before = this.#polling.get(gateway)
+    const others = before === undefined ? new CountSum() : this.#rounds.since(before.position)
+    this.#takeOwn(counts)
+    const { next = 0, beganMs = nowMs } = before ?? {}
+    const polling = { next, beganMs, position: this.#rounds.position(), askedMs: nowMs }
+    this.#polling.set(gateway, polling)
+    this.#addEnded(polling, others, nowMs)
+    return { seed: this.#seed(), counts: others.take() }
+  }
+
+  /** Serves the counts of a link, as `shared/protocols/link-protocol.ts` describes. */
+  subscribe(send: SendLine): CountSubscription {
+    const { clock } = this.#options
+    const beganMs = clock.monotonic()
+    const subscriber = { send, next: 0, beganMs, askedMs: 0, notices: 0, closedNotices: 0 }
+    return {
+      add: (counts) => {
+        subscriber.askedMs = clock.monotonic()
+        subscriber.notices++
+        this.#subscribers.add(subscriber)
+        if (counts.length > 0) this.#takeOwn(counts)
+        else this.#sendEnded(subscriber, subscriber.askedMs)
+      },
+      end: () => void this.#subscribers.delete(subscriber),
+    }
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop()
+  }
+
+  #takeOwn(all: readonly Counted[]): void {
+    for (const counted of this.#take(all)) this.#outgoing.add(counted)
+  }
+
+  /** Records counts and ended sessions. Returns the counts. */
+  #take(all: readonly Counted[]): readonly Counted[] {
+    const nowMs = this.#options.clock.monotonic()
+    const counts = all.filter((counted) => {
+      const ended = endedSessionIn(counted, nowMs)
+      if (ended !== null) this.#ended.add(ended)
+      return ended === null
+    })
+    this.#rounds.add(counts)
+    return counts
+  }
+
+  /** Starts again regularly, so that lost messages are repeated. */
+  #rewind(listening: Listening, nowMs: number): void {
+    if (nowMs - listening.beganMs < ENDED_SESSIONS_AGAIN_MS) return
+    listening.next = 0
+    listening.beganMs = nowMs
+  }
+
+  #addEnded(listening: Listening, sum: CountSum, nowMs: number): void {
+    this.#rewind(listening, nowMs)
+    listening.next = this.#ended.tell(listening.next, sum, nowMs)
+  }
+
+  /** Sends the seed, and the ended sessions that the gateway lacks. */
+  #sendEnded(subscriber: Subscriber, nowMs: number): void {
+    const sum = new CountSum()
+    const next = this.#ended.tell(subscriber.next, sum, nowMs)
+    if (subscriber.send(headOf([0, 0]), this.#restOf(sum.take()))) subscriber.next = next
+  }
+
+  #passOn(): void {
+    const nowMs = this.#options.clock.monotonic()
+    this.#addEnded(this.#others, this.#outgoing, nowMs)
+    if (this.#outgoing.size > 0) {
+      this.#options.plane.gateways.publishCounts(this.#outgoing.take())
+    }
+    let oldestNeeded = Number.POSITIVE_INFINITY
+    for (const [gateway, { askedMs, position }] of this.#polling) {
+      if (nowMs - askedMs > COUNTS_FORGOTTEN_MS) this.#polling.delete(gateway)
+      else oldestNeeded = Math.min(oldestNeeded, position.round)
+    }
+    if (nowMs >= this.#roundEndMs) this.#sendRound(this.#rounds.close(oldestNeeded), nowMs)
+    for (const subscriber of this.#subscribers) {
+      this.#rewind(subscriber, nowMs)
+      if (nowMs - subscriber.askedMs > COUNTS_FORGOTTEN_MS) this.#subscribers.delete(subscriber)
+      else if (subscriber.next < this.#ended.end) takeTurn(() => this.#sendEnded(subscriber, nowMs))
+    }
+  }
+
+  #sendRound(counts: readonly Counted[], nowMs: number): void {
+    if (counts.length === 0 || this.#subscribers.size === 0) return
+    const rest = this.#restOf(counts)
+    for (const subscriber of this.#subscribers) {
+      const head = headOf([subscriber.closedNotices, subscriber.notices])
+      subscriber.closedNotices = subscriber.notices
+      takeTurn(() => void subscriber.send(head, rest))
+    }
+    // Many keys or many gateways make the next round longer, not the node busier.
+    const secondsEach = Math.max(
+      rest.length / COUNTS_BYTES_PER_SECOND_MAX,
+      1 / COUNTS_LINES_PER_SECOND_MAX,
+    )
+    const paidMs = 1_000 * secondsEach * this.#subscribers.size
+    this.#roundEndMs = nowMs + Math.min(COUNTS_ROUND_MS_MAX, paidMs)
+  }
+
+  #restOf(counts: readonly Counted[]): Buffer {
+    const body: CountsResponse = { seed: this.#seed(), counts }
+    return Buffer.from(`${JSON.stringify(body)}}\n`)
+  }
+
+  /** The same in the whole cluster, but secret, so that nobody can choose keys that collide. */
+  #seed(): [number, number] | null {
+    const secret = this.#options.plane.state.access?.clusterSecret
+    if (secret === undefined) return null
+    if (this.#knownSeed?.secret !== secret) {
+      const digest = createHmac('sha256', secret).update('raftway counters').digest()
+      this.#knownSeed = { secret, seed: [digest.readInt32LE(0), digest.readInt32LE(4)] }
+    }
+    return this.#knownSeed.seed
+  }
+}
+
+/** The beginning of a `counts` line, up to its body. */
+function headOf([after, through]: OwnNotices): string {
+  return `{"link":"counts","own":[${after},${through}],"body":`
+}

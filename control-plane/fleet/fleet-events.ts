@@ -1,0 +1,128 @@
+import { isDeepStrictEqual } from 'node:util'
+import { FLEET_EVENTS } from '../../shared/events.ts'
+import type { Clock } from '../clock.ts'
+import type { Definition } from '../../shared/definitions/kinds.ts'
+import type { ControlPlane, FleetMemory } from '../ports.ts'
+import { FleetObserver } from './fleet-observer.ts'
+import { FleetPoster, type PosterOptions } from './fleet-poster.ts'
+import type { GatewayRegistry } from './gateway-registry.ts'
+import { nextMemory, type Delivered } from './next-memory.ts'
+
+/** How often the leader looks for them, and how many looks in a row must find a member or gateway silent. */
+const FLEET_LOOK_MS = 500
+
+const NOTHING: Delivered = { ids: new Set(), revision: 0, dropped: 0 }
+
+type FleetEventsOptions = Omit<PosterOptions, 'plane' | 'clock'> & {
+  readonly plane: ControlPlane
+  readonly gateways: GatewayRegistry
+  readonly clock: Pick<Clock, 'every' | 'now' | 'monotonic'>
+}
+
+type Proposal = {
+  readonly version: number
+  /** A leader loses no entries within its term. */
+  readonly term: number
+  /** What each Webhook had received by then. */
+  readonly delivered: ReadonlyMap<string, Delivered>
+}
+
+/**
+ * Tells Webhooks what happens to the fleet, on the leader. An event is first committed with its id, and then sent until
+ * the Webhook has received it. So the next leader sends it again with the same id, unless it knows that it was received.
+ */
+export class FleetEvents {
+  readonly #options: FleetEventsOptions
+  readonly #stop: () => void
+  readonly #posters = new Map<string, FleetPoster>()
+  /** Null while this node does not lead, or no Webhook asks for these events. */
+  #observer: FleetObserver | null = null
+  #proposal: Proposal | null = null
+
+  constructor(options: FleetEventsOptions) {
+    this.#options = options
+    this.#stop = options.clock.every(FLEET_LOOK_MS, () => this.#look())
+  }
+
+  close(): void {
+    this.#stop()
+  }
+
+  #look(): void {
+    const { plane } = this.#options
+    const webhooks = plane.isLeader ? [...askingIn(plane.state.view('Webhook'))] : []
+    if (webhooks.length === 0) {
+      this.#observer = null
+      this.#proposal = null
+      this.#posters.clear()
+      if (plane.isLeader && plane.state.fleet !== null) plane.rememberFleet(null)
+      return
+    }
+    this.#observer ??= new FleetObserver(this.#options)
+    this.#remember(this.#observer, webhooks)
+    for (const name of this.#posters.keys()) {
+      if (!webhooks.some((webhook) => webhook.name === name)) this.#posters.delete(name)
+    }
+    const memory = plane.state.fleet
+    if (memory === null) return
+    for (const { name, spec } of webhooks) this.#posterOf(name).wake(spec, memory)
+  }
+
+  #remember(observer: FleetObserver, webhooks: readonly Webhook[]): void {
+    const { plane, clock } = this.#options
+    const before = plane.state.fleet
+    const nowMs = clock.now()
+    const seen = observer.look(nowMs)
+    const { term } = plane.status()
+    if (this.#isProposing(before, term)) return
+    const delivered = new Map(
+      [...this.#posters].map(([name, poster]) => [name, poster.delivered] as const),
+    )
+    const view = {
+      ...seen,
+      nowMs,
+      clusterId: plane.identity?.clusterId ?? '',
+      leader: plane.self.name,
+      term,
+      webhooks: webhooks.map(({ name, revision, spec }) => ({
+        name,
+        revision,
+        events: spec.events,
+      })),
+    }
+    const next = nextMemory(before, view, (name) => delivered.get(name) ?? NOTHING)
+    const version = before?.version ?? 0
+    if (isDeepStrictEqual(before, { ...next, version }) || !plane.rememberFleet(next)) return
+    this.#proposal = { version: next.version, term, delivered }
+  }
+
+  /** Whether a proposed memory may still be committed. Settles one that was. */
+  #isProposing(memory: FleetMemory | null, term: number): boolean {
+    const proposal = this.#proposal
+    if (proposal === null) return false
+    const isCommitted = (memory?.version ?? 0) >= proposal.version
+    if (!isCommitted && proposal.term === term) return true
+    this.#proposal = null
+    if (!isCommitted) return false
+    for (const [name, delivered] of proposal.delivered) this.#posters.get(name)?.settle(delivered)
+    return false
+  }
+
+  #posterOf(name: string): FleetPoster {
+    const known = this.#posters.get(name)
+    if (known !== undefined) return known
+    const poster = new FleetPoster(name, this.#options)
+    this.#posters.set(name, poster)
+    return poster
+  }
+}
+
+type Webhook = Extract<Definition, { kind: 'Webhook' }>
+
+function* askingIn(definitions: Iterable<Definition>): Generator<Webhook> {
+  for (const definition of definitions) {
+    if (definition.kind !== 'Webhook') continue
+    const { events } = definition.spec
+    if (FLEET_EVENTS.some((event) => events.includes(event))) yield definition
+  }
+}

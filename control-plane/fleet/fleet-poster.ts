@@ -1,0 +1,142 @@
+import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
+import { describeError, isRaftwayError } from '../../shared/errors.ts'
+import type { Logger } from '../../shared/logger.ts'
+import { postEvent } from '../../shared/net/guarded-agent.ts'
+import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import type { Clock } from '../clock.ts'
+import type { ControlPlane, FleetEvent, FleetMemory, HistoryRecord } from '../ports.ts'
+import { authorizationOf } from './webhook-secret.ts'
+import { idOf, type Delivered } from './next-memory.ts'
+
+/** Changes of the config in one call of a Webhook, and definitions named in one of them. */
+const FLEET_CHANGES_MAX = 20
+const FLEET_CHANGES_NAMED_MAX = 50
+/** The longest pause before a failed call is repeated. */
+const FLEET_RETRY_MS_MAX = 60_000
+const RETRY_MS_MIN = 1_000
+
+export type PosterOptions = {
+  readonly plane: Pick<ControlPlane, 'identity' | 'state'>
+  readonly sealKeys: SealKeys
+  readonly guard: TargetGuard
+  readonly clock: Pick<Clock, 'monotonic'>
+  readonly logger: Logger
+}
+
+/**
+ * Sends events of the fleet to one Webhook, one call at a time. Repeats a failed call, with growing pauses, until it
+ * succeeds. Events of definitions are read from the history, so they need no room while they wait.
+ */
+export class FleetPoster {
+  readonly #name: string
+  readonly #options: PosterOptions
+  #ids: ReadonlySet<string> = new Set()
+  #revision = 0
+  #dropped = 0
+  #isPosting = false
+  #failures = 0
+  #retryAtMs = -Infinity
+
+  constructor(name: string, options: PosterOptions) {
+    this.#name = name
+    this.#options = options
+  }
+
+  /** What the Webhook has received since the memory was last replaced. */
+  get delivered(): Delivered {
+    return { ids: this.#ids, revision: this.#revision, dropped: this.#dropped }
+  }
+
+  /** The memory contains now what was delivered up to `then`. */
+  settle(then: Delivered): void {
+    this.#ids = new Set([...this.#ids].filter((id) => !then.ids.has(id)))
+    this.#dropped -= then.dropped
+  }
+
+  /** Sends what waits for the Webhook, if no call runs. */
+  wake(spec: WebhookSpec, memory: FleetMemory): void {
+    if (this.#isPosting || this.#options.clock.monotonic() < this.#retryAtMs) return
+    const events = memory.waiting
+      .filter(({ event, for: names }) => names.includes(this.#name) && !this.#ids.has(event.id))
+      .map(({ event }) => event)
+    const known = memory.webhooks[this.#name]
+    if (known === undefined) return
+    const upTo = known.revision === null ? 0 : this.#options.plane.state.revision
+    const after = Math.max(known.revision ?? 0, this.#revision)
+    if (events.length === 0 && upTo <= after) return
+    this.#isPosting = true
+    const dropped = known.dropped - this.#dropped
+    void this.#post(spec, { events, after, upTo, dropped }).finally(() => {
+      this.#isPosting = false
+    })
+  }
+
+  /** Never rejects. */
+  async #post(
+    spec: WebhookSpec,
+    due: {
+      readonly events: readonly FleetEvent[]
+      readonly after: number
+      readonly upTo: number
+      readonly dropped: number
+    },
+  ): Promise<void> {
+    const { plane, guard, clock, logger } = this.#options
+    const { url } = spec
+    try {
+      const changed = await this.#changesOf(due)
+      const events = [...due.events, ...changed.events]
+      const dropped = due.dropped + changed.dropped
+      const authorization = authorizationOf(spec, { ...this.#options, state: plane.state })
+      const body = JSON.stringify({ webhook: this.#name, events, dropped })
+      if (events.length + dropped > 0) await postEvent({ guard, url, authorization, body })
+      this.#ids = new Set([...this.#ids, ...due.events.map(({ id }) => id)])
+      this.#revision = changed.upTo
+      this.#dropped += due.dropped
+      this.#failures = 0
+    } catch (error) {
+      const pauseMs = Math.min(FLEET_RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures)
+      this.#failures++
+      this.#retryAtMs = clock.monotonic() + pauseMs
+      const fields = { webhook: this.#name, reason: describeError(error), pauseMs }
+      logger.warn(fields, 'events of the fleet could not be sent; they are sent again')
+    }
+  }
+
+  /** The next changes of definitions, as events. History that is gone counts as dropped. */
+  async #changesOf({ after, upTo }: { readonly after: number; readonly upTo: number }): Promise<{
+    readonly events: readonly FleetEvent[]
+    readonly upTo: number
+    readonly dropped: number
+  }> {
+    if (upTo <= after) return { events: [], upTo: after, dropped: 0 }
+    const { state, identity } = this.#options.plane
+    try {
+      const records = await state.history({ after, upTo, limit: FLEET_CHANGES_MAX })
+      const events = records.map((record) => changeEvent(identity?.clusterId ?? '', record))
+      return { events, upTo: records.at(-1)?.revision ?? upTo, dropped: 0 }
+    } catch (error) {
+      if (!isRaftwayError(error, 'REVISION_COMPACTED')) throw error
+      const first = state.compactedRevision
+      const { events, upTo: end } = await this.#changesOf({ after: first, upTo })
+      return { events, upTo: end, dropped: first - after }
+    }
+  }
+}
+
+function changeEvent(clusterId: string, record: HistoryRecord): FleetEvent {
+  const { revision, atMs, author, message, changes } = record
+  return {
+    id: idOf(clusterId, 'definition-changed', String(revision)),
+    event: 'definition-changed',
+    revision,
+    author,
+    message,
+    changes: changes
+      .slice(0, FLEET_CHANGES_NAMED_MAX)
+      .map(({ op, kind, name }) => ({ op, kind, name })),
+    count: changes.length,
+    at: new Date(atMs).toISOString(),
+  }
+}

@@ -1,0 +1,144 @@
+import type { Progress } from '../../shared/protocols/link-protocol.ts'
+import type { ControlPlane, GatewayNews, GatewayStatus } from '../ports.ts'
+
+/** Shortest time between two publications of a node's gateways to the other nodes. */
+const GATEWAYS_PUBLISH_MS_MIN = 10
+
+/** The time between two notes grows with the number of gateways, in milliseconds for each. */
+const LIST_MS_EACH = 1 / 10
+const NEWS_MS_EACH = 1 / 100
+/** How long a report without any change may wait for a note. Nobody waits for it. */
+const UNCHANGED_MS = 1_000
+
+/** The gateways that a node tells the others about, and where it puts what they tell. */
+export type GossipSource = {
+  readonly plane: Pick<ControlPlane, 'gateways'>
+  /** Number of gateways of this node. */
+  size(): number
+  list(): readonly GatewayStatus[]
+  /** One entry of `list`, or null. */
+  entry(name: string): GatewayStatus | null
+  onList(node: string, gateways: readonly GatewayStatus[]): void
+  /** Returns false if the news builds on something that this node does not know. */
+  onNews(node: string, news: GatewayNews): boolean
+}
+
+/**
+ * Tells other nodes about the gateways of this one. It sends what has changed at once, and the whole list rarely: every
+ * few seconds, and when a node has missed news.
+ */
+export class GatewayGossip {
+  readonly #source: GossipSource
+  /** The sequence number of each node's last news. */
+  readonly #heard = new Map<string, number>()
+  readonly #changed = new Set<string>()
+  readonly #progressed = new Map<string, Progress>()
+  readonly #stops: (() => void)[]
+  #sequence = 0
+  #isListDue = false
+  #wantsLists = false
+  #timer: NodeJS.Timeout | null = null
+  #newsAtMs = Number.NEGATIVE_INFINITY
+  #listAtMs = Number.NEGATIVE_INFINITY
+
+  constructor(source: GossipSource) {
+    this.#source = source
+    const { gateways } = source.plane
+    const timer = setInterval(() => this.#progressed.size > 0 && this.#sendSoon(), UNCHANGED_MS)
+    this.#stops = [
+      () => clearInterval(timer),
+      gateways.onGateways((node, list) => source.onList(node, list)),
+      gateways.onNews((node, news) => this.#onNews(node, news)),
+    ]
+  }
+
+  /** Anything about this gateway may have changed. */
+  changed(name: string): void {
+    this.#changed.add(name)
+    this.#progressed.delete(name)
+    this.#sendSoon()
+  }
+
+  /** This gateway has reported, and only its progress may have changed. */
+  progressed(name: string, before: Progress, progress: Progress): void {
+    if (this.#changed.has(name)) return
+    this.#progressed.set(name, progress)
+    if (!isSameProgress(before, progress)) this.#sendSoon()
+  }
+
+  /** Sends the whole list now. */
+  sendList(): void {
+    this.#isListDue = false
+    this.#listAtMs = performance.now()
+    this.#changed.clear()
+    this.#progressed.clear()
+    this.#sendNews()
+    this.#source.plane.gateways.publish(this.#source.list())
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop()
+    if (this.#timer !== null) clearTimeout(this.#timer)
+  }
+
+  #onNews(node: string, news: GatewayNews): void {
+    const isNext = this.#heard.get(node) === news.sequence - 1
+    this.#heard.set(node, news.sequence)
+    const isUnderstood = this.#source.onNews(node, news)
+    this.#wantsLists ||= !isNext || !isUnderstood
+    this.#isListDue ||= news.wantsLists
+    if (this.#wantsLists || this.#isListDue) this.#sendSoon()
+  }
+
+  #sendSoon(): void {
+    if (this.#timer === null) this.#sendIn(this.#leftMs(this.#newsAtMs, NEWS_MS_EACH))
+  }
+
+  #sendIn(ms: number): void {
+    this.#timer = setTimeout(() => {
+      this.#timer = null
+      this.#send()
+    }, ms)
+  }
+
+  #leftMs(lastAtMs: number, msEach: number): number {
+    const gapMs = Math.max(GATEWAYS_PUBLISH_MS_MIN, this.#source.size() * msEach)
+    return Math.max(0, lastAtMs + gapMs - performance.now())
+  }
+
+  #send(): void {
+    if (!this.#isListDue) return this.#sendNews()
+    const leftMs = this.#leftMs(this.#listAtMs, LIST_MS_EACH)
+    if (leftMs === 0) this.sendList()
+    else this.#sendIn(leftMs)
+  }
+
+  #sendNews(): void {
+    this.#newsAtMs = performance.now()
+    this.#source.plane.gateways.publishNews({
+      sequence: ++this.#sequence,
+      wantsLists: this.#wantsLists,
+      changed: [...this.#changed].flatMap((name) => this.#source.entry(name) ?? []),
+      progressed: this.#progress(),
+    })
+    this.#wantsLists = false
+    this.#changed.clear()
+    this.#progressed.clear()
+  }
+
+  /** Groups neighbours with the same progress. After a change, nearly all gateways have the same. */
+  #progress(): GatewayNews['progressed'] {
+    const groups: { readonly progress: Progress; readonly names: string[] }[] = []
+    for (const [name, progress] of this.#progressed) {
+      const last = groups.at(-1)
+      const { revision, hash, routes } = progress
+      if (last !== undefined && isSameProgress(last.progress, progress)) last.names.push(name)
+      else groups.push({ progress: { revision, hash, routes }, names: [name] })
+    }
+    return groups
+  }
+}
+
+function isSameProgress(a: Progress, b: Progress): boolean {
+  return a.revision === b.revision && a.hash === b.hash && a.routes === b.routes
+}

@@ -1,0 +1,486 @@
+import { GATEWAY_FORGOTTEN_MS } from '../limits.ts'
+import { GATEWAYS_MAX, REPORT_MS } from '../../shared/limits.ts'
+import type { Logger } from '../../shared/logger.ts'
+import { isSameButProgress } from '../../shared/protocols/link-protocol.ts'
+import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
+import type { ControlPlane, GatewayNews, GatewayStatus } from '../ports.ts'
+import { AbsentGateways } from './absent-gateways.ts'
+import { GatewayGossip } from './gateway-gossip.ts'
+import { encodeLine } from '../api/watch/recent-changes.ts'
+import type { Watcher } from '../api/watch/watcher.ts'
+
+/** If a node publishes nothing for this long, its gateways count as disconnected. */
+const GATEWAYS_NODE_SILENT_MS = 15_000
+/** A gateway that did not move may know no other node, so it is not asked again for this time. */
+const SENT_ON_AGAIN_MS = 60_000
+const CROWDED = encodeLine({ type: 'crowded' })
+const CONFIRMED = encodeLine({ type: 'confirmed' })
+
+type Labels = Readonly<Record<string, string>>
+
+/** A gateway that is or was connected to this node. Times are from the monotonic clock, in milliseconds. */
+type OwnGateway = {
+  readonly name: string
+  /** Number of open watches with its name. */
+  watches: number
+  /**
+   * Whether it has ever opened a watch with its name. Then its watches show whether it is connected, otherwise its
+   * reports do.
+   */
+  isWatcher: boolean
+  labels: Labels
+  token: string | null
+  report: GatewayReport | null
+  heardAt: number
+  readonly watchers: Set<GatewayWatcher>
+  resyncedAt: number
+  /** When it was asked to move to another node, unless it has connected again since. */
+  sentOnAt: number
+}
+
+/** An open watch of a gateway. It can be restarted with a snapshot, and can send lines that are not changes. */
+type GatewayWatcher = Pick<Watcher, 'reset' | 'mark'>
+
+type RemoteGateway = { readonly status: GatewayStatus; readonly heardAt: number }
+
+type RemoteNode = {
+  heardAt: number
+  readonly gateways: Map<string, RemoteGateway>
+}
+
+/** `status` is null if the gateway is no longer known. */
+export type GatewayListener = (name: string, status: GatewayStatus | null) => void
+
+export type GatewayRegistryOptions = {
+  readonly plane: Pick<ControlPlane, 'gateways' | 'self'>
+  readonly logger: Logger
+  /** The config hash at a revision, or null if unknown. */
+  readonly hashAt: (revision: number) => string | null
+  /** How long a disconnected gateway stays in the list. Default: GATEWAY_FORGOTTEN_MS. */
+  readonly forgetGatewaysAfterMs?: number
+}
+
+/**
+ * The gateways of the cluster. Those of this node are known from their watches and reports, the others from notes of
+ * the other nodes. After a restart, a node learns them again from the others and from its disk (`kept-gateways.ts`).
+ */
+export class GatewayRegistry {
+  readonly #options: GatewayRegistryOptions
+  readonly #own = new Map<string, OwnGateway>()
+  readonly #nodes = new Map<string, RemoteNode>()
+  readonly #absent = new AbsentGateways()
+  readonly #listeners = new Set<GatewayListener>()
+  readonly #forgetAfterMs: number
+  readonly #stops: (() => void)[]
+  readonly #gossip: GatewayGossip
+
+  constructor(options: GatewayRegistryOptions) {
+    this.#options = options
+    this.#forgetAfterMs = options.forgetGatewaysAfterMs ?? GATEWAY_FORGOTTEN_MS
+    options.plane.gateways.respondWith(() => this.#connectedHere())
+    options.plane.gateways.confirmWith((name) => this.#confirmHere(name))
+    this.#gossip = new GatewayGossip({
+      plane: options.plane,
+      size: () => this.#own.size,
+      list: () => this.#published(),
+      entry: (name) => this.#entryOf(name, performance.now()),
+      onList: (node, gateways) => this.#onList(node, gateways),
+      onNews: (node, news) => this.#onNews(node, news),
+    })
+    const refresh = setInterval(() => this.#refresh(), REPORT_MS)
+    this.#stops = [
+      () => this.#gossip.close(),
+      () => options.plane.gateways.respondWith(() => []),
+      () => clearInterval(refresh),
+    ]
+  }
+
+  /** Records that a gateway has opened a watch with this token. Call the returned function when the watch ends. */
+  watchOpened(name: string, labels: Labels, token: string | null = null): () => void {
+    const gateway = this.#know(name)
+    gateway.isWatcher = true
+    gateway.labels = labels
+    gateway.token = token
+    gateway.heardAt = performance.now()
+    const before = gateway.report
+    // The process may have restarted, so the report of an earlier connection is void.
+    if (gateway.watches === 0 || hasStopped(gateway)) gateway.report = null
+    gateway.watches++
+    this.#changed(name)
+    return () => {
+      gateway.watches--
+      // It has reported nothing newer, so the earlier report is valid again.
+      if (gateway.watches === 0) gateway.report ??= before
+      gateway.heardAt = performance.now()
+      this.#changed(name)
+    }
+  }
+
+  /** Registers the watch of a gateway. Call the returned function when the watch ends. */
+  watchedBy(name: string, watcher: GatewayWatcher): () => void {
+    const gateway = this.#know(name)
+    const { watchers } = gateway
+    watchers.add(watcher)
+    gateway.sentOnAt = Number.NEGATIVE_INFINITY
+    return () => watchers.delete(watcher)
+  }
+
+  /** Sends a line that is not a change to all gateways that watch this node. Returns their names. */
+  tell(line: Buffer): readonly string[] {
+    const told: string[] = []
+    for (const { name, watchers } of this.#own.values()) {
+      if (watchers.size > 0) told.push(name)
+      for (const watcher of watchers) watcher.mark(line)
+    }
+    return told
+  }
+
+  /** Asks `count` of the connected gateways to move to another node. Skips those that were asked recently. */
+  sendOn(count: number): void {
+    const now = performance.now()
+    let left = count
+    for (const gateway of this.#own.values()) {
+      if (left === 0) return
+      if (gateway.watchers.size === 0 || now - gateway.sentOnAt < SENT_ON_AGAIN_MS) continue
+      gateway.sentOnAt = now
+      left--
+      for (const watcher of gateway.watchers) watcher.mark(CROWDED)
+    }
+  }
+
+  /** Number of gateways that watch this node, their sum over all available nodes, and the average. */
+  spread(): { readonly here: number; readonly all: number; readonly share: number } {
+    const now = performance.now()
+    let here = 0
+    for (const { watchers } of this.#own.values()) if (watchers.size > 0) here++
+    let all = here
+    let nodes = 1
+    for (const { heardAt, gateways } of this.#nodes.values()) {
+      if (now - heardAt > GATEWAYS_NODE_SILENT_MS) continue
+      nodes++
+      for (const { status } of gateways.values()) if (status.connected) all++
+    }
+    return { here, all, share: all / nodes }
+  }
+
+  /** Records the report of a gateway. If its config differs from this node's, the gateway gets a new snapshot. */
+  report(name: string, report: GatewayReport): void {
+    const gateway = this.#know(name)
+    // Another process with the same name is still running.
+    if (report.status === 'stopped' && gateway.watches > 1) return
+    const expected = this.#options.hashAt(report.revision)
+    if (report.otherCluster === undefined && expected !== null && expected !== report.hash) {
+      const fields = { gateway: name, revision: report.revision, hash: report.hash, expected }
+      this.#resync(gateway, fields)
+    }
+    const now = performance.now()
+    const before = isConnected(gateway, now) ? gateway.report : null
+    gateway.report = report
+    gateway.heardAt = now
+    if (before !== null && isSameButProgress(before, report))
+      this.#gossip.progressed(name, before, report)
+    else this.#gossip.changed(name)
+    this.#tell(name)
+  }
+
+  /** All known gateways of the cluster, by name. */
+  list(): { readonly status: GatewayStatus; readonly labels: Labels }[] {
+    const sorted = this.statuses().toSorted((a, b) => (a.name < b.name ? -1 : 1))
+    return sorted.map((status) => ({
+      status,
+      labels: { ...this.#own.get(status.name)?.labels, ...status.report?.labels },
+    }))
+  }
+
+  /** All known gateways of the cluster, in any order. */
+  statuses(): readonly GatewayStatus[] {
+    const names = new Set([...this.#own.keys(), ...this.#absent.names()])
+    for (const { gateways } of this.#nodes.values())
+      for (const name of gateways.keys()) names.add(name)
+    return [...names].map((name) => this.status(name)).filter((status) => status !== null)
+  }
+
+  /**
+   * The status of a gateway, from the node that it is connected to, or that last heard from it. Null if it was removed
+   * or has expired.
+   */
+  status(name: string): GatewayStatus | null {
+    const best = this.#bestOf(name, performance.now())
+    if (best === null || best.connected) return best
+    return best.gone === 'forgotten' || best.lastReportMs > this.#forgetAfterMs ? null : best
+  }
+
+  /** Removes a disconnected gateway from the list on every node. */
+  forget(name: string): void {
+    const status = this.status(name)
+    if (status === null || status.connected) return
+    this.#own.delete(name)
+    this.#absent.note({ ...status, gone: 'forgotten' }, performance.now())
+    this.#changed(name)
+  }
+
+  /** Tells a gateway to follow this cluster, whichever node it watches. Never rejects. */
+  async confirm(name: string): Promise<void> {
+    this.#confirmHere(name)
+    await this.#options.plane.gateways.confirm(name, GATEWAYS_NODE_SILENT_MS)
+  }
+
+  #confirmHere(name: string): void {
+    for (const watcher of this.#own.get(name)?.watchers ?? []) watcher.mark(CONFIRMED)
+  }
+
+  #bestOf(name: string, now: number): GatewayStatus | null {
+    const own = this.#own.get(name)
+    let best = own === undefined ? null : this.#statusOf(own, now)
+    const absent = this.#absent.get(name, now)
+    if (absent !== null && (best === null || isBetter(absent, best))) best = absent
+    for (const node of this.#nodes.values()) {
+      const entry = node.gateways.get(name)
+      if (entry === undefined) continue
+      const isSilent = now - node.heardAt > GATEWAYS_NODE_SILENT_MS
+      const status = {
+        ...entry.status,
+        connected: entry.status.connected && !isSilent,
+        lastReportMs: Math.round(now - entry.heardAt),
+      }
+      if (best === null || isBetter(status, best)) best = status
+    }
+    return best
+  }
+
+  /**
+   * Asks the other nodes for their connected gateways now, without waiting for their next notes. Resolves when all
+   * available nodes have answered or the time is over.
+   */
+  async refresh(timeoutMs: number): Promise<void> {
+    for (const [node, names] of await this.#options.plane.gateways.ask(timeoutMs)) {
+      const now = performance.now()
+      const remote = this.#nodes.get(node) ?? { heardAt: now, gateways: new Map() }
+      remote.heardAt = now
+      this.#nodes.set(node, remote)
+      for (const name of names.slice(0, GATEWAYS_MAX)) {
+        if (remote.gateways.get(name)?.status.connected === true) continue
+        // The node's next note contains what the gateway serves.
+        const status = { name, node, connected: true, lastReportMs: 0, report: null }
+        remote.gateways.set(name, { status, heardAt: now })
+        this.#tell(name)
+      }
+    }
+  }
+
+  /** Called for every gateway whose status has changed. Returns a function that unregisters it. */
+  onChange(listener: GatewayListener): () => void {
+    this.#listeners.add(listener)
+    return () => this.#listeners.delete(listener)
+  }
+
+  close(): void {
+    for (const stop of this.#stops) stop()
+    this.#listeners.clear()
+  }
+
+  #resync(gateway: OwnGateway, fields: Readonly<Record<string, unknown>>): void {
+    const now = performance.now()
+    // The gateway may not have received the last snapshot yet.
+    if (now - gateway.resyncedAt < REPORT_MS) return
+    gateway.resyncedAt = now
+    this.#options.logger.error(
+      fields,
+      'a gateway has another config than this node: sends the config again',
+    )
+    for (const watcher of gateway.watchers) watcher.reset()
+  }
+
+  #know(name: string): OwnGateway {
+    const known = this.#own.get(name)
+    if (known !== undefined) return known
+    if (this.#own.size >= GATEWAYS_MAX) this.#forgetLongestSilent()
+    const gateway: OwnGateway = {
+      name,
+      watches: 0,
+      isWatcher: false,
+      labels: {},
+      token: null,
+      report: null,
+      heardAt: performance.now(),
+      watchers: new Set(),
+      resyncedAt: Number.NEGATIVE_INFINITY,
+      sentOnAt: Number.NEGATIVE_INFINITY,
+    }
+    this.#own.set(name, gateway)
+    return gateway
+  }
+
+  #statusOf(own: OwnGateway, now: number): GatewayStatus {
+    const status = {
+      name: own.name,
+      node: this.#options.plane.self.name,
+      token: own.token,
+      connected: isConnected(own, now),
+      lastReportMs: Math.round(now - own.heardAt),
+      report: own.report,
+    }
+    return hasStopped(own) ? { ...status, gone: 'stopped' } : status
+  }
+
+  #connectedHere(): readonly string[] {
+    const now = performance.now()
+    return [...this.#own.values()].filter((own) => isConnected(own, now)).map(({ name }) => name)
+  }
+
+  #changed(name: string): void {
+    this.#gossip.changed(name)
+    this.#tell(name)
+  }
+
+  #tell(name: string): void {
+    if (this.#listeners.size === 0) return
+    const status = this.status(name)
+    for (const listener of this.#listeners) listener(name, status)
+  }
+
+  /** What this node tells the others: its own gateways, and the disconnected ones of all nodes. */
+  #published(): readonly GatewayStatus[] {
+    const now = performance.now()
+    const names = new Set([...this.#own.keys(), ...this.#absent.names()])
+    return [...names].flatMap((name) => this.#entryOf(name, now) ?? [])
+  }
+
+  #entryOf(name: string, now: number): GatewayStatus | null {
+    const own = this.#own.get(name)
+    const absent = this.#absent.get(name, now)
+    if (own === undefined) return absent
+    const status = this.#statusOf(own, now)
+    // Another node may have newer data about a gateway.
+    return absent !== null && isBetter(absent, status) ? absent : status
+  }
+
+  #onList(node: string, gateways: readonly GatewayStatus[]): void {
+    const now = performance.now()
+    const before = this.#nodes.get(node)?.gateways
+    const wasSilent = now - (this.#nodes.get(node)?.heardAt ?? now) > GATEWAYS_NODE_SILENT_MS
+    const remote: RemoteNode = { heardAt: now, gateways: new Map() }
+    this.#nodes.set(node, remote)
+    for (const status of gateways.slice(0, GATEWAYS_MAX)) {
+      const entry = this.#noteEntry(node, status, now)
+      if (entry !== null) remote.gateways.set(status.name, entry)
+    }
+    for (const [name, { status }] of remote.gateways) {
+      const old = before?.get(name)?.status
+      if (wasSilent || old === undefined || isChanged(old, status)) this.#tell(name)
+    }
+    // A node that no longer lists a gateway has lost it in a restart.
+    for (const [name, { status, heardAt }] of before ?? []) {
+      if (remote.gateways.has(name)) continue
+      this.#absent.note(status, heardAt)
+      this.#tell(name)
+    }
+  }
+
+  /** Returns false if this node lacks the list that the news builds on. */
+  #onNews(node: string, { changed, progressed }: GatewayNews): boolean {
+    const now = performance.now()
+    const gateways = this.#nodes.get(node)?.gateways
+    if (gateways === undefined) return false
+    for (const status of changed) {
+      const old = gateways.get(status.name)
+      const entry = this.#noteEntry(node, status, now)
+      if (entry === null) gateways.delete(status.name)
+      else if (old !== undefined || gateways.size < GATEWAYS_MAX) gateways.set(status.name, entry)
+      if (entry === null && old !== undefined) this.#absent.note(old.status, old.heardAt)
+      if (entry === null || old === undefined || isChanged(old.status, status))
+        this.#tell(status.name)
+    }
+    let isUnderstood = true
+    for (const { progress, names } of progressed) {
+      const { revision, hash, routes } = progress
+      for (const name of names) {
+        const old = gateways.get(name)?.status
+        if (old === undefined || old.report === null || !old.connected) {
+          isUnderstood = false
+          continue
+        }
+        const status = { ...old, report: { ...old.report, revision, hash, routes } }
+        gateways.set(name, { status, heardAt: now })
+        if (isChanged(old, status)) this.#tell(name)
+      }
+    }
+    return isUnderstood
+  }
+
+  /** Remembers a disconnected gateway from the list of a node. Returns an entry if the gateway belongs to that node. */
+  #noteEntry(node: string, status: GatewayStatus, now: number): RemoteGateway | null {
+    const heardAt = now - status.lastReportMs
+    const isOwn = status.node === node && status.gone !== 'forgotten'
+    if (!status.connected && isOwn) this.#absent.note(status, heardAt)
+    if (!status.connected && !isOwn) this.remember(status)
+    return isOwn ? { status, heardAt } : null
+  }
+
+  /** Records a disconnected gateway that another node, or an earlier process of this one, remembers. */
+  remember(status: GatewayStatus): void {
+    const wasKnown = this.status(status.name) !== null
+    this.#absent.noteReported(status, performance.now() - status.lastReportMs)
+    if (wasKnown !== (this.status(status.name) !== null)) this.#tell(status.name)
+  }
+
+  /** Called every few seconds. Publishes the list again, and detects silent gateways and nodes. */
+  #refresh(): void {
+    const now = performance.now()
+    for (const own of this.#own.values()) {
+      const silentMs = now - own.heardAt
+      if (own.watches === 0 && silentMs > this.#forgetAfterMs) this.#own.delete(own.name)
+      if (silentMs > GATEWAYS_NODE_SILENT_MS) this.#tell(own.name)
+    }
+    this.#absent.sweep(now, this.#forgetAfterMs)
+    for (const [name, node] of this.#nodes) {
+      const silentMs = now - node.heardAt
+      if (silentMs > GATEWAY_FORGOTTEN_MS) this.#nodes.delete(name)
+      if (silentMs <= GATEWAYS_NODE_SILENT_MS) continue
+      for (const [gateway, { status, heardAt }] of node.gateways) {
+        this.#absent.note(status, heardAt)
+        this.#tell(gateway)
+      }
+    }
+    this.#gossip.sendList()
+  }
+
+  #forgetLongestSilent(): void {
+    let oldest: OwnGateway | null = null
+    for (const own of this.#own.values()) {
+      if (own.watches === 0 && (oldest === null || own.heardAt < oldest.heardAt)) oldest = own
+    }
+    if (oldest === null) return // All gateways are connected, and the number of watches has its own limit.
+    this.#own.delete(oldest.name)
+    this.#changed(oldest.name)
+  }
+}
+
+function isConnected(own: OwnGateway, now: number): boolean {
+  const isHeard = now - own.heardAt <= GATEWAYS_NODE_SILENT_MS
+  // A frozen process keeps its connections open. A gateway without a report may still be reading its first config.
+  const isWatching = own.watches > 0 && (isHeard || own.report === null)
+  return !hasStopped(own) && (isWatching || (!own.isWatcher && isHeard))
+}
+
+function hasStopped({ report }: OwnGateway): boolean {
+  return report?.status === 'stopped'
+}
+
+/** Prefers the status of a connected gateway, then one with a report, then the latest one. */
+function isBetter(a: GatewayStatus, b: GatewayStatus): boolean {
+  if (a.connected !== b.connected) return a.connected
+  if (!a.connected && (a.report === null) !== (b.report === null)) return a.report !== null
+  return a.lastReportMs < b.lastReportMs
+}
+
+function isChanged(a: GatewayStatus, b: GatewayStatus): boolean {
+  return (
+    a.connected !== b.connected ||
+    a.gone !== b.gone ||
+    a.report?.revision !== b.report?.revision ||
+    a.report?.otherCluster !== b.report?.otherCluster ||
+    a.report?.hash !== b.report?.hash ||
+    a.report?.quarantined.length !== b.report?.quarantined.length
+  )
+}

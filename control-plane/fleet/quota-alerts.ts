@@ -1,0 +1,180 @@
+import { postEvent } from '../../shared/net/guarded-agent.ts'
+import type { TargetGuard } from '../../shared/net/target-guard.ts'
+import { ALERT_TRIES_MAX, EVENTS_WAITING_MAX } from '../../shared/limits.ts'
+import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
+import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import { entitledOf } from '../../shared/callers/entitlements.ts'
+import { describeError } from '../../shared/errors.ts'
+import { QUOTA_EVENT } from '../../shared/events.ts'
+import type { Logger } from '../../shared/logger.ts'
+import { readCounted } from '../../shared/callers/quota-count.ts'
+import { periodEnd } from '../../shared/callers/quota-period.ts'
+import type { Clock } from '../clock.ts'
+import type { ControlPlane, UsageStep } from '../ports.ts'
+import { planSpec } from '../api/gateways/usage.ts'
+import { authorizationOf } from './webhook-secret.ts'
+
+/** Unsent alerts of one node. Beyond this, alerts are dropped, and a log line says so. */
+const ALERTS_WAITING_MAX = 1_000
+const RETRY_MS = 1_000
+
+/** An alert as JSON. It is sent to the URL of a quota as it is, and to a Webhook as one of its `events`. */
+type Alert = {
+  readonly event: typeof QUOTA_EVENT
+  /** For a shared quota, the Consumer whose request was counted. */
+  readonly consumer: string
+  readonly quota: string
+  /** Name of the key, if keys are counted separately. */
+  readonly key: string | null
+  /** The label by which Consumers share the quota: `org=acme`. */
+  readonly group: string | null
+  readonly percent: number
+  readonly limit: number
+  readonly used: number
+  /** Null, like the end, if the quota never renews. */
+  readonly periodStartedAt: string | null
+  readonly periodEndsAt: string | null
+}
+
+function periodTold(
+  quota: QuotaSpec,
+  startMs: number,
+): Pick<Alert, 'periodStartedAt' | 'periodEndsAt'> {
+  const endMs = periodEnd(quota, startMs)
+  if (endMs === Infinity) return { periodStartedAt: null, periodEndsAt: null }
+  return {
+    periodStartedAt: new Date(startMs).toISOString(),
+    periodEndsAt: new Date(endMs).toISOString(),
+  }
+}
+
+/** One POST request: an alert to the URL of its quota, or several alerts to a Webhook. */
+type Call = {
+  readonly url: string
+  /** Value of the Authorization header; null for none. */
+  readonly authorization: string | null
+  readonly body: string
+  /** Fields for the log. */
+  readonly about: object
+}
+
+type QuotaAlertsOptions = {
+  readonly plane: Pick<ControlPlane, 'usage' | 'state'>
+  /** Keys that decrypt the Secrets of Webhooks. */
+  readonly sealKeys: SealKeys
+  readonly guard: TargetGuard
+  readonly clock: Pick<Clock, 'after' | 'now'>
+  readonly logger: Logger
+}
+
+/**
+ * Sends alerts when a quota reaches a threshold. Runs on the leader. Normally sends one alert per threshold and period.
+ * It may be repeated if a response was lost, and it is lost if the leader stops before sending it.
+ */
+export class QuotaAlerts {
+  readonly #options: QuotaAlertsOptions
+  readonly #stop: () => void
+  #waiting = 0
+  #isClosed = false
+
+  constructor(options: QuotaAlertsOptions) {
+    this.#options = options
+    this.#stop = options.plane.usage.onGrown((steps) => {
+      const alerts: Alert[] = []
+      for (const step of steps) this.#look(step, alerts)
+      if (alerts.length > 0) for (const call of this.#callsOfWebhooks(alerts)) this.#tell(call)
+    })
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#stop()
+  }
+
+  /**
+   * Adds the thresholds that a step has reached to `alerts`, and sends them to the URL of the quota, if there is one.
+   */
+  #look(step: UsageStep, alerts: Alert[]): void {
+    const { quota: name, key, group } = readCounted(step.quota)
+    const quota = this.#quotaOf(step.consumer, name)
+    if (quota?.alerts === undefined) return
+    const { percents, url } = quota.alerts
+    for (const percent of percents) {
+      const at = (percent * quota.limit) / 100
+      if (step.before >= at || step.used < at) continue
+      const alert: Alert = {
+        event: QUOTA_EVENT,
+        consumer: step.consumer,
+        quota: name,
+        key,
+        group,
+        percent,
+        limit: quota.limit,
+        used: step.used,
+        ...periodTold(quota, step.startMs),
+      }
+      alerts.push(alert)
+      if (url === undefined) continue
+      const about = { consumer: step.consumer, quota: name, percent }
+      this.#tell({ url, authorization: null, body: JSON.stringify(alert), about })
+    }
+  }
+
+  /** The quota of the Consumer or its Plans. Only gateways know the quotas of routes. */
+  #quotaOf(consumer: string, name: string): QuotaSpec | undefined {
+    const { state } = this.#options.plane
+    const found = state.get('Consumer', consumer)
+    if (found?.kind !== 'Consumer') return undefined
+    const plans = new Map(
+      (found.spec.plans ?? []).flatMap((plan) => planSpec(state.get('Plan', plan))),
+    )
+    return entitledOf(found.spec, plans).quotas.find(({ quota }) => quota.name === name)?.quota
+  }
+
+  /** Requests to the Webhooks for quota alerts, in the same format as the events of gateways. */
+  *#callsOfWebhooks(alerts: readonly Alert[]): Generator<Call> {
+    const { clock, logger, plane, sealKeys } = this.#options
+    const at = new Date(clock.now()).toISOString()
+    const events = alerts.slice(0, EVENTS_WAITING_MAX).map((alert) => ({ ...alert, at }))
+    const dropped = alerts.length - events.length
+    for (const definition of plane.state.view('Webhook')) {
+      if (definition.kind !== 'Webhook' || !definition.spec.events.includes(QUOTA_EVENT)) continue
+      const { name, spec } = definition
+      const about = { webhook: name, alerts: alerts.length }
+      try {
+        const authorization = authorizationOf(spec, { state: plane.state, sealKeys })
+        const body = JSON.stringify({ webhook: name, events, dropped })
+        yield { url: spec.url, authorization, body, about }
+      } catch (error) {
+        logger.warn({ ...about, reason: describeError(error) }, 'quota alerts cannot be sent')
+      }
+    }
+  }
+
+  #tell(call: Call): void {
+    if (this.#waiting >= ALERTS_WAITING_MAX) {
+      this.#options.logger.warn(call.about, 'quota alerts are dropped: too many are waiting')
+      return
+    }
+    this.#waiting += 1
+    void this.#post(call, 1)
+  }
+
+  /** Never rejects. */
+  async #post(call: Call, attempt: number): Promise<void> {
+    const { clock, guard, logger } = this.#options
+    const { about, authorization, body, url } = call
+    try {
+      await postEvent({ guard, url, authorization, body })
+      this.#waiting -= 1
+      logger.info(about, 'quota alerts were sent')
+    } catch (error) {
+      if (attempt < ALERT_TRIES_MAX && !this.#isClosed) {
+        clock.after(RETRY_MS * 2 ** attempt, () => void this.#post(call, attempt + 1))
+        return
+      }
+      this.#waiting -= 1
+      logger.warn({ ...about, reason: describeError(error) }, 'quota alerts could not be sent')
+    }
+  }
+}

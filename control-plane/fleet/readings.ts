@@ -1,0 +1,76 @@
+import { randomUUID } from 'node:crypto'
+import { RaftwayError } from '../../shared/errors.ts'
+import { READINGS_MS_MAX } from '../../shared/limits.ts'
+import { type CounterName, type GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
+import type { Clock } from '../clock.ts'
+import type { ControlPlane } from '../ports.ts'
+import type { GatewayRegistry } from './gateway-registry.ts'
+import { encodeLine } from '../api/watch/recent-changes.ts'
+
+const READINGS_NODE_MS_MAX = 1_250
+/** Unanswered questions of one node. */
+export const READINGS_WAITING_MAX = 100
+
+type ReadingServiceOptions = {
+  readonly plane: Pick<ControlPlane, 'gateways'>
+  readonly clock: Pick<Clock, 'after'>
+  readonly gateways: Pick<GatewayRegistry, 'tell'>
+}
+
+/** A question to the gateways of this node, until all have responded. */
+type PendingRead = {
+  readonly silent: Set<string>
+  readonly readings: GatewayReadings[]
+  readonly done: () => void
+}
+
+/**
+ * Reads the counters of rate limits from the gateways on request, because only they know them. Asks the gateways of
+ * this node through their watches, and the others through their nodes.
+ */
+export class ReadingService {
+  readonly #options: ReadingServiceOptions
+  readonly #pending = new Map<string, PendingRead>()
+
+  constructor(options: ReadingServiceOptions) {
+    this.#options = options
+    options.plane.gateways.readCountersWith((counters) => this.#readHere(counters))
+  }
+
+  /** The responses of all gateways that respond in time. Rejects with OVERLOADED. */
+  async read(counters: readonly CounterName[]): Promise<readonly GatewayReadings[]> {
+    const { gateways } = this.#options.plane
+    const all = await Promise.all([
+      this.#readHere(counters),
+      gateways.readCounters(counters, READINGS_NODE_MS_MAX),
+    ])
+    return all.flat()
+  }
+
+  /** Records the response of a gateway. Ignores late responses. */
+  answered(ask: string, readings: GatewayReadings): void {
+    const pending = this.#pending.get(ask)
+    if (pending?.silent.delete(readings.gateway) !== true) return
+    pending.readings.push(readings)
+    if (pending.silent.size === 0) pending.done()
+  }
+
+  async #readHere(counters: readonly CounterName[]): Promise<readonly GatewayReadings[]> {
+    if (this.#pending.size >= READINGS_WAITING_MAX) {
+      const detail = `${READINGS_WAITING_MAX} requests to gateways are already pending (READINGS_WAITING_MAX).`
+      throw new RaftwayError('OVERLOADED', detail)
+    }
+    const ask = randomUUID()
+    const line = encodeLine({ type: 'read-counters', ask, counters })
+    const silent = new Set(this.#options.gateways.tell(line))
+    const readings: GatewayReadings[] = []
+    if (silent.size === 0) return readings
+    const { promise, resolve } = Promise.withResolvers<void>()
+    this.#pending.set(ask, { silent, readings, done: resolve })
+    const cancel = this.#options.clock.after(READINGS_MS_MAX, resolve)
+    await promise
+    cancel()
+    this.#pending.delete(ask)
+    return readings
+  }
+}

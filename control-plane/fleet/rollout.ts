@@ -1,0 +1,206 @@
+import { definitionKey } from '../../shared/changes.ts'
+import { hasApplied } from '../../shared/protocols/link-protocol.ts'
+import { OTHER_CLUSTER_ALARM, reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
+import type { GatewayStatus } from '../ports.ts'
+import type { GatewayRegistry } from './gateway-registry.ts'
+
+const ROLLOUTS_WAITING_MAX = 10_000
+
+/** The progress of a write on the gateways that may serve requests. Returned for `?wait=applied`. */
+export type Rollout = {
+  readonly revision: number
+  readonly gateways: number
+  readonly applied: number
+  readonly behind: readonly Behind[]
+}
+
+/** A gateway that does not serve the write, and the reason. `revision`: what it serves; 0 if unknown. */
+type Behind = { readonly name: string; readonly revision: number; readonly reason: string }
+
+export type RolloutRequest = {
+  readonly revision: number
+  /** Keys of the written definitions. A gateway that quarantined one of them has not applied the write. */
+  readonly definitions: ReadonlySet<string>
+  readonly timeoutMs: number
+}
+
+export type RolloutBoardOptions = {
+  readonly gateways: GatewayRegistry
+  readonly hashAt: (revision: number) => string | null
+}
+
+type Verdict =
+  | { readonly type: 'applied' }
+  /** `isFinal`: waiting longer will not change the result. */
+  | { readonly type: 'behind'; readonly isFinal: boolean; readonly behind: Behind }
+
+type Waiting = {
+  readonly request: RolloutRequest
+  readonly verdicts: Map<string, Verdict>
+  /** Gateways that may still apply the write. */
+  readonly pending: Set<string>
+  readonly settle: (rollout: Rollout) => void
+  readonly timer: NodeJS.Timeout | null
+}
+
+/** How long a gateway may take to connect to another node, after its random wait. */
+const RECONNECT_MS_MAX = 2_000
+
+/** Writes that wait for gateways. Each gateway report updates them, without polling. */
+export class RolloutBoard {
+  readonly #options: RolloutBoardOptions
+  readonly #waiting = new Set<Waiting>()
+  readonly #startedAt = performance.now()
+  readonly #stop: () => void
+  /** Number of known gateways when the last wait began. */
+  #fleetSize = 0
+
+  constructor(options: RolloutBoardOptions) {
+    this.#options = options
+    this.#stop = options.gateways.onChange((name, status) => this.#onGateway(name, status))
+  }
+
+  get count(): number {
+    return this.#waiting.size
+  }
+
+  /**
+   * Resolves when every connected gateway has applied the revision or cannot apply it, or when the time is over.
+   * Disconnected gateways that may still serve requests are listed, but not waited for.
+   */
+  wait(request: RolloutRequest): Promise<Rollout> {
+    const { promise, resolve } = Promise.withResolvers<Rollout>()
+    const verdicts = new Map<string, Verdict>()
+    const pending = new Set<string>()
+    const statuses = this.#options.gateways.statuses()
+    this.#fleetSize = statuses.length
+    for (const status of statuses) {
+      if (!status.connected && !mayServe(status)) continue
+      note({ verdicts, pending }, status.name, this.#verdictOf(status, request))
+    }
+    const mayWait = request.timeoutMs > 0 && this.#waiting.size < ROLLOUTS_WAITING_MAX
+    if (pending.size === 0 || !mayWait) {
+      resolve(rolloutOf(request, verdicts))
+      return promise
+    }
+    const waiting: Waiting = {
+      request,
+      verdicts,
+      pending,
+      settle: resolve,
+      timer: setTimeout(() => this.#settle(waiting), request.timeoutMs),
+    }
+    this.#waiting.add(waiting)
+    return promise
+  }
+
+  /** Ends all waits with the current results. */
+  close(): void {
+    this.#stop()
+    for (const waiting of this.#waiting) this.#settle(waiting)
+  }
+
+  #onGateway(name: string, status: GatewayStatus | null): void {
+    for (const waiting of this.#waiting) {
+      const { request, verdicts } = waiting
+      // A disconnected gateway counts only if it was connected during the wait.
+      if (status?.connected !== true && !verdicts.has(name)) continue
+      if (status === null || status.gone !== undefined) dismiss(waiting, name)
+      else note(waiting, name, this.#verdictOf(status, request))
+      if (waiting.pending.size === 0) this.#settle(waiting)
+    }
+  }
+
+  /** A gateway is briefly disconnected when it changes nodes or its node has just started. Waits for it. */
+  #verdictOfAbsent(status: GatewayStatus): Verdict {
+    const { name, report, lastReportMs } = status
+    const revision = report?.revision ?? 0
+    if (!mayServe(status)) return behind(name, revision, 'not connected', true)
+    const upMs = performance.now() - this.#startedAt
+    const leftMs =
+      RECONNECT_MS_MAX + reconnectSpreadMs(this.#fleetSize) - Math.min(lastReportMs, upMs)
+    if (leftMs > 0) {
+      const look = (): void => this.#onGateway(name, this.#options.gateways.status(name))
+      setTimeout(look, leftMs + 1).unref()
+      return behind(name, revision, 'is changing nodes', false)
+    }
+    const isOfOtherCluster = report?.otherCluster !== undefined
+    const reason =
+      `not heard for ${Math.round(lastReportMs / 1_000)} s, and may still serve requests. ` +
+      (isOfOtherCluster
+        ? 'It serves the config of another cluster, and may need a token of this one. '
+        : '') +
+      `If it is gone for good: raftway gateways forget ${name}`
+    return behind(name, revision, reason, true)
+  }
+
+  #settle(waiting: Waiting): void {
+    if (waiting.timer !== null) clearTimeout(waiting.timer)
+    this.#waiting.delete(waiting)
+    waiting.settle(rolloutOf(waiting.request, waiting.verdicts))
+  }
+
+  #verdictOf(status: GatewayStatus, request: RolloutRequest): Verdict {
+    const { name, report } = status
+    const hasReached = report !== null && hasApplied(report, request.revision)
+    if (!status.connected && !hasReached) return this.#verdictOfAbsent(status)
+    if (report === null) return behind(name, 0, 'has not reported yet', false)
+    const { revision, hash, quarantined, otherCluster, alarms = [] } = report
+    if (otherCluster !== undefined) {
+      // Without the alarm, the gateway is already loading the config of this cluster.
+      const isWaiting = alarms.some((alarm) => alarm.name === OTHER_CLUSTER_ALARM)
+      const remedy = isWaiting ? `. To switch it to this one: raftway gateways confirm ${name}` : ''
+      const reason = `serves the config of another cluster (${otherCluster})${remedy}`
+      return behind(name, revision, reason, isWaiting)
+    }
+    if (revision < request.revision) return behind(name, revision, 'has not applied yet', false)
+    const refused = quarantined.find((each) =>
+      request.definitions.has(definitionKey(each.kind, each.name)),
+    )
+    if (refused !== undefined) {
+      const reason = `quarantined ${definitionKey(refused.kind, refused.name)}: ${refused.reason}`
+      return behind(name, revision, reason, true)
+    }
+    const expected = this.#options.hashAt(revision)
+    if (expected !== null && expected !== hash) {
+      return behind(name, revision, `its config hash at revision ${revision} differs`, true)
+    }
+    return { type: 'applied' }
+  }
+}
+
+/** Whether a disconnected gateway may still serve requests. */
+function mayServe({ gone, report }: GatewayStatus): boolean {
+  return gone === undefined && report?.status === 'serving'
+}
+
+/** The gateway no longer serves requests. If it had applied the write before, it still counts. */
+function dismiss({ verdicts, pending }: Pick<Waiting, 'verdicts' | 'pending'>, name: string): void {
+  pending.delete(name)
+  if (verdicts.get(name)?.type === 'behind') verdicts.delete(name)
+}
+
+function note(
+  waiting: Pick<Waiting, 'verdicts' | 'pending'>,
+  name: string,
+  verdict: Verdict,
+): void {
+  waiting.verdicts.set(name, verdict)
+  if (verdict.type === 'behind' && !verdict.isFinal) waiting.pending.add(name)
+  else waiting.pending.delete(name)
+}
+
+function behind(name: string, revision: number, reason: string, isFinal: boolean): Verdict {
+  return { type: 'behind', isFinal, behind: { name, revision, reason } }
+}
+
+function rolloutOf(request: RolloutRequest, verdicts: ReadonlyMap<string, Verdict>): Rollout {
+  const list: Behind[] = []
+  for (const verdict of verdicts.values()) if (verdict.type === 'behind') list.push(verdict.behind)
+  return {
+    revision: request.revision,
+    gateways: verdicts.size,
+    applied: verdicts.size - list.length,
+    behind: list.sort((a, b) => (a.name < b.name ? -1 : 1)),
+  }
+}

@@ -1,0 +1,18 @@
+import { openedText } from '../../shared/definitions/secrets/opened-secret.ts'
+import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
+import { maySendTo } from '../../shared/definitions/secrets/secret-hosts.ts'
+import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
+import type { StateReader } from '../ports.ts'
+
+/** The Authorization header that a Webhook asks for, or null. Throws if its Secret is not available. */
+export function authorizationOf(
+  { authorization, url }: Pick<WebhookSpec, 'authorization' | 'url'>,
+  { state, sealKeys }: { readonly state: Pick<StateReader, 'get'>; readonly sealKeys: SealKeys },
+): string | null {
+  if (authorization === undefined) return null
+  const name = authorization.secret
+  const found = state.get('Secret', name)
+  if (found?.kind !== 'Secret') throw new Error(`there is no Secret ${name}`)
+  if (!maySendTo(found.spec.hosts, url)) throw new Error(`the Secret ${name} is not for this host`)
+  return openedText(sealKeys, { kind: 'Secret', name, path: 'spec.value' }, found.spec.value)
+}

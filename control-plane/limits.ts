@@ -1,0 +1,47 @@
+// Limits that several files in this part use.
+
+/** Default for how long a rotated key stays valid beside the new one. */
+export const KEY_OVERLAP_SECONDS_DEFAULT = 86_400
+/** Longest lifetime that a call can give a key, new or rotated. */
+export const KEY_SECONDS_MAX = 10 * 366 * 86_400
+/** Shortest password. @limit Authentication */
+export const PASSWORD_CHARS_MIN = 8
+export const MESSAGE_CHARS_MAX = 1_024
+export const IDEMPOTENCY_KEY_CHARS_MAX = 128
+/** Body size of any other admin call. @limit Cluster and admin API */
+export const API_CALL_BODY_BYTES_MAX = 3 * 1024 * 1024
+export const PAGE_ITEMS_DEFAULT = 100
+export const WAIT_APPLIED_MS_DEFAULT = 5_000
+export const AUTHOR_CHARS_MAX = 128
+export const API_HEADERS_MS_MAX = 10_000
+/** How long a client may receive nothing of its response before it is disconnected. */
+export const RESPONSE_STALL_MS_MAX = 60_000
+/** How long we discard what a refused client still sends, so that it can read the error. */
+export const API_LINGER_MS_MAX = 2_000
+export const FORWARD_MS_MAX = 30_000
+/** Size of uncommitted writes. Further writes are rejected with OVERLOADED. @limit Cluster and admin API */
+export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024
+/** Members of a cluster. @limit Cluster and admin API */
+export const MEMBERS_MAX = 15
+/** With this many Consumers, a node keeps an image of them for its next start. Fewer load quickly without one. */
+export const CONSUMERS_IN_IMAGE_MIN = 10_000
+/** How long a peer may take to connect and say hello, and how large the hello may be. */
+export const PEER_HELLO_MS_MAX = 3_000
+/** Incoming links of one node. Beyond this, the oldest link without proven membership is closed. */
+export const PEER_CONNECTIONS_MAX = 256
+/** Unanswered calls: of this node in total, and of each link. */
+export const PEER_CALLS_MAX = 1_024
+/** How often links and API connections are checked against the certificates that opened them. */
+export const LINK_SWEEP_MS = 1_000
+/** Shortest time between two log lines about refused peers, so that strangers cannot fill the log. */
+export const REFUSAL_LOG_MS = 1_000
+export const FORM_CALL_MS_MAX = 1_000
+/** Addresses that a fresh node contacts: its join list, and nodes that it learns of there. */
+export const FORM_CONTACTS_MAX = 64
+export const FORM_LOG_MS = 5_000
+/** How long a leader tries to transfer leadership before it reports failure or stops anyway. */
+export const TRANSFER_MS_MAX = 2_000
+/** How long another node may take to respond to a membership call. */
+export const MEMBER_CALL_MS_MAX = 5_000
+/** How long a disconnected gateway is remembered. `--forget-gateways-after` changes it. */
+export const GATEWAY_FORGOTTEN_MS = 3_600_000

@@ -1,0 +1,91 @@
+import { z } from 'zod'
+import { isRaftwayError } from '../../../shared/errors.ts'
+import { localCaller, type Caller } from '../../../control-plane/access/caller.ts'
+import type { Doubt } from '../store/protocol.ts'
+import type { StoreClient } from '../store/store-client.ts'
+import type { Clock } from '../../../control-plane/clock.ts'
+import type { NodeCalls } from '../../../control-plane/api/cluster/node-calls.ts'
+
+/** How long another node may take to say whether it has a batch. The gateway waits meanwhile. */
+const CLAIM_MS_MAX = 2_000
+/** How often nodes that were away are asked again. */
+const RETRY_MS = 15_000
+
+const claimSchema = z.object({ has: z.boolean() })
+
+export type DoubtsOptions = {
+  readonly store: StoreClient
+  readonly nodes: NodeCalls
+  readonly clock: Clock
+}
+
+/**
+ * Makes a batch count once if a gateway sent it to several nodes: it does so when a node did not respond, and may have
+ * stored it all the same. The later node asks the earlier ones. One that says no will never take the batch.
+ */
+export class Doubts {
+  readonly #options: DoubtsOptions
+  readonly #stop: () => void
+  #isAsking = false
+
+  constructor(options: DoubtsOptions) {
+    this.#options = options
+    this.#stop = options.clock.every(RETRY_MS, () => void this.#askAgain())
+  }
+
+  /**
+   * Asks the nodes that may have a batch. `known`: one has it. Null: none has it. Otherwise, some could not be asked.
+   */
+  async ask(
+    id: string,
+    { gateway, nodes }: Doubt,
+    caller: Caller,
+  ): Promise<'known' | Doubt | null> {
+    const answers = await Promise.all(
+      nodes.map(async (name) => ({ name, has: await this.#claim(name, { id, gateway }, caller) })),
+    )
+    if (answers.some(({ has }) => has === true)) return 'known'
+    const silent = answers.filter(({ has }) => has === null).map(({ name }) => name)
+    return silent.length === 0 ? null : { gateway, nodes: silent }
+  }
+
+  close(): void {
+    this.#stop()
+  }
+
+  /** Null: the node did not respond. */
+  async #claim(
+    name: string,
+    { id, gateway }: { readonly id: string; readonly gateway: string },
+    caller: Caller,
+  ): Promise<boolean | null> {
+    const { nodes } = this.#options
+    const node = nodes.others().find((other) => other.name === name || other.api === name)
+    // The records of a removed member are gone.
+    if (node === undefined) return false
+    const target = `/v1/gateways/${encodeURIComponent(gateway)}/records/${encodeURIComponent(id)}/claim`
+    try {
+      const call = { method: 'POST', target, caller, timeoutMs: CLAIM_MS_MAX } as const
+      return claimSchema.parse(await nodes.json(node, call)).has
+    } catch (error) {
+      return isRaftwayError(error, 'ANALYTICS_OFF') ? false : null
+    }
+  }
+
+  /** Never rejects: what fails is asked again. */
+  async #askAgain(): Promise<void> {
+    const { store } = this.#options
+    if (this.#isAsking || !store.isRunning) return
+    this.#isAsking = true
+    try {
+      for (const { id, ...doubt } of await store.ask('doubts', null)) {
+        const answer = await this.ask(id, doubt, localCaller(''))
+        if (answer === null || answer === 'known')
+          await store.ask('settle', { id, keeps: answer === null })
+      }
+    } catch {
+      // The store has ended, or starts again.
+    }
+    this.#isAsking = false
+  }
+}

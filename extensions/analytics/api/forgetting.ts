@@ -1,0 +1,90 @@
+import { describeError } from '../../../shared/errors.ts'
+import { KeptList } from '../../../shared/process/kept-list.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { localCaller } from '../../../control-plane/access/caller.ts'
+import type { Clock } from '../../../control-plane/clock.ts'
+import type { NodeCalls } from '../../../control-plane/api/cluster/node-calls.ts'
+
+/** How long another node may take to delete records. */
+const NODE_MS_MAX = 60_000
+/** How often nodes that were away are asked again. */
+const RETRY_MS = 10_000
+
+/** Records that a node still has to delete. */
+type Pending = { readonly node: string; readonly consumer: string; readonly untilMs: number }
+
+export type ForgettingOptions = {
+  readonly nodes: NodeCalls
+  readonly clock: Clock
+  readonly logger: Logger
+  /** File for what is pending. Null: it does not survive a restart. */
+  readonly file: string | null
+}
+
+/** Tells other nodes to delete records. Those that are away are told when they are back. */
+export class Forgetting {
+  readonly #options: ForgettingOptions
+  readonly #kept: KeptList<Pending> | null
+  readonly #stop: () => void
+  #pending: readonly Pending[] = []
+  #opening: Promise<void> | null = null
+
+  constructor(options: ForgettingOptions) {
+    const { clock, file, logger } = options
+    this.#options = options
+    this.#kept = file === null ? null : new KeptList(file, 'records to delete', logger)
+    this.#stop = clock.every(RETRY_MS, () => void this.#retry())
+  }
+
+  /** Returns the names of the nodes that will delete the records later. */
+  async tellAll(forgotten: Omit<Pending, 'node'>): Promise<readonly string[]> {
+    await this.#open()
+    const told = this.#options.nodes.others().map(({ name }) => ({ ...forgotten, node: name }))
+    const left = await this.#tell(told)
+    this.#pending = [...this.#pending, ...left]
+    await this.#kept?.write(this.#pending)
+    return left.map(({ node }) => node)
+  }
+
+  close(): void {
+    this.#stop()
+  }
+
+  #open(): Promise<void> {
+    this.#opening ??= (async () => {
+      this.#pending = [...this.#pending, ...((await this.#kept?.read()) ?? [])]
+    })()
+    return this.#opening
+  }
+
+  async #retry(): Promise<void> {
+    await this.#open()
+    const asked = this.#pending
+    if (asked.length === 0) return
+    const left = await this.#tell(asked)
+    this.#pending = [...left, ...this.#pending.filter((each) => !asked.includes(each))]
+    await this.#kept?.write(this.#pending)
+  }
+
+  /** Returns what is left to do. The records of a removed member are gone. */
+  async #tell(all: readonly Pending[]): Promise<readonly Pending[]> {
+    const { nodes, logger } = this.#options
+    const left = all.map(async (pending): Promise<readonly Pending[]> => {
+      const node = nodes.others().find(({ name }) => name === pending.node)
+      if (node === undefined) return []
+      const until = new Date(pending.untilMs).toISOString()
+      const target = `/v1/analytics/consumers/${encodeURIComponent(pending.consumer)}?until=${until}`
+      try {
+        // The node that took the call has checked the caller's rights.
+        const caller = localCaller('')
+        await nodes.json(node, { method: 'DELETE', target, caller, timeoutMs: NODE_MS_MAX })
+        return []
+      } catch (error) {
+        const fields = { node: node.name, reason: describeError(error) }
+        logger.debug(fields, 'a node deletes records of a consumer later')
+        return [pending]
+      }
+    })
+    return (await Promise.all(left)).flat()
+  }
+}

@@ -1,0 +1,146 @@
+import { isNetwork } from '../../../shared/addresses/networks.ts'
+import { suggest } from '../../../shared/text/suggest.ts'
+import {
+  FILTER_FIELDS,
+  GROUP_FIELDS,
+  type Filter,
+  type FilterField,
+  type GroupField,
+  type Selection,
+} from '../store/traffic-query.ts'
+import type { Query } from '../../../control-plane/api/bodies/query.ts'
+
+/** Parameters of every call about traffic. */
+export const SELECTION_PARAMETERS = ['from', 'to', 'filter'] as const
+
+const FILTERS_MAX = 32
+const FILTER_CHARS_MAX = 2_048
+const HOUR_MS = 3_600_000
+const UNIT_MS: Readonly<Record<string, number>> = {
+  s: 1_000,
+  m: 60_000,
+  h: HOUR_MS,
+  d: 24 * HOUR_MS,
+}
+
+/** Words that people use for a field, besides its name. */
+const OTHER_WORDS: Readonly<Record<string, FilterField>> = {
+  key: 'credential',
+  address: 'client',
+  ip: 'client',
+  agent: 'userAgent',
+}
+
+/** Reads which records a call is about. Without a time, the last hour. */
+export function readSelection(query: Query, nowMs: number): Omit<Selection, 'apis'> {
+  const toMs = readMoment(query, 'to', nowMs) ?? nowMs
+  const fromMs = readMoment(query, 'from', nowMs) ?? toMs - HOUR_MS
+  if (fromMs >= toMs) query.issue('from', 'must be before `to`')
+  const filters = query.all('filter', FILTERS_MAX).flatMap((text) => {
+    const filter = text.length > FILTER_CHARS_MAX ? 'is too long' : parseFilter(text)
+    if (typeof filter !== 'string') return [filter]
+    query.issue('filter', filter)
+    return []
+  })
+  return { fromMs, toMs, filters }
+}
+
+/** Reads the fields to group by, separated by commas. */
+export function readGroups(query: Query): readonly GroupField[] {
+  const names = (query.text('by') ?? '').split(',').filter((name) => name !== '')
+  return [...new Set(names)].flatMap((name) => {
+    const field = GROUP_FIELDS.find((known) => known === name)
+    if (field === undefined) query.issue('by', unknown(name, GROUP_FIELDS))
+    return field ?? []
+  })
+}
+
+/** An ISO time, or a time before now such as `-90s`, `-15m`, `-1h` or `-7d`. */
+export function readMoment(query: Query, name: string, nowMs: number): number | null {
+  const text = query.text(name)
+  if (text === undefined) return null
+  const ms = parseTime(text.trim(), nowMs)
+  if (ms === null) query.issue(name, 'must be a time such as 2026-01-31T12:00:00Z or -1h')
+  return ms
+}
+
+const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+ -]\d\d:?\d\d)?)?$/i
+
+/** Returns null if the text is no time. A time without an offset is in UTC. */
+function parseTime(text: string, nowMs: number): number | null {
+  const [, count, unit = ''] = /^-(\d{1,9})([smhd])$/.exec(text) ?? []
+  if (count !== undefined) return Math.max(0, nowMs - Number(count) * (UNIT_MS[unit] ?? 0))
+  const [found, day = '', time = '00:00', offset = 'Z'] = TIME.exec(text) ?? []
+  // In a query, an unescaped plus sign is a space.
+  const ms =
+    found === undefined ? Number.NaN : Date.parse(`${day}T${time}${offset.replace(' ', '+')}`)
+  return Number.isNaN(ms) || ms < 0 ? null : ms
+}
+
+/**
+ * Parses `name:value`. Returns what is wrong as a text. `!name:value` turns the condition around. In texts, `*` stands
+ * for any characters. Numbers take `404`, `5xx`, `400-499`, `>=500` and `<=500`. A client can be a network.
+ */
+export function parseFilter(text: string): Filter | string {
+  const isNot = text.startsWith('!')
+  const colon = text.indexOf(':')
+  const name = text.slice(isNot ? 1 : 0, Math.max(0, colon))
+  if (colon === -1) return `must be name:value, such as status:404, not "${text.slice(0, 64)}"`
+  const field = FILTER_FIELDS.find((known) => known === name)
+  if (field === undefined) return unknown(name, FILTER_FIELDS)
+  const value = text.slice(colon + 1)
+  if (value === '') return { field, isNot, type: 'equals', value: null }
+  if (NUMBERS.includes(field)) {
+    const range = parseRange(value)
+    return range === null
+      ? `${name} must be a number or a range, such as 404, 5xx, 400-499 or >=500`
+      : { field, isNot, ...range }
+  }
+  if (field === 'client' && value.includes('/')) {
+    if (isNetwork(value)) return { field, isNot, type: 'within', network: value }
+    return 'client must be an address or a network, such as 10.0.0.0/8'
+  }
+  if (value.includes('*')) return { field, isNot, type: 'matches', pattern: value }
+  return { field, isNot, type: 'equals', value }
+}
+
+const NUMBERS: readonly FilterField[] = [
+  'status',
+  'attempts',
+  'requestBytes',
+  'responseBytes',
+  'durationMs',
+  'upstreamMs',
+  'inputTokens',
+  'outputTokens',
+  'firstTokenMs',
+  'cost',
+]
+
+type NumberCondition =
+  | { readonly type: 'equals'; readonly value: number }
+  | { readonly type: 'between'; readonly from: number | null; readonly to: number | null }
+
+function parseRange(text: string): NumberCondition | null {
+  const number = String.raw`(\d{1,15}(?:\.\d{1,6})?)`
+  const [, one] = new RegExp(`^${number}$`).exec(text) ?? []
+  if (one !== undefined) return { type: 'equals', value: Number(one) }
+  const [, hundreds] = /^([1-5])xx$/i.exec(text) ?? []
+  if (hundreds !== undefined) {
+    const from = Number(hundreds) * 100
+    return { type: 'between', from, to: from + 99 }
+  }
+  const [, low, high] = new RegExp(`^${number}-${number}$`).exec(text) ?? []
+  if (low !== undefined) return { type: 'between', from: Number(low), to: Number(high) }
+  const [, least] = new RegExp(`^>=${number}$`).exec(text) ?? []
+  if (least !== undefined) return { type: 'between', from: Number(least), to: null }
+  const [, most] = new RegExp(`^<=${number}$`).exec(text) ?? []
+  return most === undefined ? null : { type: 'between', from: null, to: Number(most) }
+}
+
+function unknown(name: string, known: readonly string[]): string {
+  const other = Object.hasOwn(OTHER_WORDS, name) ? OTHER_WORDS[name] : suggest(name, known)
+  const hint =
+    other === null || other === undefined ? `use ${known.join(', ')}` : `did you mean ${other}?`
+  return `"${name.slice(0, 64)}" is no field of a record: ${hint}`
+}

@@ -1,0 +1,117 @@
+import { createWriteStream } from 'node:fs'
+import { rename, rm } from 'node:fs/promises'
+import { extname } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../../cli/client-options.ts'
+import { defineCommand } from '../../../cli/command.ts'
+import { EXIT } from '../../../cli/exit-codes.ts'
+import { UsageError } from '../../../cli/failures.ts'
+import { printJson } from '../../../cli/output.ts'
+import { colours } from '../../../cli/render/colour.ts'
+import { renderTable } from '../../../cli/render/table.ts'
+import { forgottenResponse, recordsResponse } from './responses.ts'
+import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+
+/** How long nodes may prepare an export. */
+const EXPORT_MS_MAX = 15 * 60_000
+const FORMATS = ['csv', 'jsonl', 'parquet']
+
+const SAVE = defineCommand({
+  usage: 'requests save <file>',
+  summary: 'Save requests as CSV, JSON lines or Parquet, by the ending of the file',
+  examples: [
+    ['raftway requests save requests.csv --since 1d', 'All requests of a day, the oldest first'],
+    ['raftway requests save petstore.parquet --filter api:petstore', 'For DuckDB or pandas'],
+  ],
+  positionals: { file: { describe: 'ends with .csv, .jsonl or .parquet', required: true } },
+  options: { ...SELECTION_OPTIONS, ...CONTROL_OPTION },
+  run: async (args, terminal) => {
+    const { file } = args
+    const format = extname(file).slice(1)
+    if (!FORMATS.includes(format))
+      throw new UsageError(`${file} must end with .csv, .jsonl or .parquet`)
+    const query = { ...selectionQuery(args), format }
+    const part = `${file}.part`
+    const missing = await withClient(args, terminal, (client) =>
+      terminal.progress.aside(
+        () => `saving ${file}`,
+        async () => {
+          const answer = await client.openStream('/v1/analytics/export', query, EXPORT_MS_MAX)
+          await pipeline(answer, createWriteStream(part)).catch(async (error: unknown) => {
+            await rm(part, { force: true })
+            throw error
+          })
+          await rename(part, file)
+          // Names of nodes, or nothing.
+          return [answer.headers['raftway-missing'] ?? []].flat()
+        },
+      ),
+    )
+    terminal.say(`${file} saved`)
+    const note = missingNote(missing)
+    if (note !== null) terminal.say(note)
+    return EXIT.ok
+  },
+})
+
+const FORGET = defineCommand({
+  usage: 'requests forget <consumer>',
+  summary: 'Delete the access records of a consumer on all nodes',
+  examples: [['raftway requests forget ada', 'Everything until now, for good']],
+  positionals: { consumer: { describe: 'name of the Consumer', required: true } },
+  options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
+  run: async (args, terminal) => {
+    const path = `/v1/analytics/consumers/${encodeURIComponent(args.consumer)}`
+    const forgotten = await withClient(args, terminal, (client) =>
+      client.call({ method: 'DELETE', path }, forgottenResponse),
+    )
+    const { later } = forgotten
+    if (args.output === 'json') printJson(terminal, forgotten)
+    else terminal.out(`the records of ${args.consumer} are deleted\n`)
+    if (later.length > 0) terminal.say(`${later.join(' and ')} will do it when back`)
+    return EXIT.ok
+  },
+})
+
+const LIST = defineCommand({
+  usage: 'requests',
+  summary: 'List single requests, newest first',
+  examples: [
+    ['raftway requests --filter status:5xx', 'What has failed in the last hour'],
+    ['raftway requests --filter consumer:ada --limit 100 -o json', 'All fields, for a program'],
+  ],
+  positionals: {},
+  options: {
+    limit: { type: 'number', default: 20, describe: 'at most this many' },
+    ...SELECTION_OPTIONS,
+    ...CONTROL_OPTION,
+    ...OUTPUT_OPTION,
+  },
+  run: async (args, terminal) => {
+    const query = { ...selectionQuery(args), limit: args.limit }
+    const found = await withClient(args, terminal, (client) =>
+      client.call({ method: 'GET', path: '/v1/analytics/requests', query }, recordsResponse),
+    )
+    if (args.output === 'json') {
+      printJson(terminal, found)
+      return EXIT.ok
+    }
+    const note = missingNote(found.missing)
+    if (note !== null) terminal.say(note)
+    const { red, yellow } = colours(terminal)
+    const rows = found.items.map((item) => {
+      const { time, status, method, path, api, consumer, code, durationMs } = item
+      const number = Number(status)
+      const shown =
+        number >= 500 ? red(String(status)) : number >= 400 ? yellow(String(status)) : status
+      return [time, shown, method, path, durationMs, api, consumer, code].map((cell) => cell ?? '-')
+    })
+    const head = ['TIME', 'STATUS', 'METHOD', 'PATH', 'MS', 'API', 'CONSUMER', 'CODE']
+    if (rows.length === 0) terminal.say('no requests in this time')
+    else terminal.out(renderTable(head, rows))
+    return EXIT.ok
+  },
+})
+
+/** `raftway requests …`: shows, saves and deletes access records. */
+export const REQUESTS_COMMANDS = [SAVE, FORGET, LIST]

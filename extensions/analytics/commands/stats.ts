@@ -1,0 +1,58 @@
+import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../../cli/client-options.ts'
+import { defineCommand } from '../../../cli/command.ts'
+import { EXIT } from '../../../cli/exit-codes.ts'
+import { printJson } from '../../../cli/output.ts'
+import { readDuration } from '../../../cli/start/option-values.ts'
+import { renderTotals } from './render.ts'
+import { totalsResponse } from './responses.ts'
+import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+
+/** `raftway stats`: counts requests, errors, bytes and durations. */
+export const STATS_COMMANDS = [
+  defineCommand({
+    usage: 'stats',
+    summary: 'Count requests, errors and durations, from the records of all nodes',
+    examples: [
+      ['raftway stats', 'The last hour, by Api'],
+      ['raftway stats --by consumer --since 7d --filter api:petstore', 'Who calls an Api'],
+      ['raftway stats --by path,status --filter status:5xx', 'What fails'],
+      ['raftway stats --by team,model --since 30d', 'Tokens and cost of calls to models'],
+      ['raftway stats --by "" --every 1m --since 15m', 'One row a minute'],
+    ],
+    positionals: {},
+    options: {
+      by: {
+        type: 'string',
+        default: 'api',
+        describe:
+          'fields of access records, separated by commas, such as api, route, consumer, credential, status, code, method, path, client, country or userAgent',
+      },
+      every: { type: 'string', describe: 'one row for each step of time, such as 1m or 1h' },
+      limit: { type: 'number', default: 20, describe: 'the groups with the most requests' },
+      ...SELECTION_OPTIONS,
+      ...CONTROL_OPTION,
+      ...OUTPUT_OPTION,
+    },
+    run: async (args, terminal) => {
+      const { by, limit } = args
+      const every =
+        args.every === undefined ? undefined : readDuration('--every', args.every) / 1_000
+      const query = { ...selectionQuery(args), by, every, limit }
+      const totals = await withClient(args, terminal, (client) =>
+        client.call({ method: 'GET', path: '/v1/analytics', query }, totalsResponse),
+      )
+      if (args.output === 'json') {
+        printJson(terminal, totals)
+        return EXIT.ok
+      }
+      const note = missingNote(totals.missing)
+      if (note !== null) terminal.say(note)
+      const fields = by.split(',').filter((field) => field !== '')
+      if (totals.rows.length === 0) terminal.say('no requests in this time')
+      else
+        terminal.out(renderTotals(totals, fields, { hasColour: terminal.hasColour, seconds: null }))
+      if (totals.more === true) terminal.say(`there are more; show them with --limit`)
+      return EXIT.ok
+    },
+  }),
+]

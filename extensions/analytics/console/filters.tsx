@@ -1,0 +1,131 @@
+import { useState } from 'preact/hooks'
+import { setQuery } from '../../../console/shell/router.ts'
+import { FIELDS, filterText, RANGES, type View } from './view.ts'
+
+/** Changes the filters in the address. */
+export function setFilters(filters: readonly string[]): void {
+  setQuery({ filter: [...new Set(filters)].map(encodeURIComponent).join(',') })
+}
+
+/** Shows one part of the time, in seconds since 1970. */
+export function setTimes(from: number, to: number): void {
+  const text = (seconds: number): string => new Date(seconds * 1_000).toISOString()
+  setQuery({ range: null, from: text(Math.floor(from)), to: text(Math.ceil(to)) })
+}
+
+/** Time and filters of the view. */
+export function Filters({ view }: { readonly view: View }) {
+  const { filters } = view
+  return (
+    <div class="analytics-filters">
+      <Range view={view} />
+      <AddFilter filters={filters} />
+      {filters.map((filter) => (
+        <button
+          key={filter}
+          type="button"
+          class="chip"
+          aria-label={`Remove the filter: ${filterText(filter)}`}
+          onClick={() => setFilters(filters.filter((each) => each !== filter))}
+        >
+          {filterText(filter)} <span aria-hidden="true">×</span>
+        </button>
+      ))}
+    </div>
+  )
+}
+
+const FIXED = 'fixed'
+
+function Range({ view: { from, to } }: { readonly view: View }) {
+  const isFixed = !from.startsWith('-')
+  return (
+    <>
+      <select
+        aria-label="Time"
+        value={isFixed ? FIXED : from.slice(1)}
+        onChange={({ currentTarget: { value } }) =>
+          value === FIXED
+            ? setTimes(Date.now() / 1_000 - 3_600, Date.now() / 1_000)
+            : setQuery({ range: value, from: null, to: null })
+        }
+      >
+        {RANGES.map(({ id, title }) => (
+          <option key={id} value={id}>
+            Last {title}
+          </option>
+        ))}
+        <option value={FIXED}>From … to …</option>
+      </select>
+      {isFixed ? (
+        <>
+          <Moment label="From" iso={from} onChange={(iso) => setQuery({ from: iso })} />
+          <Moment label="To" iso={to} onChange={(iso) => setQuery({ to: iso })} />
+        </>
+      ) : null}
+    </>
+  )
+}
+
+type MomentProps = {
+  readonly label: string
+  /** Empty: now. */
+  readonly iso: string
+  readonly onChange: (iso: string) => void
+}
+
+function Moment({ label, iso, onChange }: MomentProps) {
+  const date = iso === '' ? new Date() : new Date(iso)
+  const local = new Date(date.getTime() - date.getTimezoneOffset() * 60_000)
+  return (
+    <input
+      type="datetime-local"
+      step="1"
+      aria-label={label}
+      value={local.toISOString().slice(0, 19)}
+      onChange={({ currentTarget: { value } }) => {
+        if (value !== '') onChange(new Date(value).toISOString())
+      }}
+    />
+  )
+}
+
+function AddFilter({ filters }: { readonly filters: readonly string[] }) {
+  const [field, setField] = useState('status')
+  const [value, setValue] = useState('')
+  const add = (event: Event): void => {
+    event.preventDefault()
+    setFilters([...filters, `${field}:${value}`])
+    setValue('')
+  }
+  return (
+    <form onSubmit={add}>
+      <select
+        aria-label="Filter by"
+        value={field}
+        onChange={({ currentTarget }) => setField(currentTarget.value)}
+      >
+        {FIELDS.map(({ id, title }) => (
+          <option key={id} value={id}>
+            {title}
+          </option>
+        ))}
+      </select>
+      <input
+        aria-label="Value of the filter"
+        placeholder={EXAMPLES[field] ?? 'value, or part*'}
+        value={value}
+        onInput={({ currentTarget }) => setValue(currentTarget.value)}
+      />
+      <button type="submit">Filter</button>
+    </form>
+  )
+}
+
+/** Forms of values that people would not guess. */
+const EXAMPLES: Readonly<Record<string, string>> = {
+  status: '404, 5xx or 400-499',
+  client: '10.0.0.0/8',
+  path: '/v1/*',
+  userAgent: '*curl*',
+}

@@ -1,0 +1,118 @@
+import { filtersOf } from '../../../console/shell/analytics-link.ts'
+
+/** What the address says: the time, the filters, and what the table groups by. */
+export type View = {
+  /** As the API takes it: an ISO time, or `-1h`. */
+  readonly from: string
+  /** Empty: until now. */
+  readonly to: string
+  readonly everySeconds: number
+  /** As the API takes them: `api:petstore`. */
+  readonly filters: readonly string[]
+  readonly by: string
+}
+
+/** Times to choose from. */
+export const RANGES = [
+  { id: '15m', title: '15 minutes', seconds: 900 },
+  { id: '1h', title: '1 hour', seconds: 3_600 },
+  { id: '24h', title: '24 hours', seconds: 86_400 },
+  { id: '7d', title: '7 days', seconds: 604_800 },
+  { id: '30d', title: '30 days', seconds: 2_592_000 },
+] as const
+
+/** Fields to group and filter by, with words for people. */
+export const FIELDS: readonly { readonly id: string; readonly title: string }[] = [
+  { id: 'api', title: 'Api' },
+  { id: 'route', title: 'Route' },
+  { id: 'consumer', title: 'Consumer' },
+  { id: 'credential', title: 'Key' },
+  { id: 'status', title: 'Status' },
+  { id: 'code', title: 'Error code' },
+  { id: 'method', title: 'Method' },
+  { id: 'path', title: 'Path' },
+  { id: 'host', title: 'Host' },
+  { id: 'client', title: 'Address' },
+  { id: 'country', title: 'Country' },
+  { id: 'userAgent', title: 'User agent' },
+  { id: 'gateway', title: 'Gateway' },
+  { id: 'target', title: 'Target' },
+  { id: 'cache', title: 'Cache' },
+  { id: 'operation', title: 'MCP call' },
+  { id: 'model', title: 'Model' },
+  { id: 'providerModel', title: 'Provider’s model' },
+  { id: 'team', title: 'Team' },
+]
+
+/** Lengths of a point in the charts, in seconds. */
+const STEPS = [1, 5, 10, 15, 30, 60, 300, 900, 1_800, 3_600, 7_200, 14_400, 28_800, 86_400]
+const POINTS_MAX = 120
+
+/** Reads the address. What it does not say, or says wrongly, has its default. */
+export function viewOf(query: Readonly<Record<string, string>>): View {
+  const { from = '', to = '', range = '', by = '' } = query
+  const span = { from: Date.parse(from), to: to === '' ? Date.now() : Date.parse(to) }
+  const isFixed = span.from < span.to
+  const chosen = RANGES.find(({ id }) => id === range) ?? RANGES[1]
+  const seconds = isFixed ? (span.to - span.from) / 1_000 : chosen.seconds
+  return {
+    from: isFixed ? from : `-${chosen.id}`,
+    to: isFixed ? to : '',
+    everySeconds: STEPS.find((step) => seconds / step <= POINTS_MAX) ?? 86_400,
+    filters: filtersOf(query),
+    by: FIELDS.some(({ id }) => id === by) ? by : 'api',
+  }
+}
+
+/** The parameters of a call for the view: time and filters. */
+export function callQuery({ from, to, filters }: View): string {
+  const parameters = new URLSearchParams({ from })
+  if (to !== '') parameters.set('to', to)
+  for (const filter of filters) parameters.append('filter', filter)
+  return parameters.toString()
+}
+
+export type Row = {
+  readonly time?: string
+  readonly requests: number
+  readonly errors: number
+  readonly requestBytes: number
+  readonly responseBytes: number
+  readonly p50Ms: number
+  readonly p95Ms: number
+  readonly p99Ms: number
+  /** Only in rows with calls to models, like the next three. */
+  readonly inputTokens?: number
+  readonly outputTokens?: number
+  readonly firstTokenP50Ms?: number | null
+  readonly cost?: number
+  readonly [field: string]: string | number | null | undefined
+}
+
+export type Analytics = {
+  readonly from: string
+  readonly to: string
+  readonly rows: readonly Row[]
+  readonly missing: readonly string[]
+  readonly more?: true
+}
+
+/** The rows with gaps filled: nodes leave out times without requests. Times are seconds since 1970. */
+export function pointsOf(
+  { from, to, rows }: Analytics,
+  everySeconds: number,
+): { readonly times: readonly number[]; readonly rows: readonly (Row | null)[] } {
+  const found = new Map(rows.map((row) => [Date.parse(row.time ?? '') / 1_000, row]))
+  const first = Math.floor(Date.parse(from) / 1_000 / everySeconds) * everySeconds
+  const count = Math.ceil((Date.parse(to) / 1_000 - first) / everySeconds)
+  const times = Array.from({ length: Math.max(1, count) }, (_, at) => first + at * everySeconds)
+  return { times, rows: times.map((time) => found.get(time) ?? null) }
+}
+
+/** `status is 5xx`, `client is not 10.0.0.1` */
+export function filterText(filter: string): string {
+  const isNot = filter.startsWith('!')
+  const [name = '', value = ''] = filter.slice(isNot ? 1 : 0).split(/:(.*)/s)
+  const title = FIELDS.find(({ id }) => id === name)?.title ?? name
+  return `${title} ${isNot ? 'is not' : 'is'} ${value === '' ? 'unknown' : value}`
+}

@@ -1,0 +1,122 @@
+import type { ErrorCode } from '../../../shared/errors.ts'
+import type {
+  ExportQuery,
+  PartialTotals,
+  RecordsQuery,
+  ShownRecord,
+  StoredField,
+  TotalsQuery,
+} from './traffic-query.ts'
+
+/** How far the clocks of nodes may differ. A stored time that is further ahead came from a wrong clock. */
+export const CLOCK_SKEW_MS = 5 * 60_000
+
+/** What the process of the store starts with. */
+export type StoreOptions = {
+  readonly dir: string
+  /** How long records are kept. */
+  readonly keepMs: number
+  /** Size of all closed files. The oldest are deleted first. */
+  readonly bytesMax: number
+  /** With less free space on the disk, no records are accepted. See `Retention` for what is deleted. */
+  readonly freeBytesMin: number
+  /** Stores only the network of each client: /24 of IPv4, /48 of IPv6. */
+  readonly shortensAddresses: boolean
+  /** Fields that are never stored. */
+  readonly omits: readonly StoredField[]
+  /** A database in MaxMind's format that knows the countries of addresses. */
+  readonly countriesFile: string | null
+}
+
+/** A batch as it came from a gateway. */
+export type IncomingBatch = {
+  /** Unique. It stays the same when the gateway sends the batch again. */
+  readonly id: string
+  /** The gateway that sent it. */
+  readonly gateway: string
+  /** Encoded by `shared/records/codec.ts`. */
+  readonly bytes: Uint8Array
+  /** This node may have stored the batch before. */
+  readonly isRepeat: boolean
+  /** Null: no other node has the batch. */
+  readonly doubt: Doubt | null
+}
+
+/** Other nodes may have a batch as well, and could not be asked yet. Its records count until one says that it has them. */
+export type Doubt = {
+  /** The gateway that sent the batch. */
+  readonly gateway: string
+  /** Names of the nodes. */
+  readonly nodes: readonly string[]
+}
+
+export type DoubtfulBatch = Doubt & { readonly id: string }
+
+/** What a node can ask of its store, with the results. */
+export type StoreCalls = {
+  readonly add: { readonly ask: IncomingBatch; readonly result: null }
+  /**
+   * Whether this node has a batch. If not, it will never take it: another node has it, and relies on the response.
+   */
+  readonly claim: { readonly ask: { readonly id: string }; readonly result: boolean }
+  /** The batches that other nodes may have as well. */
+  readonly doubts: { readonly ask: null; readonly result: readonly DoubtfulBatch[] }
+  /** Ends a doubt: keeps the records here, or deletes them because another node has them. */
+  readonly settle: {
+    readonly ask: { readonly id: string; readonly keeps: boolean }
+    readonly result: null
+  }
+  readonly totals: { readonly ask: TotalsQuery; readonly result: PartialTotals }
+  readonly export: { readonly ask: ExportQuery; readonly result: null }
+  /** Deletes the records of a consumer until this time, also those that arrive later. */
+  readonly forget: {
+    readonly ask: { readonly consumer: string; readonly untilMs: number }
+    readonly result: null
+  }
+  readonly records: { readonly ask: RecordsQuery; readonly result: readonly ShownRecord[] }
+}
+
+export type StoreCall = keyof StoreCalls
+
+/** What a store keeps, and what it has done since its process started. */
+export type StoreReport = {
+  readonly records: number
+  /** Size of the closed files. */
+  readonly bytes: number
+  /** Time of the oldest record, to the hour while no hour is closed. Null: there is none. */
+  readonly oldestMs: number | null
+  readonly stored: number
+  /** Records that went before their time: for lack of room, or because their file was damaged. */
+  readonly deletedEarly: number
+  /** What currently fails, with the remedy. Null if the store works. */
+  readonly fault: string | null
+  /** Number of damaged files that were set aside and still exist. */
+  readonly damagedFiles: number
+}
+
+/** A message to the process of the store. */
+export type ToStore = {
+  [C in StoreCall]: {
+    readonly id: number
+    readonly call: C
+    readonly ask: StoreCalls[C]['ask']
+  }
+}[StoreCall]
+
+/** A message of the process of the store. */
+export type FromStore =
+  /** The store is still opening. Sent every second. */
+  | { readonly type: 'opening' }
+  /** The store is open. Sent every second, and after each batch. */
+  | { readonly type: 'report'; readonly report: StoreReport }
+  /** The store cannot be opened. */
+  | { readonly type: 'failed'; readonly reason: string }
+  /** Records were lost, or are about to be. */
+  | { readonly type: 'warning'; readonly reason: string }
+  | { readonly type: 'result'; readonly id: number; readonly result: unknown }
+  | {
+      readonly type: 'error'
+      readonly id: number
+      readonly code: ErrorCode
+      readonly detail: string
+    }

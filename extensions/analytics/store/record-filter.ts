@@ -1,0 +1,74 @@
+import { readFile, stat } from 'node:fs/promises'
+import { Reader, type CountryResponse } from 'mmdb-lib'
+import { formatAddress, parseAddress } from '../../../shared/addresses/ip-address.ts'
+import type { RecordColumns } from '../../../shared/records/codec.ts'
+import type { StoreOptions } from './protocol.ts'
+import type { StoredColumns } from './record-table.ts'
+
+/** Addresses whose country and short form are remembered. */
+const ADDRESSES_MAX = 10_000
+
+type Known = { readonly country: string | null; readonly shown: string }
+
+/** Decides what is stored of each record: adds the country, shortens addresses, and leaves fields out. */
+export class RecordFilter {
+  readonly #options: StoreOptions
+  readonly #addresses = new Map<string, Known>()
+  #countries: Reader<CountryResponse> | null = null
+  #readAtMs = 0
+
+  constructor(options: StoreOptions) {
+    this.#options = options
+  }
+
+  /** Reads the database of countries if it is new. Throws the errors of the file system, and if it is damaged. */
+  async refresh(): Promise<void> {
+    const path = this.#options.countriesFile
+    if (path === null) return
+    const { mtimeMs } = await stat(path)
+    if (mtimeMs === this.#readAtMs) return
+    this.#countries = new Reader<CountryResponse>(await readFile(path))
+    this.#readAtMs = mtimeMs
+    this.#addresses.clear()
+  }
+
+  apply({ count, columns }: RecordColumns): StoredColumns {
+    const { omits, shortensAddresses } = this.#options
+    const needsAddresses = shortensAddresses || this.#countries !== null
+    const known = needsAddresses ? columns.client.map((client) => this.#know(client)) : []
+    const omitted = Object.fromEntries(omits.map((field) => [field, null]))
+    return {
+      ...columns,
+      country: this.#countries === null ? null : known.map(({ country }) => country),
+      ...(shortensAddresses ? { client: known.map(({ shown }) => shown) } : {}),
+      ...omitted,
+      count,
+    }
+  }
+
+  #know(client: string): Known {
+    const found = this.#addresses.get(client)
+    if (found !== undefined) return found
+    if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear()
+    const address = parseAddress(client)
+    const known = {
+      country: address === null ? null : this.#countryOf(client, address),
+      shown: address === null ? client : shortened(address),
+    }
+    this.#addresses.set(client, known)
+    return known
+  }
+
+  #countryOf(client: string, { length }: Uint8Array): string | null {
+    const countries = this.#countries
+    // A database for IPv4 would take the beginning of a longer address for one of its own.
+    if (countries === null || (length !== 4 && countries.metadata.ipVersion === 4)) return null
+    return countries.get(client)?.country?.iso_code ?? null
+  }
+}
+
+/** The network of an address: its first three bytes for IPv4, and its first six for IPv6. */
+function shortened(address: Uint8Array): string {
+  const kept = address.length === 4 ? 3 : 6
+  return formatAddress(address.map((byte, at) => (at < kept ? byte : 0)))
+}

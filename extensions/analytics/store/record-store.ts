@@ -1,0 +1,292 @@
+import { mkdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import {
+  BOOLEAN,
+  DuckDBInstance,
+  DuckDBScalarFunction,
+  VARCHAR,
+  type DuckDBConnection,
+} from '@duckdb/node-api'
+import { confinementSql } from '../../../shared/records/confinement-sql.ts'
+import { Networks } from '../../../shared/addresses/networks.ts'
+import { describeError, isRaftwayError } from '../../../shared/errors.ts'
+import { Archive, inTransaction } from './archive.ts'
+import { BatchWriter } from './batch-writer.ts'
+import { exportRecords } from './export-records.ts'
+import type {
+  DoubtfulBatch,
+  IncomingBatch,
+  StoreCalls,
+  StoreOptions,
+  StoreReport,
+} from './protocol.ts'
+import { selectRecords } from './select-records.ts'
+import { selectTotals } from './select-totals.ts'
+import type {
+  ExportQuery,
+  PartialTotals,
+  RecordsQuery,
+  ShownRecord,
+  TotalsQuery,
+} from './traffic-query.ts'
+
+/** Memory of DuckDB. It uses the disk for what does not fit. */
+const MEMORY_MIB = 80
+/** Memory while it sorts records for an export. Long texts need it, although the disk is used too. */
+const EXPORT_MEMORY_MIB = 240
+/**
+ * Size of the write-ahead log at which DuckDB rewrites its tables. The live table is closed before. With the default of
+ * 16 MB, a record costs twice as much.
+ */
+const CHECKPOINT_MIB = 1_024
+/** How long a failed batch counts as a fault if no other one arrives. Gateways retry sooner, or use another node. */
+const BATCH_FAULT_MS = 60_000
+
+/** What can fail for a long time, with the beginning of its description. */
+const FAULTS = {
+  batch: 'Records cannot be stored',
+  close: 'The current hour cannot be written to a Parquet file',
+  retention: 'Old records cannot be deleted',
+  scrub: 'A Parquet file cannot be verified',
+  countries: 'The file of --analytics-countries cannot be read',
+  database: 'live.duckdb is damaged. Stop the node, and move it and live.duckdb.wal away',
+} as const
+
+/**
+ * The access records of one node, in DuckDB. Only one process can open its file. All writes go one after another; queries
+ * run beside them and see a consistent state.
+ */
+export class RecordStore {
+  readonly #instance: DuckDBInstance
+  readonly #writer: DuckDBConnection
+  readonly #reader: DuckDBConnection
+  readonly #archive: Archive
+  readonly #batches: BatchWriter
+  #writing: Promise<unknown> = Promise.resolve()
+  #reading: Promise<unknown> = Promise.resolve()
+  #memoryMib = MEMORY_MIB
+  readonly #faults = new Map<keyof typeof FAULTS, string>()
+  #batchFailedMs = 0
+
+  private constructor(
+    instance: DuckDBInstance,
+    connections: { readonly writer: DuckDBConnection; readonly reader: DuckDBConnection },
+    options: StoreOptions,
+    warn: (reason: string) => void,
+  ) {
+    this.#instance = instance
+    this.#writer = connections.writer
+    this.#reader = connections.reader
+    this.#archive = new Archive(this.#writer, options, warn)
+    this.#batches = new BatchWriter(this.#writer, this.#archive, options)
+  }
+
+  /**
+   * Opens the store in a directory, which it creates if needed. Throws the errors of DuckDB. `warn` is called when
+   * records are lost before they expire.
+   */
+  static async open(
+    options: StoreOptions,
+    warn: (reason: string) => void = () => {},
+  ): Promise<RecordStore> {
+    const { dir } = options
+    await mkdir(dir, { recursive: true, mode: 0o700 })
+    const instance = await DuckDBInstance.create(join(dir, 'live.duckdb'), {
+      threads: '1',
+      memory_limit: `${MEMORY_MIB}MiB`,
+      temp_directory: join(dir, 'temp'),
+      checkpoint_threshold: `${CHECKPOINT_MIB}MiB`,
+      preserve_insertion_order: 'false',
+      autoinstall_known_extensions: 'false',
+      autoload_known_extensions: 'false',
+    })
+    const connections = { writer: await instance.connect(), reader: await instance.connect() }
+    await connections.writer.run(confinementSql(dir))
+    connections.writer.registerScalarFunction(inNetwork())
+    const store = new RecordStore(instance, connections, options, warn)
+    await store.#archive.open()
+    await store.#batches.refresh()
+    return store
+  }
+
+  /**
+   * Stores a batch. Resolves when it is durable, or was stored before. Rejects with INVALID_REQUEST if it is damaged, with
+   * OVERLOADED if the disk is full, or with an error of DuckDB. Then nothing of it is stored.
+   */
+  add(batch: IncomingBatch): Promise<null> {
+    const added = this.#batches.add(batch)
+    added.then(
+      () => this.#faults.delete('batch'),
+      (error: unknown) => {
+        if (isRaftwayError(error)) return
+        this.#faults.set('batch', describeError(error))
+        this.#batchFailedMs = performance.now()
+      },
+    )
+    // Never rejects: the batches have their errors.
+    void this.#write(async () => {
+      await this.#batches.writeAll(Date.now())
+      // After a failure only `maintain` retries, because each attempt writes the whole hour.
+      if (!this.#faults.has('close')) await this.#try('close', this.#archive.closeIfDue(Date.now()))
+    })
+    return added
+  }
+
+  /**
+   * Closes hours that are over, deletes old records and verifies a file. A step that fails becomes a fault in the report,
+   * and the others still run. Call it every few seconds.
+   */
+  async maintain(wallMs: number, monotonicMs = performance.now()): Promise<void> {
+    if (monotonicMs - this.#batchFailedMs > BATCH_FAULT_MS) this.#faults.delete('batch')
+    await this.#write(async () => {
+      await this.#try('close', this.#archive.closeIfDue(wallMs))
+      await this.#try('retention', this.#archive.deleteOld({ wallMs, monotonicMs }))
+      await this.#try('scrub', this.#archive.scrub())
+      await this.#try('countries', this.#batches.refresh())
+    })
+  }
+
+  async #try(step: keyof typeof FAULTS, work: Promise<void>): Promise<void> {
+    try {
+      await work
+      this.#faults.delete(step)
+    } catch (error) {
+      this.#faults.set(step, describeError(error))
+    }
+  }
+
+  get report(): StoreReport {
+    const { report } = this.#archive
+    const faults = [...this.#faults].map(([step, reason]) => `${FAULTS[step]}: ${reason}`)
+    if (report.fault !== null) faults.unshift(report.fault)
+    return { ...report, fault: faults.length === 0 ? null : faults.join(' ') }
+  }
+
+  /** Deletes the records of a consumer until a time, also those that arrive later. */
+  async forget(consumer: string, untilMs: number): Promise<null> {
+    await this.#repaired(() => this.#write(() => this.#archive.forget(consumer, untilMs)))
+    return null
+  }
+
+  /** See `StoreCalls`, here and below. */
+  claim(id: string): Promise<boolean> {
+    return this.#write(() => this.#batches.claim(id, Date.now()))
+  }
+
+  doubts(): Promise<readonly DoubtfulBatch[]> {
+    return this.#read(async () => {
+      const found = await this.#reader.runAndReadAll('SELECT id, gateway, nodes FROM doubts')
+      return found.getRows().map(([id, gateway, nodes]) => ({
+        id: String(id),
+        gateway: String(gateway),
+        nodes: JSON.parse(String(nodes)) as readonly string[], // Written by `add`.
+      }))
+    })
+  }
+
+  async settle({ id, keeps }: StoreCalls['settle']['ask']): Promise<null> {
+    await this.#write(() =>
+      inTransaction(this.#writer, async () => {
+        const kept =
+          'INSERT INTO live BY NAME SELECT * EXCLUDE (batch) FROM doubtful WHERE batch = $1'
+        if (keeps) await this.#writer.run(kept, [id])
+        else await this.#batches.noteAbsent(id, Date.now())
+        await this.#writer.run('DELETE FROM doubtful WHERE batch = $1', [id])
+        await this.#writer.run('DELETE FROM doubts WHERE id = $1', [id])
+      }),
+    )
+    return null
+  }
+
+  totals(query: TotalsQuery): Promise<PartialTotals> {
+    return this.#read(() => selectTotals(this.#reader, this.#archive.sources, query))
+  }
+
+  records(query: RecordsQuery): Promise<readonly ShownRecord[]> {
+    return this.#read(() => selectRecords(this.#reader, this.#archive.sources, query))
+  }
+
+  async export(query: ExportQuery): Promise<null> {
+    const { sources } = this.#archive
+    await this.#read(() => exportRecords(this.#reader, sources, query), EXPORT_MEMORY_MIB)
+    await this.#read(async () => {}) // Gives the memory back.
+    return null
+  }
+
+  /** Finishes what was begun, and closes the file. */
+  async close(): Promise<void> {
+    await Promise.allSettled([this.#writing, this.#reading])
+    this.#reader.closeSync()
+    this.#writer.closeSync()
+    this.#instance.closeSync()
+  }
+
+  #write<T>(work: () => Promise<T>): Promise<T> {
+    const done = this.#writing.then(work, work)
+    this.#writing = done
+    return done
+  }
+
+  /** One query at a time: several would share the memory. */
+  #read<T>(work: () => Promise<T>, memoryMib = MEMORY_MIB): Promise<T> {
+    const attempt = async (): Promise<T> => {
+      await this.#limitMemory(memoryMib)
+      return inTransaction(this.#reader, work)
+    }
+    const repaired = (): Promise<T> => this.#repaired(attempt)
+    const done = this.#reading.then(repaired, repaired)
+    this.#reading = done
+    return done
+  }
+
+  /** Repeats work that has failed because of a file which is now gone. */
+  async #repaired<T>(work: () => Promise<T>): Promise<T> {
+    for (;;) {
+      try {
+        return await work()
+      } catch (error) {
+        const reason = describeError(error)
+        if (reason.includes('Corrupt database file')) this.#faults.set('database', reason)
+        const [, id] = /records-(\d+)\.parquet/.exec(reason) ?? []
+        // Errors of DuckDB's Parquet decoder do not always name the file.
+        if (id === undefined && !reason.includes('Invalid Error:')) throw error
+        const isGone = await this.#write(() =>
+          id === undefined ? this.#archive.isAnyGone() : this.#archive.isGone(Number(id)),
+        )
+        if (!isGone) throw error
+      }
+    }
+  }
+
+  async #limitMemory(mib: number): Promise<void> {
+    if (this.#memoryMib === mib) return
+    try {
+      await this.#reader.run(`SET memory_limit = '${mib}MiB'`)
+      this.#memoryMib = mib
+    } catch {
+      // More is in use at the moment. The next query tries again.
+    }
+  }
+}
+
+/** `in_network(address, network)`: whether an address belongs to a network in CIDR notation. */
+function inNetwork(): DuckDBScalarFunction {
+  let text = ''
+  let networks = new Networks([])
+  return DuckDBScalarFunction.create({
+    name: 'in_network',
+    parameterTypes: [VARCHAR, VARCHAR],
+    returnType: BOOLEAN,
+    mainFunction(_info, input, output) {
+      const addresses = input.getColumnVector(0)
+      const wanted = String(input.getColumnVector(1).getItem(0))
+      if (wanted !== text) {
+        text = wanted
+        networks = new Networks([wanted])
+      }
+      for (let at = 0; at < input.rowCount; at++)
+        output.setItem(at, networks.hasText(String(addresses.getItem(at))))
+      output.flush()
+    },
+  })
+}

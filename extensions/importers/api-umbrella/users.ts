@@ -1,0 +1,32 @@
+import { readRows } from '../../../cli/consumers/import/rows.ts'
+import type { ImportedDefinition, Loss } from '../source.ts'
+import type { Placed } from './documents.ts'
+
+/** Turns users into Consumers, with the code of `raftway consumer import`. */
+export function consumersOf(
+  users: readonly Placed<Readonly<Record<string, unknown>>>[],
+  say: (loss: Loss) => void,
+): readonly ImportedDefinition[] {
+  const text = users.map(({ value }) => JSON.stringify(value)).join('\n')
+  const { rows, issues, leftOut } = readRows(text, 'api-umbrella', 'plain')
+  const placeOf = (line: number, path: string): string => {
+    const user = users[line - 1]
+    const within = user !== undefined && 'user' in user.value ? '.user' : ''
+    return `${user?.place ?? 'users'}${within}${path === '' ? '' : `.${path}`}`
+  }
+  for (const { line, path, message } of issues) {
+    say({ place: placeOf(line, path), kind: 'lost', text: `the user is left out: ${message}` })
+  }
+  for (const { line, path, message } of leftOut) {
+    say({ place: placeOf(line, path), kind: 'changed', text: message })
+  }
+  const consumers = rows.map(({ name, spec }): ImportedDefinition => ({
+    kind: 'Consumer',
+    name,
+    spec,
+  }))
+  const isUnlimited = rows.some(({ spec }) => spec.plans?.includes('unlimited'))
+  return isUnlimited
+    ? [{ kind: 'Plan', name: 'unlimited', spec: { replaceLimits: true } }, ...consumers]
+    : consumers
+}

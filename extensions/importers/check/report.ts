@@ -1,0 +1,71 @@
+import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import { describeError } from '../../../shared/errors.ts'
+import type { Terminal } from '../../../cli/command.ts'
+import { EXIT } from '../../../cli/exit-codes.ts'
+import { CommandFailure, UsageError } from '../../../cli/failures.ts'
+import { counted } from '../../../cli/output.ts'
+import type { ImportedDefinition } from '../source.ts'
+import type { CheckResult } from './check.ts'
+import type { Uncompared } from './requests.ts'
+
+/** How many things are named with each reason why they were not compared. */
+const NAMED_MAX = 5
+
+/** Reads the address of the old gateway. Throws UsageError. */
+export function oldGateway(text: string): URL {
+  const url = URL.parse(text)
+  const isOrigin = url !== null && `${url.pathname}${url.search}${url.hash}` === '/'
+  if (url === null || !isOrigin || !/^https?:$/.test(url.protocol)) {
+    throw new UsageError(
+      `--check ${text}: must be scheme, host and port, such as http://localhost:8000`,
+    )
+  }
+  return url
+}
+
+/** Compares the old gateway with a trial one that has the definitions, and says what differs. */
+export async function checkAgainst(
+  old: URL,
+  imported: {
+    readonly definitions: readonly ImportedDefinition[]
+    readonly parsed: readonly DefinitionInput[]
+    readonly hasErrors: boolean
+  },
+  terminal: Pick<Terminal, 'say' | 'progress'>,
+): Promise<CheckResult> {
+  const { compareGateways } = await import('./check.ts')
+  const { withTrialGateway } = await import('./trial-gateway.ts')
+  const result = await terminal.progress.during(
+    () => `comparing with ${old.origin}`,
+    () =>
+      withTrialGateway(imported.definitions, (trial) =>
+        compareGateways(imported.parsed, { old, trial }, imported).catch((error: unknown) => {
+          throw new CommandFailure(
+            EXIT.error,
+            `cannot check ${old.origin}: ${describeError(error)}`,
+          )
+        }),
+      ),
+  )
+  for (const { request, what, before, now } of result.differences) {
+    terminal.say(`${request}: ${what}: before ${shown(before)}, now ${shown(now)}`)
+  }
+  for (const line of notCompared(result.uncompared)) terminal.say(`not compared: ${line}`)
+  const count = counted(result.differences.length, 'difference')
+  terminal.say(`${counted(result.compared, 'request')} sent to both gateways: ${count}`)
+  return result
+}
+
+function shown(value: string | null): string {
+  return value === null ? 'none' : value
+}
+
+/** One line for each reason. */
+function notCompared(uncompared: readonly Uncompared[]): readonly string[] {
+  const reasons = Map.groupBy(uncompared, ({ why }) => why)
+  return [...reasons].map(([why, all]) => {
+    const named = all.slice(0, NAMED_MAX).map(({ what }) => what)
+    const more = all.length > named.length ? [`${all.length - named.length} more`] : []
+    return `${[...named, ...more].join(', ')}: ${why}`
+  })
+}

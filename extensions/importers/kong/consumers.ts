@@ -1,0 +1,245 @@
+import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
+import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
+import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
+import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import { isNetwork } from '../../../shared/addresses/networks.ts'
+import { API_KEY_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../shared/limits.ts'
+import { hashedKey } from '../../../cli/consumers/import/rows.ts'
+import { Names } from '../parts/names.ts'
+import { hashedPassword } from '../parts/password.ts'
+import type { ImportedDefinition } from '../source.ts'
+import type { Callers } from './callers.ts'
+import { Fields, textAt } from './read/fields.ts'
+import { isLimiter, limitsOf } from './limits.ts'
+import { addressListsOf } from './plugins/access.ts'
+import { isHarmless } from './plugins.ts'
+import type { KongConfig, KongConsumer, KongPlugin, Owned } from './read/entities.ts'
+import type { Remarks } from './read/remarks.ts'
+
+type Credentials = NonNullable<ConsumerSpec['credentials']>
+
+/** Plugins of consumers that have a counterpart in the spec of a Consumer. */
+const OF_CONSUMERS = ['rate-limiting', 'ip-restriction', 'request-termination']
+
+/**
+ * Returns the places of consumers whose requests must all be refused: a plugin ends them, or refused some of them and does not carry
+ * over.
+ */
+export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySet<string> {
+  const ended = new Set<string>()
+  for (const plugin of config.plugins) {
+    const { consumer, group, name, place } = plugin
+    if ((consumer === null && group === null) || !isOn(plugin)) continue
+    const owners =
+      consumer === null
+        ? config.members.filter((member) => member.place === group?.place).map(({ owner }) => owner)
+        : [consumer]
+    const isSimple = consumer !== null && OF_CONSUMERS.includes(name) && !hasPlace(plugin)
+    const fields = new Fields({ place, value: plugin.config })
+    const { allow, deny } = addressListsOf(fields)
+    const isDenied = name === 'ip-restriction' && (deny.length > 0 || !allow.every(isNetwork))
+    if (isLimiter(name) || (isSimple && !isDenied && name !== 'request-termination')) continue
+    if (isHarmless(plugin)) {
+      remarks.lost(place, `${name} for single consumers`)
+      continue
+    }
+    if (!isSimple || isDenied) {
+      remarks.lost(
+        place,
+        `${name} for single consumers; their requests are refused until you decide`,
+      )
+    }
+    for (const owner of owners) ended.add(owner.place)
+  }
+  return ended
+}
+
+/** Returns the rules that say where a plugin applies: the Apis of its service or route. */
+type RulesOf = (plugin: KongPlugin) => readonly AccessRule[] | undefined
+
+type Parts = {
+  readonly callers: Callers
+  readonly remarks: Remarks
+  readonly rulesOf: RulesOf
+  readonly buckets: ReadonlyMap<string, string>
+}
+
+/** Returns Consumers with their credentials, and Plans for groups of consumers. */
+export function consumerDefinitions(
+  config: KongConfig,
+  parts: Parts,
+): readonly ImportedDefinition[] {
+  const { callers, remarks } = parts
+  const planNames = new Names()
+  const plans = new Map(
+    config.groups.map(({ place, value }) => [
+      place,
+      planNames.take(textAt(value, 'name'), 'group'),
+    ]),
+  )
+  const plugins = Map.groupBy(
+    config.plugins.filter(isOn),
+    ({ consumer, group }) => (consumer ?? group)?.place ?? '',
+  )
+  const general = (plugins.get('') ?? []).filter(({ name }) => isLimiter(name))
+  const ofGroups = Array.from(plans, ([place, name]) => {
+    const spec = allowanceOf(plugins.get(place) ?? [], general, parts)
+    return { kind: 'Plan', name, spec }
+  })
+  const members = Map.groupBy(config.members, ({ owner }) => owner.place)
+  const owned = Map.groupBy(
+    [...config.credentials].flatMap(([list, items]) => items.map((item) => ({ ...item, list }))),
+    ({ owner }) => owner.place,
+  )
+  const known = new Set<string>()
+  const consumers = config.consumers.map((consumer): ImportedDefinition => {
+    const own = plugins.get(consumer.place) ?? []
+    const names = (members.get(consumer.place) ?? []).flatMap(({ place }) => plans.get(place) ?? [])
+    const credentials = credentialsOf(owned.get(consumer.place) ?? [], config, { known, remarks })
+    const roles = callers.groupsOf(consumer).map((group) => callers.roleOf(group))
+    const metadata = callers.metadataOf(consumer)
+    const labels = callers.labelsOf(consumer)
+    const ips = networksOf(own)
+    const spec: ConsumerSpec = {
+      ...(callers.isEnded(consumer) && { enabled: false }),
+      ...(names.length > 0 && { plans: [...new Set(names)] }),
+      ...(roles.length > 0 && { roles: [...new Set(roles)] }),
+      ...(Object.keys(metadata).length > 0 && { metadata }),
+      ...allowanceOf(own, general, parts),
+      ...(ips.length > 0 && { allow: { ips: [...ips] } }),
+      ...(Object.keys(credentials).length > 0 && { credentials }),
+    }
+    const name = callers.nameOf(consumer)
+    return { kind: 'Consumer', name, ...(Object.keys(labels).length > 0 && { labels }), spec }
+  })
+  return [...ofGroups, ...consumers]
+}
+
+/** Returns the names of the limits that plugins have. */
+function limitNamesOf(plugins: readonly KongPlugin[]): ReadonlySet<string> {
+  const silent = { bucket: undefined, onChanged: () => {} }
+  const limits = plugins.flatMap(({ name, place, config: value }) =>
+    isLimiter(name) ? limitsOf(name, new Fields({ place, value }), silent).limits : [],
+  )
+  return new Set(limits.map(({ name }) => name))
+}
+
+/** Returns the limits of a consumer or a group. `general` are the plugins that limit all callers. */
+function allowanceOf(
+  plugins: readonly KongPlugin[],
+  general: readonly KongPlugin[],
+  { buckets, remarks, rulesOf }: Parts,
+): Pick<ConsumerSpec, 'limits' | 'replaceLimits' | 'quotas'> {
+  const [limits, quotas]: [RateLimitSpec[], QuotaSpec[]] = [[], []]
+  const names = new Names()
+  const limiters = plugins.filter(({ name }) => isLimiter(name))
+  for (const plugin of limiters) {
+    const { place } = plugin
+    const only = rulesOf(plugin)
+    if (only?.length === 0) continue
+    const onChanged = (text: string): void => remarks.changed(place, text)
+    const fields = new Fields({ place, value: plugin.config })
+    const own = limitsOf(plugin.name, fields, { bucket: buckets.get(place), onChanged })
+    for (const what of fields.missing) remarks.lost(place, `${what} is not set`)
+    const others = [...general, ...limiters].filter(
+      (each) => each !== plugin && meets(each, plugin),
+    )
+    const placed = <T extends { readonly name: string }>(limit: T): T => {
+      // Only a limit of the same name replaces another, and a Consumer has each name once.
+      const name = names.take(limit.name, '')
+      if (name !== limit.name && limitNamesOf(others).has(limit.name)) {
+        onChanged(`this limit counts beside the other one for a ${limit.name}, not in its place`)
+      }
+      return { ...limit, name, ...(only !== undefined && { only: [...only] }) }
+    }
+    limits.push(...own.limits.map(placed))
+    quotas.push(...own.quotas.map(placed))
+  }
+  // The plugin of a consumer replaces that of a service as a whole, also limits of other periods.
+  const leavesOthers =
+    limits.length > 0 &&
+    [...limitNamesOf(general)].some((name) => limits.every((limit) => limit.name !== name))
+  return {
+    ...(limits.length > 0 && { limits }),
+    ...(leavesOthers && limits.some(({ only }) => only === undefined) && { replaceLimits: true }),
+    ...(quotas.length > 0 && { quotas }),
+  }
+}
+
+/** Whether two plugins run for some route together. */
+function meets(a: KongPlugin, b: KongPlugin): boolean {
+  if (!hasPlace(a) || !hasPlace(b)) return true
+  if (a.route !== null && b.route !== null) return a.route.place === b.route.place
+  return (a.service ?? a.route?.service)?.place === (b.service ?? b.route?.service)?.place
+}
+
+function networksOf(plugins: readonly KongPlugin[]): readonly string[] {
+  return plugins
+    .filter(({ name }) => name === 'ip-restriction')
+    .flatMap(({ place, config: value }) => addressListsOf(new Fields({ place, value })).allow)
+    .filter(isNetwork)
+}
+
+function credentialsOf(
+  owned: readonly (Owned<KongConsumer> & { readonly list: string })[],
+  { hasPlainPasswords, isDeck }: KongConfig,
+  { known, remarks }: { readonly known: Set<string>; readonly remarks: Remarks },
+): Credentials {
+  const own = (list: string): readonly Owned<KongConsumer>[] =>
+    owned.filter((item) => item.list === list)
+  const keys = own('keyauth_credentials').flatMap((credential, at) => {
+    const fields = new Fields(credential)
+    const key = fields.text('key') ?? ''
+    const fault = faultOf(fields, key, API_KEY_CHARS_MAX)
+    const isRepeated = known.has(key)
+    const reason = fault ?? (isRepeated ? 'another consumer has the same key' : null)
+    if (reason === null && (fields.number('ttl') ?? 0) === 0) {
+      known.add(key)
+      return [{ name: `key-${at + 1}`, ...hashedKey(key) }]
+    }
+    remarks.lost(
+      credential.place,
+      `the key: ${reason ?? 'it expires, and the file does not say when'}`,
+    )
+    return []
+  })
+  const basic = own('basicauth_credentials').flatMap((credential) => {
+    const fields = new Fields(credential)
+    const [username, password] = [fields.text('username') ?? '', fields.text('password') ?? '']
+    const fault =
+      faultOf(fields, username, USERNAME_CHARS_MAX) ?? (password === '' ? 'it is empty' : null)
+    // A dump of decK has the hashes, and does not say so.
+    const isPlain = hasPlainPasswords && !(isDeck && /^[\da-f]{40}$/.test(password))
+    if (fault === null && isPlain && !username.includes(':')) {
+      return [{ username, hash: hashedPassword(password) }]
+    }
+    const reason = fault ?? 'it is hashed in a way of its own'
+    remarks.lost(
+      credential.place,
+      `the password: ${reason}; \`raftway password set\` makes a new one`,
+    )
+    return []
+  })
+  for (const list of ['keyauth_enc', 'hmacauth', 'oauth2', 'mtls_auth']) {
+    for (const { place } of own(`${list}_credentials`))
+      remarks.lost(place, 'no plugin here takes these credentials')
+  }
+  return { ...(keys.length > 0 && { keys }), ...(basic.length > 0 && { basic }) }
+}
+
+/** Why a credential cannot be used. Null: it can. */
+function faultOf(fields: Fields, text: string, charsMax: number): string | null {
+  const [missing] = fields.missing
+  if (missing !== undefined) return `${missing} is not set`
+  if (text === '') return 'it is empty'
+  return text.length > charsMax ? `it has more than ${charsMax} characters` : null
+}
+
+function hasPlace({ service, route }: KongPlugin): boolean {
+  return service !== null || route !== null
+}
+
+/** A plugin that is switched off is as good as absent. */
+export function isOn({ place, value }: KongPlugin): boolean {
+  return new Fields({ place, value }).flag('enabled') !== false
+}

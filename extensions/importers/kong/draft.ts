@@ -1,0 +1,141 @@
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { KongConsumer } from './read/entities.ts'
+
+type HeaderEdits = NonNullable<NonNullable<PluginSet['headers']>['request']>
+type QueryEdits = NonNullable<NonNullable<RouteSpec['rewrite']>['query']>
+type Values = Record<string, string>
+
+/** Edits that plugins add to, one after the other. */
+export type Edits = {
+  readonly remove: Set<string>
+  readonly replace: Values
+  readonly set: Values
+  readonly add: Values
+  readonly default: Values
+}
+
+/** A plugin of Kong that identifies callers. */
+export type Login = {
+  readonly plugin: 'key-auth' | 'basic-auth' | 'jwt' | 'mtls'
+  readonly place: string
+  /** Who callers without credentials are. Null: they are refused. */
+  readonly anonymous: KongConsumer | null
+  /** OPTIONS needs no credentials. */
+  readonly isOpenToOptions: boolean
+}
+
+/** JavaScript for the value of a header or parameter. Undefined: it stays as it is. */
+export type Computed = {
+  readonly field: 'headers' | 'querystring'
+  readonly name: string
+  readonly ifPresent: string | undefined
+  readonly ifAbsent: string | undefined
+}
+
+/** What the plugins of Kong make of a route. */
+export type RouteDraft = {
+  readonly plugins: PluginSet
+  readonly request: Edits
+  readonly response: Edits
+  readonly query: Edits
+  readonly logins: Login[]
+  /** Groups of consumers, from `acl`. */
+  groups: {
+    readonly allow: readonly string[]
+    readonly deny: readonly string[]
+    readonly isHidden: boolean
+  } | null
+  /** The new path, with `$(uri_captures.NAME)`. */
+  uri: { readonly text: string; readonly place: string } | null
+  /** Headers and parameters whose values need a script. */
+  readonly computed: Computed[]
+  /** Headers that are removed if they are blank. */
+  readonly blank: string[]
+  /** An internal Api that gets the requests in place of the service, and the path there. */
+  internal: { readonly api: string; readonly path: string } | null
+  method: string | null
+  hostHeader: string | null
+  /** The place of the plugin with a limit for a year, which needs a Consumer. */
+  quotaPlace: string | null
+  /** What did not carry over, although it may have refused requests. Null: nothing. */
+  closedBy: string | null
+}
+
+export function newDraft(): RouteDraft {
+  return {
+    plugins: {},
+    request: newEdits(),
+    response: newEdits(),
+    query: newEdits(),
+    logins: [],
+    groups: null,
+    uri: null,
+    computed: [],
+    blank: [],
+    internal: null,
+    method: null,
+    hostHeader: null,
+    quotaPlace: null,
+    closedBy: null,
+  }
+}
+
+function newEdits(): Edits {
+  return { remove: new Set(), replace: {}, set: {}, add: {}, default: {} }
+}
+
+/** Returns the edits without empty groups. Undefined: there is none. */
+export function headerEdits(edits: Edits): HeaderEdits | undefined {
+  const groups = {
+    ...(edits.remove.size > 0 && { remove: [...edits.remove] }),
+    ...group('replace', edits),
+    ...group('set', edits),
+    ...group('add', edits),
+    ...group('default', edits),
+  }
+  return Object.keys(groups).length === 0 ? undefined : groups
+}
+
+/** The same for the query, which cannot have a second value added. */
+export function queryEdits(edits: Edits): QueryEdits | undefined {
+  return headerEdits({ ...edits, add: {} })
+}
+
+/** Returns the script for the computed values of a route. Like Kong, it computes all of them before it changes any. */
+export function scriptFor({ blank, computed }: RouteDraft): Pick<PluginSet, 'script'> {
+  if (computed.length + blank.length === 0) return {}
+  const edits = computed.map(({ field, name, ifPresent, ifAbsent }, at) => {
+    const [owner, quoted] = [
+      field === 'headers' ? 'request.headers' : 'query',
+      JSON.stringify(name),
+    ]
+    const own = `${owner}.get(${quoted})`
+    const value =
+      ifPresent === ifAbsent
+        ? ifPresent
+        : `${own} !== null ? ${ifPresent ?? own} : ${ifAbsent ?? 'null'}`
+    return {
+      read: `const value${at} = ${value}`,
+      write: `if (value${at}) ${owner}.set(${quoted}, value${at})\n  else ${owner}.delete(${quoted})`,
+    }
+  })
+  const hasQuery = computed.some(({ field }) => field === 'querystring')
+  const lines = [
+    ...(edits.some(({ read }) => read.includes('query.get(')) || hasQuery
+      ? ['const query = new URLSearchParams(request.query)']
+      : []),
+    ...edits.map(({ read }) => read),
+    ...edits.map(({ write }) => write),
+    ...(hasQuery ? ['request.query = query.toString()'] : []),
+    ...blank.map(
+      (name) =>
+        `if (request.headers.get('${name}')?.trim() === '') request.headers.delete('${name}')`,
+    ),
+  ]
+  return { script: { source: `function request(request) {\n  ${lines.join('\n  ')}\n}\n` } }
+}
+
+function group(name: 'replace' | 'set' | 'add' | 'default', edits: Edits): object {
+  return Object.keys(edits[name]).length === 0 ? {} : { [name]: edits[name] }
+}

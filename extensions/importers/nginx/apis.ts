@@ -1,0 +1,236 @@
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import type { Names } from '../parts/names.ts'
+import { PLACE, type WithPlace } from '../source.ts'
+import { same } from './conditions.ts'
+import type { Piece } from './content.ts'
+import { covers, type HostKey } from './read/listeners.ts'
+import type { Placed } from './paths/placement.ts'
+import type { Site } from './sites.ts'
+import type { NamedUpstream } from './upstreams.ts'
+
+/** An Api whose upstreams are still written out in each route. */
+export type DraftApi = {
+  readonly name: string
+  readonly hosts: readonly string[] | null
+  readonly isInternal: boolean
+  readonly isHttpsOnly: boolean
+  readonly routes: readonly DraftRoute[]
+}
+
+export type DraftRoute = Omit<RouteSpec, 'upstream' | 'plugins'> &
+  WithPlace & {
+    readonly plugins?: PluginSet
+    readonly upstream?: NamedUpstream
+  }
+
+/** Hosts that are served alike. */
+type Group = { readonly keys: readonly HostKey[]; readonly site: Site }
+
+/** Turns sites into Apis: one for all hosts that are served alike. `file` names an Api without a host. */
+export function apisOf(sites: readonly Site[], file: string, names: Names): readonly DraftApi[] {
+  const groups: Group[] = []
+  for (const site of sites) {
+    const at = groups.findIndex(({ site: other }) => isAlike(site, other))
+    const known = groups[at]
+    if (known === undefined) groups.push({ keys: [site.key], site })
+    else groups[at] = { ...known, keys: [...known.keys, site.key] }
+  }
+  const patterned = groups.filter(({ keys }) => keys.some(isPattern))
+  const fallback = groups.find(({ keys }) => keys.some(({ type }) => type === 'any'))
+  const parts = new Parts(names)
+  const apis = groups.flatMap((group) => {
+    const { keys, site } = group
+    const name = names.take(nameOf(group, file), 'site')
+    const others = groups.filter((other) => other !== group).flatMap((other) => other.keys)
+    const apis: DraftApi[] = []
+    const isWide = site.body.length > 1
+    if (group === fallback && patterned.some((other) => other !== group) && isWide) {
+      // Its longer paths would win over shorter ones of hosts that are known by a header only.
+      const inner = names.take(`${name}-paths`, 'paths')
+      apis.push(
+        ...apisFor({ ...group, site: { ...site, isHttpsOnly: false } }, inner, {
+          names,
+          parts,
+          others,
+          isInner: true,
+        }),
+      )
+      apis.push({
+        name,
+        hosts: null,
+        isInternal: false,
+        isHttpsOnly: site.isHttpsOnly,
+        routes: [callOf(inner)],
+      })
+      return apis
+    }
+    // The only Api takes every host anyway.
+    const isOnly = group === fallback && groups.length === 1
+    for (const pattern of keys.length > 1 && !isOnly ? keys.filter(isPattern) : []) {
+      const own = { keys: [pattern], site }
+      apis.push(
+        ...apisFor(own, names.take(`${name}-${pattern.text}`, 'site'), {
+          names,
+          parts,
+          others,
+          isInner: false,
+        }),
+      )
+    }
+    const rest = keys.length > 1 ? keys.filter((key) => !isPattern(key)) : keys
+    return [
+      ...apisFor({ keys: rest, site }, name, { names, parts, others, isInner: false }),
+      ...apis,
+    ]
+  })
+  return [...apis, ...parts.drafts]
+}
+
+function isAlike(a: Site, b: Site): boolean {
+  return (
+    a.server === b.server &&
+    a.isHttpsOnly === b.isHttpsOnly &&
+    same([a.body, a.plain], [b.body, b.plain])
+  )
+}
+
+/** `photos.*` and expressions, which `hosts` cannot say. */
+function isPattern({ type }: HostKey): boolean {
+  return type === 'prefix' || type === 'expression'
+}
+
+function nameOf({ keys, site }: Group, file: string): string {
+  const [first] = keys.filter(({ type }) => type !== 'any')
+  return (
+    first?.text.replace(/^\*?\./, '') ?? (site.server.names[0]?.text.replace(/^\*?\./, '') || file)
+  )
+}
+
+/** The internal Apis that decide further. Routes that decide alike share one. */
+class Parts {
+  readonly drafts: DraftApi[] = []
+  readonly #names: Names
+  readonly #known = new Map<string, string>()
+
+  constructor(names: Names) {
+    this.#names = names
+  }
+
+  /** Returns the name of the Api with these routes. */
+  take(routes: readonly Placed<Piece>[], owner: string): string {
+    const key = JSON.stringify(routes)
+    const known = this.#known.get(key)
+    if (known !== undefined) return known
+    const name = this.#names.take(`${owner}-paths`, 'paths')
+    this.#known.set(key, name)
+    const own = withoutIdle(routes, true).map((route) =>
+      routeOf(route, null, { name: owner, parts: this }),
+    )
+    this.drafts.push({ name, hosts: null, isInternal: true, isHttpsOnly: false, routes: own })
+    return name
+  }
+}
+
+type Place = {
+  readonly names: Names
+  readonly parts: Parts
+  readonly others: readonly HostKey[]
+  readonly isInner: boolean
+}
+
+function apisFor(
+  { keys, site }: Group,
+  name: string,
+  { names, parts, others, isInner }: Place,
+): readonly DraftApi[] {
+  const { body, isHttpsOnly, plain } = site
+  const isAny = keys.some(({ type }) => type === 'any')
+  const isTaken = (key: HostKey): boolean => others.some((other) => covers(other, key))
+  const listed = keys.filter((key) => !isPattern(key) && key.type !== 'any')
+  const needed = isAny ? listed.filter(isTaken) : listed
+  const header = keys.map(headerOf).find((found) => found !== null) ?? null
+  const isAlone = !others.some(
+    (other) => other.type === 'any' || keys.some((key) => covers(other, key)),
+  )
+  const routesOf = (placed: readonly Placed<Piece>[]): readonly DraftRoute[] =>
+    withoutIdle(placed, isAlone).map((route) => routeOf(route, header, { name, parts }))
+  const base = { isInternal: isInner, isHttpsOnly }
+  const main: DraftApi[] = []
+  const hosts = isInner || isAny || header !== null ? null : needed.map(({ text }) => text)
+  main.push({ ...base, name, hosts, routes: routesOf(body) })
+  if (isAny && needed.length > 0 && !isInner) {
+    const own = names.take(`${name}-named`, 'named')
+    main.push({
+      ...base,
+      name: own,
+      hosts: needed.map(({ text }) => text),
+      routes: routesOf(body),
+    })
+  }
+  if (plain.length === 0) return main
+  const free = plain.filter(({ value }) => value.special !== 'missing')
+  if (free.length === 0) return main
+  const routes = free.map((route) => routeOf(route, header, { name, parts }))
+  const [first, ...rest] = main
+  const left =
+    first?.routes.filter((route) => !routes.some((other) => isSameSpot(route, other))) ?? []
+  const open = {
+    name: names.take(`${name}-http`, 'http'),
+    hosts,
+    isInternal: false,
+    isHttpsOnly: false,
+    routes,
+  }
+  return first === undefined ? main : [{ ...first, routes: left }, ...rest, open]
+}
+
+function isSameSpot(a: DraftRoute, b: DraftRoute): boolean {
+  return same(
+    [a.path, a.match, a.methods, a.headers, a.query],
+    [b.path, b.match, b.methods, b.headers, b.query],
+  )
+}
+
+/** Without a broader Api, requests without a route get 404 anyway. Other routes with 404 keep requests from broader ones. */
+function withoutIdle(placed: readonly Placed<Piece>[], isAlone: boolean): readonly Placed<Piece>[] {
+  const busy = placed.filter(
+    ({ spot, value }) => value.special !== 'missing' || !same(spot, { path: '/' }),
+  )
+  return isAlone && busy.length > 0 ? busy : placed
+}
+
+function headerOf({ type, text }: HostKey): DraftRoute['headers'] | null {
+  if (type === 'prefix') return { host: { prefix: text } }
+  return type === 'expression'
+    ? { host: { regex: text.endsWith('$') ? `${text.slice(0, -1)}(?::\\d+)?$` : text } }
+    : null
+}
+
+function routeOf(
+  { spot, value }: Placed<Piece>,
+  header: DraftRoute['headers'] | null,
+  { name, parts }: { readonly name: string; readonly parts: Parts },
+): DraftRoute {
+  const { nested, plugins, rewrite, special, upstream } = value
+  const { path, match, ...conditions } = spot
+  const headers = header === null ? conditions.headers : { ...header, ...conditions.headers }
+  return {
+    path,
+    ...(match && { match }),
+    ...conditions,
+    ...(headers && { headers }),
+    ...(rewrite && { rewrite }),
+    ...(special === 'https' && {
+      plugins: { 'require-https': { action: 'redirect' }, reply: { status: 404 } },
+    }),
+    ...(plugins && { plugins }),
+    ...(upstream && { upstream }),
+    ...(nested && { upstream: callOf(parts.take(nested, name)).upstream }),
+    [PLACE]: value[PLACE],
+  }
+}
+
+function callOf(api: string): DraftRoute & { readonly upstream: NamedUpstream } {
+  return { path: '/', upstream: { name: '', spec: { api } } }
+}

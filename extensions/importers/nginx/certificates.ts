@@ -1,0 +1,137 @@
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { CertificateSpec } from '../../../shared/definitions/certificate.ts'
+import type { Names } from '../parts/names.ts'
+import { PLACE, type ImportedDefinition } from '../source.ts'
+import { Untold } from './conditions.ts'
+import { ANY, defaultOf, type HostKey, type ServerBlock } from './read/listeners.ts'
+import type { Remarks } from './read/remarks.ts'
+import { closest, type Scope } from './read/scope.ts'
+
+type Certificates = {
+  readonly definitions: readonly ImportedDefinition[]
+  /** Places of `ssl_verify_client` that did not carry over. */
+  readonly unverified: ReadonlySet<string>
+}
+
+/** Reads the certificates of servers with TLS, and which client certificates they ask for. */
+export function certificatesOf(
+  servers: readonly ServerBlock[],
+  {
+    names,
+    read,
+    remarks,
+  }: {
+    readonly names: Names
+    readonly read: (name: string) => string | undefined
+    readonly remarks: Remarks
+  },
+): Certificates {
+  const found = new Map<string, ImportedDefinition | null>()
+  const unverified = new Set<string>()
+  const hasClients = servers.some((server) => clientsOf(server, read) !== null)
+  for (const server of servers) {
+    const tls = server.ports.find(({ isTls }) => isTls)
+    const [file] = closest(server.scope, 'ssl_certificate')
+    if (tls === undefined || file === undefined) continue
+    const clients = clientsOf(server, read)
+    // Client certificates belong to the names of the server, whichever names its certificate has.
+    const listed = hasClients ? server.names.flatMap(hostsOf) : []
+    const own = {
+      ...(listed.length > 0 && { hosts: listed }),
+      ...(clients && { clients }),
+      ...(isOnlyTls13(server) && { minVersion: '1.3' }),
+    }
+    const key = JSON.stringify([file.args[0], own])
+    if (!found.has(key)) {
+      const spec = readCertificate(server, read)
+      const isDefault = defaultOf(tls.port, servers) === server && servers.length > 1
+      const name =
+        server.names.find(({ type }) => type !== ANY.type)?.text.replace(/^\*?\./, '') ?? ''
+      const whole = spec === null ? null : { ...spec, ...own, ...(isDefault && { default: true }) }
+      found.set(
+        key,
+        whole === null
+          ? null
+          : {
+              kind: 'Certificate',
+              name: names.take(name, 'default'),
+              spec: whole,
+              [PLACE]: file.place,
+            },
+      )
+    }
+    if (found.get(key) === null) {
+      remarks.lost(
+        file.place,
+        `${file.args[0]} and its key cannot be read. Write a Certificate with them`,
+      )
+    }
+    const [verify] = closest(server.scope, 'ssl_verify_client')
+    const isAsked = verify !== undefined && verify.args[0] !== 'off'
+    if (!isAsked || (clients !== null && found.get(key) !== null)) continue
+    unverified.add(verify.place)
+    remarks.lost(
+      verify.place,
+      'client certificates are not checked, because the files cannot be read',
+    )
+  }
+  return { definitions: [...found.values()].filter((each) => each !== null), unverified }
+}
+
+function hostsOf({ text, type }: HostKey): readonly string[] {
+  if (type === 'suffix') return [text.slice(1), `*${text}`]
+  return type === 'exact' || type === 'below' ? [text] : []
+}
+
+function isOnlyTls13({ scope }: ServerBlock): boolean {
+  return closest(scope, 'ssl_protocols').at(-1)?.args.join() === 'TLSv1.3'
+}
+
+/** The Consumer of every client with a valid certificate. nginx does not tell them apart either. */
+export const CERTIFIED_CLIENTS = { kind: 'Consumer', name: 'client-certificates', spec: {} }
+
+/** Returns the plugin that refuses clients without a valid certificate. Throws Untold if the authorities cannot be read. */
+export function certificateCheck(
+  scope: Scope,
+  read: (name: string) => string | undefined,
+  place: string,
+): PluginSet {
+  const authorities = clientsOf({ scope }, read)?.authorities
+  if (authorities === undefined)
+    throw new Untold(
+      place,
+      'requires a client certificate, but ssl_client_certificate cannot be read',
+    )
+  const rule = {
+    field: 'subject',
+    value: { regex: '(?s).*' },
+    consumer: CERTIFIED_CLIENTS.name,
+  } as const
+  return { mtls: { authorities, rules: [rule] } }
+}
+
+function readCertificate(
+  { scope }: ServerBlock,
+  read: (name: string) => string | undefined,
+): Pick<CertificateSpec, 'certificate' | 'key'> | null {
+  const [certificate, key] = ['ssl_certificate', 'ssl_certificate_key'].map((name) => {
+    const path = closest(scope, name)[0]?.args[0]
+    return path === undefined ? undefined : read(path)
+  })
+  const isPem = certificate !== undefined && /^\s*-----BEGIN CERTIFICATE-----/.test(certificate)
+  return isPem && key !== undefined && key.includes('PRIVATE KEY-----')
+    ? { certificate, key }
+    : null
+}
+
+/** Null: none are asked for, or the file of the authorities cannot be read. */
+function clientsOf(
+  { scope }: Pick<ServerBlock, 'scope'>,
+  read: (name: string) => string | undefined,
+): CertificateSpec['clients'] | null {
+  const mode = closest(scope, 'ssl_verify_client')[0]?.args[0]
+  const path = closest(scope, 'ssl_client_certificate')[0]?.args[0]
+  const authorities = path === undefined ? undefined : read(path)
+  if (mode === undefined || mode === 'off' || authorities === undefined) return null
+  return { mode: mode === 'on' ? 'require' : 'ask', authorities }
+}

@@ -1,0 +1,309 @@
+import type { PluginSet } from '../../../shared/plugins/schema.ts'
+import type { RouteSpec } from '../../../shared/definitions/api.ts'
+import { unreachable } from '../../../shared/assert.ts'
+import { refusal } from '../parts/refusal.ts'
+import type { WithPlace } from '../source.ts'
+import { redirectTo, redirectToAddress, writtenValue, type Address } from './address.ts'
+import { Untold } from './conditions.ts'
+import { meaningOf } from './read/directives.ts'
+import { responseHeaders, savings, templateOf } from './headers.ts'
+import type { Placed } from './paths/placement.ts'
+import { proxied } from './proxy-pass.ts'
+import type { Directive } from './read/parse.ts'
+import { bothProtections, protectionOf, sizeLimit, type Context } from './protection.ts'
+import { closest, holding, ofLocation, setting, type Scope } from './read/scope.ts'
+import type { Decision, Region } from './script.ts'
+import type { NamedUpstream } from './upstreams.ts'
+import type { Run, Value } from './values.ts'
+
+/** What a route does with its requests. */
+export type Piece = WithPlace & {
+  readonly rewrite?: RouteSpec['rewrite']
+  readonly plugins?: PluginSet
+  readonly upstream?: NamedUpstream
+  /** `https`: to the same address over TLS. `closed`: lost. `missing`: 404 because nothing serves the path. */
+  readonly special?: 'https' | 'closed' | 'missing'
+  /** Nothing of the location is left: what served its requests has no counterpart. */
+  readonly isUnserved?: true
+  /** These routes decide further, about the address that `rewrite` gives. */
+  readonly nested?: readonly Placed<Piece>[]
+}
+
+/** Finds what serves an address after `rewrite … last`, `try_files` or `error_page`. */
+export type Search = {
+  readonly location: (name: string, address: Address | null, place: string) => Piece
+  readonly again: (address: Address, place: string) => Piece
+}
+
+export type Server = Context & {
+  readonly blocks: ReadonlyMap<string, Directive>
+  readonly search: Search
+  /** The requests come from a `rewrite`, through an internal Api. */
+  readonly isRewritten: boolean
+}
+
+/** What stands for a path whose original did not carry over. */
+export function closed(what: string): Piece {
+  return { special: 'closed', plugins: refusal(what) }
+}
+
+/** Turns what the directives of a location have decided into a route. */
+export function pieceOf(decision: Decision, region: Region, run: Run, server: Server): Piece {
+  switch (decision.type) {
+    case 'search':
+      return server.search.again(decision.address, decision.place)
+    case 'return':
+      return returnedPiece(decision, run, server)
+    case 'redirect':
+      return redirectPiece(decision, run, server)
+    case 'serve':
+      return servedPiece(decision, region, run, server)
+    default:
+      return unreachable(decision)
+  }
+}
+
+function redirectPiece(
+  { address, origin, place, scope, status }: Extract<Decision, { type: 'redirect' }>,
+  run: Run,
+  server: Server,
+): Piece {
+  const to = redirectToAddress(writtenValue(origin), address, { known: run.known, place })
+  if (to.type === 'https') return { special: 'https' }
+  return reply({ redirect: to.redirect, status }, scope, run, server, to.rewrite)
+}
+
+type Reply = NonNullable<PluginSet['reply']>
+
+/** nginx responds before it checks who calls. */
+function reply(
+  options: Reply,
+  scope: Scope,
+  run: Run,
+  { remarks }: Context,
+  rewrite?: RouteSpec['rewrite'],
+): Piece {
+  for (const { name, place } of holding(scope)) {
+    if (/^more_(?:set|clear)_headers|^(?:header|body)_filter_by_lua|^js_\w+_filter/.test(name))
+      remarks.lost(place, `${name} has no counterpart`)
+  }
+  // The body has its type already.
+  const headers = responseHeaders(
+    scope,
+    run,
+    remarks,
+    options.body === undefined ? [] : ['content-type'],
+  )
+  return {
+    ...(rewrite && { rewrite }),
+    plugins: {
+      ...sizeLimit(scope),
+      ...(Object.keys(headers).length > 0 && { headers }),
+      reply: options,
+    },
+  }
+}
+
+const REDIRECTS = [301, 302, 303, 307, 308]
+
+function returnedPiece(
+  { captured, place, scope, status, text }: Extract<Decision, { type: 'return' }>,
+  run: Run,
+  server: Server,
+): Piece {
+  const page = text === null ? errorPage(status, scope) : undefined
+  if (page !== undefined) return server.search.location(page, null, place)
+  const isRedirect = REDIRECTS.includes(status)
+  const to =
+    isRedirect && text !== null ? redirectTo(text, captured, { known: run.known, place }) : null
+  if (to?.type === 'https') return { special: 'https' }
+  if (to !== null) return reply({ redirect: to.redirect, status }, scope, run, server, to.rewrite)
+  if (isRedirect) throw new Untold(place, 'redirects to nowhere')
+  // nginx closes the connection without a response.
+  if (status === 444) return reply({ status: 404 }, scope, run, server)
+  if (status < 200 || status > 599)
+    throw new Untold(place, `has the status ${status}, which no reply may have`)
+  return reply({ status, ...bodyOf(text, status, scope, run, place) }, scope, run, server)
+}
+
+/** Returns the `@location` that `error_page` names for a status. */
+function errorPage(status: number, scope: Scope): string | undefined {
+  const page = closest(scope, 'error_page').find(({ args }) => args.includes(String(status)))
+  const to = page?.args.at(-1)
+  return to?.startsWith('@') === true ? to : undefined
+}
+
+function bodyOf(
+  text: Value | null,
+  status: number,
+  scope: Scope,
+  run: Run,
+  place: string,
+): Pick<Reply, 'body' | 'headers'> {
+  if (text === null || text.length === 0 || status === 204) return {}
+  const given = closest(scope, 'add_header').find(
+    ({ args }) => args[0]?.toLowerCase() === 'content-type',
+  )
+  const type = given?.args[1] ?? setting(scope, 'default_type') ?? 'text/plain'
+  const body = templateOf(text, run.known)
+  if (body === null)
+    throw new Untold(place, 'has a variable in its text that Raftway does not know')
+  const isJson = /[/+]json\b/.test(type)
+  const isBroken = isJson && !isValidJson(body)
+  const start = body.trimStart()
+  const guessed = /^[[{]/.test(start)
+    ? 'application/json'
+    : start.startsWith('<')
+      ? 'text/html'
+      : 'text/plain'
+  const isGuessed = type === guessed && !isBroken
+  return {
+    ...(!isGuessed && { headers: { 'Content-Type': isBroken ? 'text/plain' : type } }),
+    body,
+  }
+}
+
+function isValidJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}
+
+const HANDLERS =
+  /^(?:(?:proxy|grpc|fastcgi|uwsgi|scgi|memcached)_pass|content_by_lua\w*|js_content|perl|stub_status|empty_gif|mp4|flv|random_index|dav_methods|api)$/
+
+function servedPiece(
+  decision: Extract<Decision, { type: 'serve' }>,
+  region: Region,
+  run: Run,
+  server: Server,
+): Piece {
+  const { scope } = decision
+  const unknown = unknownIn(scope, server)
+  if (unknown !== null) return closed(unknown)
+  const protection = protectionOf(scope, server)
+  sayErrorPages(scope, protection, server)
+  if (protection === 'nobody') return reply({ status: 403 }, scope, run, server)
+  const handler = ofLocation(scope, (name) => HANDLERS.test(name))
+  const isProxied = /^(?:proxy|grpc)_pass$/.test(handler?.name ?? '')
+  if (handler === undefined || (isProxied && triedFiles(scope) !== undefined))
+    return filesPiece(decision, protection, server)
+  if (!isProxied) {
+    server.remarks.lost(handler.place, `${handler.name} has no counterpart`)
+    return { ...closed(handler.name), isUnserved: true }
+  }
+  const { rewrite: address, upstream, request } = proxied(handler, decision, region, run, server)
+  const method = methodOf(scope)
+  const rewrite = method === null ? address : { ...address, method }
+  const headers = {
+    ...(Object.keys(request).length > 0 && { request }),
+    ...responseHeaders(scope, run, server.remarks),
+  }
+  return {
+    ...(rewrite && { rewrite }),
+    upstream,
+    plugins: {
+      ...protection,
+      ...sizeLimit(scope),
+      ...(Object.keys(headers).length > 0 && { headers }),
+      ...savings(scope, run, server.remarks),
+    },
+  }
+}
+
+/** `error_page 403 = @app` sends refused requests elsewhere. */
+function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks }: Server): void {
+  const canRefuse = protection === 'nobody' || Object.keys(protection).length > 0
+  for (const { args, place } of canRefuse ? closest(scope, 'error_page') : []) {
+    if (args.some((arg) => /^40[13]$/.test(arg)) && args.some((arg) => /^[=@]/.test(arg)))
+      remarks.changed(place, `refused requests get the error, and no longer go to ${args.at(-1)}`)
+  }
+}
+
+/** Returns the method that `proxy_method` names. Throws Untold for the other changes of requests, which have no counterpart. */
+function methodOf(scope: Scope): string | null {
+  for (const part of ['headers', 'body']) {
+    const [passed] = closest(scope, `proxy_pass_request_${part}`)
+    if (passed?.args[0] === 'off')
+      throw new Untold(
+        passed.place,
+        `hides the ${part} of requests from targets, which no route can do`,
+      )
+  }
+  const [given] = closest(scope, 'proxy_method')
+  const method = given?.args[0] ?? '$request_method'
+  if (given === undefined || method === '$request_method') return null
+  if (/^(?!(?:CONNECT|HEAD|TRACE)$)[A-Z]+$/.test(method)) return method
+  throw new Untold(given.place, `sends the method ${method}, which no route can do`)
+}
+
+/** Names the first directive that may have refused requests. */
+function unknownIn(scope: Scope, { remarks, unverified }: Server): string | null {
+  let first: string | null = null
+  for (const { args, name, place } of holding(scope)) {
+    if (HANDLERS.test(name)) continue
+    if (unverified.has(place) || name === 'missing_file') {
+      first ??= name === 'missing_file' ? 'a missing file' : 'client certificates'
+      continue
+    }
+    const meaning = args[0] === 'off' ? 'known' : meaningOf(name)
+    if (meaning === 'known') continue
+    remarks.lost(
+      place,
+      meaning === 'changing'
+        ? `${name} has no counterpart; responses differ`
+        : `${name} has no counterpart`,
+    )
+    if (meaning === 'unknown') first ??= name
+  }
+  return first
+}
+
+const NO_FILE = /^\/?(?:dev\/null|_*|none|non[_-]?exist[ae]nt|(?:does[_-]?)?not[_-]?exists?)$/i
+
+/** The blocks of `if` and `limit_except` do not inherit `try_files`. */
+function triedFiles(scope: Scope): Directive | undefined {
+  const isInBlock = scope.isPart && scope.directives.length > 0
+  return isInBlock ? undefined : ofLocation(scope, (name) => name === 'try_files')
+}
+
+/** Files do not carry over. If others serve what is no file, they get all requests. */
+function filesPiece(
+  { address, scope }: Extract<Decision, { type: 'serve' }>,
+  protection: PluginSet,
+  { remarks, search }: Server,
+): Piece {
+  const tried = triedFiles(scope)
+  const last = tried?.args.at(-1) ?? ''
+  const page = tried === undefined ? errorPage(404, scope) : undefined
+  const named = last.startsWith('@') ? last : page
+  if (named !== undefined) {
+    const place = (tried ?? closest(scope, 'error_page')[0])?.place ?? ''
+    // People write a file that cannot exist to jump to a named location.
+    const hasFiles =
+      tried?.args.slice(0, -1).some((file) => !NO_FILE.test(file)) ??
+      closest(scope, 'root', 'alias').length > 0
+    if (hasFiles)
+      remarks.changed(
+        place,
+        `Raftway serves no files, so ${named} also gets the requests for files that exist`,
+      )
+    const piece = search.location(named, address, place)
+    if (piece.special !== undefined) return piece
+    // nginx checks the size in the first location only.
+    const { 'size-limit': _, ...inner } = piece.plugins ?? {}
+    return {
+      ...piece,
+      plugins: { ...bothProtections(protection, inner, place), ...sizeLimit(scope) },
+    }
+  }
+  if (tried !== undefined && ofLocation(scope, (name) => HANDLERS.test(name)) !== undefined)
+    throw new Untold(
+      tried.place,
+      'lets only requests for existing files reach the target, and Raftway does not look for files',
+    )
+  return { special: 'missing' }
+}

@@ -1,0 +1,248 @@
+import { METADATA_CHARS_MAX, METADATA_MAX } from '../../../../shared/limits.ts'
+import { labelsSchema } from '../../../../shared/definitions/common.ts'
+import { hashApiKey } from '../../../../shared/definitions/consumers/api-key.ts'
+import type { ConsumerSpec } from '../../../../shared/definitions/consumers/consumer.ts'
+import type { AccessRule } from '../../../../shared/definitions/consumers/access-rule.ts'
+import type { PlanSpec } from '../../../../shared/definitions/consumers/plan.ts'
+import { Names } from '../../parts/names.ts'
+import type { ImportedDefinition } from '../../source.ts'
+import type { Context } from '../context.ts'
+import type { Field } from '../field.ts'
+import { bestAllowance } from './best-allowance.ts'
+import { accessOf, allowanceOf, NOTHING, type MadeApis } from './plans.ts'
+import { idOf, type Policy } from './policies.ts'
+
+/** A key as Tyk's API shows it, with its session. */
+export type Session = { readonly key: string; readonly field: Field }
+
+/** The Apis, and the Plans of policies. */
+type Made = MadeApis & { readonly plans: readonly ImportedDefinition[] }
+
+type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
+
+/** The end of the year 9999. */
+const LAST_SECOND = 253_402_300_799
+
+/** Returns the policies of a session. */
+export function policiesOf({ field }: Session): readonly string[] {
+  const listed = field.at('apply_policies').texts
+  const only = field.at('apply_policy_id').text
+  return listed.length > 0 || only === '' ? listed : [only]
+}
+
+/** Turns keys into Consumers. A key without a policy for its rights gets a Plan of its own. */
+export function consumersOf(
+  sessions: readonly Session[],
+  made: Made,
+  context: Context,
+): readonly ImportedDefinition[] {
+  const names = new Names()
+  const owners = ownersOf(sessions, context.settings.keyHash)
+  return sessions.flatMap((session): readonly ImportedDefinition[] => {
+    const { key, field } = session
+    const name = names.take(field.at('alias').text, 'caller')
+    const spellings = spellingsOf(session, context.settings.keyHash).filter(
+      (each) => owners.get(each.key) === key,
+    )
+    const password = field.at('basic_auth_data', 'password')
+    if (!password.isEmpty) {
+      context.report.lost(
+        field.at('basic_auth_data'),
+        `the password of ${name} cannot be read: set a new one`,
+      )
+    }
+    if (!field.at('jwt_data', 'secret').isEmpty) {
+      context.report.lost(field.at('jwt_data'), `the secret of ${name} does not sign tokens here`)
+    }
+    const { spec, own } = rightsOf(session, name, { made, context })
+    // The key of a user with a password is only the name.
+    const keys = password.isEmpty ? spellings.map((each) => keyOf(each, field, context)) : []
+    const secret = field.at('hmac_enabled').isOn ? field.at('hmac_string').text : ''
+    const hmac = secret === '' ? [] : spellings.map((each) => ({ keyId: each.key, secret }))
+    // A signing secret has no state of its own, so the Consumer gets that of the key.
+    const { enabled, expiresAt } = keyOf({ name, key }, field, context)
+    const state = hmac.length > 0 && {
+      ...(enabled === false && { enabled }),
+      ...(expiresAt && { expiresAt }),
+    }
+    const labels = labelsOf(field, context)
+    const metadata = metadataOf(field)
+    const consumer: ConsumerSpec = {
+      ...spec,
+      ...state,
+      ...(Object.keys(metadata).length === 0 ? {} : { metadata }),
+      ...(keys.length === 0 ? {} : { credentials: { keys, ...(hmac.length > 0 && { hmac }) } }),
+    }
+    const definition: ImportedDefinition = {
+      kind: 'Consumer',
+      name,
+      ...(Object.keys(labels).length === 0 ? {} : { labels }),
+      spec: consumer,
+    }
+    return [...own, definition]
+  })
+}
+
+function rightsOf(
+  session: Session,
+  name: string,
+  { made, context }: { readonly made: Made; readonly context: Context },
+): { readonly spec: ConsumerSpec; readonly own: readonly ImportedDefinition[] } {
+  const { field } = session
+  // Without any file of policies, the session says what they gave the key.
+  const policies = context.policies.all === null ? [] : policiesOf(session)
+  const known = policies.flatMap((id) => context.policies.byId(id) ?? [])
+  const isBlank = policies.length < policiesOf(session).length && field.at('access_rights').isEmpty
+  if (policies.length > known.length || isBlank) {
+    context.report.lost(
+      field.at('apply_policies'),
+      `${name} has a policy that is in no file. Its requests are refused`,
+    )
+    return { spec: { enabled: false }, own: [] }
+  }
+  // A session repeats what its policies say, but for the parts that they leave to it.
+  const partitions = known.map((policy) => policy.field.at('partitions'))
+  const leaves = (part: string): boolean =>
+    partitions.every((each) => each.members.some(([, { isOn }]) => isOn) && !each.at(part).isOn)
+  const isFree = policies.length === 0
+  const options = { callerClaim: null, isRanked: false, isOwn: isFree }
+  const { limits, quotas } = allowanceOf(field, options, made)
+  const access =
+    isFree || (known.length > 0 && leaves('acl'))
+      ? accessOf(field.at('access_rights'), made)
+      : undefined
+  const plan =
+    access === undefined
+      ? null
+      : { kind: 'Plan', name: context.policies.names.take(name, 'caller'), spec: { access } }
+  const narrowed = narrowedPlans(known, made, context)
+  const plans = [
+    ...known.map((policy) => narrowed.get(policy.id)?.name ?? policy.plan),
+    ...(plan === null ? [] : [plan.name]),
+  ]
+  const spec: ConsumerSpec = {
+    ...(plans.length === 0 ? {} : { plans: [...new Set(plans)] }),
+    ...bestAllowance(known, made),
+    ...((isFree || leaves('rate_limit')) && limits !== undefined ? { limits } : {}),
+    ...((isFree || leaves('quota')) && quotas !== undefined ? { quotas } : {}),
+  }
+  return { spec, own: [...narrowed.values(), ...(plan === null ? [] : [plan])] }
+}
+
+/**
+ * Returns copies of Plans that must not open a whole API to a key, by the id of their policy. Tyk joins the lists of paths of a key's
+ * policies, so a policy without a list adds nothing to one with a list. Source: Tyk, `MergeAllowedURLs`.
+ */
+function narrowedPlans(
+  policies: readonly Policy[],
+  { apis, plans }: Made,
+  { policies: { names } }: Context,
+): ReadonlyMap<string, ImportedDefinition> {
+  const limited = policies
+    .flatMap(({ field }) => field.at('access_rights').members)
+    .flatMap(([key, right]) => (right.at('allowed_urls').isEmpty ? [] : idOf(key, right)))
+  const isTooWide = ({ api, routes }: AccessRule): boolean =>
+    routes === undefined &&
+    apis.some(({ id, definition }) => definition.name === api && limited.includes(id))
+  return new Map(
+    policies.flatMap(({ id, plan }) => {
+      const spec: PlanSpec = plans.find(({ name }) => name === plan)?.spec ?? {}
+      if (spec.access?.some(isTooWide) !== true) return []
+      const rules = spec.access.filter((rule) => !isTooWide(rule))
+      const access = rules.length === 0 ? NOTHING : rules
+      return [
+        [
+          id,
+          { kind: 'Plan', name: names.take(`${plan}-limited`, 'plan'), spec: { ...spec, access } },
+        ],
+      ]
+    }),
+  )
+}
+
+/** One way to write a key. */
+type Spelling = { readonly name: string; readonly key: string }
+
+/**
+ * Tyk knows a key by three texts, and clients use any: base64 of organisation and id, both texts together, and the id alone.
+ * Source: Tyk, `storage.GenerateToken` and `SessionDetail`.
+ */
+function spellingsOf({ key, field }: Session, hash: string): readonly Spelling[] {
+  const inside = insideOf(key)
+  const org = inside?.org ?? field.at('org_id').text
+  const id = inside?.id ?? (org !== '' && key.startsWith(org) ? key.slice(org.length) : key)
+  if (id === '') return [{ name: 'tyk', key }]
+  const token = JSON.stringify({ org, id, h: hash })
+  const all = [
+    { name: 'tyk', key: inside === null ? Buffer.from(token).toString('base64') : key },
+    { name: 'tyk-org-id', key: `${org}${id}` },
+    { name: 'tyk-id', key: id },
+  ]
+  return all.filter((each, at) => all.findIndex((other) => other.key === each.key) === at)
+}
+
+function insideOf(key: string): { readonly org: string; readonly id: string } | null {
+  try {
+    const inside: unknown = JSON.parse(Buffer.from(key, 'base64').toString('utf8'))
+    if (inside === null || typeof inside !== 'object' || !('id' in inside)) return null
+    const org = 'org' in inside ? inside.org : ''
+    return typeof inside.id === 'string' && typeof org === 'string' ? { org, id: inside.id } : null
+  } catch {
+    return null
+  }
+}
+
+/** Finds the session of each text. Keys of two organisations can share an id, which then belongs to neither. */
+function ownersOf(sessions: readonly Session[], hash: string): ReadonlyMap<string, string> {
+  const owners = new Map<string, string>()
+  for (const session of sessions) {
+    for (const { key } of spellingsOf(session, hash)) {
+      const other = owners.get(key)
+      owners.set(key, other === undefined || other === session.key ? session.key : '')
+    }
+  }
+  // A key as the file has it is its own.
+  for (const { key } of sessions) owners.set(key, key)
+  return owners
+}
+
+function keyOf({ name, key }: Spelling, field: Field, { policies }: Context): ApiKey {
+  const expires = field.at('expires').number
+  const isInactive =
+    field.at('is_inactive').isOn ||
+    policiesOf({ key, field }).some((id) => policies.byId(id)?.field.at('is_inactive').isOn)
+  return {
+    name,
+    hash: hashApiKey(key),
+    ...(isInactive ? { enabled: false } : {}),
+    ...(expires > 0 && expires < LAST_SECOND
+      ? { expiresAt: new Date(expires * 1_000).toISOString().replace('.000', '') }
+      : {}),
+  }
+}
+
+function textsIn(meta: Field): readonly (readonly [string, string])[] {
+  return meta.members.flatMap(([name, { value }]) => {
+    if (value === null || value === '') return []
+    const text = typeof value === 'string' ? value : JSON.stringify(value)
+    return text.length <= METADATA_CHARS_MAX ? [[name, text] as const] : []
+  })
+}
+
+function metadataOf(field: Field): Record<string, string> {
+  const texts = textsIn(field.at('meta_data')).filter(([name]) =>
+    /^[A-Za-z0-9_.-]{1,63}$/.test(name),
+  )
+  return Object.fromEntries(texts.slice(0, METADATA_MAX))
+}
+
+/** Headers can send labels to targets, and no metadata. */
+function labelsOf(field: Field, { labels, report }: Context): Record<string, string> {
+  const used = textsIn(field.at('meta_data')).filter(([name]) => labels.has(name))
+  const fitting = used.filter(([name, text]) => {
+    if (labelsSchema.safeParse({ [name]: text }).success) return true
+    report.lost(field.at('meta_data', name), 'it is no label here, so targets do not get it')
+    return false
+  })
+  return Object.fromEntries(fitting)
+}

@@ -1,0 +1,228 @@
+import type { Agent, AgentOptions } from 'node:http'
+import { Alarms } from '../../shared/alarms.ts'
+import { fetchAuthority } from '../../shared/net/pinned-authority.ts'
+import { signEnrolment } from '../../shared/protocols/enrolment.ts'
+import { describeError, RaftwayError } from '../../shared/errors.ts'
+import { REPORT_RESPONSE_MS_MAX } from '../base/limits.ts'
+import { CERTIFICATE_CHECK_MS } from '../../shared/limits.ts'
+import type { Logger } from '../../shared/logger.ts'
+import { hashOfSecret, parseToken, type TokenText } from '../../shared/callers/token-text.ts'
+import { http } from '../base/node-http.ts'
+import { isValid, newKey, pairOf, readPairs, writePairs, type ClientPair } from './client-pair.ts'
+import { postJson } from './post-json.ts'
+
+export type AccessParts = {
+  readonly name: string
+  readonly dataDir: string
+  /** An API token or join token. Null for none. */
+  readonly token: string | null
+  /** CA for https, in PEM. Null: the CA named by the token, or else the system's CAs. */
+  readonly ca: string | null
+  readonly logger: Logger
+  /** Default: alarms that are only logged. */
+  readonly alarms?: Alarms
+}
+
+/** Limit for responses. */
+const RESPONSE_BYTES_MAX = 64 * 1_024
+/** Pause after a renewal that did not help, which happens as long as a clock is wrong. */
+const RETRY_MS = 3_000
+
+/**
+ * The gateway's credentials for nodes, and the CA that nodes must prove. An API token is sent with every request. A
+ * join token (`rwj_`) is sent once, over https, to get a certificate, which the gateway then renews by itself. It is
+ * sent again if the token was replaced, or if a node refuses the certificate.
+ *
+ * The previous certificate is kept. One that was issued while the clocks were wrong is useless once they are corrected,
+ * and by then the token may have expired.
+ */
+export class ControlAccess {
+  readonly #parts: AccessParts
+  readonly #fingerprint: string
+  /** The join token. Null for none. */
+  readonly #joinToken: TokenText | null
+  #ca: string | null
+  readonly #alarms: Alarms
+  /** The newest pair, and the one that was in use before it. */
+  #pairs: readonly ClientPair[] = []
+  #origin: string | null = null
+  #timer: NodeJS.Timeout | null = null
+  #isReady = false
+  #isClosed = false
+  /** This process has already used the join token. */
+  #isShown = false
+  /** A node refused the certificate. */
+  #isRefused = false
+
+  constructor(parts: AccessParts) {
+    const token = parts.token === null ? null : parseToken(parts.token)
+    this.#parts = parts
+    this.#alarms = parts.alarms ?? new Alarms(parts.logger, Date.now)
+    this.#ca = parts.ca
+    this.#fingerprint = token?.fingerprint ?? ''
+    this.#joinToken = token?.letter === 'j' && this.#fingerprint !== '' ? token : null
+  }
+
+  /** The token for `Authorization: Bearer`. Null if the certificate is enough. */
+  get token(): string | null {
+    return this.#joinToken !== null && this.#isReady ? null : this.#parts.token
+  }
+
+  /** Returns an agent for connections to a node. Each new one uses the current certificate. The caller must destroy it. */
+  agent(origin: string, options: AgentOptions): Agent {
+    return this.#agentOf(() => this.#pair, origin, options)
+  }
+
+  /** Whether `prepare` is necessary before calling this node. */
+  needsPreparing(origin: string): boolean {
+    const isPinned = this.#ca !== null || this.#fingerprint === ''
+    return isSecure(origin) && !(isPinned && (this.#joinToken === null || this.#isEnrolled()))
+  }
+
+  /** Determines the CA and gets a certificate. Throws PEER_REFUSED, PEER_UNREACHABLE, or the underlying error. */
+  async prepare(origin: string): Promise<void> {
+    this.#origin = origin
+    if (this.#ca === null && this.#fingerprint !== '') {
+      this.#ca = await fetchAuthority(origin, this.#fingerprint)
+    }
+    if (this.#joinToken === null) return
+    if (this.#pair === null) this.#pairs = await readPairs(this.#parts.dataDir, this.#parts.name)
+    if (!this.#isEnrolled()) await this.#showToken(origin)
+    this.#isReady = true
+    this.#schedule(CERTIFICATE_CHECK_MS)
+  }
+
+  /** Sets the node for renewals. */
+  follow(origin: string): void {
+    this.#origin = origin
+  }
+
+  /** A node refused this gateway. The next call first tries the join token, if there is one. */
+  refused(): void {
+    this.#isRefused = true
+  }
+
+  close(): void {
+    this.#isClosed = true
+    if (this.#timer !== null) clearTimeout(this.#timer)
+  }
+
+  /** If no pair is valid by this clock, the node decides about the newest. */
+  get #pair(): ClientPair | null {
+    return this.#pairs.find((pair) => isValid(pair, Date.now())) ?? this.#pairs[0] ?? null
+  }
+
+  #agentOf(pair: () => ClientPair | null, origin: string, options: AgentOptions): Agent {
+    if (!isSecure(origin)) return new http.Agent(options)
+    const { Agent: SecureAgent } = process.getBuiltinModule('node:https')
+    const agent = new SecureAgent({ ...options, ...(this.#ca === null ? {} : { ca: this.#ca }) })
+    // The agent reads its options for each request.
+    Object.defineProperties(agent.options, {
+      key: { enumerable: true, get: () => pair()?.key },
+      cert: { enumerable: true, get: () => pair()?.cert },
+    })
+    return agent
+  }
+
+  #isEnrolled(): boolean {
+    if (this.#pair === null || this.#isRefused || Date.now() >= this.#pair.validToMs) return false
+    return this.#isShown || this.#cameWithToken(this.#pair)
+  }
+
+  #cameWithToken({ token }: ClientPair): boolean {
+    const given = this.#joinToken
+    return token?.name === given?.name && token?.hash === hashOfSecret(given?.secret ?? '')
+  }
+
+  /** Gets a certificate with the join token. If that fails, a certificate that is still valid stays in use. */
+  async #showToken(origin: string): Promise<void> {
+    const standing =
+      this.#isRefused || Date.now() >= (this.#pair?.validToMs ?? 0) ? null : this.#pair
+    // If the token is refused too, try the certificate again next time: either may have been restored.
+    this.#isRefused = false
+    this.#isShown = true
+    try {
+      // The certificate proves that this gateway may take its name from the old token to this one.
+      await this.#enrol(origin, { pair: standing, token: this.#parts.token })
+    } catch (error) {
+      if (standing === null) throw error
+      const reason = describeError(error)
+      this.#parts.logger.warn(
+        { reason },
+        'the token gets no certificate: the one from before goes on',
+      )
+    }
+  }
+
+  #schedule(waitMs: number): void {
+    if (this.#timer !== null) clearTimeout(this.#timer)
+    if (this.#pair === null || this.#isClosed) return
+    // `#renew` reports its outcome.
+    this.#timer = setTimeout(() => void this.#renew(), waitMs)
+    this.#timer.unref()
+  }
+
+  #isDue(): boolean {
+    const [pair, nowMs] = [this.#pair, Date.now()]
+    return pair !== null && (nowMs >= pair.renewAtMs || nowMs < pair.validFromMs)
+  }
+
+  async #renew(): Promise<void> {
+    const pair = this.#pair
+    try {
+      if (pair !== null && this.#origin !== null && this.#isDue()) {
+        // A valid certificate is enough for a renewal. The token may have expired.
+        const by = isValid(pair, Date.now())
+          ? { pair, token: null }
+          : { pair: null, token: this.#parts.token }
+        await this.#enrol(this.#origin, by)
+      }
+      if (this.#isDue())
+        throw new Error(
+          'the new one does not fit this clock: compare the clocks of gateway and nodes',
+        )
+      this.#alarms.clear('certificate')
+    } catch (error) {
+      const reason = `the certificate of this gateway is not renewed: ${describeError(error)}`
+      this.#alarms.raise('certificate', reason)
+    }
+    this.#schedule(this.#isDue() ? RETRY_MS : CERTIFICATE_CHECK_MS)
+  }
+
+  /** Requests a certificate, with a valid one, with the token, or with both. */
+  async #enrol(
+    origin: string,
+    by: { readonly pair: ClientPair | null; readonly token: string | null },
+  ): Promise<void> {
+    const { name, dataDir, logger } = this.#parts
+    const keys = newKey()
+    const asked = { role: 'gateway' as const, name, nodeId: null, hosts: [] }
+    const agent = this.#agentOf(() => by.pair, origin, { keepAlive: false })
+    const response = await postJson(
+      { origin, agent, token: by.token },
+      {
+        path: '/v1/enrolments',
+        body: signEnrolment(asked, keys),
+        silenceMs: REPORT_RESPONSE_MS_MAX,
+        responseBytesMax: RESPONSE_BYTES_MAX,
+      },
+    )
+    const key = keys.privateKey.export({ type: 'pkcs8', format: 'pem' })
+    const pair = pairOf(key, certificateIn(response))
+    if (pair === null)
+      throw new RaftwayError('PEER_REFUSED', 'the node responded with no certificate')
+    this.#pairs = this.#pair === null ? [pair] : [pair, this.#pair]
+    await writePairs(dataDir, this.#pairs)
+    const validTo = new Date(pair.validToMs).toISOString()
+    logger.info({ validTo }, 'this gateway has a new certificate')
+  }
+}
+
+function isSecure(origin: string): boolean {
+  return origin.startsWith('https:')
+}
+
+function certificateIn(response: unknown): string {
+  const { certificate } = Object(response) as { readonly certificate?: unknown }
+  return typeof certificate === 'string' ? certificate : ''
+}

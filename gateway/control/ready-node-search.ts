@@ -1,0 +1,119 @@
+import type { Agent } from 'node:http'
+import {
+  CLUSTER_ID_HEADER,
+  GATEWAY_ROOM_HEADER,
+  reconnectSpreadMs,
+} from '../../shared/protocols/watch-format.ts'
+import type { NodeCluster } from '../config/cluster-guard.ts'
+import { controlRequest } from './control-request.ts'
+
+/**
+ * Shortest interval between requests. The first one comes after a random part of it, so that not all gateways switch at
+ * once.
+ */
+const ASK_MS = 500
+/** Without a leader all gateways ask, each time on new connections. A large fleet must not keep nodes from electing one. */
+const SPREADS_BETWEEN_ASKS = 4
+const RESPONSE_MS_MAX = 1_000
+
+/** The nodes to ask. `onFound` gets the index of the first ready one in `urls`. */
+export type ReadyNodeSearchParts = {
+  readonly urls: readonly string[]
+  agent(origin: string): Agent
+  /** Number of gateways in the cluster. */
+  fleetSize(): number
+  mayFollow(cluster: NodeCluster): boolean
+  onFound(at: number): void
+}
+
+type ReadyNode = { readonly hasRoom: boolean; readonly cluster: NodeCluster | null }
+
+/** One search. Responses after its end are ignored. */
+type Search = { readonly needsRoom: boolean; timer: NodeJS.Timeout }
+
+/** Looks for another node that follows the cluster, by `GET /readyz`. */
+export class ReadyNodeSearch {
+  readonly #parts: ReadyNodeSearchParts
+  #search: Search | null = null
+
+  constructor(parts: ReadyNodeSearchParts) {
+    this.#parts = parts
+  }
+
+  /**
+   * Asks the other nodes repeatedly, because the watched node no longer follows the cluster. `watched` is its index.
+   */
+  begin(watched: number): void {
+    if (this.#search?.needsRoom === false) return
+    this.end()
+    const spreadMs = reconnectSpreadMs(this.#parts.fleetSize())
+    const ask = (): void => {
+      search.timer = setTimeout(
+        ask,
+        Math.max(ASK_MS, SPREADS_BETWEEN_ASKS * spreadMs * Math.random()),
+      )
+      this.#askOthers(watched, search)
+    }
+    const firstMs = Math.max(ASK_MS, spreadMs) * Math.random()
+    const search: Search = { needsRoom: false, timer: setTimeout(ask, firstMs) }
+    this.#search = search
+  }
+
+  /** Asks the other nodes once, because the watched node has too many gateways. Accepts only a node with room. */
+  lookForRoom(watched: number): void {
+    if (this.#search !== null) return
+    const search: Search = { needsRoom: true, timer: setTimeout(() => this.end(), RESPONSE_MS_MAX) }
+    this.#search = search
+    this.#askOthers(watched, search)
+  }
+
+  end(): void {
+    if (this.#search !== null) clearTimeout(this.#search.timer)
+    this.#search = null
+  }
+
+  /** Asks one node, which needs no credentials. Calls `onReady` only if the node is ready. */
+  ask(origin: string, onReady: (node: ReadyNode) => void): void {
+    const agent = this.#parts.agent(origin)
+    const request = controlRequest({
+      origin,
+      path: '/readyz',
+      method: 'GET',
+      headers: {},
+      token: null,
+      agent,
+      silenceMs: RESPONSE_MS_MAX,
+    })
+    request.on('response', (response) => {
+      response.resume()
+      const { statusCode, headers } = response
+      if (statusCode !== 200) return
+      const clusterId = headers[CLUSTER_ID_HEADER]
+      const revision = Number(headers['raftway-revision'])
+      onReady({
+        hasRoom: headers[GATEWAY_ROOM_HEADER] !== undefined,
+        cluster: typeof clusterId === 'string' ? { clusterId, revision } : null,
+      })
+    })
+    // A node that cannot be reached is not ready.
+    request.on('error', () => {})
+    request.on('close', () => agent.destroy())
+    request.end()
+  }
+
+  #askOthers(watched: number, search: Search): void {
+    const { urls } = this.#parts
+    const others = urls.map((_, at) => at).filter((at) => at !== watched)
+    // One address may lead to several nodes, behind a load balancer.
+    for (const at of others.length === 0 ? [watched] : others) this.#ask(at, search)
+  }
+
+  #ask(at: number, search: Search): void {
+    this.ask(this.#parts.urls[at] ?? '', ({ hasRoom, cluster }) => {
+      if (this.#search !== search || (search.needsRoom && !hasRoom)) return
+      if (cluster !== null && !this.#parts.mayFollow(cluster)) return
+      this.end()
+      this.#parts.onFound(at)
+    })
+  }
+}

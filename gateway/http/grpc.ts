@@ -1,0 +1,105 @@
+import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
+import type { Exchange } from './exchange.ts'
+
+/** Longest gRPC timeout that a timer can hold. Longer ones are ignored. */
+const GRPC_TIMEOUT_MS_MAX = 2 ** 31 - 1
+
+const TYPE = 'application/grpc'
+const PLUS = 43
+const SEMICOLON = 59
+
+/** Whether a request is a gRPC call. gRPC-Web is plain HTTP, so it does not count. */
+export function isGrpc(exchange: Exchange): boolean {
+  if (exchange.protocol !== 'HTTP/2') return false
+  return isGrpcType(exchange.header('content-type'))
+}
+
+/** Whether a Content-Type is that of gRPC messages. */
+export function isGrpcType(type: string | undefined): boolean {
+  if (type === undefined || !type.startsWith(TYPE)) return false
+  const next = type.charCodeAt(TYPE.length)
+  return type.length === TYPE.length || next === PLUS || next === SEMICOLON
+}
+
+const MS_OF_UNIT: Readonly<Record<string, number>> = {
+  H: 3_600_000,
+  M: 60_000,
+  S: 1_000,
+  m: 1,
+  u: 0.001,
+  n: 0.000_001,
+}
+
+/** The deadline of a gRPC call, from its `grpc-timeout`. Null: none, malformed, or longer than GRPC_TIMEOUT_MS_MAX. */
+export function grpcTimeoutMs(exchange: Exchange): number | null {
+  const text = exchange.header('grpc-timeout')
+  if (text === undefined || text.length < 2 || text.length > 9) return null
+  const unit = MS_OF_UNIT[text.at(-1) ?? '']
+  if (unit === undefined) return null
+  let value = 0
+  for (let i = 0; i < text.length - 1; i++) {
+    const digit = text.charCodeAt(i) - 48
+    if (digit < 0 || digit > 9) return null
+    value = value * 10 + digit
+  }
+  const ms = Math.ceil(value * unit)
+  return ms > GRPC_TIMEOUT_MS_MAX ? null : ms
+}
+
+/** gRPC status codes. */
+const UNIMPLEMENTED = 12
+const INTERNAL = 13
+const UNAVAILABLE = 14
+
+/** gRPC status by error code. It has priority over `BY_STATUS`. */
+const BY_CODE: Readonly<Partial<Record<ErrorCode, number>>> = {
+  UPSTREAM_BAD_RESPONSE: INTERNAL,
+  UPSTREAM_PROTOCOL: UNIMPLEMENTED,
+}
+
+/** gRPC status by HTTP status. 4: DEADLINE_EXCEEDED, 7: PERMISSION_DENIED, 8: RESOURCE_EXHAUSTED, 16: UNAUTHENTICATED. */
+const BY_STATUS: Readonly<Record<number, number>> = {
+  401: 16,
+  403: 7,
+  404: UNIMPLEMENTED,
+  408: 4,
+  413: 8,
+  414: 8,
+  429: 8,
+  431: 8,
+  502: UNAVAILABLE,
+  503: UNAVAILABLE,
+  504: 4,
+}
+
+/** gRPC status for responses that are not gRPC, by HTTP status (gRPC, http-grpc-status-mapping). */
+const OF_PLAIN_HTTP: Readonly<Record<number, number>> = {
+  400: INTERNAL,
+  401: 16,
+  403: 7,
+  404: UNIMPLEMENTED,
+  429: UNAVAILABLE,
+  502: UNAVAILABLE,
+  503: UNAVAILABLE,
+  504: UNAVAILABLE,
+}
+const UNKNOWN = 2
+
+/** The gRPC status for a response that is not gRPC. */
+export function grpcStatusOf(httpStatus: number): number {
+  return OF_PLAIN_HTTP[httpStatus] ?? UNKNOWN
+}
+
+/**
+ * The header lines with the gRPC status of an error. They end a response without a body, or stand in the trailers. `given`: the
+ * status, if the code does not determine it.
+ */
+export function grpcLines(code: ErrorCode, message: string, given?: number): string {
+  const status = given ?? BY_CODE[code] ?? BY_STATUS[ERROR_CODES[code].status] ?? INTERNAL
+  return `grpc-status: ${status}\r\ngrpc-message: ${percentEncoded(`${code}: ${message}`)}\r\n`
+}
+
+/** Encodes everything but visible ASCII and spaces, and `%` itself. */
+function percentEncoded(text: string): string {
+  return text.replaceAll(/[^ -$&-~]+/g, (part) => encodeURIComponent(part))
+}

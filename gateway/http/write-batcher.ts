@@ -1,0 +1,120 @@
+import type { Socket } from 'node:net'
+import { chunkStart } from '../../shared/http1/serialise.ts'
+import { takeWriteBuffer, writeAndReuse } from './write-memory.ts'
+
+/** Body pieces up to this size are combined into one write with the head or other pieces. */
+export const SMALL_PIECE_BYTES_MAX = 4 * 1024
+/** Text combined into one write. */
+export const GATHERED_CHARS_MAX = 16 * 1024
+/** Sockets written in one batch. The bound keeps the first from waiting long. */
+export const GATHERED_WRITES_MAX = 64
+
+/** The output of one socket. `onDue` writes it, and must not add output to any socket. */
+type Batch = { onDue(): void }
+
+/** Batches to write at the end of this turn of the event loop. */
+const due: Batch[] = []
+
+/** After this many turns in a row with only one batch, the thread is quiet. Waiting for other output then gains nothing. */
+const QUIET_TURNS = 4
+/** Messages that a quiet thread sends at once. Then it batches again, to see whether it is still quiet. */
+const SENT_AT_ONCE_MAX = 60
+let lonelyTurns = 0
+let atOnceLeft = 0
+
+/**
+ * Batches the output of one socket into few writes. Heads and small pieces are collected as text, one character per
+ * byte. `flush` sends them at the end of the turn, together with the output of other sockets. Switching to the kernel
+ * for each message would cost a quarter more (test/bench/proxy.ts). `bytes` are copied or written before a call
+ * returns.
+ */
+export class WriteBatcher {
+  readonly #socket: Socket
+  readonly #onFull: () => void
+  #text = ''
+  #isDue = false
+
+  /** `onFull`: the system did not take a write at the end of a turn. A `drain` event follows. */
+  constructor(socket: Socket, onFull: () => void) {
+    this.#socket = socket
+    this.#onFull = onFull
+  }
+
+  /** Adds text. It is sent with `flush`, or before the next larger piece. */
+  add(text: string): void {
+    this.#text += text
+  }
+
+  /** Adds or writes `bytes[from, to)` of a body, as a chunk if the body is chunked. False: wait for `drain`. */
+  piece(bytes: Buffer, from: number, to: number, isChunked: boolean): boolean {
+    const size = to - from
+    if (size > SMALL_PIECE_BYTES_MAX) return this.#large(bytes, from, to, isChunked)
+    const text = bytes.toString('latin1', from, to)
+    this.#text += isChunked ? `${chunkStart(size)}${text}\r\n` : text
+    return this.#text.length > GATHERED_CHARS_MAX ? this.write() : !this.#socket.writableNeedDrain
+  }
+
+  /** Sends the collected output at the end of this turn, or at once if there is much. False: wait for `drain`. */
+  flush(): boolean {
+    if (this.#text.length > GATHERED_CHARS_MAX) return this.write()
+    if (!this.#isDue && this.#text !== '') {
+      this.#isDue = true
+      writeAtEndOfTurn(this)
+    }
+    return !this.#socket.writableNeedDrain
+  }
+
+  /** Like `flush`, for the end of a message. A quiet thread sends it at once, which saves a tenth of a lone request. */
+  finish(): void {
+    if (atOnceLeft === 0 || this.#isDue) this.flush()
+    else {
+      atOnceLeft -= 1
+      this.onDue()
+    }
+  }
+
+  /** Writes the collected output now. Call it before closing or handing over the socket. False: wait for `drain`. */
+  write(): boolean {
+    if (this.#text === '') return !this.#socket.writableNeedDrain
+    const text = this.#text
+    this.#text = ''
+    return this.#socket.write(text, 'latin1')
+  }
+
+  /** Whether there is unsent output. */
+  get isPending(): boolean {
+    return this.#text !== ''
+  }
+
+  /** The turn ends: write the output. */
+  onDue(): void {
+    this.#isDue = false
+    if (this.#text !== '' && !this.#socket.destroyed && !this.write()) this.#onFull()
+  }
+
+  #large(bytes: Buffer, from: number, to: number, isChunked: boolean): boolean {
+    const before = isChunked ? this.#text + chunkStart(to - from) : this.#text
+    this.#text = ''
+    const target = takeWriteBuffer(before.length + (to - from) + 2)
+    let end = target.write(before, 0, 'latin1')
+    end += bytes.copy(target, end, from, to)
+    if (isChunked) end += target.write('\r\n', end, 'latin1')
+    return writeAndReuse(this.#socket, target, end)
+  }
+}
+
+/** Calls `batch.onDue` once: at the end of this turn, or at once if many sockets wait. */
+export function writeAtEndOfTurn(batch: Batch): void {
+  if (due.length === 0) setImmediate(writeDue)
+  due.push(batch)
+  if (due.length >= GATHERED_WRITES_MAX) writeDue()
+}
+
+function writeDue(): void {
+  lonelyTurns = due.length === 1 ? lonelyTurns + 1 : 0
+  atOnceLeft = lonelyTurns === QUIET_TURNS ? SENT_AT_ONCE_MAX : 0
+  lonelyTurns %= QUIET_TURNS
+  // No new batches are added during this loop: sockets report errors and drains later.
+  for (const output of due) output.onDue()
+  due.length = 0
+}

@@ -1,0 +1,92 @@
+import type { ErrorCode } from '../../shared/errors.ts'
+import { EVENT_NAMES, REQUEST_EVENTS, type RequestEventName } from '../../shared/events.ts'
+import type { Exchange } from '../http/exchange.ts'
+import type { RequestContext } from './context.ts'
+
+/**
+ * Event types that a worker gathers between two reports, and that wait for a Webhook. Further events are only counted.
+ */
+export const EVENTS_GATHERED_MAX = 1_000
+
+/** Requests of the same client that were refused for the same reason. */
+export type RequestEvent = {
+  readonly event: RequestEventName
+  readonly code: ErrorCode
+  readonly api: string | null
+  readonly route: string | null
+  /** The Consumer whose credentials were sent. Null if unknown. */
+  readonly consumer: string | null
+  readonly credential: string | null
+  /** Address of the last client. */
+  readonly client: string
+  readonly count: number
+}
+
+/** Events since the last call, and how many were dropped for lack of room. */
+export type GatheredEvents = { readonly events: readonly RequestEvent[]; readonly dropped: number }
+
+/** The events that a Webhook needs, in memory that all workers read. One bit each, in the order of EVENT_NAMES. */
+export function makeWantedEvents(): Int32Array {
+  return new Int32Array(new SharedArrayBuffer(4))
+}
+
+export function bitOf(event: (typeof EVENT_NAMES)[number]): number {
+  return 1 << EVENT_NAMES.indexOf(event)
+}
+
+/** The parts of a request that are used here. */
+type Refused = Pick<RequestContext, 'code' | 'route' | 'shown'> & {
+  readonly exchange: Pick<Exchange, 'clientAddress'>
+}
+
+const EVENT_OF_CODE: ReadonlyMap<ErrorCode, RequestEventName> = new Map(
+  Object.entries(REQUEST_EVENTS).flatMap(([event, codes]) =>
+    codes.map((code): [ErrorCode, RequestEventName] => [code, event as RequestEventName]),
+  ),
+)
+
+/**
+ * Collects the request events of one worker. Requests never wait for this: events beyond the limit are only counted.
+ */
+export class RequestEvents {
+  readonly #wanted: Int32Array
+  readonly #gathered = new Map<string, RequestEvent>()
+  #dropped = 0
+
+  constructor(wanted: Int32Array) {
+    this.#wanted = wanted
+  }
+
+  /** Records a request that got an error response. */
+  add({ code, route, shown, exchange }: Refused): void {
+    const event = code === null ? undefined : EVENT_OF_CODE.get(code)
+    if (code === null || event === undefined) return
+    if ((Atomics.load(this.#wanted, 0) & bitOf(event)) === 0) return
+    const client = exchange.clientAddress
+    const key = `${code} ${route?.id ?? ''} ${shown?.key ?? client}`
+    const known = this.#gathered.get(key)
+    if (known === undefined && this.#gathered.size >= EVENTS_GATHERED_MAX) {
+      this.#dropped += 1
+      return
+    }
+    this.#gathered.set(key, {
+      event,
+      code,
+      api: route?.api ?? null,
+      route: route?.id ?? null,
+      consumer: shown?.consumer?.name ?? null,
+      credential: shown?.credential ?? null,
+      client,
+      count: (known?.count ?? 0) + 1,
+    })
+  }
+
+  /** Returns the events since the last call. Null if there were none. */
+  take(): GatheredEvents | null {
+    if (this.#gathered.size === 0) return null
+    const taken = { events: [...this.#gathered.values()], dropped: this.#dropped }
+    this.#gathered.clear()
+    this.#dropped = 0
+    return taken
+  }
+}

@@ -1,0 +1,131 @@
+import { randomBytes } from 'node:crypto'
+import type { CounterSink } from '../../base/metrics/counters.ts'
+import type { RequestContext } from '../context.ts'
+import { without } from '../../http/hop-by-hop.ts'
+import { otlpBody, spansOf, type OtlpSpan } from './otlp.ts'
+import type { TraceSettings } from './settings.ts'
+import { readTraceParent, traceParentText, type Trace } from './trace-parent.ts'
+
+/** Spans of one worker that wait for export. Further spans are dropped and counted. @limit Access records and metrics */
+const SPANS_WAITING_MAX = 4_096
+const SPANS_PER_EXPORT_MAX = 512
+/** How long spans are gathered before an export, and how long the collector may take to respond. */
+const TRACE_EXPORT_MS = 1_000
+const TRACE_EXPORT_MS_MAX = 5_000
+
+/**
+ * Collects the spans of one worker and sends them to a collector in batches. Requests never wait for this. Spans that
+ * the collector does not accept in time are dropped and counted. Loaded only if tracing is on.
+ */
+export class Tracer {
+  readonly #settings: TraceSettings
+  readonly #counts: CounterSink
+  #waiting: OtlpSpan[] = []
+  #timer: NodeJS.Timeout | null = null
+  #exporting: Promise<void> | null = null
+  #isClosing = false
+  /** Random bytes, taken from the system in larger blocks. */
+  #chance = Buffer.alloc(0)
+  #chanceAt = 0
+
+  constructor(settings: TraceSettings, counts: CounterSink) {
+    this.#settings = settings
+    this.#counts = counts
+  }
+
+  /** Adds trace fields to the header lines for a target, and sets the context's trace. */
+  carry(context: RequestContext, lines: string): string {
+    const trace = this.#begin(context)
+    context.trace = trace
+    const { traceId, clientId, isSampled, parentId } = trace
+    // The client's `tracestate` does not apply to a new trace (W3C Trace Context 3.3).
+    const dropped = parentId === null ? ['traceparent', 'tracestate'] : ['traceparent']
+    const own = traceParentText({ traceId, spanId: clientId, isSampled })
+    return `${without(lines, dropped)}traceparent: ${own}\r\n`
+  }
+
+  /** Records the spans of a finished request. */
+  ended(context: RequestContext, durationMs: number): void {
+    const trace = context.trace ?? this.#begin(context)
+    if (!trace.isSampled) return
+    const endedAtMs = Date.now()
+    const startedAtMs = endedAtMs - durationMs
+    const attemptedAtMs = startedAtMs + Math.max(0, context.attemptedAtMs - context.startedAtMs)
+    const spans = spansOf(context, trace, { startedAtMs, attemptedAtMs, endedAtMs })
+    if (this.#waiting.length + spans.length > SPANS_WAITING_MAX) {
+      this.#counts.count('spansDropped', spans.length)
+      return
+    }
+    this.#counts.count('spans', spans.length)
+    this.#waiting.push(...spans)
+    if (this.#waiting.length >= SPANS_PER_EXPORT_MAX) this.#export()
+    else this.#timer ??= setTimeout(() => this.#export(), TRACE_EXPORT_MS)
+  }
+
+  /** Sends the remaining spans, within the time of one export. */
+  async close(): Promise<void> {
+    this.#isClosing = true
+    await this.#exporting
+    this.#export()
+    await this.#exporting
+    this.#counts.count('spansDropped', this.#waiting.length)
+    this.#waiting = []
+  }
+
+  #begin({ exchange }: RequestContext): Trace {
+    const parent = readTraceParent(exchange.header('traceparent'))
+    return {
+      traceId: parent?.traceId ?? this.#hex(16),
+      parentId: parent?.spanId ?? null,
+      serverId: this.#hex(8),
+      clientId: this.#hex(8),
+      isSampled: parent?.isSampled ?? this.#isTaken(),
+      state: parent === null ? '' : (exchange.header('tracestate') ?? ''),
+    }
+  }
+
+  #isTaken(): boolean {
+    const { sample } = this.#settings
+    return sample >= 1 || Number.parseInt(this.#hex(4), 16) < sample * 2 ** 32
+  }
+
+  #hex(bytes: number): string {
+    if (this.#chanceAt + bytes > this.#chance.length) {
+      this.#chance = randomBytes(4_096)
+      this.#chanceAt = 0
+    }
+    const from = this.#chanceAt
+    this.#chanceAt += bytes
+    return this.#chance.toString('hex', from, from + bytes)
+  }
+
+  /** Runs one export at a time. */
+  #export(): void {
+    if (this.#timer !== null) clearTimeout(this.#timer)
+    this.#timer = null
+    if (this.#exporting !== null || this.#waiting.length === 0) return
+    this.#exporting = this.#post(this.#waiting.splice(0, SPANS_PER_EXPORT_MAX)).finally(() => {
+      this.#exporting = null
+      if (this.#waiting.length === 0 || this.#isClosing) return
+      if (this.#waiting.length >= SPANS_PER_EXPORT_MAX) this.#export()
+      else this.#timer ??= setTimeout(() => this.#export(), TRACE_EXPORT_MS)
+    })
+  }
+
+  /** Never rejects. Spans that were not accepted are counted. */
+  async #post(spans: readonly OtlpSpan[]): Promise<void> {
+    const { url, gateway } = this.#settings
+    try {
+      const answer = await fetch(url, {
+        method: 'POST',
+        headers: { 'Content-Type': 'application/json' },
+        body: otlpBody(gateway, spans),
+        signal: AbortSignal.timeout(TRACE_EXPORT_MS_MAX),
+      })
+      await answer.arrayBuffer()
+      if (!answer.ok) this.#counts.count('spansDropped', spans.length)
+    } catch {
+      this.#counts.count('spansDropped', spans.length)
+    }
+  }
+}

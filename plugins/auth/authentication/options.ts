@@ -1,0 +1,90 @@
+import { z } from 'zod'
+import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
+import { nameSchema } from '../../../shared/definitions/common.ts'
+import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../../../shared/limits.ts'
+import { claimPathSchema } from '../../../shared/definitions/token-checks.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+const fieldsSchema = z.strictObject({
+  require: z
+    .enum(['any', 'all', 'none'])
+    .optional()
+    .describe(
+      'any (default): one plugin must identify the caller. all: every plugin must, and all must find the same ' +
+        'Consumer. Without a Consumer, issuer and subject must be the same in each token. none: credentials are ' +
+        'optional, but wrong ones are refused.',
+    ),
+  agreeOn: z
+    .union([claimPathSchema, z.literal(false)])
+    .optional()
+    .describe(
+      'With `require: all`: compare this claim, such as email, instead of issuer and subject. For people with tokens ' +
+        'of two issuers. Both issuers must verify the claim. false: compare nothing. For the key of a program and the ' +
+        'token of its user; the first plugin says who calls.',
+    ),
+  anonymous: nameSchema
+    .optional()
+    .describe('Callers without credentials count as this Consumer. They may then call.'),
+  attempts: z
+    .union([
+      z.literal(false),
+      z.strictObject({
+        limit: z.int().min(1).max(LIMIT_MAX).describe('Wrong credentials in one window.'),
+        windowMs: z.int().min(1).max(LIMIT_WINDOW_MS_MAX).describe('The length of the window.'),
+      }),
+    ])
+    .optional()
+    .describe(
+      'How many wrong credentials one address may send: `limit` in each window. Then it gets 429 TOO_MANY_ATTEMPTS, ' +
+        'unless it sends credentials that worked from there before. Default 20 a minute. false: any number.',
+    ),
+  headers: z
+    .strictObject({
+      consumer: headerNameSchema.optional().describe('Header for the name of the Consumer.'),
+      credential: headerNameSchema.optional().describe('Header for the name of the credential.'),
+      roles: headerNameSchema.optional().describe('Header for the roles.'),
+      labels: z
+        .record(z.string().min(1).max(63), headerNameSchema)
+        .optional()
+        .describe('Headers by the name of the label.'),
+      metadata: z
+        .record(z.string().min(1).max(63), headerNameSchema)
+        .optional()
+        .describe('Headers by the name of the metadata.'),
+      claims: z
+        .record(z.string().min(1).max(256), headerNameSchema)
+        .optional()
+        .describe('Headers by the name of the claim.'),
+    })
+    .optional()
+    .describe(
+      'Headers that tell the target who calls: `consumer` (default X-Consumer-Name), `credential` (its name, default ' +
+        'X-Consumer-Credential), `roles` (separated by commas, default X-Consumer-Roles), and single labels, metadata ' +
+        'and claims. Clients cannot send these headers themselves.',
+    ),
+})
+
+/** How several authentication plugins work together, and what a target learns about the client. */
+const authenticationSchema = fieldsSchema.refine(
+  ({ agreeOn, require }) => agreeOn === undefined || require === 'all',
+  { path: ['agreeOn'], message: 'needs `require: all`: otherwise one token is enough' },
+)
+
+export const declaration = declarePlugin({
+  name: 'authentication',
+  summary:
+    'Sets how several authentication plugins work together, and what the target learns about the client.',
+  example: { require: 'none', headers: { consumer: 'X-Caller' } },
+  codes: [
+    'ACCESS_DENIED',
+    'CONSUMER_DISABLED',
+    'CONSUMER_EXPIRED',
+    'CREDENTIALS_INVALID',
+    'CREDENTIALS_MISSING',
+    'PLUGIN_UNUSABLE',
+    'TOO_MANY_ATTEMPTS',
+  ],
+  options: authenticationSchema,
+})
+
+export type AuthenticationOptions = z.infer<typeof authenticationSchema>

@@ -1,0 +1,26 @@
+import { z } from 'zod'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+const REALM_CHARS_MAX = 128
+
+/** Authenticates clients by user name and password (RFC 7617), the `basic` credentials of Consumers. */
+const basicAuthSchema = z.strictObject({
+  realm: z
+    .string()
+    .min(1)
+    .max(REALM_CHARS_MAX)
+    .regex(/^[\x20\x21\x23-\x5b\x5d-\x7e]+$/, 'must be ASCII without quotes')
+    .optional()
+    .describe('The name that browsers show when they ask for the password. Default "api".'),
+  keep: z.boolean().optional().describe('Pass the password on to the target. Default false.'),
+})
+
+export const declaration = declarePlugin({
+  name: 'basic-auth',
+  summary: 'Authenticates clients by user name and password.',
+  example: { realm: 'Orders' },
+  codes: ['CREDENTIALS_INVALID', 'CREDENTIALS_MISSING', 'OVERLOADED'],
+  options: basicAuthSchema,
+})
+
+export type BasicAuthOptions = z.infer<typeof basicAuthSchema>

@@ -1,0 +1,108 @@
+import type { BasicAuthOptions, declaration } from './options.ts'
+import type {
+  Authenticated,
+  Authenticator,
+  CompilePlugin,
+  Lockout,
+  PluginServices,
+} from '../../../gateway/request/phases/plugin.ts'
+import { createHmac, randomBytes } from 'node:crypto'
+import { readArgon2Hash } from '../../../shared/callers/argon2-hash.ts'
+import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import { basicCredentials } from './basic-credentials.ts'
+import { dropFields } from '../../../gateway/request/phases/header-edits.ts'
+
+/** Correct passwords that a plugin caches. It clears the cache when there are more. */
+const KNOWN_PASSWORDS_MAX = 10_000
+
+const AUTHORIZATION = ['authorization']
+const BUSY = errorReply('OVERLOADED.passwords')
+
+export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
+  authenticator: basicAuth(options, services),
+})
+
+/**
+ * Authenticates clients by user name and password. A valid password is verified only once. Its HMAC, with a key of this
+ * process, is cached until the user's password changes.
+ */
+export function basicAuth(
+  options: BasicAuthOptions,
+  { consumers, passwords }: Pick<PluginServices, 'consumers' | 'passwords'>,
+): Authenticator {
+  const challenge = `WWW-Authenticate: Basic realm="${options.realm ?? 'api'}", charset="UTF-8"\r\n`
+  const missing = withChallenge(errorReply('CREDENTIALS_MISSING.password'), challenge)
+  const wrong = withChallenge(errorReply('CREDENTIALS_INVALID.password'), challenge)
+  const known = new Remembered()
+
+  async function compare(code: string, username: string, password: string): Promise<Authenticated> {
+    const hash = consumers.byUsername(username)?.hash ?? null
+    const parsed = hash === null ? null : readArgon2Hash(hash)
+    const compared =
+      parsed === null ? passwords.compareWithNone(password) : passwords.compare(parsed, password)
+    if (compared === null) return BUSY
+    if (!(await compared) || hash === null) return wrong
+    known.put(code, hash)
+    // The Consumer and its password may have changed during the comparison.
+    const login = consumers.byUsername(username)
+    return login?.hash === hash ? login.identity : wrong
+  }
+
+  function authenticate(
+    context: RequestContext,
+    lockout: Lockout,
+  ): Authenticated | Promise<Authenticated> {
+    const field = context.exchange.header('authorization')
+    if (field === undefined || !/^basic( |$)/i.test(field)) return null
+    if (options.keep !== true) dropFields(context, AUTHORIZATION)
+    context.isGuessable = true
+    const given = basicCredentials(field)
+    if (given === null) return wrong
+    const { username, password } = given
+    const code = codeOf(username, password)
+    const login = consumers.byUsername(username)
+    if (login !== null && known.has(code, login.hash)) return login.identity
+    const refusal = lockout(context)
+    if (refusal !== null) return refusal
+    // Concurrent requests with the same password share one comparison, but only for the same stored hash.
+    return known.sharing(`${code}${login?.hash ?? ''}`, () => compare(code, username, password))
+  }
+
+  return { authenticate, fields: AUTHORIZATION, missing }
+}
+
+const PROCESS_KEY = randomBytes(32)
+
+/** A user name contains no colon, so two pairs never give the same text. */
+function codeOf(username: string, password: string): string {
+  return createHmac('sha256', PROCESS_KEY).update(`${username}:${password}`).digest('base64')
+}
+
+/** Valid passwords with their stored hashes, and comparisons in progress. */
+class Remembered {
+  readonly #good = new Map<string, string>()
+  readonly #underWay = new Map<string, Promise<Authenticated>>()
+
+  has(code: string, hash: string): boolean {
+    return this.#good.get(code) === hash
+  }
+
+  put(code: string, hash: string): void {
+    if (this.#good.size >= KNOWN_PASSWORDS_MAX) this.#good.clear()
+    this.#good.set(code, hash)
+  }
+
+  /** Runs one comparison for all concurrent requests with the same key. */
+  sharing(key: string, compare: () => Promise<Authenticated>): Promise<Authenticated> {
+    const begun = this.#underWay.get(key)
+    if (begun !== undefined) return begun
+    const own = compare().finally(() => this.#underWay.delete(key))
+    this.#underWay.set(key, own)
+    return own
+  }
+}
+
+function withChallenge(reply: Reply, challenge: string): Reply {
+  return { ...reply, lines: reply.lines + challenge }
+}

@@ -1,0 +1,80 @@
+import { z } from 'zod'
+import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
+import { SIGNATURE_AGE_SECONDS_MAX, SIGNED_COMPONENTS_MAX } from '../../../shared/limits.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Algorithm names, the same in both signature schemes. */
+const ALGORITHMS = ['hmac-sha256', 'hmac-sha384', 'hmac-sha512'] as const
+
+/** Authenticates clients by signatures with a shared secret, which is never sent. */
+const hmacSchema = z.strictObject({
+  forms: z
+    .array(z.enum(['rfc9421', 'draft-cavage']))
+    .min(1)
+    .optional()
+    .describe(
+      'rfc9421: Signature-Input and Signature. draft-cavage: `Authorization: Signature keyId="…",…`. Default both.',
+    ),
+  algorithms: z
+    .array(z.enum(ALGORITHMS))
+    .min(1)
+    .optional()
+    .describe('Algorithms that are accepted. Default all three.'),
+  components: z
+    .array(
+      z
+        .string()
+        .regex(
+          /^(@method|@path|@query|@authority|@scheme|[!#$%&'*+.^_`|~0-9a-z-]{1,256})$/,
+          'must be @method, @path, @query, @authority, @scheme or a header name in lower case',
+        ),
+    )
+    .min(1)
+    .max(SIGNED_COMPONENTS_MAX)
+    .optional()
+    .describe(
+      'What a signature must cover at least. @target-uri and (request-target) cover several of them. @query counts ' +
+        'only if the request has a query. Default @method, @path and @query.',
+    ),
+  maxAgeSeconds: z
+    .int()
+    .min(1)
+    .max(SIGNATURE_AGE_SECONDS_MAX)
+    .optional()
+    .describe('The longest age of a signature. Default 300.'),
+  skewSeconds: z
+    .int()
+    .min(0)
+    .max(SIGNATURE_AGE_SECONDS_MAX)
+    .optional()
+    .describe("How far a client's clock may be ahead. Default 60."),
+  nonce: z
+    .enum(['checked', 'required'])
+    .optional()
+    .describe(
+      'checked (default): each worker accepts a nonce once. required: every signature needs a nonce, so only rfc9421 works.',
+    ),
+  digest: z
+    .enum(['checked', 'required'])
+    .optional()
+    .describe(
+      'checked (default): if Content-Digest or Digest is signed, the body must match it. required: every body must be signed.',
+    ),
+  dateHeader: headerNameSchema
+    .optional()
+    .describe(
+      'For draft-cavage: a header that clients may use instead of Date, such as X-Aux-Date.',
+    ),
+  keep: z.boolean().optional().describe('Pass the signature on to the target. Default false.'),
+})
+
+export const declaration = declarePlugin({
+  name: 'hmac',
+  summary: 'Authenticates clients by a signature with a shared secret.',
+  example: { digest: 'required' },
+  codes: ['CREDENTIALS_INVALID', 'CREDENTIALS_MISSING', 'OVERLOADED', 'PLUGIN_UNUSABLE'],
+  options: hmacSchema,
+})
+
+export type HmacOptions = z.infer<typeof hmacSchema>
+export type HmacAlgorithm = (typeof ALGORITHMS)[number]

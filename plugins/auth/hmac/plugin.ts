@@ -1,0 +1,189 @@
+import type { StreamedBody } from '../../../gateway/request/phases/body-filter.ts'
+import type { declaration, HmacAlgorithm, HmacOptions } from './options.ts'
+import type {
+  Authenticated,
+  Authenticator,
+  CompilePlugin,
+  PluginServices,
+} from '../../../gateway/request/phases/plugin.ts'
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import type { HmacSecret } from '../../../gateway/callers/consumers/consumers.ts'
+import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
+import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
+import { readDraftCavage } from './draft-cavage.ts'
+import { readRfc9421 } from './rfc9421.ts'
+import { notCovered, type GivenSignature, type ReadSignatures } from './signature.ts'
+import { dropFields } from '../../../gateway/request/phases/header-edits.ts'
+
+const HASHES: Readonly<Record<HmacAlgorithm, string>> = {
+  'hmac-sha256': 'sha256',
+  'hmac-sha384': 'sha384',
+  'hmac-sha512': 'sha512',
+}
+
+const CHALLENGE = 'WWW-Authenticate: Signature\r\n'
+
+function challenged(reply: Reply): Reply {
+  return { ...reply, lines: reply.lines + CHALLENGE }
+}
+
+const MISSING = challenged(errorReply('CREDENTIALS_MISSING.signature'))
+const MALFORMED = challenged(errorReply('CREDENTIALS_INVALID.malformed-signature'))
+const WRONG = challenged(errorReply('CREDENTIALS_INVALID.signature'))
+const STALE = challenged(errorReply('CREDENTIALS_INVALID.stale'))
+const UNDATED = challenged(errorReply('CREDENTIALS_INVALID.undated'))
+const REPLAYED = challenged(errorReply('CREDENTIALS_INVALID.used-nonce'))
+const NO_NONCE = challenged(errorReply('CREDENTIALS_INVALID.no-nonce'))
+const NO_DIGEST = challenged(errorReply('CREDENTIALS_INVALID.no-digest'))
+const OTHER_BODY = challenged(errorReply('CREDENTIALS_INVALID.other-body'))
+const SEALED = errorReply('PLUGIN_UNUSABLE.consumer-secret')
+const NO_ROOM = errorReply('OVERLOADED.nonces')
+
+const NAMES_OF_FIELDS = { rfc9421: ['signature', 'signature-input'], cavage: ['authorization'] }
+
+export const compile: CompilePlugin<typeof declaration> = (options, services) => {
+  const digests: Digests = new WeakMap()
+  return {
+    authenticator: hmac(options, services, digests),
+    requestBody(context) {
+      const digest = digests.get(context)
+      return digest === undefined ? null : signedBody(digest)
+    },
+  }
+}
+
+/** The signed digests of request bodies that are still to come. */
+type Digests = WeakMap<RequestContext, BodyDigest>
+
+/** Refuses a body that differs from the signed one. */
+function signedBody(digest: BodyDigest): StreamedBody {
+  return {
+    keepsLength: true,
+    data: (bytes, from, to, pass) => digest.pass({ bytes, from, to }, pass),
+    end: (pass) => (digest.finish(pass) ? undefined : OTHER_BODY),
+  }
+}
+
+/**
+ * Authenticates clients by a signature of the request (RFC 9421, draft-cavage-http-signatures-12) with a Consumer's
+ * secret.
+ */
+function hmac(options: HmacOptions, parts: PluginServices, digests: Digests): Authenticator {
+  const { forms = ['rfc9421', 'draft-cavage'], dateHeader } = options
+  const date = dateHeader === undefined ? null : dateHeader.toLowerCase()
+  const isNew = forms.includes('rfc9421')
+  const isOld = forms.includes('draft-cavage')
+  const judge = judgement(options, parts, digests)
+
+  function authenticate(context: RequestContext): Authenticated {
+    const { exchange } = context
+    const given: ReadSignatures = isNew ? readRfc9421(exchange) : 'none'
+    if (given !== 'none') {
+      if (options.keep !== true) dropFields(context, NAMES_OF_FIELDS.rfc9421)
+      return given === 'malformed' ? MALFORMED : judge(context, given)
+    }
+    const before: ReadSignatures = isOld ? readDraftCavage(exchange, date) : 'none'
+    if (before === 'none') return null
+    if (options.keep !== true) dropFields(context, NAMES_OF_FIELDS.cavage)
+    return before === 'malformed' ? MALFORMED : judge(context, before)
+  }
+
+  const fields = Object.values(NAMES_OF_FIELDS).flat()
+  return { authenticate, fields, missing: MISSING }
+}
+
+type Judge = (context: RequestContext, given: readonly GivenSignature[]) => Authenticated
+
+function judgement(options: HmacOptions, parts: PluginServices, digests: Digests): Judge {
+  const { components = ['@method', '@path', '@query'], skewSeconds = 60 } = options
+  const maxAgeSeconds = options.maxAgeSeconds ?? 300
+  const algorithms: readonly string[] = options.algorithms ?? Object.keys(HASHES)
+  /** From the earliest accepted time to the latest, both included. */
+  const forMs = (skewSeconds + maxAgeSeconds + 1) * 1_000
+  const secrets = new OpenSecrets(parts)
+
+  /** Returns the refusal if a valid signature is too old, too new or already used. */
+  function freshness({ created, expires, keyId, nonce }: GivenSignature): Reply | null {
+    const now = parts.epochMs() / 1_000
+    if (created === null) return UNDATED
+    if (created > now + skewSeconds || created < now - maxAgeSeconds) return STALE
+    if (expires !== null && expires <= now) return STALE
+    if (nonce === null) return options.nonce === 'required' ? NO_NONCE : null
+    const taken = parts.nonces.take(keyId, nonce, { forMs, nowMs: parts.steadyMs() })
+    if (taken === 'full') return NO_ROOM
+    return taken === 'used' ? REPLAYED : null
+  }
+
+  return (context, given) => {
+    const known = given.find(({ keyId }) => parts.consumers.byHmacKey(keyId) !== null)
+    const credential = known === undefined ? null : parts.consumers.byHmacKey(known.keyId)
+    if (known === undefined || credential === null) return WRONG
+    const secret = secrets.of(credential)
+    if (secret === null) return SEALED
+    if (!algorithms.includes(known.algorithm) || !isGood(known, secret)) return WRONG
+    const missed = notCovered(known, components, context.exchange)
+    if (missed !== null) {
+      return challenged(errorReply('CREDENTIALS_INVALID.not-covered', { component: missed }))
+    }
+    const body = bodyOf(known, context, { isRequired: options.digest === 'required', digests })
+    if (body !== null) return body
+    return freshness(known) ?? credential.identity
+  }
+}
+
+function isGood({ algorithm, base, signature }: GivenSignature, secret: string): boolean {
+  const made = createHmac(HASHES[algorithm as HmacAlgorithm], secret)
+    .update(base, 'latin1')
+    .digest()
+  return made.length === signature.length && timingSafeEqual(made, signature)
+}
+
+/**
+ * If the digest is signed, has the body checked against it. An empty body is checked at once. Null: no error so far.
+ */
+function bodyOf(
+  { covered }: GivenSignature,
+  context: RequestContext,
+  { isRequired, digests }: { readonly isRequired: boolean; readonly digests: Digests },
+): Reply | null {
+  const { exchange } = context
+  const name = ['content-digest', 'digest'].find((each) => covered.includes(each))
+  if (name === undefined) return isRequired && exchange.bodyLength !== 0 ? NO_DIGEST : null
+  const field = exchange.header(name) ?? ''
+  const expected: ExpectedDigest | null =
+    name === 'digest' ? readDigest(field) : readContentDigest(field)
+  if (expected === null) return MALFORMED
+  const digest = new BodyDigest(expected)
+  if (exchange.bodyLength === 0) return digest.finish(() => true) ? null : OTHER_BODY
+  digests.set(context, digest)
+  return null
+}
+
+/** Decrypts the secrets of Consumers on first use. */
+class OpenSecrets {
+  readonly #parts: PluginServices
+  readonly #opened = new WeakMap<HmacSecret, string | null>()
+
+  constructor(parts: PluginServices) {
+    this.#parts = parts
+  }
+
+  /** Returns null if the secret cannot be decrypted. */
+  of(credential: HmacSecret): string | null {
+    const known = this.#opened.get(credential)
+    if (known !== undefined) return known
+    const secret = this.#open(credential)
+    this.#opened.set(credential, secret)
+    return secret
+  }
+
+  #open({ place, secret }: HmacSecret): string | null {
+    try {
+      return openedText(this.#parts.sealKeys, place, secret)
+    } catch {
+      return null
+    }
+  }
+}

@@ -1,0 +1,204 @@
+import { createPublicKey } from 'node:crypto'
+import { z } from 'zod'
+import { nameSchema } from '../../../shared/definitions/common.ts'
+import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
+import {
+  audiencesSchema,
+  claimUse,
+  issuersSchema,
+  remoteCaSchema,
+  remoteSecondsSchema,
+  remoteTimeoutSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+  skewSchema,
+  tokenPlaces,
+  tokenPurpose,
+} from '../../../shared/definitions/token-checks.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+const KEY_ID_CHARS_MAX = 512
+const REVOKED_TOKENS_MAX = 10_000
+
+const ALGORITHMS = [
+  ...(['HS256', 'HS384', 'HS512'] as const),
+  ...(['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512'] as const),
+  ...(['ES256', 'ES384', 'ES512', 'EdDSA', 'Ed25519'] as const),
+] as const
+
+const ofIssuer = {
+  audiences: audiencesSchema.describe(
+    'Tokens of this key need one of these in `aud`. Replaces `audiences` of the plugin.',
+  ),
+  issuer: z
+    .string()
+    .min(1)
+    .max(URL_CHARS_MAX)
+    .optional()
+    .describe('Use this key only for tokens of this issuer. Default: any of `issuers`.'),
+}
+const kid = z
+  .string()
+  .min(1)
+  .max(KEY_ID_CHARS_MAX)
+  .optional()
+  .describe('Use this key only for tokens with this `kid`.')
+const ofOwner = {
+  claims: z
+    .record(z.string().min(1).max(256), z.string().min(1).max(URL_CHARS_MAX))
+    .refine((claims) => Object.keys(claims).length <= 8, 'at most 8 claims')
+    .optional()
+    .describe('Use this key only for tokens with these values, in their claims or their header.'),
+  consumer: nameSchema
+    .optional()
+    .describe('Tokens of this key belong to this Consumer, whatever they claim.'),
+}
+
+const jwkSchema = z
+  .record(z.string().max(64), z.unknown())
+  .refine((jwk) => isPublicJwk(jwk), 'must be a public key as a JWK')
+
+const keySchema = z.union([
+  z.strictObject({
+    pem: z
+      .string()
+      .max(CERTIFICATE_CHARS_MAX)
+      .refine(isPublicPem, 'must be a public key or a certificate as PEM'),
+    kid,
+    ...ofIssuer,
+    ...ofOwner,
+  }),
+  z.strictObject({ jwk: jwkSchema, ...ofIssuer, ...ofOwner }),
+  z.strictObject({
+    ...secretNameSchema.shape,
+    encoding: z
+      .enum(['utf8', 'base64', 'hex'])
+      .optional()
+      .describe('How the Secret is encoded. It should have at least 32 bytes. Default utf8.'),
+    kid,
+    ...ofIssuer,
+    ...ofOwner,
+  }),
+  z
+    .strictObject({
+      jwks: remoteUrlSchema
+        .optional()
+        .describe('The URL of a key set. Default: the one that the metadata of `issuer` names.'),
+      ca: remoteCaSchema,
+      token: secretNameSchema
+        .optional()
+        .describe('A bearer token to send when fetching the metadata and the keys. Default none.'),
+      cacheSeconds: remoteSecondsSchema
+        .optional()
+        .describe('How long fetched keys are used before they are fetched again. Default 600.'),
+      staleSeconds: remoteSecondsSchema
+        .optional()
+        .describe('How long old keys are used if fetching fails. Default 86400.'),
+      timeoutMs: remoteTimeoutSchema.optional().describe('Default 5000.'),
+      ...ofIssuer,
+      ...ofOwner,
+    })
+    .refine(
+      ({ jwks, issuer }) => jwks !== undefined || isUrl(issuer),
+      'needs `pem`, `jwk`, `secret`, `jwks`, or an `issuer` that is a URL',
+    ),
+])
+
+/** Authenticates clients by a token that an issuer has signed (RFC 7519). */
+const jwtSchema = z
+  .strictObject({
+    ...tokenPlaces,
+    keys: z
+      .array(keySchema)
+      .min(1)
+      .max(TOKEN_KEYS_MAX)
+      .optional()
+      .describe(
+        'Keys that verify tokens: {pem}, {jwk}, {secret} (only for HS algorithms), {jwks} (the URL of a key set) or {issuer} (OpenID discovery). ' +
+          'Default: the keys of each of `issuers`, by discovery.',
+      ),
+    algorithms: z
+      .array(z.enum(ALGORITHMS))
+      .min(1)
+      .optional()
+      .describe('Algorithms that are accepted. Default: all that fit the key.'),
+    issuers: issuersSchema.optional().describe('`iss` must be one of these. Default: any.'),
+    audiences: audiencesSchema,
+    ...tokenPurpose,
+    ...claimUse,
+    skewSeconds: skewSchema,
+    maxAgeSeconds: z
+      .int()
+      .min(1)
+      .optional()
+      .describe('The longest age of a token. It then needs `iat`.'),
+    expiresWithinSeconds: z
+      .int()
+      .min(1)
+      .optional()
+      .describe(
+        'Refuse tokens that are valid for longer than this, from now. They then need `exp`.',
+      ),
+    requireExpiry: z.boolean().optional().describe('Refuse tokens without `exp`. Default true.'),
+    type: z
+      .string()
+      .min(1)
+      .max(64)
+      .optional()
+      .describe(
+        'The `typ` that tokens must have, such as at+jwt. Default: any that access tokens may have.',
+      ),
+    revoked: z
+      .array(z.string().min(1).max(KEY_ID_CHARS_MAX))
+      .max(REVOKED_TOKENS_MAX)
+      .optional()
+      .describe('Refuse tokens with one of these `jti`.'),
+  })
+  .refine(({ keys, issuers }) => keys !== undefined || issuers?.every(isUrl) === true, {
+    path: ['keys'],
+    message: 'is required, unless all `issuers` are URLs that support OpenID discovery',
+  })
+
+export const declaration = declarePlugin({
+  name: 'jwt',
+  summary: 'Authenticates clients by a signed token (JWT).',
+  example: {
+    keys: [{ jwks: 'https://login.example.com/keys' }],
+    issuers: ['https://login.example.com'],
+  },
+  codes: [
+    'ACCESS_DENIED',
+    'IDENTITY_UNAVAILABLE',
+    'PLUGIN_UNUSABLE',
+    'SCOPE_INSUFFICIENT',
+    'TOKEN_EXPIRED',
+    'TOKEN_INVALID',
+    'TOKEN_MISSING',
+  ],
+  options: jwtSchema,
+})
+
+export type JwtOptions = z.infer<typeof jwtSchema>
+
+function isUrl(text: string | undefined): boolean {
+  return remoteUrlSchema.safeParse(text).success
+}
+
+/** A private key is a secret and must not be in a definition. */
+function isPublicPem(pem: string): boolean {
+  if (pem.includes('PRIVATE KEY')) return false
+  try {
+    return createPublicKey(pem).type === 'public'
+  } catch {
+    return false
+  }
+}
+
+function isPublicJwk(jwk: Readonly<Record<string, unknown>>): boolean {
+  if (Object.hasOwn(jwk, 'd') || Object.hasOwn(jwk, 'k')) return false
+  try {
+    return createPublicKey({ key: { ...jwk }, format: 'jwk' }).type === 'public'
+  } catch {
+    return false
+  }
+}

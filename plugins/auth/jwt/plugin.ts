@@ -1,0 +1,144 @@
+import type { declaration, JwtOptions } from './options.ts'
+import type { Authenticator, CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
+import { Identity } from '../../../gateway/callers/consumers/identity.ts'
+import type { Reply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import { TOKEN_REPLIES, tokenPlaces } from '../tokens/bearer.ts'
+import { secondsOf, type Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
+import { identifier, type TokenParts } from '../tokens/token-identity.ts'
+import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
+import { keySources } from '../tokens/token-sources.ts'
+import type { TokenRules } from '../tokens/verify-token.ts'
+
+/** How long a valid token without expiry is cached. */
+const KNOWN_TOKEN_MS_MAX = 300_000
+const SKEW_SECONDS_DEFAULT = 30
+
+/** Which tokens this plugin handles. */
+type TokenTaste = {
+  /** Leave tokens that are not JWTs to another plugin. */
+  readonly leavesOpaque: boolean
+}
+
+export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
+  const leavesOpaque = plugins['oauth2-introspection'] !== undefined
+  return { authenticator: jwt(options, services, { leavesOpaque }) }
+}
+
+/** Authenticates clients by a token that an issuer has signed. */
+export function jwt(
+  options: JwtOptions,
+  parts: TokenParts,
+  { leavesOpaque }: TokenTaste,
+): Authenticator {
+  const { consumers, secrets, epochMs } = parts
+  const places = tokenPlaces(options)
+  const sources = keySources(options, parts)
+  const documents = sources.flatMap(({ document }) => (document === null ? [] : [document]))
+  const known = new KnownTokens(identifier(options, consumers), consumers)
+  const revoked = new Set(options.revoked)
+  const isRevoked = (claims: Claims | null): boolean => {
+    const id = claims?.['jti']
+    return typeof id === 'string' && revoked.has(id)
+  }
+  const rules = rulesOf(options)
+  let stamp = -1
+
+  /**
+   * Changes whenever keys or Secrets change, so that cached tokens are dropped. Also reloads old keys in the
+   * background.
+   */
+  function currentStamp(): number {
+    let sum = secrets.version
+    for (const document of documents) {
+      document.keepFresh()
+      sum += document.version
+    }
+    return sum
+  }
+
+  function authenticate(
+    context: RequestContext,
+  ): Identity | Reply | null | Promise<Identity | Reply> {
+    const token = places.find(context.exchange)
+    if (token === null) return null
+    if (!isCompact(token)) return leavesOpaque ? null : TOKEN_REPLIES.invalid
+    const now = currentStamp()
+    if (now !== stamp) {
+      known.clear()
+      stamp = now
+    }
+    const hashed = tokenHash(token)
+    const found = known.find(hashed, epochMs())
+    return found === null ? verify(context, token, hashed) : admitted(context, found)
+  }
+
+  async function verify(
+    context: RequestContext,
+    token: string,
+    hashed: string,
+  ): Promise<Identity | Reply> {
+    const before = currentStamp()
+    // The library is loaded with the first token.
+    const { verifyToken } = await import('../tokens/verify-token.ts')
+    const nowMs = epochMs()
+    const verified = await verifyToken(token, sources, { rules, nowMs })
+    if (verified.type !== 'good') return TOKEN_REPLIES[verified.type]
+    const { claims } = verified
+    // The option `type` has already decided about the header.
+    const headerType = options.type === undefined ? verified.headerType : undefined
+    if (!isAccessToken(claims, options, headerType)) return TOKEN_REPLIES.otherType
+    if (isRevoked(claims)) return TOKEN_REPLIES.revoked
+    // If keys changed during the verification, do not cache the result: it may rest on an old key.
+    const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
+    return admitted(context, known.keep(hashed, { claims, untilMs, chars: token.length }))
+  }
+
+  function admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
+    if (!(result instanceof Identity)) return result
+    if (!mayPresent(result.claims, context, options, parts.tls)) return TOKEN_REPLIES.bound
+    places.strip(context)
+    return result
+  }
+
+  return {
+    authenticate,
+    fields: places.fields,
+    missing: TOKEN_REPLIES.missing,
+    isRevoked: (identity) => isRevoked(identity.claims),
+  }
+}
+
+function rulesOf(options: JwtOptions): TokenRules {
+  return {
+    algorithms: options.algorithms === undefined ? null : new Set(options.algorithms),
+    audiences: options.audiences ?? null,
+    skewSeconds: options.skewSeconds ?? SKEW_SECONDS_DEFAULT,
+    maxAgeSeconds: options.maxAgeSeconds ?? null,
+    expiresWithinSeconds: options.expiresWithinSeconds,
+    needsExpiry: options.requireExpiry !== false,
+    type: options.type ?? null,
+  }
+}
+
+/** How long a valid token may be cached: until it expires, or reaches the maximum age of the rules. */
+function goodUntilMs(
+  claims: Claims,
+  { skewSeconds, maxAgeSeconds }: TokenRules,
+  nowMs: number,
+): number {
+  const expiry = secondsOf(claims['exp'])
+  const madeAt = secondsOf(claims['iat'])
+  const endMs = expiry === null ? nowMs + KNOWN_TOKEN_MS_MAX : (expiry + skewSeconds) * 1_000
+  if (maxAgeSeconds === null || madeAt === null) return endMs
+  return Math.min(endMs, (madeAt + maxAgeSeconds + skewSeconds) * 1_000)
+}
+
+/** Whether a token has the three non-empty parts of a signed token. */
+function isCompact(token: string): boolean {
+  const first = token.indexOf('.')
+  const second = token.indexOf('.', first + 1)
+  if (first <= 0 || second <= first + 1 || second === token.length - 1) return false
+  return !token.includes('.', second + 1)
+}

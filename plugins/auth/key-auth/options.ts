@@ -1,0 +1,86 @@
+import { z } from 'zod'
+import { momentSchema, nameSchema } from '../../../shared/definitions/common.ts'
+import { cookieNameSchema, headerNameSchema } from '../../../shared/definitions/key-source.ts'
+import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Authenticates clients by an API key. Places are checked in the order header, query, cookie, basic. */
+const keyAuthSchema = z.strictObject({
+  header: z
+    .union([headerNameSchema, z.array(headerNameSchema).min(1).max(8), z.literal(false)])
+    .optional()
+    .describe(
+      'The header with the key, or a list of headers: the first one with a key counts. "Bearer " may stand before the ' +
+        'key. Default X-Api-Key. false: no header.',
+    ),
+  query: z
+    .union([z.string().min(1).max(256), z.literal(false)])
+    .optional()
+    .describe(
+      'The query parameter with the key. Default none, because URLs end up in logs and histories.',
+    ),
+  cookie: cookieNameSchema.optional().describe('The cookie with the key. Default none.'),
+  basic: z
+    .boolean()
+    .optional()
+    .describe(
+      'Accept the key as the user name or password of basic authentication, and send a Basic challenge. Default false.',
+    ),
+  emailVerified: z
+    .union([z.boolean(), z.strictObject({ from: momentSchema })])
+    .optional()
+    .describe(
+      'true: only Consumers with `emailVerified` may call. Others get 403 API_KEY_UNVERIFIED. {from}: only keys ' +
+        'created from then on need it. Default false.',
+    ),
+  adopt: z
+    .strictObject({
+      url: z
+        .string()
+        .max(URL_CHARS_MAX)
+        .refine((text) => /^https?:$/.test(URL.parse(text)?.protocol ?? ''), {
+          message: 'must be http:// or https://',
+        })
+        .describe(
+          'An address at the old gateway that responds 2xx to a good key, and 401 or 403 to a wrong one.',
+        ),
+      pattern: z
+        .string()
+        .min(1)
+        .max(REGEX_CHARS_MAX)
+        .optional()
+        .describe(
+          'A regular expression (RE2) that the whole key must match. Make it exact, such as `[0-9a-f]{32}`: the old gateway may ' +
+            'accept other spellings of a key that is disabled here. Default `[A-Za-z0-9_-]+`.',
+        ),
+      until: momentSchema.describe('From then on the old gateway is not asked.'),
+      plans: z
+        .array(nameSchema)
+        .max(PLANS_PER_CONSUMER_MAX)
+        .optional()
+        .describe('Plans of the Consumers that adopted keys get. Default none.'),
+    })
+    .optional()
+    .describe(
+      'Takes over keys from an old gateway. An unknown key is sent there once, with GET. If the response is 2xx, the key gets ' +
+        'a Consumer of its own, with the labels of the Api.',
+    ),
+  keep: z.boolean().optional().describe('Pass the key on to the target. Default false.'),
+})
+
+export const declaration = declarePlugin({
+  name: 'key-auth',
+  summary: 'Authenticates clients by an API key.',
+  example: { header: 'X-Api-Key' },
+  codes: [
+    'API_KEY_DISABLED',
+    'API_KEY_EXPIRED',
+    'API_KEY_INVALID',
+    'API_KEY_MISSING',
+    'API_KEY_UNVERIFIED',
+    'IDENTITY_UNAVAILABLE',
+  ],
+  options: keyAuthSchema,
+})
+
+export type KeyAuthOptions = z.infer<typeof keyAuthSchema>

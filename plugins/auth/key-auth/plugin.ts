@@ -1,0 +1,165 @@
+import type { declaration, KeyAuthOptions } from './options.ts'
+import type {
+  Authenticated,
+  Authenticator,
+  CompilePlugin,
+  Lockout,
+  PluginServices,
+} from '../../../gateway/request/phases/plugin.ts'
+import { cookieValue } from '../../../shared/text/cookies.ts'
+import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
+import type { Exchange } from '../../../gateway/http/exchange.ts'
+import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import type { Consumers, KnownKey } from '../../../gateway/callers/consumers/consumers.ts'
+import { keyAdoption, type Sent } from './adopt.ts'
+import { basicCredentials } from '../basic-auth/basic-credentials.ts'
+import {
+  dropCookies,
+  dropFields,
+  dropParameter,
+} from '../../../gateway/request/phases/header-edits.ts'
+
+/** Shorter keys can be guessed. */
+const GUESSABLE_KEY_CHARS = 20
+
+const DISABLED = errorReply('API_KEY_DISABLED')
+const UNVERIFIED = errorReply('API_KEY_UNVERIFIED')
+
+export const compile: CompilePlugin<typeof declaration> = (options, services, { api }) => ({
+  authenticator: keyAuth(options, { ...services, api }),
+})
+
+/**
+ * Authenticates clients by an API key in a header, a query parameter, a cookie, or the user name or password of basic
+ * authentication.
+ */
+function keyAuth(
+  options: KeyAuthOptions,
+  services: PluginServices & { readonly api: string },
+): Authenticator {
+  const { consumers, epochMs } = services
+  const places = placesOf(options)
+  const { missing, invalid, expired } = refusalsOf(places, services.api)
+  const verifiedFromMs = verifiedFrom(options.emailVerified)
+  const adopt =
+    options.adopt === undefined ? () => null : keyAdoption(options.adopt, invalid, services)
+
+  function authenticate(
+    context: RequestContext,
+    lockout: Lockout,
+  ): Authenticated | Promise<Authenticated> {
+    const sent =
+      keyIn(context.exchange, places) ??
+      (places.isBasic ? basicKey(context.exchange, consumers) : null)
+    if (options.keep !== true) strip(context, places, sent)
+    if (sent === null) return null
+    const { key } = sent
+    context.isGuessable = key.length < GUESSABLE_KEY_CHARS
+    const found = consumers.byApiKey(key)
+    if (found !== null) return admitted(context, found)
+    const locked = options.adopt !== undefined && context.isGuessable ? lockout(context) : null
+    if (locked !== null) return locked
+    const adopting = adopt(context.exchange, sent)
+    if (adopting === null) return invalid
+    return adopting.then((refusal) => {
+      const adopted = refusal === null ? consumers.byApiKey(key) : null
+      return adopted === null ? (refusal ?? invalid) : admitted(context, adopted)
+    })
+  }
+
+  function admitted(context: RequestContext, found: KnownKey): Authenticated {
+    context.shown = found.identity
+    if (!found.isEnabled) return DISABLED
+    if (found.expiresAtMs !== Infinity && found.expiresAtMs <= epochMs()) return expired
+    const { consumer, createdAtMs } = found.identity
+    const isExcused = (createdAtMs ?? -Infinity) < verifiedFromMs
+    return isExcused || consumer?.spec.emailVerified === true ? found.identity : UNVERIFIED
+  }
+
+  return { authenticate, fields: places.fields, missing }
+}
+
+/** Keys created before this time do not need a verified email. Milliseconds since 1970. */
+function verifiedFrom(verified: KeyAuthOptions['emailVerified'] = false): number {
+  if (typeof verified === 'boolean') return verified ? -Infinity : Infinity
+  return Date.parse(verified.from)
+}
+
+/** Where requests may carry a key. */
+type Places = {
+  /** Lower-case names, in the order in which they are checked. */
+  readonly fields: readonly string[]
+  /** Null: none. */
+  readonly query: string | null
+  readonly cookie: string | null
+  readonly isBasic: boolean
+}
+
+function placesOf({ header = 'X-Api-Key', query, cookie, basic }: KeyAuthOptions): Places {
+  const names = header === false ? [] : [header].flat()
+  return {
+    fields: names.map((name) => name.toLowerCase()),
+    query: query === undefined || query === false ? null : query,
+    cookie: cookie ?? null,
+    isBasic: basic ?? false,
+  }
+}
+
+function keyIn(exchange: Exchange, { fields, query, cookie }: Places): Sent | null {
+  for (const field of fields) {
+    const value = exchange.header(field)
+    const key = value === undefined ? '' : keyOf(field, value)
+    if (key !== '') return { key, place: 'header', name: field }
+  }
+  if (query !== null && exchange.query !== '') {
+    const [inQuery] = queryValues(exchange.query, query)
+    if (inQuery !== undefined && inQuery !== '')
+      return { key: inQuery, place: 'query', name: query }
+  }
+  const inCookie = cookie === null ? undefined : cookieValue(exchange.header('cookie'), cookie)
+  if (cookie !== null && inCookie !== undefined && inCookie !== '') {
+    return { key: inCookie, place: 'cookie', name: cookie }
+  }
+  return null
+}
+
+/** Clients differ: some send the key as the user name with any password, and others as the password of any user. */
+function basicKey(exchange: Exchange, consumers: Consumers): Sent | null {
+  const { username = '', password = '' } = basicCredentials(exchange.header('authorization')) ?? {}
+  const given = [username, password].filter((part) => part !== '')
+  const key = given.find((part) => consumers.byApiKey(part) !== null) ?? given[0]
+  return key === undefined ? null : { key, place: 'header', name: 'authorization' }
+}
+
+const LOWER_B = 98
+
+/** Returns the key in a field, or an empty text. Authorization with another scheme is ignored. */
+function keyOf(field: string, value: string): string {
+  // A fast check first: most keys do not start with "b".
+  if ((value.charCodeAt(0) | 32) === LOWER_B && /^bearer +/i.test(value)) {
+    return value.slice('bearer'.length).trim()
+  }
+  return field === 'authorization' && value.includes(' ') ? '' : value
+}
+
+/** Removes the key from the request for the target. Other fields stay, since they may be meant for the target. */
+function strip(context: RequestContext, { query, cookie }: Places, sent: Sent | null): void {
+  if (sent?.place === 'header') dropFields(context, [sent.name])
+  if (query !== null) dropParameter(context, query)
+  if (cookie !== null) dropCookies(context, (name) => name === cookie)
+}
+
+/** The 401 replies. git and skopeo send credentials only after a Basic challenge. */
+function refusalsOf({ isBasic }: Places, api: string) {
+  const basic = isBasic ? `WWW-Authenticate: Basic realm="${api}", charset="UTF-8"\r\n` : ''
+  const challenged = (reply: Reply): Reply => ({
+    ...reply,
+    lines: `${reply.lines}${basic}WWW-Authenticate: ApiKey\r\n`,
+  })
+  return {
+    missing: challenged(errorReply('API_KEY_MISSING')),
+    invalid: challenged(errorReply('API_KEY_INVALID')),
+    expired: challenged(errorReply('API_KEY_EXPIRED')),
+  }
+}

@@ -1,0 +1,94 @@
+import { z } from 'zod'
+import { pemFault } from '../../../shared/definitions/certificate-checks.ts'
+import { pemSchema } from '../../../shared/definitions/certificate.ts'
+import { nameSchema, networksSchema } from '../../../shared/definitions/common.ts'
+import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
+import { PREDICATE_CHARS_MAX, REGEX_CHARS_MAX } from '../../../shared/limits.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+const CERTIFICATE_RULES_MAX = 1_000
+
+const ruleSchema = z.strictObject({
+  field: z
+    .enum(['common-name', 'subject', 'dns', 'uri', 'email'])
+    .describe(
+      'The field of the certificate: its common name, whole subject (`CN=a,O=b`, in the order of the certificate), or ' +
+        'one of its alternative names.',
+    ),
+  value: z.union([
+    z.string().min(1).max(PREDICATE_CHARS_MAX),
+    z.strictObject({ regex: z.string().min(1).max(REGEX_CHARS_MAX) }),
+  ]),
+  consumer: nameSchema
+    .optional()
+    .describe('The Consumer with this certificate. Omitted: the Consumer whose name is the value.'),
+})
+
+/** Authenticates clients by their certificate. The Certificate of the host must ask for one (`clients`). */
+const mtlsSchema = z
+  .strictObject({
+    authorities: pemSchema
+      .refine((pem) => pemFault(pem) === null, 'contains a damaged certificate: copy it again')
+      .optional()
+      .describe(
+        'The authorities that issue the certificates of this Api’s clients, as PEM. Required for `rules`. Omitted: only ' +
+          'certificates that a Consumer lists by fingerprint, or that `proxies` report, are accepted.',
+      ),
+    rules: z
+      .array(ruleSchema)
+      .min(1)
+      .max(CERTIFICATE_RULES_MAX)
+      .optional()
+      .describe(
+        'Find the Consumer by a field of the certificate, if no Consumer lists its fingerprint. The first rule that ' +
+          'matches counts.',
+      ),
+    proxies: z
+      .strictObject({
+        networks: networksSchema.describe('Proxies that may report the certificate of a client.'),
+        header: headerNameSchema
+          .optional()
+          .describe(
+            'The header with the certificate. Default X-Client-Cert, for xfcc X-Forwarded-Client-Cert.',
+          ),
+        form: z
+          .enum(['certificate', 'xfcc'])
+          .optional()
+          .describe(
+            'certificate (default): PEM with % escapes, or DER in base64 (RFC 9440). xfcc: the format of Envoy. If it has ' +
+              'several certificates, the last one counts.',
+          ),
+      })
+      .optional()
+      .describe(
+        'Proxies that terminate TLS before this gateway. They must verify the certificate, and remove the header if a ' +
+          'client sends it. The gateway ignores and removes the header of anybody else.',
+      ),
+    keep: z
+      .boolean()
+      .optional()
+      .describe('Pass the header of the proxy on to the target. Default false.'),
+  })
+  .refine(
+    ({ authorities, proxies, rules }) =>
+      rules === undefined || authorities !== undefined || proxies !== undefined,
+    {
+      path: ['authorities'],
+      message:
+        'is required for `rules`, because any authority can issue a certificate with any name: add the PEM of those that you trust',
+    },
+  )
+
+export const declaration = declarePlugin({
+  name: 'mtls',
+  summary: 'Authenticates clients by their TLS certificate.',
+  example: {
+    proxies: { networks: ['10.0.0.0/8'] },
+    rules: [{ field: 'common-name', value: 'billing', consumer: 'billing' }],
+  },
+  codes: ['CREDENTIALS_INVALID', 'CREDENTIALS_MISSING'],
+  options: mtlsSchema,
+})
+
+export type MtlsOptions = z.infer<typeof mtlsSchema>
+export type CertificateRule = z.infer<typeof ruleSchema>

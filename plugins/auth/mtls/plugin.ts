@@ -1,0 +1,173 @@
+import type { CertificateRule, declaration, MtlsOptions } from './options.ts'
+import type {
+  Authenticated,
+  Authenticator,
+  CompilePlugin,
+  PluginServices,
+} from '../../../gateway/request/phases/plugin.ts'
+import { Networks } from '../../../shared/addresses/networks.ts'
+import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import {
+  type Validity,
+  validityFor,
+  Identity,
+} from '../../../gateway/callers/consumers/identity.ts'
+import { Authorities } from '../../../gateway/downstream/tls/authorities.ts'
+import type { ClientCertificateFacts } from '../../../gateway/http/exchange.ts'
+import { errorReply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import {
+  clientCertificateOf,
+  readCertificateHeader,
+  readXfcc,
+  type ClientCertificate,
+} from './client-certificate.ts'
+import { dropFields } from '../../../gateway/request/phases/header-edits.ts'
+import { DecisionCache } from '../../../shared/decision-cache.ts'
+
+/** Client certificates from proxy headers that a plugin caches, and the longest header that it caches. */
+const CERTIFICATE_HEADERS_MAX = 100
+const CERTIFICATE_HEADER_CHARS_MAX = 16 * 1_024
+
+const MISSING = errorReply('CREDENTIALS_MISSING.certificate')
+const UNKNOWN = errorReply('CREDENTIALS_INVALID.certificate')
+const UNTRUSTED = errorReply('CREDENTIALS_INVALID.authority')
+const EXPIRED = errorReply('CREDENTIALS_INVALID.expired-certificate')
+const MALFORMED = errorReply('CREDENTIALS_INVALID.malformed-certificate')
+
+/** The owner of a certificate. Valid until a Consumer changes. */
+type Belonging = { readonly version: number; readonly identity: Identity | null }
+
+export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
+  authenticator: mtls(options, services),
+})
+
+/** Authenticates clients by the certificate of their TLS connection, or by the one that a trusted proxy sends. */
+function mtls(options: MtlsOptions, { consumers, epochMs, tls }: PluginServices): Authenticator {
+  const authorities =
+    options.authorities === undefined ? null : new Authorities(options.authorities)
+  const told = options.proxies === undefined ? null : proxyHeader(options.proxies)
+  const ruled = compileRules(options.rules ?? [])
+  const belongings = new WeakMap<ClientCertificate, Belonging>()
+  const ofConnections = new WeakMap<object, ClientCertificate>()
+
+  function shown(context: RequestContext): ClientCertificate | 'none' | 'malformed' {
+    const { exchange } = context
+    if (told !== null) {
+      if (options.keep !== true || !told.networks.hasText(exchange.peerAddress)) {
+        dropFields(context, told.fields)
+      }
+      const value = exchange.header(told.name)
+      if (value !== undefined && value !== '' && told.networks.hasText(exchange.peerAddress)) {
+        return told.read(value)
+      }
+    }
+    const client = tls?.certificates.clientOf(exchange) ?? null
+    return client === null ? 'none' : certificateOf(client)
+  }
+
+  /** Parses the certificate once per connection. */
+  function certificateOf(client: ClientCertificateFacts): ClientCertificate {
+    let certificate = ofConnections.get(client)
+    if (certificate === undefined) {
+      certificate = { ...clientCertificateOf(client), facts: client }
+      ofConnections.set(client, certificate)
+    }
+    return certificate
+  }
+
+  function owner(certificate: ClientCertificate): Identity | null {
+    const known = consumers.byFingerprint(certificate.fingerprint)
+    if (known !== null) return known
+    // A name means something only if a trusted authority or proxy vouches for it.
+    const isFromProxy = (certificate.facts?.verifiedBy ?? null) === null
+    const name = authorities !== null || isFromProxy ? ruled(certificate) : null
+    const consumer = name === null ? null : consumers.byName(name)
+    if (consumer === null) return null
+    const { fingerprint } = certificate
+    const validity: Validity = (identity) => validityFor(identity, owner(certificate)?.consumer)
+    return new Identity({ consumer, credential: null, key: `certificate ${fingerprint}`, validity })
+  }
+
+  function authenticate(context: RequestContext): Authenticated {
+    const certificate = shown(context)
+    if (certificate === 'none') return null
+    if (certificate === 'malformed') return MALFORMED
+    const { facts } = certificate
+    if (facts !== undefined && facts.validToMs < epochMs()) return EXPIRED
+    if (authorities !== null && (facts === undefined || !authorities.trust(facts))) return UNTRUSTED
+    const belonging = belongings.get(certificate)
+    if (belonging?.version === consumers.version) return belonging.identity ?? UNKNOWN
+    const identity = owner(certificate)
+    belongings.set(certificate, { version: consumers.version, identity })
+    return identity ?? UNKNOWN
+  }
+
+  return {
+    authenticate,
+    fields: told?.fields ?? [],
+    missing: MISSING,
+    isElsewhere: ({ exchange }) => tls?.certificates.needsOwnHandshake(exchange) === true,
+  }
+}
+
+type ProxyHeader = {
+  readonly networks: Networks
+  readonly name: string
+  readonly fields: readonly string[]
+  readonly read: (value: string) => ClientCertificate | 'malformed'
+}
+
+function proxyHeader({ networks, header, form }: NonNullable<MtlsOptions['proxies']>): ProxyHeader {
+  const isXfcc = form === 'xfcc'
+  const name = (header ?? (isXfcc ? 'X-Forwarded-Client-Cert' : 'X-Client-Cert')).toLowerCase()
+  const decisions = new DecisionCache<ClientCertificate | 'malformed'>(
+    (value) => (isXfcc ? readXfcc(value) : readCertificateHeader(value)) ?? 'malformed',
+    { entriesMax: CERTIFICATE_HEADERS_MAX, charsMax: CERTIFICATE_HEADER_CHARS_MAX },
+  )
+  return {
+    networks: new Networks(networks),
+    name,
+    fields: [name],
+    read: (value) => decisions.of(value),
+  }
+}
+
+/** Returns the Consumer name of the first matching rule, or null. */
+function compileRules(
+  rules: readonly CertificateRule[],
+): (certificate: ClientCertificate) => string | null {
+  const compiled = rules.map((rule) => ({ ...rule, fits: fitOf(rule) }))
+  return (certificate) => {
+    for (const { field, consumer, fits } of compiled) {
+      const value = valuesOf(certificate, field).find(fits)
+      if (value !== undefined) return consumer ?? value
+    }
+    return null
+  }
+}
+
+function fitOf({ value }: CertificateRule): (text: string) => boolean {
+  if (typeof value === 'string') return (text) => text === value
+  const compiled = compileRegex(`^(?:${value.regex})$`)
+  // The definition was validated. If this version still cannot compile the pattern, it matches nothing.
+  return compiled.ok ? (text) => compiled.regex.test(text) : () => false
+}
+
+function valuesOf(
+  certificate: ClientCertificate,
+  field: CertificateRule['field'],
+): readonly string[] {
+  switch (field) {
+    case 'common-name':
+      return certificate.commonNames
+    case 'subject':
+      return [certificate.subject]
+    case 'dns':
+      return certificate.dns
+    case 'uri':
+      return certificate.uris
+    default:
+      return certificate.emails
+  }
+}

@@ -1,0 +1,82 @@
+import { z } from 'zod'
+import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
+import {
+  audiencesSchema,
+  claimUse,
+  issuersSchema,
+  remoteSecondsSchema,
+  remoteTimeoutSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+  skewSchema,
+  tokenPlaces,
+  tokenPurpose,
+} from '../../../shared/definitions/token-checks.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Authenticates clients by a token that an authorization server validates (RFC 7662). */
+const oauth2IntrospectionSchema = z.strictObject({
+  ...tokenPlaces,
+  url: remoteUrlSchema.describe('The introspection endpoint.'),
+  clientId: z
+    .string()
+    .min(1)
+    .max(CLIENT_ID_CHARS_MAX)
+    .describe('The client id of the gateway at the authorization server.'),
+  clientSecret: secretNameSchema,
+  clientAuth: z
+    .enum(['basic', 'post'])
+    .optional()
+    .describe(
+      'How the gateway sends its secret: in Authorization (basic, default) or in the form (post).',
+    ),
+  issuers: issuersSchema
+    .optional()
+    .describe('`iss` of the response must be one of these. Default: any.'),
+  audiences: audiencesSchema,
+  requireTokenType: z
+    .boolean()
+    .optional()
+    .describe(
+      'Refuse a token if the response has no `token_type`. Some servers mark refresh tokens only by leaving it out. Default false.',
+    ),
+  ...tokenPurpose,
+  ...claimUse,
+  skewSeconds: skewSchema,
+  timeoutMs: remoteTimeoutSchema.optional().describe('Default 3000.'),
+  cacheSeconds: remoteSecondsSchema
+    .optional()
+    .describe(
+      'How long a response is cached, at most until `exp`. A revoked token still works for this time. Default 60.',
+    ),
+  negativeSeconds: remoteSecondsSchema
+    .optional()
+    .describe('How long the gateway remembers that a token is not active. Default 5.'),
+  staleSeconds: remoteSecondsSchema
+    .optional()
+    .describe(
+      'How much longer a cached token works while the server does not respond. Default 0: 503 at once.',
+    ),
+})
+
+export const declaration = declarePlugin({
+  name: 'oauth2-introspection',
+  summary: 'Authenticates clients by a token that an authorization server validates.',
+  example: {
+    url: 'https://login.example.com/introspect',
+    clientId: 'gateway',
+    clientSecret: { secret: 'introspection' },
+  },
+  codes: [
+    'ACCESS_DENIED',
+    'IDENTITY_UNAVAILABLE',
+    'PLUGIN_UNUSABLE',
+    'SCOPE_INSUFFICIENT',
+    'TOKEN_EXPIRED',
+    'TOKEN_INVALID',
+    'TOKEN_MISSING',
+  ],
+  options: oauth2IntrospectionSchema,
+})
+
+export type Oauth2IntrospectionOptions = z.infer<typeof oauth2IntrospectionSchema>

@@ -1,0 +1,198 @@
+import type { declaration, Oauth2IntrospectionOptions } from './options.ts'
+import type { Authenticator, CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
+import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { Identity } from '../../../gateway/callers/consumers/identity.ts'
+import type { Reply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import { TOKEN_REPLIES, tokenPlaces, type TokenPlaces } from '../tokens/bearer.ts'
+import { fitsClaim, secondsOf, type Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
+import { identifier, type TokenParts } from '../tokens/token-identity.ts'
+import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
+
+/** Concurrent introspection calls of one plugin. Further requests get 503. @limit Authentication */
+const INTROSPECTIONS_UNDER_WAY_MAX = 256
+/** Inactive tokens that one plugin caches. */
+const INACTIVE_TOKENS_MAX = 10_000
+const SKEW_SECONDS_DEFAULT = 30
+
+/** The server's response for a token. Null if it was late or invalid. */
+type TokenClaims = Claims | null
+
+export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
+  authenticator: oauth2Introspection(options, services),
+})
+
+/**
+ * Authenticates clients by a token that an authorization server validates. Without a response from the server, requests
+ * are refused.
+ */
+function oauth2Introspection(
+  options: Oauth2IntrospectionOptions,
+  parts: TokenParts,
+): Authenticator {
+  const introspection = new Introspection(options, parts)
+  return {
+    authenticate: (context) => introspection.authenticate(context),
+    fields: introspection.fields,
+    missing: TOKEN_REPLIES.missing,
+  }
+}
+
+/** Smaller corrections of the clock keep the cache. */
+const SET_BACK_MS_MAX = 1_000
+
+type Lookup = { readonly token: string; readonly hashed: string; readonly secret: string }
+
+class Introspection {
+  readonly #options: Oauth2IntrospectionOptions
+  readonly #parts: TokenParts
+  readonly #places: TokenPlaces
+  /** See Authenticator. */
+  readonly fields: readonly string[]
+  readonly #known: KnownTokens
+  /** Recently valid tokens, which pass for `staleSeconds` while the server does not respond. */
+  readonly #stale: KnownTokens
+  /** Token hash → until when the token is known to be inactive. */
+  readonly #inactive = new Map<string, number>()
+  readonly #underWay = new Map<string, Promise<TokenClaims>>()
+  #version = -1
+  #lastMs = 0
+
+  constructor(options: Oauth2IntrospectionOptions, parts: TokenParts) {
+    this.#options = options
+    this.#parts = parts
+    this.#places = tokenPlaces(options)
+    this.fields = this.#places.fields
+    const identify = identifier(options, parts.consumers)
+    this.#known = new KnownTokens(identify, parts.consumers)
+    this.#stale = new KnownTokens(identify, parts.consumers)
+  }
+
+  authenticate(context: RequestContext): Identity | Reply | null | Promise<Identity | Reply> {
+    const token = this.#places.find(context.exchange)
+    if (token === null) return null
+    if (token === '') return TOKEN_REPLIES.invalid
+    const { secrets, epochMs } = this.#parts
+    const nowMs = epochMs()
+    // What was cached while the clock was ahead would stay for too long.
+    const isSetBack = nowMs < this.#lastMs - SET_BACK_MS_MAX
+    this.#lastMs = nowMs
+    if (this.#version !== secrets.version || isSetBack) {
+      for (const memory of [this.#known, this.#stale, this.#inactive]) memory.clear()
+      this.#version = secrets.version
+    }
+    const hashed = tokenHash(token)
+    const found = this.#known.find(hashed, nowMs)
+    if (found !== null) return this.#admitted(context, found)
+    if ((this.#inactive.get(hashed) ?? 0) > nowMs) return TOKEN_REPLIES.invalid
+    const secret = secrets.getFor(this.#options.clientSecret.secret, this.#options.url)
+    if (secret === null) return TOKEN_REPLIES.unusable
+    return this.#inspect(context, { token, hashed, secret })
+  }
+
+  async #inspect(context: RequestContext, lookup: Lookup): Promise<Identity | Reply> {
+    const claims = await this.#askOnce(lookup)
+    const nowMs = this.#parts.epochMs()
+    const { hashed } = lookup
+    if (claims === null) {
+      const before = this.#stale.find(hashed, nowMs)
+      return this.#admitted(context, before ?? TOKEN_REPLIES.unavailable)
+    }
+    const refusal = this.#refusalOf(claims, nowMs)
+    if (refusal === null) return this.#admitted(context, this.#keep(claims, lookup, nowMs))
+    const { negativeSeconds = 5 } = this.#options
+    remember(this.#inactive, hashed, nowMs + negativeSeconds * 1_000)
+    this.#known.forget(hashed)
+    this.#stale.forget(hashed)
+    return refusal
+  }
+
+  #keep(claims: Claims, { token, hashed }: Lookup, nowMs: number): Identity | Reply {
+    const { cacheSeconds = 60, staleSeconds = 0 } = this.#options
+    const expiry = secondsOf(claims['exp'])
+    const endMs = expiry === null ? Infinity : (expiry + this.#skewSeconds) * 1_000
+    const entry = { claims, chars: token.length }
+    const cachedMs = Math.min(endMs, nowMs + cacheSeconds * 1_000)
+    if (staleSeconds > 0) {
+      const untilMs = Math.min(endMs, cachedMs + staleSeconds * 1_000)
+      this.#stale.keep(hashed, { ...entry, untilMs })
+    }
+    return this.#known.keep(hashed, { ...entry, untilMs: cachedMs })
+  }
+
+  /** Concurrent requests with the same token share one query. */
+  #askOnce(lookup: Lookup): Promise<TokenClaims> {
+    const { hashed } = lookup
+    const before = this.#underWay.get(hashed)
+    if (before !== undefined) return before
+    if (this.#underWay.size >= INTROSPECTIONS_UNDER_WAY_MAX) return Promise.resolve(null)
+    const response = ask(this.#options, lookup, this.#parts.guard).finally(() =>
+      this.#underWay.delete(hashed),
+    )
+    this.#underWay.set(hashed, response)
+    return response
+  }
+
+  get #skewSeconds(): number {
+    return this.#options.skewSeconds ?? SKEW_SECONDS_DEFAULT
+  }
+
+  /** Returns why a token is invalid, or null if it is valid. */
+  #refusalOf(claims: Claims, nowMs: number): Reply | null {
+    if (claims['active'] !== true) return TOKEN_REPLIES.invalid
+    const lacksType = this.#options.requireTokenType === true && !claims['token_type']
+    if (lacksType || !isAccessToken(claims, this.#options)) return TOKEN_REPLIES.otherType
+    const expiry = secondsOf(claims['exp'])
+    const begin = secondsOf(claims['nbf'])
+    const nowSeconds = nowMs / 1_000
+    if (expiry !== null && expiry + this.#skewSeconds <= nowSeconds) return TOKEN_REPLIES.expired
+    if (begin !== null && begin - this.#skewSeconds > nowSeconds) return TOKEN_REPLIES.invalid
+    const { issuers, audiences } = this.#options
+    if (issuers !== undefined && !fitsClaim(claims['iss'], issuers)) return TOKEN_REPLIES.invalid
+    if (audiences !== undefined && !fitsClaim(claims['aud'], audiences))
+      return TOKEN_REPLIES.invalid
+    return null
+  }
+
+  #admitted(context: RequestContext, result: Identity | Reply): Identity | Reply {
+    if (!(result instanceof Identity)) return result
+    if (!mayPresent(result.claims, context, this.#options, this.#parts.tls))
+      return TOKEN_REPLIES.bound
+    this.#places.strip(context)
+    return result
+  }
+}
+
+/** Queries the server (RFC 7662 2). Never rejects. */
+async function ask(
+  { url, clientId, clientAuth = 'basic', timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
+  { token, secret }: { readonly token: string; readonly secret: string },
+  guard: TargetGuard,
+): Promise<TokenClaims> {
+  const call = { guard, url, timeoutMs }
+  const form = { token, token_type_hint: 'access_token' }
+  try {
+    const { callJson, clientAuthorization } = await import('../tokens/remote-json.ts')
+    const { status, body } = await callJson(
+      clientAuth === 'basic'
+        ? { ...call, form, authorization: clientAuthorization(clientId, secret) }
+        : { ...call, form: { ...form, client_id: clientId, client_secret: secret } },
+    )
+    // If the server refuses the gateway itself, its response says nothing about the token.
+    const { error } = Object(body) as Claims
+    const isAboutClient = error === 'invalid_client' || error === 'unauthorized_client'
+    if (status === 400 && !isAboutClient) return { active: false }
+    if (status !== 200 || body === null || typeof body !== 'object') return null
+    return typeof (body as Claims)['active'] === 'boolean' ? (body as Claims) : null
+  } catch {
+    return null
+  }
+}
+
+function remember(inactive: Map<string, number>, hashed: string, untilMs: number): void {
+  inactive.delete(hashed)
+  inactive.set(hashed, untilMs)
+  const [oldest] = inactive.keys()
+  if (inactive.size > INACTIVE_TOKENS_MAX && oldest !== undefined) inactive.delete(oldest)
+}

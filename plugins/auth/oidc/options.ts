@@ -1,0 +1,106 @@
+import { z } from 'zod'
+import { cookieNameSchema } from '../../../shared/definitions/key-source.ts'
+import { CLIENT_ID_CHARS_MAX } from '../limits.ts'
+import { PATH_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
+import {
+  SCOPES_MAX,
+  claimUse,
+  remoteCaSchema,
+  remoteTimeoutSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+  skewSchema,
+} from '../../../shared/definitions/token-checks.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Longest lifetime of an `oidc` session. @limit Authentication */
+const SESSION_SECONDS_MAX = 2_592_000
+
+const pathSchema = z
+  .string()
+  .max(PATH_CHARS_MAX)
+  .regex(/^\/(?!\/)[A-Za-z0-9._~!$&'()*+,;=:@/-]*$/, 'must be a path such as /shop/callback')
+
+/** Users log in at an OpenID provider (authorization code flow with PKCE). An encrypted cookie keeps their session. */
+const oidcSchema = z.strictObject({
+  issuer: remoteUrlSchema.describe(
+    'The URL of the provider, without /.well-known/openid-configuration.',
+  ),
+  ca: remoteCaSchema,
+  clientId: z.string().min(1).max(CLIENT_ID_CHARS_MAX),
+  clientSecret: secretNameSchema
+    .optional()
+    .describe('Omitted: the gateway is a public client with PKCE.'),
+  clientAuth: z
+    .enum(['basic', 'post'])
+    .optional()
+    .describe(
+      'How the gateway sends its secret: in Authorization (basic, default) or in the form (post).',
+    ),
+  sessionSecret: secretNameSchema.describe(
+    'Encrypts the session cookies. At least 32 characters. Changing it ends all sessions.',
+  ),
+  callbackPath: pathSchema.describe(
+    'The path that the provider sends people back to. It must belong to a route with this plugin. Register it at the ' +
+      'provider, with scheme and host.',
+  ),
+  logoutPath: pathSchema
+    .optional()
+    .describe('Requests to this path log the person out, at all gateways. Default none.'),
+  afterLogout: z
+    .union([pathSchema, remoteUrlSchema])
+    .optional()
+    .describe('Where people are sent after the logout. Default /.'),
+  baseUrl: remoteUrlSchema
+    .max(URL_CHARS_MAX)
+    .optional()
+    .describe('Scheme and host as clients see them. Default: those of the request.'),
+  requestScopes: z
+    .array(z.string().regex(/^[\x21\x23-\x5b\x5d-\x7e]{1,256}$/, 'must be a scope'))
+    .max(SCOPES_MAX)
+    .optional()
+    .describe('Scopes to ask for besides openid. Default none.'),
+  userInfo: z
+    .boolean()
+    .optional()
+    .describe(
+      'Add the claims of the provider’s UserInfo endpoint to those of the ID token. Default true.',
+    ),
+  cookie: cookieNameSchema
+    .optional()
+    .describe('Name of the session cookie. Default raftway-session.'),
+  sessionSeconds: z
+    .int()
+    .min(1)
+    .max(SESSION_SECONDS_MAX)
+    .optional()
+    .describe('A session ends this long after the login. Default 28800.'),
+  timeoutMs: remoteTimeoutSchema
+    .optional()
+    .describe('The longest wait for the provider. Default 5000.'),
+  ...claimUse,
+  skewSeconds: skewSchema,
+})
+
+export const declaration = declarePlugin({
+  name: 'oidc',
+  summary: 'Sends users to an OpenID provider to log in, and keeps their session in a cookie.',
+  example: {
+    issuer: 'https://login.example.com',
+    clientId: 'shop',
+    clientSecret: { secret: 'shop-client' },
+    sessionSecret: { secret: 'shop-sessions' },
+    callbackPath: '/shop/callback',
+  },
+  codes: [
+    'ACCESS_DENIED',
+    'IDENTITY_UNAVAILABLE',
+    'LOGIN_FAILED',
+    'LOGIN_REQUIRED',
+    'PLUGIN_UNUSABLE',
+    'SCOPE_INSUFFICIENT',
+  ],
+  options: oidcSchema,
+})
+
+export type OidcOptions = z.infer<typeof oidcSchema>

@@ -1,0 +1,223 @@
+import { describeError } from '../../../shared/errors.ts'
+import { isObject } from '../../../shared/openapi/json.ts'
+import type { OidcOptions } from './options.ts'
+import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { secondsOf } from '../../../gateway/callers/consumers/claims.ts'
+import { remoteKeys } from '../tokens/jwks.ts'
+import { metadataIn, metadataUrl, urlIn } from '../tokens/discovery.ts'
+import { RemoteDocument } from '../tokens/remote-document.ts'
+import type { RemoteResponse } from '../tokens/remote-json.ts'
+import { remoteSource } from '../tokens/token-sources.ts'
+import type { TokenParts } from '../tokens/token-identity.ts'
+
+export const PROVIDER_CACHE_MS = 3_600_000
+const PROVIDER_STALE_MS = 86_400_000
+
+/** The provider's metadata (OpenID Connect Discovery 3). */
+export type Provider = {
+  readonly authorizationEndpoint: string
+  readonly tokenEndpoint: string
+  readonly keysUrl: string
+  readonly userInfoEndpoint: string | null
+  readonly endSessionEndpoint: string | null
+}
+
+/** The provider's response to a code or a refresh token. */
+export type Granted = {
+  /** Claims of the ID token. Null without one. */
+  readonly claims: Claims | null
+  readonly idToken: string | null
+  /** Claims of the UserInfo endpoint. Null if it is not used, or has refused. */
+  readonly userInfo: Claims | null | 'unavailable'
+  readonly refreshToken: string | null
+  /** Lifetime of the tokens. Null if unknown. */
+  readonly seconds: number | null
+}
+
+/**
+ * `refused`: the provider refused, or its response was invalid. `unavailable`: it cannot be reached, or reports an outage. `lost`: it
+ * may have issued tokens that did not arrive or could not be verified, so the code or refresh token may be spent.
+ */
+export type Grant = Granted | 'refused' | 'unavailable' | 'lost'
+
+const KEYS_CACHE_MS = 600_000
+const SKEW_SECONDS_DEFAULT = 30
+
+/** The client of an OpenID provider. */
+export class ProviderClient {
+  /** For each call to the provider. */
+  readonly timeoutMs: number
+  readonly #options: OidcOptions
+  readonly #parts: TokenParts
+  readonly #document: RemoteDocument<Provider>
+
+  constructor(options: OidcOptions, parts: TokenParts) {
+    this.#options = options
+    this.#parts = parts
+    this.timeoutMs = options.timeoutMs ?? 5_000
+    this.#document = new RemoteDocument({
+      options: {
+        url: metadataUrl(options.issuer),
+        cacheMs: PROVIDER_CACHE_MS,
+        staleMs: PROVIDER_STALE_MS,
+        timeoutMs: this.timeoutMs,
+      },
+      load: ({ url }) => this.#load(url),
+      isSame: (a, b) => JSON.stringify(a) === JSON.stringify(b),
+      epochMs: parts.epochMs,
+    })
+  }
+
+  /** Returns the provider's metadata. Null if it cannot be loaded. */
+  async provider(): Promise<Provider | null> {
+    return this.#document.get()
+  }
+
+  /** Requests tokens (RFC 6749 4.1.3 and 6). Never rejects. */
+  async grant(form: Readonly<Record<string, string>>): Promise<Grant> {
+    const provider = await this.provider()
+    if (provider === null) return 'unavailable'
+    const answer = await this.#post(provider.tokenEndpoint, form)
+    if (typeof answer === 'string') return answer
+    if (isOutage(answer)) return 'unavailable'
+    const { status, body } = answer
+    if (status !== 200 || body === null || typeof body !== 'object') return 'refused'
+    const fields = body as Claims
+    const idToken = tokenIn(fields['id_token'])
+    const claims =
+      idToken === null ? null : await this.#verify(idToken, provider, { needsExpiry: true })
+    if (typeof claims === 'string') return claims === 'unavailable' ? 'lost' : claims
+    return {
+      claims,
+      // It doubles the size of the session cookie, and only a logout needs it.
+      idToken: this.#options.logoutPath === undefined ? null : idToken,
+      userInfo: await this.#userInfo(provider, tokenIn(fields['access_token'])),
+      refreshToken: tokenIn(fields['refresh_token']),
+      seconds: secondsOf(fields['expires_in']),
+    }
+  }
+
+  /** OpenID Connect Core 5.3. The caller must compare `sub`. */
+  async #userInfo(provider: Provider, token: string | null): Promise<Granted['userInfo']> {
+    const url = provider.userInfoEndpoint
+    if (url === null || token === null || this.#options.userInfo === false) return null
+    const response = await this.#call(url, { authorization: `Bearer ${token}` }).catch(() => null)
+    if (response === null || isOutage(response)) return 'unavailable'
+    const { status, body, text } = response
+    if (status === 200 && isObject(body)) return body
+    // Core 5.3.2: the response may be a signed token.
+    const signed =
+      status === 200 ? await this.#verify(text.trim(), provider, { needsExpiry: false }) : 'refused'
+    if (signed !== 'refused') return signed
+    const fields = { plugin: 'oidc', url, status, cure: 'userInfo: false' }
+    this.#parts.warn(fields, 'UserInfo returns no claims, so only those of the ID token are used')
+    return null
+  }
+
+  async #call(
+    url: string,
+    more: {
+      readonly form?: Readonly<Record<string, string>>
+      readonly authorization?: string
+    } = {},
+  ): Promise<RemoteResponse> {
+    const { callJson } = await import('../tokens/remote-json.ts')
+    const { guard } = this.#parts
+    return callJson({ guard, url, ca: this.#options.ca, timeoutMs: this.timeoutMs, ...more })
+  }
+
+  async #load(url: string): Promise<Provider> {
+    try {
+      return providerOf(metadataIn(await this.#call(url), this.#options.issuer))
+    } catch (error) {
+      const fields = { plugin: 'oidc', url, reason: describeError(error) }
+      this.#parts.warn(fields, 'the metadata of the provider cannot be loaded')
+      throw error
+    }
+  }
+
+  /**
+   * Whether the client secret may be sent to the provider's token endpoint. A provider can name one on another host.
+   */
+  mayAskForTokens({ tokenEndpoint }: Provider): boolean {
+    return this.#options.clientSecret === undefined || this.#secretFor(tokenEndpoint) !== null
+  }
+
+  #secretFor(url: string): string | null {
+    const { clientSecret } = this.#options
+    return clientSecret === undefined ? null : this.#parts.secrets.getFor(clientSecret.secret, url)
+  }
+
+  async #post(
+    url: string,
+    form: Readonly<Record<string, string>>,
+  ): Promise<RemoteResponse | 'unavailable' | 'lost'> {
+    const { clientId, clientSecret, clientAuth = 'basic' } = this.#options
+    const secret = this.#secretFor(url)
+    if (clientSecret !== undefined && secret === null) return 'unavailable'
+    try {
+      const { clientAuthorization } = await import('../tokens/remote-json.ts')
+      if (secret !== null && clientAuth === 'basic') {
+        const authorization = clientAuthorization(clientId, secret)
+        return await this.#call(url, { form, authorization })
+      }
+      const shown = secret === null ? {} : { client_secret: secret }
+      return await this.#call(url, { form: { ...form, client_id: clientId, ...shown } })
+    } catch (error) {
+      const { syscall } = Object(error) as { readonly syscall?: string }
+      return syscall === 'connect' || syscall === 'getaddrinfo' ? 'unavailable' : 'lost'
+    }
+  }
+
+  /** Verifies an ID token and returns its claims (OpenID Connect Core 3.1.3.7). The login code checks the nonce. */
+  async #verify(
+    token: string,
+    { keysUrl }: Provider,
+    { needsExpiry }: { readonly needsExpiry: boolean },
+  ): Promise<Claims | 'refused' | 'unavailable'> {
+    const { ca, clientId, issuer, skewSeconds = SKEW_SECONDS_DEFAULT } = this.#options
+    const times = { cacheMs: KEYS_CACHE_MS, staleMs: PROVIDER_STALE_MS, timeoutMs: this.timeoutMs }
+    const source = remoteSource(remoteKeys({ url: keysUrl, ca, ...times }, this.#parts), {
+      issuers: [issuer],
+      audiences: null,
+    })
+    const { verifyToken } = await import('../tokens/verify-token.ts')
+    const verified = await verifyToken(token, [source], {
+      nowMs: this.#parts.epochMs(),
+      rules: {
+        algorithms: null,
+        audiences: [clientId],
+        skewSeconds,
+        maxAgeSeconds: null,
+        needsExpiry,
+        type: null,
+      },
+    })
+    if (verified.type === 'unavailable') return 'unavailable'
+    if (verified.type !== 'good') return 'refused'
+    const { aud, azp } = verified.claims
+    // With several audiences, only `azp` says which client the token was issued to.
+    const isOwn = azp === undefined ? [aud].flat().length === 1 : azp === clientId
+    return isOwn ? verified.claims : 'refused'
+  }
+}
+
+function isOutage({ status }: RemoteResponse): boolean {
+  return status >= 500 || status === 429
+}
+
+function providerOf(metadata: Claims): Provider {
+  const optional = (name: string): string | null => (metadata[name] ? urlIn(metadata, name) : null)
+  return {
+    authorizationEndpoint: urlIn(metadata, 'authorization_endpoint'),
+    tokenEndpoint: urlIn(metadata, 'token_endpoint'),
+    keysUrl: urlIn(metadata, 'jwks_uri'),
+    userInfoEndpoint: optional('userinfo_endpoint'),
+    endSessionEndpoint: optional('end_session_endpoint'),
+  }
+}
+
+/** Some providers send null or an empty string for a token that they do not issue. */
+function tokenIn(value: unknown): string | null {
+  return typeof value === 'string' && value !== '' ? value : null
+}

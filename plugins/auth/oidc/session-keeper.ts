@@ -1,0 +1,105 @@
+import { join } from 'node:path'
+import type { Counted, CountSum } from '../../../shared/protocols/count-sum.ts'
+import {
+  EndedSessions,
+  endedSessionIn,
+  type EndedSession,
+} from '../../../shared/callers/ended-sessions.ts'
+import type { Logger } from '../../../shared/logger.ts'
+import { KeptList } from '../../../shared/process/kept-list.ts'
+import { steadyMs } from '../../../gateway/base/steady-clock.ts'
+import { AffinityKey } from '../../../gateway/base/affinity-key.ts'
+import { EndedTable, makeEndedMemory, type EndedMemory } from './ended-table.ts'
+
+const SAVE_MS = 1_000
+
+/** A session in the file. `isOwn`: it ended at this gateway. */
+type KeptSession = EndedSession & { readonly isOwn: boolean }
+
+/**
+ * Keeps the list of ended sessions for the supervisor. Sessions that ended here are reported to nodes. Sessions that
+ * ended at other gateways are passed to the workers. All are kept in a file for the next start. A kill loses the last
+ * second.
+ */
+export class SessionKeeper {
+  /** For the workers. */
+  readonly memory: EndedMemory
+  /** The key for sessions that belong to one target. */
+  readonly affinity: AffinityKey
+  readonly #table: EndedTable
+  readonly #file: KeptList<KeptSession>
+  readonly #own = new EndedSessions()
+  readonly #heard = new EndedSessions()
+  #timer: NodeJS.Timeout | null = null
+
+  constructor(
+    { workers, dataDir }: { readonly workers: number; readonly dataDir: string },
+    logger: Logger,
+  ) {
+    this.memory = makeEndedMemory(workers)
+    this.affinity = new AffinityKey(dataDir, logger)
+    this.#table = new EndedTable(this.memory, workers)
+    this.#file = new KeptList(join(dataDir, 'sessions.ended'), 'sessions that have ended', logger)
+  }
+
+  /** Loads what an earlier process kept. Call it before workers listen. */
+  async open(): Promise<void> {
+    await this.affinity.open()
+    for (const { isOwn, ...session } of await this.#file.read()) {
+      if (isOwn) this.#own.add(session)
+      else this.#heard.add(session)
+      this.#table.end(session, earliestMs())
+    }
+  }
+
+  /** Records sessions that ended here. The workers already know. */
+  end(sessions: readonly EndedSession[]): void {
+    for (const session of sessions) if (this.#own.add(session)) this.#save()
+  }
+
+  /** As `EndedSessions.tell`, for sessions that ended here. */
+  tell(position: number, sum: CountSum): number {
+    return this.#own.tell(position, sum, earliestMs())
+  }
+
+  /** Takes the ended sessions out of a node's message, and returns the other counts. */
+  hear(counts: readonly Counted[]): readonly Counted[] {
+    const nowMs = earliestMs()
+    const latestMs = Math.max(Date.now(), steadyMs())
+    return counts.filter((counted) => {
+      const session = endedSessionIn(counted, latestMs)
+      if (session === null) return true
+      if (!this.#table.has(session) && this.#heard.add(session)) {
+        this.#table.end(session, nowMs)
+        this.#save()
+      }
+      return false
+    })
+  }
+
+  async close(): Promise<void> {
+    if (this.#timer === null) return
+    clearTimeout(this.#timer)
+    await this.#write()
+  }
+
+  #save(): void {
+    // It handles its own failures.
+    this.#timer ??= setTimeout(() => void this.#write(), SAVE_MS)
+    this.#timer.unref()
+  }
+
+  #write(): Promise<void> {
+    this.#timer = null
+    const nowMs = earliestMs()
+    return this.#file.write([
+      ...this.#own.left(nowMs).map((session) => ({ ...session, isOwn: true })),
+      ...this.#heard.left(nowMs).map((session) => ({ ...session, isOwn: false })),
+    ])
+  }
+}
+
+/** After a jump, either clock may be the right one. A logout is kept until both say that its session has expired. */
+function earliestMs(): number {
+  return Math.min(Date.now(), steadyMs())
+}

@@ -1,0 +1,116 @@
+import type { TokenPlaceOptions } from '../../../shared/definitions/token-checks.ts'
+import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
+import { cookieValue } from '../../../shared/text/cookies.ts'
+import { errorMessage, type ErrorMessage } from '../../../shared/traffic-messages.ts'
+import type { Exchange } from '../../../gateway/http/exchange.ts'
+import { errorReply, messageReply, type Reply } from '../../../gateway/http/reply.ts'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import {
+  dropCookies,
+  dropFields,
+  dropParameter,
+} from '../../../gateway/request/phases/header-edits.ts'
+
+/** Length of a bearer token. Longer tokens are rejected without a lookup. @limit Authentication */
+const BEARER_CHARS_MAX = 16 * 1024
+
+/** Responses for refused tokens (RFC 6750 3). */
+export const TOKEN_REPLIES = {
+  missing: challenged(errorReply('TOKEN_MISSING'), ''),
+  invalid: invalid(errorMessage('TOKEN_INVALID')),
+  otherType: invalid(errorMessage('TOKEN_INVALID.type')),
+  bound: invalid(errorMessage('TOKEN_INVALID.bound')),
+  revoked: invalid(errorMessage('TOKEN_INVALID.revoked')),
+  expired: invalid(errorMessage('TOKEN_EXPIRED')),
+  claims: challenged(errorReply('SCOPE_INSUFFICIENT.claims'), 'error="insufficient_scope"'),
+  noConsumer: errorReply('ACCESS_DENIED.no-consumer'),
+  unavailable: errorReply('IDENTITY_UNAVAILABLE'),
+  unusable: errorReply('PLUGIN_UNUSABLE.secret'),
+}
+
+/** The response for a token without the required scopes. */
+export function insufficientScope(scopes: readonly string[]): Reply {
+  const scope = scopes.length === 0 ? '' : `, scope="${scopes.filter(isScope).join(' ')}"`
+  return challenged(errorReply('SCOPE_INSUFFICIENT.scopes'), `error="insufficient_scope"${scope}`)
+}
+
+function invalid(told: ErrorMessage): Reply {
+  return challenged(
+    messageReply(told),
+    `error="invalid_token", error_description="${told.message}"`,
+  )
+}
+
+function challenged(reply: Reply, parameters: string): Reply {
+  const challenge = parameters === '' ? 'Bearer' : `Bearer ${parameters}`
+  return { ...reply, lines: `${reply.lines}WWW-Authenticate: ${challenge}\r\n` }
+}
+
+/** RFC 6749 3.3: characters allowed in a quoted scope. */
+function isScope(text: string): boolean {
+  return /^[\x21\x23-\x5b\x5d-\x7e]+$/.test(text)
+}
+
+/** Where requests may carry a token. */
+export type TokenPlaces = {
+  /**
+   * Returns the token of a request, or null without one. A token that is too long becomes empty, which is never valid.
+   */
+  readonly find: (exchange: Exchange) => string | null
+  /** Lower-case names of header fields that carry nothing but a token. */
+  readonly fields: readonly string[]
+  /** Removes the token from the request before it goes to the target. */
+  readonly strip: (context: RequestContext) => void
+}
+
+/** Returns the token places for the options of a plugin. */
+export function tokenPlaces({ header, query, cookie, keep }: TokenPlaceOptions): TokenPlaces {
+  const name = header === false ? null : (header ?? 'Authorization').toLowerCase()
+  // Authorization may carry another kind of credential, which has a space behind its scheme.
+  const isBare = (field: string): boolean =>
+    name !== 'authorization' || (header !== undefined && !field.includes(' '))
+  const fields = name === null ? [] : [name]
+  const given = (exchange: Exchange): string | null => {
+    const field = name === null ? undefined : exchange.header(name)
+    if (field !== undefined && field !== '') {
+      const token = afterScheme(field)
+      if (token !== null) return token
+      if (isBare(field)) return field.trim()
+    }
+    if (query !== undefined && exchange.query !== '') {
+      const [value] = queryValues(exchange.query, query)
+      if (value !== undefined && value !== '') return value
+    }
+    const inCookie =
+      cookie === undefined ? undefined : cookieValue(exchange.header('cookie'), cookie)
+    return inCookie === undefined || inCookie === '' ? null : inCookie
+  }
+  const strip = (context: RequestContext): void => {
+    const { exchange } = context
+    if (name !== null) {
+      const field = exchange.header(name)
+      if (field !== undefined && (isBare(field) || afterScheme(field) !== null)) {
+        dropFields(context, fields)
+      }
+    }
+    if (query !== undefined) dropParameter(context, query)
+    if (cookie !== undefined) dropCookies(context, (each) => each === cookie)
+  }
+  return {
+    find: (exchange) => {
+      const token = given(exchange)
+      return token !== null && token.length > BEARER_CHARS_MAX ? '' : token
+    },
+    fields,
+    strip: keep === true ? () => {} : strip,
+  }
+}
+
+const SCHEME = 'bearer '
+
+/** Returns the text after "Bearer ", or null without that prefix. */
+function afterScheme(field: string): string | null {
+  if (field.length < SCHEME.length || field.charCodeAt(SCHEME.length - 1) !== 32) return null
+  if (field.slice(0, SCHEME.length).toLowerCase() !== SCHEME) return null
+  return field.slice(SCHEME.length).trim()
+}

@@ -1,0 +1,70 @@
+import { describeError } from '../../../shared/errors.ts'
+import { metadataIn, metadataUrl, urlIn } from './discovery.ts'
+import { RemoteDocument, type DocumentOptions } from './remote-document.ts'
+import type { RemoteResponse } from './remote-json.ts'
+import { areSameKeys, keysOfSet, type TokenKey } from './token-keys.ts'
+import type { TokenParts } from './token-identity.ts'
+
+const REMOTE_DOCUMENTS_MAX = 1_000
+
+type KeySet = RemoteDocument<readonly TokenKey[]>
+
+type KeySetOptions = DocumentOptions & {
+  /** `url` is an issuer, whose metadata names the key set. */
+  readonly isIssuer?: boolean
+  /** Authorities to trust, as PEM. */
+  readonly ca?: string | undefined
+  /** Name of the Secret with a bearer token. */
+  readonly secret?: string | undefined
+}
+
+/** Key sets of each worker, shared by all definitions with the same options. They survive config changes. */
+const SETS = new WeakMap<TokenParts, Map<string, KeySet>>()
+
+/** Returns the public keys of the JWK set at a URL (RFC 7517 5). */
+export function remoteKeys(options: KeySetOptions, parts: TokenParts): KeySet {
+  let sets = SETS.get(parts)
+  if (sets === undefined) {
+    sets = new Map()
+    SETS.set(parts, sets)
+  }
+  const key = JSON.stringify(options)
+  const known = sets.get(key)
+  if (known !== undefined) return known
+  // Plugins keep the sets that they already use.
+  if (sets.size >= REMOTE_DOCUMENTS_MAX) sets.clear()
+  const load = (): Promise<readonly TokenKey[]> =>
+    loadKeys(options, parts).catch((error: unknown) => {
+      parts.warn({ url: options.url, reason: describeError(error) }, 'keys cannot be fetched')
+      throw error
+    })
+  const set = new RemoteDocument({ options, load, isSame: areSameKeys, epochMs: parts.epochMs })
+  sets.set(key, set)
+  return set
+}
+
+async function loadKeys(options: KeySetOptions, parts: TokenParts): Promise<readonly TokenKey[]> {
+  let { url } = options
+  if (options.isIssuer === true)
+    url = urlIn(metadataIn(await get(metadataUrl(url), options, parts), url), 'jwks_uri')
+  // Kubernetes responds with 406 unless the first type is accepted (RFC 7517 8.5).
+  const accept = 'application/jwk-set+json, application/json'
+  const { status, body } = await get(url, { ...options, accept }, parts)
+  if (status !== 200) throw new Error(`status ${status}`)
+  return keysOfSet(body)
+}
+
+async function get(
+  url: string,
+  { accept, ca, secret, timeoutMs }: KeySetOptions & { readonly accept?: string },
+  { guard, secrets }: TokenParts,
+): Promise<RemoteResponse> {
+  // The HTTP client is loaded only when needed.
+  const { callJson } = await import('./remote-json.ts')
+  const call = { guard, url, timeoutMs, ca, accept }
+  if (secret === undefined) return callJson(call)
+  const token = secrets.getFor(secret, url)
+  if (token !== null) return callJson({ ...call, authorization: `Bearer ${token.trim()}` })
+  const { origin } = new URL(url)
+  throw new Error(`the Secret "${secret}" is missing, or its \`hosts\` do not include ${origin}`)
+}

@@ -1,0 +1,85 @@
+import { hash } from 'node:crypto'
+import type { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
+import type { Identity } from '../../../gateway/callers/consumers/identity.ts'
+import type { Reply } from '../../../gateway/http/reply.ts'
+import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
+import type { Identify } from './token-identity.ts'
+
+/** Valid tokens that a plugin caches, and their characters in total. The oldest are dropped first. */
+const KNOWN_TOKENS_MAX = 10_000
+const KNOWN_TOKENS_CHARS_MAX = 16 * 1024 * 1024
+
+type Known = {
+  readonly claims: Claims
+  readonly untilMs: number
+  readonly chars: number
+  result: Identity | Reply
+  /** `version` of the Consumers when `result` was found. */
+  version: number
+}
+
+/** The hash that stands for a token in memory. It cannot be used as a token. */
+export function tokenHash(token: string): string {
+  return hash('sha256', token, 'base64')
+}
+
+/**
+ * Caches valid tokens by their hash, so that most requests need no signature check. Bounded in number and size; the
+ * oldest go first. After any change of a Consumer, the client of a token is looked up again.
+ */
+export class KnownTokens {
+  readonly #identify: Identify
+  readonly #consumers: Consumers
+  readonly #known = new Map<string, Known>()
+  #chars = 0
+
+  constructor(identify: Identify, consumers: Consumers) {
+    this.#identify = identify
+    this.#consumers = consumers
+  }
+
+  /** Returns the client of a cached token. Null if it is unknown or expired. */
+  find(tokenHashed: string, nowMs: number): Identity | Reply | null {
+    const known = this.#known.get(tokenHashed)
+    if (known === undefined || known.untilMs <= nowMs) return null
+    if (known.version !== this.#consumers.version) this.#identifyAgain(known)
+    return known.result
+  }
+
+  /** Caches a token until `untilMs`, in milliseconds since 1970. Returns its client. */
+  keep(
+    tokenHashed: string,
+    { claims, untilMs, chars }: Pick<Known, 'claims' | 'untilMs' | 'chars'>,
+  ): Identity | Reply {
+    this.forget(tokenHashed)
+    const result = this.#identify(claims)
+    const { version } = this.#consumers
+    this.#known.set(tokenHashed, { claims, untilMs, chars, result, version })
+    this.#chars += chars
+    for (const [oldest, entry] of this.#known) {
+      if (this.#known.size <= KNOWN_TOKENS_MAX && this.#chars <= KNOWN_TOKENS_CHARS_MAX) break
+      this.#remove(oldest, entry)
+    }
+    return result
+  }
+
+  forget(tokenHashed: string): void {
+    const known = this.#known.get(tokenHashed)
+    if (known !== undefined) this.#remove(tokenHashed, known)
+  }
+
+  clear(): void {
+    this.#known.clear()
+    this.#chars = 0
+  }
+
+  #identifyAgain(known: Known): void {
+    known.result = this.#identify(known.claims)
+    known.version = this.#consumers.version
+  }
+
+  #remove(tokenHashed: string, { chars }: Known): void {
+    this.#known.delete(tokenHashed)
+    this.#chars -= chars
+  }
+}

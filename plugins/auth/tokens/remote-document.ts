@@ -1,0 +1,121 @@
+import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
+
+/** Shortest time between two fetches of an issuer's keys when a token names an unknown one. */
+const KEY_ROTATION_MS = 10_000
+const REMOTE_RETRY_MS_MAX = 30_000
+
+/** Where to load a document, and how long it is valid. Times in milliseconds. */
+export type DocumentOptions = {
+  readonly url: string
+  readonly cacheMs: number
+  /** How much longer than `cacheMs` the document is used if loading a new one fails. */
+  readonly staleMs: number
+  readonly timeoutMs: number
+}
+
+/** What a remote document needs. */
+type DocumentParts<T> = {
+  readonly options: DocumentOptions
+  /** Loads the document. Rejects if that fails, or if the content is invalid. */
+  readonly load: (options: DocumentOptions) => Promise<T>
+  /** Whether two versions have the same content. */
+  readonly isSame: (a: T, b: T) => boolean
+  /** Milliseconds since 1970. */
+  readonly epochMs: () => number
+}
+
+/**
+ * A document of an authorization server, such as its keys. Loaded on first use and again when it is old, one request at
+ * a time. After failures it is retried less and less often. Meanwhile the old version stays in use for a while.
+ */
+export class RemoteDocument<T> {
+  readonly #parts: DocumentParts<T>
+  #value: T | null = null
+  #loadedAtMs = -Infinity
+  #triedAtMs = -Infinity
+  #failures = 0
+  #loading: Promise<void> | null = null
+  #version = 0
+  #loads = 0
+
+  constructor(parts: DocumentParts<T>) {
+    this.#parts = parts
+  }
+
+  /** Changes whenever the content changes. Results based on older content are then invalid. */
+  get version(): number {
+    return this.#version
+  }
+
+  /** Reloads an old document in the background. Does nothing before its first use. */
+  keepFresh(): void {
+    if (this.#usable() === null || this.#isFresh()) return
+    // It never rejects. The next `get` shows the result.
+    void this.#refresh()
+  }
+
+  /** Returns the document, and reloads it first if it is old. Null if it cannot be loaded. */
+  async get(): Promise<T | null> {
+    if (!this.#isFresh()) await this.#refresh()
+    return this.#usable()
+  }
+
+  /** How often the document was loaded. */
+  get loads(): number {
+    return this.#loads
+  }
+
+  /**
+   * Returns a newer version, for a caller that misses something in the current one. Loads at most once per
+   * KEY_ROTATION_MS. Null if nothing newer than `loads` is available: then the missing part may still exist.
+   */
+  async getNewer(loads: number): Promise<T | null> {
+    const mayLoad = this.#sinceMs(this.#triedAtMs) >= KEY_ROTATION_MS || this.#loading !== null
+    if (this.#loads === loads && mayLoad) await this.#refresh()
+    return this.#loads === loads ? null : this.#usable()
+  }
+
+  /** A time from the future counts as old, or a clock that was ahead would prevent reloading. */
+  #sinceMs(atMs: number): number {
+    return Math.abs(this.#parts.epochMs() - atMs)
+  }
+
+  #isFresh(): boolean {
+    return this.#sinceMs(this.#loadedAtMs) < this.#parts.options.cacheMs
+  }
+
+  #usable(): T | null {
+    const { cacheMs, staleMs } = this.#parts.options
+    if (this.#value !== null && this.#sinceMs(this.#loadedAtMs) >= cacheMs + staleMs) {
+      this.#value = null
+      this.#version += 1
+    }
+    return this.#value
+  }
+
+  /** Never rejects. */
+  async #refresh(): Promise<void> {
+    if (this.#loading !== null) return this.#loading
+    const waitMs = Math.min(REMOTE_RETRY_MS_MAX, REMOTE_RETRY_MS_MIN * 2 ** (this.#failures - 1))
+    if (this.#failures > 0 && this.#sinceMs(this.#triedAtMs) < waitMs) return undefined
+    this.#loading = this.#load().finally(() => {
+      this.#loading = null
+    })
+    return this.#loading
+  }
+
+  async #load(): Promise<void> {
+    const { options, load, isSame, epochMs } = this.#parts
+    this.#triedAtMs = epochMs()
+    try {
+      const value = await load(options)
+      if (this.#value === null || !isSame(this.#value, value)) this.#version += 1
+      this.#value = value
+      this.#loadedAtMs = epochMs()
+      this.#failures = 0
+      this.#loads += 1
+    } catch {
+      this.#failures += 1
+    }
+  }
+}

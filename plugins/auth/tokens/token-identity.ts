@@ -1,0 +1,104 @@
+import type { ClaimUseOptions } from '../../../shared/definitions/token-checks.ts'
+import type { Consumer } from '../../../gateway/callers/consumers/consumer.ts'
+import {
+  type Validity,
+  validityFor,
+  Identity,
+} from '../../../gateway/callers/consumers/identity.ts'
+import type { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
+import type { Reply } from '../../../gateway/http/reply.ts'
+import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
+import {
+  claimAt,
+  fitsClaim,
+  KEY_OWNER,
+  verifiedClaimAt,
+  wordsOf,
+  type Claims,
+} from '../../../gateway/callers/consumers/claims.ts'
+import type { PluginServices } from '../../../gateway/request/phases/plugin.ts'
+
+/** What plugins that authenticate by token need from the gateway. */
+export type TokenParts = Pick<
+  PluginServices,
+  'consumers' | 'secrets' | 'guard' | 'epochMs' | 'warn'
+> &
+  Partial<Pick<PluginServices, 'tls'>>
+
+/** Returns the client of a valid token by its claims, or the response that refuses it. */
+export type Identify = (claims: Claims) => Identity | Reply
+
+/**
+ * Returns the function that identifies clients by claims, as the options say. It is pure: after a Consumer changed, the
+ * same claims are evaluated again.
+ */
+export function identifier(options: ClaimUseOptions, consumers: Consumers): Identify {
+  const wanted = Object.entries(options.claims ?? {})
+  const required = options.scopes?.required ?? []
+  const usual = options.scopes?.default
+  const refusesOthers = options.scopes?.others === 'refuse'
+  const ofAnyIssuer = Object.entries(options.scopes?.plans ?? {})
+  const byIssuer = new Map<unknown, typeof ofAnyIssuer>(
+    Object.entries(options.scopes?.plansByIssuer ?? {}).map(([iss, own]) => [
+      iss,
+      Object.entries(own),
+    ]),
+  )
+  const planned = new Set([ofAnyIssuer, ...byIssuer.values()].flat().map(([scope]) => scope))
+  const lacksScope = insufficientScope(required)
+  const lacksPlan = insufficientScope([...planned])
+  const { claim = 'sub', by = 'subject' } = options.consumer ?? {}
+  const needsConsumer = options.consumer !== undefined && options.consumer.required !== false
+
+  function consumerOf(claims: Claims): Consumer | null {
+    const owner = claims[KEY_OWNER]
+    if (owner !== undefined) return consumers.byName(owner)
+    const value = verifiedClaimAt(claims, claim, options)
+    if (typeof value !== 'string' || value === '') return null
+    if (by === 'name') return consumers.byName(value)
+    return consumers.bySubject(typeof claims['iss'] === 'string' ? claims['iss'] : '', value)
+  }
+
+  // The token's current owner. Its subject may have been removed from the Consumer, or given to another one.
+  const validity: Validity = (identity) => {
+    const now = identify(identity.claims ?? {})
+    return now instanceof Identity ? validityFor(identity, now.consumer) : 0
+  }
+
+  const identify: Identify = (claims) => {
+    if (
+      !wanted.every(([path, value]) => fitsClaim(verifiedClaimAt(claims, path, options), value))
+    ) {
+      return TOKEN_REPLIES.claims
+    }
+    const scopes = scopesOf(claims, options.scopes?.claim)
+    if (!required.every((scope) => scopes.has(scope))) return lacksScope
+    const planOf = byIssuer.get(claims['iss']) ?? ofAnyIssuer
+    const named = planOf.flatMap(([scope, plan]) => (scopes.has(scope) ? [plan] : []))
+    if (named.length === 0 && scopes.size > 0 && refusesOthers) return lacksPlan
+    const plans = named.length === 0 && usual !== undefined ? [usual] : named
+    // Without any Plan a client would have full access. A token must not gain that by having no scope.
+    if (planned.size > 0 && plans.length === 0) return lacksPlan
+    const consumer = consumerOf(claims)
+    const isNeeded = needsConsumer || claims[KEY_OWNER] !== undefined
+    if (consumer === null && isNeeded) return TOKEN_REPLIES.noConsumer
+    const more = plans.length === 0 ? {} : { plans }
+    const key = keyOf(claims)
+    return new Identity({ consumer, credential: null, key, claims, validity, ...more })
+  }
+  return identify
+}
+
+function scopesOf(claims: Claims, claim: string | undefined): ReadonlySet<string> {
+  const value =
+    claim === undefined
+      ? (claimAt(claims, 'scope') ?? claimAt(claims, 'scp'))
+      : claimAt(claims, claim)
+  return new Set(wordsOf(value))
+}
+
+/** The same key for every token of one subject. */
+function keyOf(claims: Claims): string {
+  const { iss, sub } = claims
+  return `token ${JSON.stringify([claims[KEY_OWNER] ?? iss ?? null, sub ?? claims['client_id'] ?? claims['jti'] ?? null])}`
+}

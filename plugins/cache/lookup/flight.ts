@@ -1,0 +1,388 @@
+import type { Fetching } from '../../../gateway/request/context.ts'
+import type { FetchedHead, FetchTaker } from '../../../gateway/request/fetch-taker.ts'
+import type { Reply } from '../../../gateway/http/reply.ts'
+import { mayAnswerOnError } from '../policy/reuse.ts'
+import { validationLines } from '../policy/validation.ts'
+import { readerOf } from '../policy/field-lines.ts'
+import type { Asked } from './asked.ts'
+import type { BodyKeeper, KeptBody } from './body-keeper.ts'
+import { CatchUp } from './catch-up.ts'
+import type { FirstFollower, Follower } from './follower.ts'
+import { judge, type Judged } from './judge.ts'
+import type { Body } from './stored-body.ts'
+import { forOthers, type Reason, type StoredHead } from './stored-entry.ts'
+
+/** So much may wait for the slowest client before the target has to. */
+const WAITING_BYTES_MAX = 262_144
+
+/** What a flight uses of its worker. */
+export type FlightOwner = {
+  /** On the clock of the cache. */
+  nowMs(): number
+  /** The body of a stored response; null: it is no longer there. */
+  bodyOf(flight: Flight): Body | null
+  /** Keeps a body until it is stored. */
+  keeperOf(flight: Flight, length: number | null, onDrain: () => void): BodyKeeper
+  /** Later requests find it from here on. */
+  store(flight: Flight, head: StoredHead, body: KeptBody): void
+  /** Later requests for the URL do not wait for each other. */
+  refuse(flight: Flight, reason: Reason): void
+  /** Later requests cannot join. */
+  close(flight: Flight): void
+}
+
+/** How far a follower is: the number of the piece that it gets next. `late`: it first reads what is no longer in memory. */
+type Following = { next: number; isBehind: boolean; late: CatchUp | null }
+
+/**
+ * One request to a target, whose response is for all who wait for it, and for the store. All get its pieces as they come. If it
+ * turns out to be for one client only, the others ask the target by themselves as soon as its head is there.
+ */
+export class Flight implements FetchTaker {
+  readonly asked: Asked
+  /** What others who ask for the same find it by. */
+  readonly key: string
+  /** A stored response that may still be good. */
+  readonly stale: StoredHead | null
+  /** The number of its entry. */
+  readonly number: number
+  /** When it began, on the clock of the cache, and the newest purge then. */
+  readonly askedAtMs: number
+  readonly purge: number
+  readonly #owner: FlightOwner
+  readonly #followers = new Map<Follower, Following>()
+  /** The client whose request was sent. Null: it has left, or there was none. */
+  #first: FirstFollower | null = null
+  #fetch: Fetching | null = null
+  /** `own`: the response is for the first follower only. */
+  #phase: 'asking' | 'shared' | 'own' | 'over' = 'asking'
+  /** The response is stored even if nobody waits for it. */
+  #isWanted = false
+  #shared: { readonly head: StoredHead; readonly length: number | null } | null = null
+  #keeper: BodyKeeper | null = null
+  readonly #pieces: Buffer[] = []
+  /** The number of the first piece that is still there, and the bytes before it. */
+  #from = 0
+  #droppedBytes = 0
+  /** Null: the body is not whole yet. */
+  #trailers: string | null = null
+
+  constructor(
+    asked: Asked,
+    known: Pick<Flight, 'key' | 'stale' | 'number' | 'purge'>,
+    owner: FlightOwner,
+  ) {
+    this.asked = asked
+    this.key = known.key
+    this.stale = known.stale
+    this.number = known.number
+    this.purge = known.purge
+    this.askedAtMs = owner.nowMs()
+    this.#owner = owner
+  }
+
+  /** Asks the target. Without a first follower only the store waits for the response. */
+  start(first: FirstFollower | null): void {
+    const { context, forwarder } = this.asked
+    this.#first = first
+    if (first === null) this.#isWanted = true
+    else this.#followers.set(first, { next: 0, isBehind: false, late: null })
+    const stored = { get: readerOf(this.stale?.lines ?? '') }
+    this.#fetch = forwarder.fetch(context, validationLines(context.lines, stored), this)
+  }
+
+  /** Takes part. The follower may get all of the response before this returns. */
+  join(follower: Follower): void {
+    if (this.#phase === 'own' || this.#phase === 'over') {
+      follower.onAlone()
+      return
+    }
+    if (this.#from > 0) {
+      this.#joinLate(follower)
+      return
+    }
+    const following = { next: 0, isBehind: false, late: null }
+    this.#followers.set(follower, following)
+    if (this.#shared === null) return
+    follower.onHead(forOthers(this.#shared.head), this.#shared.length)
+    this.#feed(follower, following)
+    follower.onPause()
+  }
+
+  /** The beginning of the body is only on disk by now. */
+  #joinLate(follower: Follower): void {
+    const shared = this.#shared
+    const file = this.#keeper?.file ?? null
+    if (shared === null || file === null) {
+      follower.onAlone()
+      return
+    }
+    const following: Following = { next: 0, isBehind: true, late: null }
+    this.#followers.set(follower, following)
+    following.late = new CatchUp({
+      path: file.path,
+      follower,
+      limit: () => this.#droppedBytes,
+      onOpen: () => follower.onHead(forOthers(shared.head), shared.length),
+      onDone: () => {
+        following.late = null
+        following.next = this.#from
+        this.resume(follower)
+      },
+      onFail: (isOpen) => {
+        this.leave(follower, false)
+        if (isOpen) follower.onBreak()
+        else follower.onAlone()
+      },
+    })
+  }
+
+  /** The follower wants nothing more. `isServed`: it has what it needs, so that the response is worth storing. */
+  leave(follower: Follower, isServed: boolean): void {
+    this.#followers.get(follower)?.late?.stop()
+    if (!this.#followers.delete(follower)) return
+    if (follower === this.#first) this.#first = null
+    if (isServed) this.#isWanted = true
+    if (this.#phase === 'over') return
+    const isOver = this.#followers.size === 0 && (this.#phase === 'own' || !this.#isWanted)
+    if (isOver) this.cancel()
+    else this.#goOn()
+  }
+
+  /** A follower has caught up with what it got. */
+  resume(follower: Follower): void {
+    const following = this.#followers.get(follower)
+    if (following === undefined) return
+    if (following.late !== null) {
+      following.late.resume()
+      return
+    }
+    following.isBehind = false
+    if (this.#phase !== 'own') {
+      this.#feed(follower, following)
+      follower.onPause()
+    }
+    this.#goOn()
+  }
+
+  onInterim(status: number, lines: string): void {
+    this.#first?.onInterim(status, lines)
+  }
+
+  onHead(fetched: FetchedHead): void {
+    this.#noteTarget()
+    const judged = judge(this, fetched, this.#owner.nowMs())
+    switch (judged.type) {
+      case 'store':
+        this.#share(judged, fetched.length)
+        return
+      case 'own':
+        this.#owner.refuse(this, judged.reason)
+        this.#keepForFirst(judged, fetched.length)
+        return
+      case 'validated':
+      case 'stale':
+        this.#answerFromStore(judged)
+        return
+      case 'unclear': {
+        const followers = this.#end()
+        this.#fetch?.cancel()
+        for (const follower of followers) follower.onAlone()
+      }
+    }
+  }
+
+  onData(bytes: Buffer, from: number, to: number): boolean {
+    if (this.#phase === 'own') return this.#first?.onData(bytes, from, to) ?? true
+    if (this.#phase !== 'shared') return true
+    const piece = Buffer.from(bytes.subarray(from, to))
+    this.#pieces.push(piece)
+    this.#keep(piece)
+    for (const [follower, following] of this.#followers) this.#feed(follower, following)
+    return this.#mayGoOn()
+  }
+
+  onPause(): void {
+    for (const [follower, { isBehind }] of this.#followers) if (!isBehind) follower.onPause()
+  }
+
+  onEnd(trailers: string): void {
+    const keeper = this.#keeper
+    const shared = this.#shared
+    if (keeper === null || shared === null) {
+      this.#complete(trailers)
+      return
+    }
+    this.#isWanted = true
+    // Before the last client hears of the end: its next request must find the response.
+    keeper.finish((body) => {
+      if (body !== null) this.#owner.store(this, shared.head, body)
+      if (this.#phase !== 'over') this.#complete(trailers)
+    })
+  }
+
+  onReply(reply: Reply): void {
+    this.#noteTarget()
+    const { stale } = this
+    if (
+      stale !== null &&
+      mayAnswerOnError(stale.rules, this.asked.route.options, this.#owner.nowMs())
+    ) {
+      this.#answerFromStore({ type: 'stale', head: stale })
+      return
+    }
+    for (const follower of this.#end()) follower.onReply(reply)
+  }
+
+  onBreak(): void {
+    this.#noteTarget()
+    for (const follower of this.#end()) follower.onBreak()
+  }
+
+  #complete(trailers: string): void {
+    const isOwn = this.#phase === 'own'
+    this.#phase = 'over'
+    this.#trailers = trailers
+    this.#owner.close(this)
+    if (isOwn) this.#first?.onEnd(trailers)
+    else for (const [follower, following] of this.#followers) this.#feed(follower, following)
+  }
+
+  #keep(piece: Buffer): void {
+    const keeper = this.#keeper
+    if (keeper === null) return
+    const before = keeper.state
+    keeper.add(piece)
+    if (before === 'lost' || keeper.state !== 'lost') return
+    this.#owner.refuse(this, keeper.isTooLarge ? 'too-large' : 'no-disk')
+    this.#owner.close(this)
+  }
+
+  /** Everybody may have the response. */
+  #share({ head, ownLines }: Extract<Judged, { type: 'store' }>, length: number | null): void {
+    this.#phase = 'shared'
+    this.#shared = { head, length }
+    this.#keeper = this.#owner.keeperOf(this, length, () => this.#goOn())
+    for (const follower of this.#followers.keys()) {
+      if (follower === this.#first) this.#first.onHead(head, length, ownLines)
+      else follower.onHead(forOthers(head), length)
+    }
+  }
+
+  /** The response is for the first follower. The others go on now, all at once. */
+  #keepForFirst(judged: Extract<Judged, { type: 'own' }>, length: number | null): void {
+    const first = this.#first
+    const others = [...this.#followers.keys()].filter((follower) => follower !== first)
+    this.#phase = 'own'
+    this.#owner.close(this)
+    for (const follower of others) this.#followers.delete(follower)
+    if (first === null) this.cancel()
+    else first.onOwnHead(judged, length)
+    for (const follower of others) follower.onAlone()
+  }
+
+  /** The target's response is not needed, but what it says of the stored one. */
+  #answerFromStore(judged: Extract<Judged, { type: 'validated' | 'stale' }>): void {
+    const { type, head } = judged
+    const refusal = type === 'validated' ? judged.refusal : null
+    const ownLines = type === 'validated' ? judged.ownLines : ''
+    const body = this.#owner.bodyOf(this)
+    if (refusal !== null) this.#owner.refuse(this, refusal)
+    else if (body !== null && type === 'validated') this.#owner.store(this, head, keptOf(body))
+    const first = this.#first
+    const followers = this.#end()
+    this.#fetch?.cancel()
+    for (const follower of followers) {
+      const isFirst = follower === first
+      if (body === null || (refusal !== null && !isFirst)) follower.onAlone()
+      else if (!isFirst) follower.onStored(forOthers(head), body, type)
+      else {
+        const own = { ...head, lines: head.lines + ownLines, hasAddresses: true }
+        follower.onStored(own, body, type)
+      }
+    }
+  }
+
+  /** Gives a follower what it does not have yet. */
+  #feed(follower: Follower, following: Following): void {
+    while (!following.isBehind && following.next < this.#from + this.#pieces.length) {
+      const piece = this.#pieces[following.next - this.#from]
+      following.next += 1
+      if (piece !== undefined) following.isBehind = !follower.onData(piece, 0, piece.length)
+    }
+    if (following.isBehind || this.#trailers === null) return
+    this.#followers.delete(follower)
+    follower.onEnd(follower === this.#first ? this.#trailers : '')
+  }
+
+  #goOn(): void {
+    if (this.#phase === 'own' || this.#mayGoOn()) this.#fetch?.resume()
+  }
+
+  /** Whether the target may send more. What is not stored is only kept for clients that are behind. */
+  #mayGoOn(): boolean {
+    const keeper = this.#keeper
+    if (keeper?.isFull === true) return false
+    if (keeper === null || keeper.state === 'memory') return true
+    const written = keeper.file?.written ?? null
+    const next = this.#nextPiece(written !== null)
+    this.#dropPieces(next, written)
+    // What only waits for the disk does not count: the keeper says when that is too much.
+    const waiting = this.#pieces.slice(Math.max(0, next - this.#from))
+    return waiting.reduce((sum, piece) => sum + piece.length, 0) < WAITING_BYTES_MAX
+  }
+
+  /** The first piece that some follower does not have. Those who come late read the file, as long as there is one. */
+  #nextPiece(hasFile: boolean): number {
+    let next = Infinity
+    for (const { late, next: own } of this.#followers.values()) {
+      if (late === null) next = Math.min(next, own)
+      else if (!hasFile) next = this.#from
+    }
+    return next
+  }
+
+  /** Drops the pieces before `next` that are on disk. `written`: so many bytes are; null: none has to be. */
+  #dropPieces(next: number, written: number | null): void {
+    for (let [piece] = this.#pieces; piece !== undefined; [piece] = this.#pieces) {
+      const end = this.#droppedBytes + piece.length
+      if (this.#from >= next || (written !== null && end > written)) return
+      this.#pieces.shift()
+      this.#from += 1
+      this.#droppedBytes = end
+    }
+  }
+
+  /** Access records say which target was asked, and how long it took. */
+  #noteTarget(): void {
+    const from = this.#fetch?.context
+    if (this.#first === null || from === undefined) return
+    const { context } = this.asked
+    context.target = from.target
+    context.attempts = from.attempts
+    context.attemptedAtMs = from.attemptedAtMs
+    context.upstreamMs = from.upstreamMs
+    context.code = from.code
+  }
+
+  /** Ends the request to the target. Nothing is stored. */
+  cancel(): void {
+    this.#end()
+    this.#fetch?.cancel()
+  }
+
+  /** Returns who still waited. */
+  #end(): readonly Follower[] {
+    const followers = [...this.#followers.keys()]
+    this.#phase = 'over'
+    this.#keeper?.discard()
+    this.#followers.clear()
+    this.#owner.close(this)
+    return followers
+  }
+}
+
+/** A body that was stored, to be stored again with another head. */
+function keptOf(body: Body): KeptBody {
+  return 'file' in body ? body.file : [body.bytes.subarray(body.from, body.to)]
+}

@@ -1,0 +1,250 @@
+import type { WorkerCache } from '../store/worker-cache.ts'
+import { isStreamType } from '../../../shared/text/type-patterns.ts'
+import { errorOf } from '../../../gateway/request/phases/error-of.ts'
+import { errors } from '../errors.ts'
+import { hasDemands, meetsDemands } from '../policy/conditions.ts'
+import { clientSays } from '../policy/directives.ts'
+import { readerOf } from '../policy/field-lines.ts'
+import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
+import type { Asked } from './asked.ts'
+import { BodyKeeper, type KeptBody } from './body-keeper.ts'
+import { Flight, type FlightOwner } from './flight.ts'
+import { pass } from './pass.ts'
+import { RemoteFollower, RemoteSource } from './remote.ts'
+import { Responses, type Found } from './responses.ts'
+import { sendStored } from './send-stored.ts'
+import type { Body, Bytes } from './stored-body.ts'
+import type { Reason, StoredHead } from './stored-entry.ts'
+import { Waiter } from './waiter.ts'
+
+/**
+ * How long requests for a URL do not wait for each other after one got a response that cannot be stored.
+ */
+const NOT_STORED_MS = 10_000
+
+const NOT_CACHED = errorOf({ errors }, 'NOT_CACHED')
+
+const TRIES_MAX = 3
+
+/** The HTTP cache as one worker sees it: answers from the store, or has one request ask the target for all. */
+export class Passage implements FlightOwner {
+  readonly #cache: WorkerCache
+  readonly #responses: Responses
+  /** What this worker fetches, by key. */
+  readonly #flights = new Map<string, Flight>()
+
+  constructor(cache: WorkerCache) {
+    this.#cache = cache
+    this.#responses = new Responses(cache)
+    cache.onClose = () => {
+      for (const flight of this.#flights.values()) flight.cancel()
+    }
+    cache.onJoin = (key, port) => {
+      const follower = new RemoteFollower(port)
+      const flight = this.#flights.get(key)
+      if (flight === undefined || this.#isOutdated(flight)) {
+        port.close()
+        return
+      }
+      follower.follow(flight)
+      flight.join(follower)
+    }
+  }
+
+  /** Serves a request. False: it must go to the target by itself. */
+  serve(asked: Asked): boolean {
+    const { request, route } = asked
+    if (!mayLookUp(request, route.options)) return this.#pass(asked, 'method')
+    const nowMs = this.nowMs()
+    const found = this.#look(asked, nowMs)
+    if (found.head !== null && this.#answer(asked, found, found.head, nowMs)) return true
+    this.#responses.release()
+    if (!asked.isPlain && wantsOnlyStored(request)) {
+      asked.forwarder.reply(asked.context, NOT_CACHED)
+      return true
+    }
+    if (found.reason !== null) return this.#pass(asked, found.reason)
+    // The head of a stream may come only with its first event, and other clients must not wait for that.
+    if (isStreamType(request.get('accept'))) return this.#pass(asked, 'event-stream')
+    if (request.method === 'HEAD') return this.#pass(asked, 'method')
+    // A part of a response is not stored, and the whole may be large.
+    if (found.head === null && request.get('range') !== undefined)
+      return this.#pass(asked, 'partial')
+    if (hasDemands(request)) return this.#pass(asked, 'condition')
+    if (clientSays(request.get, 'no-store')) return this.#pass(asked, 'request-no-store')
+    const refusal = this.#responses.refusalFor(asked, found.key, nowMs)
+    if (refusal !== null) return this.#pass(asked, refusal)
+    const isOwn = found.head !== null && isFor(found.head.rules, request, route.options)
+    // What is stored for others says nothing about the response to this request.
+    return this.#wait(asked, isOwn ? found : { ...found, head: null })
+  }
+
+  nowMs(): number {
+    return this.#cache.nowMs()
+  }
+
+  bodyOf({ asked, number }: Flight): Body | null {
+    const found = this.#look(asked, this.nowMs())
+    const body = found.head !== null && found.number === number ? this.#body() : null
+    // It must stay when others write to the store.
+    const own = body !== null && 'bytes' in body ? ownBytes(body) : body
+    this.#responses.release()
+    return own
+  }
+
+  keeperOf({ asked }: Flight, length: number | null, onDrain: () => void): BodyKeeper {
+    const { bodyBytesMax: bytesMax } = asked.route.options
+    return new BodyKeeper({ files: this.#cache.files, bytesMax, length, onDrain })
+  }
+
+  store({ asked }: Flight, head: StoredHead, body: KeptBody): void {
+    if (!this.#responses.isOutdated(asked, head)) this.#responses.put(asked, head, body)
+    else if (typeof body === 'number') this.#cache.files?.drop(body)
+  }
+
+  refuse(flight: Flight, reason: Reason): void {
+    if (this.#isOutdated(flight)) return
+    const { asked, key, stale } = flight
+    const refusal = { key, reason, isOwn: stale !== null }
+    this.#responses.refuse(asked, refusal, this.nowMs() + NOT_STORED_MS)
+  }
+
+  close(flight: Flight): void {
+    if (this.#flights.get(flight.key) !== flight) return
+    this.#flights.delete(flight.key)
+    this.#cache.claims.release(flight.key)
+  }
+
+  /** Finds the stored response for a request. One whose file had to make room is forgotten. */
+  #look(asked: Asked, nowMs: number): Found {
+    const found = this.#responses.find(asked, nowMs)
+    if (found.head === null || this.#body() !== null) return found
+    this.#responses.release()
+    this.#cache.store.remove(found.key)
+    return this.#responses.find(asked, nowMs)
+  }
+
+  /** The body of the response that was found. Null: its file is gone. */
+  #body(): Body | null {
+    const { files, store } = this.#cache
+    const { bodyBytes, bodyFrom: from, bytes, file } = store
+    if (file === 0) return { bytes, from, to: from + bodyBytes }
+    const length = files?.use(file) ?? null
+    return length === null || files === null ? null : { file, length, path: files.pathOf(file) }
+  }
+
+  #pass({ context }: Asked, reason: Reason): boolean {
+    context.cache = { outcome: 'pass', reason }
+    return false
+  }
+
+  /** Answers from the store, if the response is good enough. */
+  #answer(asked: Asked, found: Found, head: StoredHead, nowMs: number): boolean {
+    const { context, request, route } = asked
+    const use = reuse(head.rules, request, route.options, nowMs)
+    if (use !== 'fresh' && use !== 'stale') return false
+    const body = this.#body()
+    if (body === null) return false
+    if (!asked.isPlain) {
+      const get = readerOf(head.lines)
+      const bodyBytes = 'file' in body ? body.length : body.to - body.from
+      const stored = { rules: head.rules, status: head.status, get, bodyBytes }
+      if (!meetsDemands(request, stored)) return false
+    }
+    const outcome = use === 'fresh' ? 'hit' : 'stale'
+    context.cache = { outcome, reason: null }
+    const release = (): void => {
+      this.#responses.release()
+      // Before the response ends: the next request of the connection takes the place of this one.
+      if (use === 'stale') this.#refresh(asked, found)
+    }
+    const onGone = (file: number): void => {
+      this.#cache.files?.drop(file)
+      this.#forward(asked)
+    }
+    sendStored(asked, head, body, { outcome, nowMs, release, onGone })
+    return true
+  }
+
+  /** Has the target asked for a response that was stale, without anybody waiting for it. */
+  #refresh(asked: Asked, found: Found): void {
+    const owner = this.#flights.has(found.key) ? -1 : this.#cache.claims.take(found.key)
+    if (owner === this.#cache.worker) this.#fly(asked, found).start(null)
+  }
+
+  /** Waits for a response together with all who want the same. False: ask the target. */
+  #wait(asked: Asked, found: Found): boolean {
+    const { claims, worker } = this.#cache
+    const flight = this.#flights.get(found.key)
+    if (flight !== undefined && !this.#isOutdated(flight)) {
+      const waiter = this.#waiter(asked)
+      waiter.waitFor(flight)
+      flight.join(waiter)
+      return true
+    }
+    const owner = claims.take(found.key)
+    if (owner >= 0 && owner !== worker) {
+      const waiter = this.#waiter(asked)
+      const port = this.#cache.join(owner, found.key)
+      waiter.waitFor(new RemoteSource(port, waiter, () => waiter.again()))
+      return true
+    }
+    // The worker that had the claim may just have stored the response.
+    const { number } = this.#responses.find(asked, this.nowMs())
+    this.#responses.release()
+    if (number !== found.number && this.#mayTryAgain(asked)) {
+      if (flight === undefined) claims.release(found.key)
+      return this.serve(asked)
+    }
+    const waiter = this.#waiter(asked)
+    const own = this.#fly(asked, found)
+    waiter.waitFor(own)
+    own.start(waiter)
+    return true
+  }
+
+  #fly(asked: Asked, { key, head, number }: Found): Flight {
+    const flight = new Flight(
+      asked,
+      { key, number, stale: head, purge: this.#cache.purges.newest },
+      this,
+    )
+    this.#flights.set(key, flight)
+    return flight
+  }
+
+  #waiter(asked: Asked): Waiter {
+    const alone = (each: Asked): void => this.#forward(each)
+    return new Waiter(asked, {
+      nowMs: () => this.nowMs(),
+      again: (each) => {
+        if (!this.#mayTryAgain(each) || !this.serve(each)) alone(each)
+      },
+      alone,
+    })
+  }
+
+  /** Asks the target for one request alone, after others had a response or waited for one. */
+  #forward(asked: Asked): void {
+    const { context, forwarder } = asked
+    if (context.cache?.outcome !== 'pass') context.cache = { outcome: 'pass', reason: null }
+    pass(asked, this.#cache)
+    forwarder.forward(context)
+  }
+
+  /** Somebody else may always be faster. */
+  #mayTryAgain(asked: Asked): boolean {
+    asked.tries += 1
+    return asked.tries <= TRIES_MAX
+  }
+
+  /** Whether something was purged or changed since the target was asked: what it says is for those who asked before. */
+  #isOutdated({ askedAtMs, asked, purge }: Flight): boolean {
+    const { outdated, purges } = this.#cache
+    return purges.newest > purge || outdated.sinceMs(outdated.placeOf(asked.url)) >= askedAtMs
+  }
+}
+
+function ownBytes({ bytes, from, to }: Bytes): Bytes {
+  return { bytes: Buffer.from(bytes.subarray(from, to)), from: 0, to: to - from }
+}

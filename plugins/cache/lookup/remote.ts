@@ -1,0 +1,192 @@
+import type { MessagePort } from 'node:worker_threads'
+import type { Reply } from '../../../gateway/http/reply.ts'
+import type { Follower, Outcome } from './follower.ts'
+import type { Body } from './stored-body.ts'
+import type { StoredHead } from './stored-entry.ts'
+import type { Source } from './waiter.ts'
+
+/** So much may be on its way to another worker. */
+const UNDER_WAY_BYTES_MAX = 262_144
+
+/** What the worker that fetches tells one that waits. */
+type ToWaiting =
+  | { readonly type: 'head'; readonly head: StoredHead; readonly length: number | null }
+  | { readonly type: 'data'; readonly bytes: Uint8Array }
+  | { readonly type: 'pause' }
+  | { readonly type: 'break' | 'alone' }
+  | { readonly type: 'end'; readonly trailers: string }
+  | {
+      readonly type: 'stored'
+      readonly head: StoredHead
+      readonly body: Body
+      readonly outcome: Outcome
+    }
+  | { readonly type: 'reply'; readonly reply: Omit<Reply, 'body'>; readonly bytes: Uint8Array }
+
+/** What it hears: the client has taken so many bytes, or has left. */
+type ToFetching = { readonly taken: number } | { readonly isServed: boolean }
+
+/** A client of another worker, as the worker sees it that fetches. */
+export class RemoteFollower implements Follower {
+  readonly #port: MessagePort
+  #underWay = 0
+
+  constructor(port: MessagePort) {
+    this.#port = port
+  }
+
+  /** The fetch is known now. It may already have told something. */
+  follow(source: Source): void {
+    let isOver = false
+    const leave = (isServed: boolean): void => {
+      if (!isOver) source.leave(this, isServed)
+      isOver = true
+      this.#port.close()
+    }
+    this.#port.on('message', (message: ToFetching) => {
+      if ('isServed' in message) {
+        leave(message.isServed)
+        return
+      }
+      const wasBehind = this.#isBehind
+      this.#underWay -= message.taken
+      if (wasBehind && !this.#isBehind) source.resume(this)
+    })
+    this.#port.on('close', () => leave(false))
+  }
+
+  get #isBehind(): boolean {
+    return this.#underWay >= UNDER_WAY_BYTES_MAX
+  }
+
+  onHead(head: StoredHead, length: number | null): void {
+    this.#tell({ type: 'head', head, length })
+  }
+
+  onData(bytes: Buffer, from: number, to: number): boolean {
+    this.#underWay += to - from
+    this.#tell({ type: 'data', bytes: bytes.subarray(from, to) })
+    return !this.#isBehind
+  }
+
+  onPause(): void {
+    this.#tell({ type: 'pause' })
+  }
+
+  onEnd(trailers: string): void {
+    this.#tell({ type: 'end', trailers })
+  }
+
+  onStored(head: StoredHead, body: Body, outcome: Outcome): void {
+    this.#tell({ type: 'stored', head, body, outcome })
+  }
+
+  onReply({ body, ...reply }: Reply): void {
+    this.#tell({ type: 'reply', reply, bytes: body })
+  }
+
+  onBreak(): void {
+    this.#tell({ type: 'break' })
+  }
+
+  onAlone(): void {
+    this.#tell({ type: 'alone' })
+  }
+
+  #tell(message: ToWaiting): void {
+    this.#port.postMessage(message, [])
+  }
+}
+
+/** A fetch of another worker, as the worker of a client sees it. */
+export class RemoteSource implements Source {
+  readonly #port: MessagePort
+  readonly #follower: Follower
+  /** Bytes that the client got since it fell behind. */
+  #untaken = 0
+  #isBehind = false
+  #isOver = false
+
+  /** `onGone`: the other worker has ended, or does not fetch any more. Nothing was told by then. */
+  constructor(port: MessagePort, follower: Follower, onGone: () => void) {
+    this.#port = port
+    this.#follower = follower
+    let isHeard = false
+    port.on('message', (message: ToWaiting) => {
+      isHeard = true
+      if (!this.#isOver) this.#hear(message)
+    })
+    port.on('close', () => {
+      if (this.#isOver) return
+      this.#isOver = true
+      if (isHeard) follower.onBreak()
+      else onGone()
+    })
+  }
+
+  leave(_follower: Follower, isServed: boolean): void {
+    if (this.#isOver) return
+    this.#isOver = true
+    this.#port.postMessage({ isServed } satisfies ToFetching, [])
+  }
+
+  resume(): void {
+    this.#isBehind = false
+    this.#port.postMessage({ taken: this.#untaken } satisfies ToFetching, [])
+    this.#untaken = 0
+  }
+
+  #hear(message: ToWaiting): void {
+    const follower = this.#follower
+    switch (message.type) {
+      case 'head':
+        follower.onHead(message.head, message.length)
+        return
+      case 'data':
+        this.#take(asBuffer(message.bytes))
+        return
+      case 'pause':
+        follower.onPause()
+        return
+      default:
+        this.#isOver = true
+        this.#port.close()
+        this.#finish(message)
+    }
+  }
+
+  #finish(message: Exclude<ToWaiting, { type: 'head' | 'data' | 'pause' }>): void {
+    const follower = this.#follower
+    switch (message.type) {
+      case 'end':
+        follower.onEnd(message.trailers)
+        return
+      case 'stored':
+        follower.onStored(message.head, receivedBody(message.body), message.outcome)
+        return
+      case 'reply':
+        follower.onReply({ ...message.reply, body: asBuffer(message.bytes) })
+        return
+      case 'alone':
+        follower.onAlone()
+        return
+      case 'break':
+        follower.onBreak()
+    }
+  }
+
+  #take(bytes: Buffer): void {
+    this.#untaken += bytes.length
+    if (!this.#follower.onData(bytes, 0, bytes.length)) this.#isBehind = true
+    if (!this.#isBehind) this.resume()
+  }
+}
+
+function receivedBody(body: Body): Body {
+  return 'file' in body ? body : { ...body, bytes: asBuffer(body.bytes) }
+}
+
+/** A buffer arrives as a plain array of bytes. */
+function asBuffer({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
+  return Buffer.from(buffer, byteOffset, byteLength)
+}

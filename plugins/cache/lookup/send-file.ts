@@ -1,0 +1,139 @@
+import { createReadStream, fstat, type ReadStream } from 'node:fs'
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import type { CutOff, ResponseWriter } from '../../../gateway/http/exchange.ts'
+import { attachGuarded } from '../../../gateway/request/phases/guarded-plugin.ts'
+import type { Reply, ResponseHandler } from '../../../gateway/http/reply.ts'
+import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
+import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
+import type { Asked } from './asked.ts'
+
+/** How much of a file is read at a time. */
+const READ_BYTES = 131_072
+
+type FileParts = {
+  readonly path: string
+  /** The size that the file had when it was stored, in bytes. */
+  readonly length: number
+  /** The bytes from `from` up to, but without, `to`. */
+  readonly from: number
+  readonly to: number
+  /** Begins the response. */
+  readonly begin: (owner: ResponseHandler) => ResponseWriter
+  /** The file is gone or has another size. Nothing was sent. */
+  readonly onGone: () => void
+}
+
+/** Sends a body that lies in a file. */
+export class FileSender implements ResponseHandler {
+  readonly #asked: Asked
+  readonly #parts: FileParts
+  readonly #file: ReadStream
+  #response: ResponseWriter | null = null
+  #left: number
+  #isOver = false
+
+  private constructor(asked: Asked, parts: FileParts) {
+    const { context, forwarder } = asked
+    this.#asked = asked
+    this.#parts = parts
+    this.#left = parts.to - parts.from
+    attachGuarded(context, this)
+    forwarder.routeDrain.hold(this, context)
+    const { from: start, to, path } = parts
+    this.#file = createReadStream(path, { start, end: to - 1, highWaterMark: READ_BYTES })
+    this.#file.on('open', (file) =>
+      fstat(file, (error, found) => this.#onSize(error === null ? found.size : null)),
+    )
+    this.#file.on('end', () => this.#onEnd())
+    this.#file.on('error', () => this.#onError())
+  }
+
+  /** Sends it, and ends the request. */
+  static send(asked: Asked, parts: FileParts): FileSender {
+    return new FileSender(asked, parts)
+  }
+
+  get #context(): RequestContext {
+    return this.#asked.context
+  }
+
+  onDrain(): void {
+    this.#file.resume()
+  }
+
+  onAbort(): void {
+    if (!this.#end()) return
+    this.#context.status = 0
+    this.#asked.forwarder.ended(this.#context)
+  }
+
+  onCutOff(code: CutOff): void {
+    if (!this.#end()) return
+    this.#context.code = code
+    if (this.#response === null) this.#asked.forwarder.reply(this.#context, replyFor({ code }))
+    else this.#breakOff()
+  }
+
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (!this.#end()) return
+    if (isStarted) this.#breakOff(reply.code)
+    else this.#asked.forwarder.reply(this.#context, reply)
+  }
+
+  onBodyData(): boolean {
+    return true
+  }
+
+  onBodyEnd(): void {
+    // Requests with a body do not come here.
+  }
+
+  onBodyPause(): void {
+    // Nor here.
+  }
+
+  #onSize(bytes: number | null): void {
+    if (this.#isOver) return
+    if (bytes !== this.#parts.length) return this.#onError()
+    this.#response = this.#parts.begin(this)
+    this.#file.on('data', (piece) => this.#onData(piece as Buffer))
+  }
+
+  #onData(bytes: Buffer): void {
+    if (this.#isOver || this.#response === null) return
+    this.#left -= bytes.length
+    this.#context.responseBytes += bytes.length
+    if (!this.#response.write(bytes, 0, bytes.length)) this.#file.pause()
+  }
+
+  #onEnd(): void {
+    if (!this.#end()) return
+    if (this.#left > 0) {
+      this.#breakOff()
+      return
+    }
+    whenDecided(this.#response, () => this.#asked.forwarder.ended(this.#context))
+    this.#response?.end()
+  }
+
+  #onError(): void {
+    if (!this.#end()) return
+    if (this.#response === null) this.#parts.onGone()
+    else this.#breakOff()
+  }
+
+  #breakOff(code: Reply['code'] = 'INTERNAL'): void {
+    this.#context.code ??= code
+    this.#asked.forwarder.ended(this.#context)
+    this.#context.exchange.abort()
+  }
+
+  /** False: it was over before. */
+  #end(): boolean {
+    if (this.#isOver) return false
+    this.#isOver = true
+    this.#file.destroy()
+    this.#asked.forwarder.routeDrain.release(this)
+    return true
+  }
+}

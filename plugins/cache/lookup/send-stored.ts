@@ -1,0 +1,144 @@
+import type { RequestContext } from '../../../gateway/request/context.ts'
+import { storedHead } from '../../../gateway/request/forward/response-head.ts'
+import type { CutOff, ResponseWriter } from '../../../gateway/http/exchange.ts'
+import type { Reply, ResponseHandler } from '../../../gateway/http/reply.ts'
+import { responseWriter, whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
+import { without } from '../../../gateway/http/hop-by-hop.ts'
+import { answerFor, notModifiedLines } from '../policy/conditions.ts'
+import { readerOf } from '../policy/field-lines.ts'
+import { ageSeconds } from '../policy/reuse.ts'
+import type { Asked } from './asked.ts'
+import type { Outcome } from './follower.ts'
+import { FileSender } from './send-file.ts'
+import type { Body } from './stored-body.ts'
+import type { StoredHead } from './stored-entry.ts'
+
+const STATUS_LINES: Readonly<Record<Outcome, string>> = {
+  hit: 'Cache-Status: raftway; hit\r\n',
+  stale: 'Cache-Status: raftway; hit; detail=stale\r\n',
+  validated: 'Cache-Status: raftway; fwd=stale; fwd-status=304\r\n',
+}
+
+type Sending = {
+  readonly outcome: Outcome
+  readonly nowMs: number
+  /** The body is no longer needed. */
+  readonly release: () => void
+  /** The file of the body is gone, and nothing was sent. The request has to go to the target. */
+  readonly onGone: (file: number) => void
+}
+
+/** Answers a request with a whole stored response, or with what its conditions and its range leave of it. */
+export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Sending): void {
+  const { context, forwarder } = asked
+  const { rules } = head
+  const isValidated = how.outcome === 'validated' || rules.withheld === ''
+  const given = isValidated ? head.lines : without(head.lines, rules.withheld.split(','))
+  const part = partFor(asked, head, given, 'file' in body ? body.length : body.to - body.from)
+  const { from, status, to } = part
+  const begin = (owner: ResponseHandler): ResponseWriter => {
+    context.status = status
+    const about = `Age: ${ageSeconds(rules, how.nowMs)}\r\n${STATUS_LINES[how.outcome]}`
+    const { hasAddresses } = head
+    const stored = { lines: part.lines + about, hasAddresses }
+    const lines = storedHead(context, stored, readerOf(head.lines))
+    const writer = writerOf(context, owner)
+    writer.start(status, lines, status === 304 || status === 204 ? null : to - from)
+    return writer
+  }
+  const hasBody = to > from && context.exchange.method !== 'HEAD'
+  if (hasBody && 'file' in body) {
+    how.release()
+    const onGone = (): void => how.onGone(body.file)
+    FileSender.send(asked, { path: body.path, length: body.length, from, to, begin, onGone })
+    return
+  }
+  if (hasBody) context.responseBytes += to - from
+  const owner = new ServedResponse(context)
+  const writer = begin(owner)
+  owner.writer = writer
+  if (hasBody && 'bytes' in body) writer.write(body.bytes, body.from + from, body.from + to)
+  how.release()
+  if (owner.refusal !== null) return forwarder.reply(context, owner.refusal)
+  if (owner.isBroken) return forwarder.ended(context)
+  // Count first: a client that has the response must find it in the metrics.
+  whenDecided(writer, () => forwarder.ended(context))
+  writer.end()
+}
+
+/** What a client gets of a stored response: `lines`, and the bytes of the body from `from` up to, but without, `to`. */
+type Part = {
+  readonly status: number
+  readonly lines: string
+  readonly from: number
+  readonly to: number
+}
+
+function partFor(
+  { isPlain, request }: Asked,
+  { lines: stored, rules, status }: StoredHead,
+  lines: string,
+  bodyBytes: number,
+): Part {
+  const whole = { status, lines, from: 0, to: bodyBytes }
+  if (isPlain) return whole
+  const answer = answerFor(request, { rules, status, get: readerOf(stored), bodyBytes })
+  if (answer.type === 'whole') return whole
+  if (answer.type === 'not-modified') {
+    return { status: 304, lines: notModifiedLines(lines), from: 0, to: 0 }
+  }
+  if (answer.type === 'no-such-part') {
+    const range = `Content-Range: bytes */${bodyBytes}\r\n`
+    return { status: 416, lines: notModifiedLines(lines) + range, from: 0, to: 0 }
+  }
+  const { from, to } = answer
+  const range = `Content-Range: bytes ${from}-${to - 1}/${bodyBytes}\r\n`
+  return { status: 206, lines: lines + range, from, to }
+}
+
+/** The client, or plugins before it that change the response. */
+export function writerOf(context: RequestContext, owner: ResponseHandler): ResponseWriter {
+  const { exchange, plugins } = context
+  if (plugins === null || !plugins.changesResponse) return exchange
+  return responseWriter(context, owner)
+}
+
+/** Owns a stored response while plugins still send it. */
+class ServedResponse implements ResponseHandler {
+  /** The reply of a plugin that refused the body before anything was sent. */
+  refusal: Reply | null = null
+  isBroken = false
+  writer: ResponseWriter | null = null
+  readonly #context: RequestContext
+
+  constructor(context: RequestContext) {
+    this.#context = context
+  }
+
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (isStarted) this.#breakOff(reply.code)
+    else this.refusal = reply
+  }
+
+  onCutOff(code: CutOff): void {
+    this.#breakOff(code)
+  }
+
+  #breakOff(code: Reply['code']): void {
+    this.isBroken = true
+    this.#context.code ??= code
+    ;(this.writer ?? this.#context.exchange).abort()
+  }
+
+  onBodyData(): boolean {
+    return true
+  }
+
+  onBodyEnd(): void {}
+
+  onBodyPause(): void {}
+
+  onDrain(): void {}
+
+  onAbort(): void {}
+}

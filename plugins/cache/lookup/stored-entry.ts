@@ -1,0 +1,94 @@
+import { without } from '../../../gateway/http/hop-by-hop.ts'
+import { namesAddresses } from '../../../gateway/request/forward/translate-addresses.ts'
+import type { NotStored, StoredRules } from '../policy/types.ts'
+
+/** A response as it is stored. Its body stands beside it. */
+export type StoredHead = {
+  readonly type: 'response'
+  readonly rules: StoredRules
+  readonly status: number
+  /** Field lines for all clients. */
+  readonly lines: string
+  /** Whether addresses in `lines` may have to be translated for each client. */
+  readonly hasAddresses: boolean
+  /** Number of the newest purge that was known when the target was asked. */
+  readonly purge: number
+  /** When the target was asked, on the clock of the cache. */
+  readonly askedAtMs: number
+  readonly tags: readonly string[]
+}
+
+/**
+ * The head for clients who did not ask the target themselves: without the fields that need it (`no-cache="…"`, RFC 9111 5.2.2.4).
+ */
+export function forOthers(head: StoredHead): StoredHead {
+  const { withheld } = head.rules
+  return withheld === '' ? head : { ...head, lines: without(head.lines, withheld.split(',')) }
+}
+
+/** What is kept under a key. */
+export type StoredEntry =
+  | StoredHead
+  /** There are several responses for the URL. Each has a key of its own, by these fields and by its owner. */
+  | { readonly type: 'variants'; readonly vary: string; readonly hasOwner: boolean }
+  /** The last response could not be stored, so that requests need not wait for each other until then. */
+  | { readonly type: 'not-stored'; readonly untilMs: number; readonly reason: Reason }
+
+/**
+ * Why a response is not stored: by the policy, or because its body is too large, or only ends with the connection, or because the
+ * disk is full or cannot be written.
+ */
+export type Reason = NotStored | 'too-large' | 'no-end' | 'no-disk'
+
+/** An entry as text with one character a byte. Names of members would take a fifth of the memory. */
+export function entryText(entry: StoredEntry): string {
+  if (entry.type === 'variants') return ascii(['v', entry.vary, entry.hasOwner])
+  if (entry.type === 'not-stored') return ascii(['n', Math.round(entry.untilMs), entry.reason])
+  const { rules, status, lines, purge, askedAtMs, tags } = entry
+  const { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs } = rules
+  const times = [Math.round(bornAtMs), freshMs, staleWhileRevalidateMs, staleIfErrorMs]
+  const texts = [rules.owner, rules.vary, rules.variant, rules.withheld, ...tags]
+  return `${ascii(['r', status, purge, Math.floor(askedAtMs), ...times, ...texts])}\n${lines}`
+}
+
+/** Reads what `entryText` wrote. */
+export function readEntry(text: string): StoredEntry {
+  const end = text.indexOf('\n')
+  const values = JSON.parse(end < 0 ? text : text.slice(0, end)) as Values
+  if (values[0] === 'v') return { type: 'variants', vary: values[1], hasOwner: values[2] }
+  if (values[0] === 'n') return { type: 'not-stored', untilMs: values[1], reason: values[2] }
+  const [, status, purge, askedAtMs, bornAtMs, freshMs, staleWhileRevalidateMs, ...more] = values
+  const [staleIfErrorMs, owner, vary, variant, withheld, ...tags] = more
+  const times = { bornAtMs, freshMs, staleWhileRevalidateMs, staleIfErrorMs }
+  const rules = { ...times, owner, vary, variant, withheld }
+  const lines = text.slice(end + 1)
+  const hasAddresses = namesAddresses(lines)
+  return { type: 'response', rules, status, purge, askedAtMs, tags, lines, hasAddresses }
+}
+
+/** Only `entryText` writes it. */
+type Values =
+  | ['v', vary: string, hasOwner: boolean]
+  | ['n', untilMs: number, reason: Reason]
+  | [
+      'r',
+      status: number,
+      purge: number,
+      askedAtMs: number,
+      bornAtMs: number,
+      freshMs: number,
+      staleWhileRevalidateMs: number,
+      staleIfErrorMs: number | null,
+      owner: string | null,
+      vary: string,
+      variant: string,
+      withheld: string,
+      ...tags: string[],
+    ]
+
+function ascii(values: readonly unknown[]): string {
+  return JSON.stringify(values).replaceAll(
+    /[\x7f-\uffff]/g,
+    (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
+  )
+}

@@ -1,0 +1,217 @@
+import type { CutOff, ResponseWriter } from '../../../gateway/http/exchange.ts'
+import { attachGuarded } from '../../../gateway/request/phases/guarded-plugin.ts'
+import { storedHead } from '../../../gateway/request/forward/response-head.ts'
+import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
+import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
+import type { Reply, ResponseHandler } from '../../../gateway/http/reply.ts'
+import { answerFor } from '../policy/conditions.ts'
+import { readerOf } from '../policy/field-lines.ts'
+import { ageSeconds, isFor } from '../policy/reuse.ts'
+import type { Asked } from './asked.ts'
+import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'
+import { sendStored, writerOf } from './send-stored.ts'
+import type { Body } from './stored-body.ts'
+import type { StoredHead } from './stored-entry.ts'
+
+/** What a client waits for: a fetch of this worker, or of another one. */
+export type Source = {
+  /** `isServed`: the client has what it needs. */
+  leave(follower: Follower, isServed: boolean): void
+  /** The client has caught up. */
+  resume(follower: Follower): void
+}
+
+type WaiterParts = {
+  /** On the clock of the cache. */
+  readonly nowMs: () => number
+  /** The response is not for this request: looks for another one. */
+  readonly again: (asked: Asked) => void
+  /** Asks the target for this request alone. */
+  readonly alone: (asked: Asked) => void
+}
+
+const BROKEN_OFF = replyFor({ code: 'UPSTREAM_BAD_RESPONSE' })
+const JOINED_LINE = 'Cache-Status: raftway; fwd=miss; collapsed\r\n'
+const MISS_LINE = 'Cache-Status: raftway; fwd=miss; stored\r\n'
+const PASS_LINE = 'Cache-Status: raftway; fwd=miss\r\n'
+
+/** A client that waits for a response which may be for others, too. */
+export class Waiter implements ResponseHandler, FirstFollower {
+  readonly #asked: Asked
+  readonly #parts: WaiterParts
+  #source: Source | null = null
+  #response: ResponseWriter | null = null
+  #isOver = false
+
+  constructor(asked: Asked, parts: WaiterParts) {
+    const { context, forwarder } = asked
+    this.#asked = asked
+    this.#parts = parts
+    attachGuarded(context, this)
+    forwarder.routeDrain.hold(this, context)
+  }
+
+  /** To be called before anything is told. */
+  waitFor(source: Source): void {
+    this.#source = source
+  }
+
+  onInterim(status: number, lines: string): void {
+    const { exchange, upstream } = this.#asked.context
+    // Over HTTP/1.1 some programs take it for the response.
+    if (exchange.protocol === 'HTTP/2' || upstream?.earlyHints === 'all')
+      exchange.inform(status, lines)
+  }
+
+  onHead(head: StoredHead, length: number | null, ownLines?: string): void {
+    const { context, request, route } = this.#asked
+    const { rules, status, lines } = head
+    if (!isFor(rules, request, route.options)) {
+      this.#source?.leave(this, false)
+      this.again()
+      return
+    }
+    const get = readerOf(lines)
+    // Its own conditions were not sent. A range of a body that is still coming is the whole.
+    const answer = answerFor(request, { rules, status, get, bodyBytes: Infinity })
+    if (answer.type === 'not-modified') {
+      this.#leave(true)
+      const none = { bytes: Buffer.alloc(0), from: 0, to: 0 }
+      const how = {
+        outcome: 'hit',
+        nowMs: this.#parts.nowMs(),
+        release: () => {},
+        onGone: () => {},
+      } as const
+      sendStored(this.#asked, head, none, how)
+      return
+    }
+    const age = ageSeconds(rules, this.#parts.nowMs())
+    const ageLine = age === 0 ? '' : `Age: ${age}\r\n`
+    const isFirst = ownLines !== undefined
+    context.cache = { outcome: isFirst ? 'miss' : 'joined', reason: null }
+    this.#begin(status, (ownLines ?? lines) + ageLine + (isFirst ? MISS_LINE : JOINED_LINE), length)
+  }
+
+  onOwnHead({ status, lines, reason }: OwnHead, length: number | null): void {
+    this.#asked.context.cache = { outcome: 'pass', reason }
+    this.#begin(status, lines + PASS_LINE, length)
+  }
+
+  onData(bytes: Buffer, from: number, to: number): boolean {
+    this.#asked.context.responseBytes += to - from
+    return this.#response?.write(bytes, from, to) ?? true
+  }
+
+  onPause(): void {
+    this.#response?.flush()
+  }
+
+  onEnd(trailers: string): void {
+    if (this.#isOver) return
+    this.#end()
+    whenDecided(this.#response, () => this.#asked.forwarder.ended(this.#asked.context))
+    this.#response?.end(trailersFor(this.#asked, trailers))
+  }
+
+  onStored(head: StoredHead, body: Body, outcome: Outcome): void {
+    const { request, route } = this.#asked
+    // The target has only said that it is good for the client whose request was sent.
+    if (!isFor(head.rules, request, route.options)) {
+      this.again()
+      return
+    }
+    this.#end()
+    const onGone = (): void => this.#parts.alone(this.#asked)
+    const how = { outcome, nowMs: this.#parts.nowMs(), release: () => {}, onGone }
+    sendStored(this.#asked, head, body, how)
+  }
+
+  onReply(reply: Reply): void {
+    this.#end()
+    this.#asked.forwarder.reply(this.#asked.context, reply)
+  }
+
+  onBreak(reply = BROKEN_OFF): void {
+    if (this.#response?.withdraw?.() === true) return this.onReply(reply)
+    this.#end()
+    this.#asked.context.code ??= reply.code
+    this.#asked.forwarder.ended(this.#asked.context)
+    const { exchange } = this.#asked.context
+    ;(this.#response ?? exchange).abort()
+  }
+
+  onAlone(): void {
+    this.#end()
+    this.#parts.alone(this.#asked)
+  }
+
+  /** What it waited for is not there, or not for this request. */
+  again(): void {
+    this.#end()
+    this.#parts.again(this.#asked)
+  }
+
+  onRefused(reply: Reply, isStarted: boolean): void {
+    if (this.#isOver) return
+    this.#source?.leave(this, false)
+    if (isStarted) this.onBreak(reply)
+    else this.onReply(reply)
+  }
+
+  onBodyData(): boolean {
+    return true
+  }
+
+  onBodyEnd(): void {
+    // Requests with a body do not come here.
+  }
+
+  onBodyPause(): void {
+    // Nor here.
+  }
+
+  onDrain(): void {
+    if (!this.#isOver) this.#source?.resume(this)
+  }
+
+  onAbort(): void {
+    if (this.#isOver) return
+    this.#leave(false)
+    this.#asked.context.status = 0
+    this.#asked.forwarder.ended(this.#asked.context)
+  }
+
+  onCutOff(code: CutOff): void {
+    if (this.#isOver) return
+    this.#leave(false)
+    this.#asked.context.code = code
+    if (this.#response === null) this.onReply(replyFor({ code }))
+    else this.onBreak(replyFor({ code }))
+  }
+
+  #begin(status: number, lines: string, length: number | null): void {
+    const { context } = this.#asked
+    context.status = status
+    const text = storedHead(context, { lines, hasAddresses: true }, readerOf(lines))
+    this.#response = writerOf(context, this)
+    this.#response.start(status, text, length)
+  }
+
+  #leave(isServed: boolean): void {
+    this.#end()
+    this.#source?.leave(this, isServed)
+  }
+
+  #end(): void {
+    this.#isOver = true
+    this.#asked.forwarder.routeDrain.release(this)
+  }
+}
+
+/** Clients of HTTP/1.1 only get trailers that they ask for (RFC 9110 6.5.1). */
+function trailersFor({ context }: Asked, trailers: string): string {
+  const { exchange } = context
+  const takes = exchange.protocol === 'HTTP/2' || /\btrailers\b/i.test(exchange.header('te') ?? '')
+  return takes ? trailers : ''
+}

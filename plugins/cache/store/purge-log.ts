@@ -1,0 +1,89 @@
+import type { PurgeSelection, PurgeSpec } from '../../../shared/definitions/purge.ts'
+import { normalPath } from '../../../shared/routing/match/normal-path.ts'
+import { nameOfText } from '../../../gateway/base/definition-text.ts'
+
+/** Different purges that a worker remembers. What it stored before older ones counts as purged. */
+export const PURGES_KNOWN_MAX = 10_000
+
+/** A stored response, as purges select it. */
+type Purgeable = {
+  readonly api: string
+  /** As the client called it: `http://shop.example/a?b=1`, the host in lower case. */
+  readonly url: string
+  readonly tags: readonly string[]
+}
+
+/**
+ * What was purged, as one worker knows it from the config. Each purge has a number, the later ones larger ones. A response that
+ * was asked for when the worker knew purge 5 is gone if a later one selects it.
+ */
+export class PurgeLog {
+  /** The number of the newest purge. 0: there was none. */
+  newest = 0
+  /** Everything from before this purge is gone. */
+  #floor = 0
+  /** What was purged → when last, the latest one at the end. */
+  readonly #latest = new Map<string, number>()
+  /** Lengths of the prefixes in there, each once. */
+  #lengths: readonly number[] = []
+
+  /** Takes new purges from changed definitions. */
+  adopt(puts: readonly string[]): void {
+    for (const text of puts) {
+      if (nameOfText(text)?.kind !== 'Purge') continue
+      // The schemas have validated this text, here or in a node with the same schemas.
+      const { spec } = JSON.parse(text) as { readonly spec: PurgeSpec }
+      this.#take(spec)
+    }
+  }
+
+  /** Whether a response is gone that was asked for when purge `since` was the newest one known. */
+  covers({ api, url, tags }: Purgeable, since: number): boolean {
+    if (since < this.#floor) return true
+    const path = url.slice(url.indexOf('/', url.indexOf('//') + 2))
+    const normal = normalPath(path)
+    const origin = url.slice(0, url.length - path.length)
+    const prefixes = [undefined, ...this.#prefixesOf(normal), ...this.#prefixesOf(origin + normal)]
+    return [undefined, api].some((ofApi) =>
+      [undefined, ...tags].some((tag) =>
+        prefixes.some(
+          (prefix) => (this.#latest.get(keyOf({ api: ofApi, prefix, tag })) ?? 0) > since,
+        ),
+      ),
+    )
+  }
+
+  #take({ forgotten, purges }: PurgeSpec): void {
+    // There were purges that this worker has never seen.
+    if (forgotten > this.newest) this.#floor = forgotten
+    for (const { at, ...selection } of purges) {
+      if (at <= this.newest) continue
+      this.newest = at
+      const key = keyOf(selection)
+      this.#latest.delete(key)
+      this.#latest.set(key, at)
+    }
+    for (const [key, at] of this.#latest) {
+      if (this.#latest.size <= PURGES_KNOWN_MAX) break
+      this.#latest.delete(key)
+      this.#floor = Math.max(this.#floor, at)
+    }
+    const prefixes = [...this.#latest.keys()].map((key) => key.slice(key.lastIndexOf(' ') + 1))
+    this.#lengths = [...new Set(prefixes.map(({ length }) => length))].filter((each) => each > 0)
+  }
+
+  #prefixesOf(text: string): readonly string[] {
+    return this.#lengths.flatMap((length) => (length <= text.length ? text.slice(0, length) : []))
+  }
+}
+
+/** No member has a space. */
+function keyOf({ api = '', prefix = '', tag = '' }: PurgeSelection): string {
+  return `${api} ${tag} ${normalPrefix(prefix)}`
+}
+
+function normalPrefix(prefix: string): string {
+  const at = prefix.indexOf('/', prefix.indexOf('//') + 2)
+  if (prefix.startsWith('/') || at < 0) return normalPath(prefix)
+  return prefix.slice(0, at).toLowerCase() + normalPath(prefix.slice(at))
+}

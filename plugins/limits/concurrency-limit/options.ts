@@ -1,0 +1,44 @@
+import { z } from 'zod'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Highest value of a `concurrency-limit`. @limit Consumers and rate limits */
+const CONCURRENT_MAX = 100_000
+const CONCURRENT_WAITING_MAX = 10_000
+const CONCURRENT_WAIT_MS_MAX = 60_000
+
+/** Limits concurrent requests, and how many may wait for a free slot. */
+const concurrencyLimitSchema = z.strictObject({
+  limit: z
+    .int()
+    .min(1)
+    .max(CONCURRENT_MAX)
+    .describe('Concurrent requests, over all worker threads of a gateway.'),
+  by: z
+    .enum(['upstream', 'route', 'api'])
+    .optional()
+    .describe(
+      'Which requests are counted together: those to the same upstream (default), route or Api.',
+    ),
+  queue: z
+    .int()
+    .min(0)
+    .max(CONCURRENT_WAITING_MAX)
+    .optional()
+    .describe('Requests that may wait in each worker thread, first in, first out. Default 0.'),
+  waitMs: z
+    .int()
+    .min(1)
+    .max(CONCURRENT_WAIT_MS_MAX)
+    .optional()
+    .describe('Longest wait of a request. Default 1,000.'),
+})
+
+export const declaration = declarePlugin({
+  name: 'concurrency-limit',
+  summary: 'Limits the number of concurrent requests.',
+  example: { limit: 100, queue: 20 },
+  codes: ['OVERLOADED'],
+  options: concurrencyLimitSchema,
+})
+
+export type ConcurrencyLimitOptions = z.infer<typeof concurrencyLimitSchema>

@@ -1,0 +1,163 @@
+import type { ConcurrencyLimitOptions, declaration } from './options.ts'
+import type { CompilePlugin, PluginServices } from '../../../gateway/request/phases/plugin.ts'
+import type { Counters } from '../../../gateway/callers/limits/counters.ts'
+import { KeyHash } from '../../../gateway/base/key-hash.ts'
+import type { Rule } from '../../../gateway/callers/limits/rules.ts'
+import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
+import type { Check, RequestContext } from '../../../gateway/request/context.ts'
+
+/** How often a waiting request checks whether one in another worker has ended. */
+const CONCURRENT_LOOK_MS = 10
+
+const OVERLOADED = errorReply('OVERLOADED.requests')
+
+/** A request that waits for a free slot. */
+type Waiting = {
+  readonly context: RequestContext
+  readonly resolve: (reply: Reply | undefined) => void
+  readonly stopTimer: () => void
+}
+
+export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
+  request: concurrencyLimit(options, services),
+})
+
+/**
+ * Limits concurrent requests. Further requests wait in a bounded queue, or get 503 OVERLOADED. Counts in memory that
+ * all workers share. If there is no room for the counter, requests pass.
+ */
+function concurrencyLimit(
+  { limit, by = 'upstream', queue: waitingMax = 0, waitMs = 1_000 }: ConcurrencyLimitOptions,
+  { after, counters, steadyMs, metrics }: PluginServices,
+): Check {
+  const rule: Rule = { algorithm: 'concurrency', limit, windowMs: 1, burst: 0 }
+  const queues = new Map<string, Queue>()
+
+  return (context) => {
+    if (context.mcp !== null && context.mcp.isFree) return undefined
+    const place = placeOf(context, by)
+    let queue = queues.get(place)
+    if (queue === undefined) {
+      const key = keyOf(counters, by, place)
+      queue = new Queue({
+        rule,
+        key,
+        counters,
+        steadyMs,
+        after,
+        onUncounted: () => {
+          metrics.count('limitsUncounted')
+          metrics.noRoom('limits', 1)
+        },
+      })
+      queues.set(place, queue)
+    }
+    if (queue.isEmpty && queue.take(context)) return undefined
+    if (queue.length >= waitingMax) return OVERLOADED
+    return queue.wait(context, waitMs)
+  }
+}
+
+/** Returns what the request is counted under. */
+function placeOf({ route, upstream }: RequestContext, by: 'upstream' | 'route' | 'api'): string {
+  if (by === 'upstream') return upstream?.key ?? ''
+  return (by === 'route' ? route?.id : route?.api) ?? ''
+}
+
+function keyOf(
+  { seed }: Counters,
+  by: string,
+  place: string,
+): { readonly a: number; readonly b: number } {
+  const hash = new KeyHash()
+  hash.start(...seed)
+  hash.text('concurrency-limit')
+  hash.text(by)
+  hash.text(place)
+  return { a: hash.a, b: hash.b }
+}
+
+type QueueParts = {
+  readonly rule: Rule
+  readonly key: { readonly a: number; readonly b: number }
+  readonly counters: Counters
+  readonly steadyMs: () => number
+  readonly after: PluginServices['after']
+  readonly onUncounted: () => void
+}
+
+/** The queue of one upstream, route or Api. */
+class Queue {
+  readonly #parts: QueueParts
+  readonly #waiting: Waiting[] = []
+  /** Cancels the next check for slots that other workers have released. */
+  #stopLooking: (() => void) | null = null
+
+  constructor(parts: QueueParts) {
+    this.#parts = parts
+  }
+
+  get isEmpty(): boolean {
+    return this.#waiting.length === 0
+  }
+
+  get length(): number {
+    return this.#waiting.length
+  }
+
+  /** Takes a slot until the request is over. Returns false if none is free. */
+  take(context: RequestContext): boolean {
+    const { rule, key, counters, steadyMs, onUncounted } = this.#parts
+    counters.clear()
+    counters.charge(rule, 1, key, true)
+    if (counters.decide(steadyMs()) >= 0) return false
+    if (counters.uncounted > 0) onUncounted()
+    const { hold } = counters.at(0)
+    if (hold < 0) return true
+    context.whenOver({
+      requestOver: () => {
+        counters.giveBack(hold)
+        this.#goOn()
+      },
+    })
+    return true
+  }
+
+  wait(context: RequestContext, waitMs: number): Promise<Reply | undefined> {
+    const { promise, resolve } = Promise.withResolvers<Reply | undefined>()
+    const stopTimer = this.#parts.after(waitMs, () => this.#leave(waiting, OVERLOADED))
+    const waiting: Waiting = { context, resolve, stopTimer }
+    this.#waiting.push(waiting)
+    // A cancelled request leaves the queue.
+    context.whenOver({ requestOver: () => this.#leave(waiting, undefined) })
+    this.#look()
+    return promise
+  }
+
+  #leave(waiting: Waiting, reply: Reply | undefined): void {
+    const at = this.#waiting.indexOf(waiting)
+    if (at < 0) return
+    this.#waiting.splice(at, 1)
+    waiting.stopTimer()
+    waiting.resolve(reply)
+  }
+
+  /** Lets waiting requests pass while slots are free, in order. */
+  #goOn(): void {
+    for (let first = this.#waiting[0]; first !== undefined; first = this.#waiting[0]) {
+      if (!this.take(first.context)) return
+      this.#leave(first, undefined)
+    }
+    this.#stopLooking?.()
+    this.#stopLooking = null
+  }
+
+  /** Polls for free slots: other workers do not report when a request ends. */
+  #look(): void {
+    this.#stopLooking ??= this.#parts.after(CONCURRENT_LOOK_MS, () => {
+      this.#stopLooking = null
+      this.#goOn()
+      if (!this.isEmpty) this.#look()
+    })
+  }
+}

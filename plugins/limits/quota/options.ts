@@ -1,0 +1,47 @@
+import { z } from 'zod'
+import { quotasSchema } from '../../../shared/definitions/consumers/quota.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Most that one request can take from a quota. */
+const QUOTA_COST_MAX = 1_000_000
+
+/**
+ * What requests count against the quotas of their Consumer. Quotas of Consumers and Plans apply even without this
+ * plugin.
+ */
+const quotaOptionsSchema = z.strictObject({
+  quotas: quotasSchema
+    // Nodes send the alerts. They know the owners of quotas of Consumers and Plans, but not the route.
+    .refine((quotas) => quotas.every(({ alerts }) => alerts === undefined), {
+      message: 'has alerts, which are for quotas of Consumers and Plans',
+    })
+    .refine((quotas) => quotas.every(({ only }) => only === undefined), {
+      message: 'has `only`, which is for quotas of Consumers and Plans',
+    })
+    .optional()
+    .describe('Quotas for every Consumer, besides its own and those of its Plans.'),
+  cost: z
+    .int()
+    .min(0)
+    .max(QUOTA_COST_MAX)
+    .optional()
+    .describe(
+      'How much one request uses of quotas that count requests. Default 1. 0: requests are free.',
+    ),
+  headers: z
+    .boolean()
+    .optional()
+    .describe(
+      'Send X-Quota-Limit, X-Quota-Remaining and X-Quota-Reset (seconds), for the quota with the least left. Default true.',
+    ),
+})
+
+export const declaration = declarePlugin({
+  name: 'quota',
+  summary: 'Counts requests against quotas of Consumers, over the whole cluster.',
+  example: { quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }] },
+  codes: ['OVER_QUOTA'],
+  options: quotaOptionsSchema,
+})
+
+export type QuotaOptions = z.infer<typeof quotaOptionsSchema>

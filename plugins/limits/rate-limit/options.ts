@@ -1,0 +1,31 @@
+import { z } from 'zod'
+import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Limits the rate of requests. A request counts only if no limit refuses it. */
+const rateLimitPluginSchema = z.strictObject({
+  limits: rateLimitsSchema
+    .refine(
+      (limits) => limits.every(({ only }) => only === undefined),
+      'has `only`, which is for limits of Consumers and Plans',
+    )
+    .optional()
+    .describe('How often requests may come. All limits must allow a request.'),
+  headers: z
+    .enum(['ratelimit', 'x-ratelimit', 'both', 'none'])
+    .optional()
+    .describe(
+      'Headers that tell callers what is left. ratelimit (default): RateLimit and RateLimit-Policy. x-ratelimit: ' +
+        'X-RateLimit-Limit, -Remaining and -Reset.',
+    ),
+})
+
+export const declaration = declarePlugin({
+  name: 'rate-limit',
+  summary: 'Limits how often clients may send requests.',
+  example: { limits: [{ name: 'per-minute', limit: 600, windowMs: 60_000 }] },
+  codes: ['OVER_RATE_LIMIT'],
+  options: rateLimitPluginSchema,
+})
+
+export type RateLimitOptions = z.infer<typeof rateLimitPluginSchema>

@@ -1,0 +1,105 @@
+import type { McpOperation } from '../../shared/routing/mcp.ts'
+import type { Reply } from '../../gateway/http/reply.ts'
+
+/** Returns a header by its lower-case name. */
+export type Header = (name: string) => string | undefined
+
+type Message = Readonly<Record<string, unknown>>
+
+/** A request body that all servers read in one way. */
+type StrictBody = {
+  /** One for each message. A batch has several. */
+  readonly operations: readonly McpOperation[]
+  /** The same messages without repeated members, of which a server could take another one than we did. */
+  readonly body: Buffer
+  /** The id of the request, as parsed. Undefined for a batch or a notification. */
+  readonly id: unknown
+}
+
+/** Members that decide what a server does. Some servers read them in any case. */
+const DECIDING = new Set(['method', 'params', 'name'])
+/** Lenient servers also parse forms and other character sets, and would find another method in the same bytes. */
+const JSON_TYPE = /^application\/json\s*(?:;\s*charset\s*=\s*"?utf-8"?\s*)?$/i
+
+/** Reads a JSON-RPC body whose content decides about access. Null: it is no such body, or a server could read it in another way. */
+export function readStrictly(body: Buffer, header: Header): StrictBody | null {
+  if (!isPlainJson(header)) return null
+  const value = parseExactly(body.toString('utf8'))
+  const messages: readonly unknown[] = Array.isArray(value) ? value : [value]
+  if (!messages.every(isUnambiguous)) return null
+  const id = isObject(value) ? value['id'] : undefined
+  return { operations: messages.map(operationOf), body: Buffer.from(JSON.stringify(value)), id }
+}
+
+/**
+ * Returns an error of the gateway as the JSON-RPC response to the request with this id. After a 403 with another body, the client for Go
+ * ends its session, and the client for Python hides the reason.
+ */
+export function asResponseTo(id: unknown, reply: Reply): Reply {
+  if (id === undefined) return reply
+  const { code, message = '', status } = reply
+  const error = { code: status, message: `${code}: ${message}`, data: { code } }
+  const body = Buffer.from(JSON.stringify({ jsonrpc: '2.0', id, error }))
+  return { ...reply, body, isFormatted: true }
+}
+
+/** Reads what a body asks for, to name and to repeat it. Empty: it is no JSON. */
+export function readOperations(body: Buffer): readonly McpOperation[] {
+  try {
+    const value: unknown = JSON.parse(body.toString('utf8'))
+    return Array.isArray(value) ? value.map(operationOf) : [operationOf(value)]
+  } catch {
+    return []
+  }
+}
+
+/** Whether the headers describe uncompressed JSON in UTF-8, the only format of MCP. */
+export function isPlainJson(header: Header): boolean {
+  return !isEncoded(header('content-encoding')) && JSON_TYPE.test(header('content-type') ?? '')
+}
+
+/** Whether a Content-Encoding changes the body. */
+export function isEncoded(contentEncoding: string | undefined): boolean {
+  return contentEncoding !== undefined && contentEncoding.toLowerCase() !== 'identity'
+}
+
+/** Parses JSON, and keeps numbers that are no JavaScript numbers as they are written. Undefined: it is no JSON. */
+export function parseExactly(text: string): unknown {
+  try {
+    return JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) => {
+      const source = context?.source
+      const isRounded =
+        typeof value === 'number' && source !== undefined && String(value) !== source
+      return isRounded ? JSON.rawJSON(source) : value
+    })
+  } catch {
+    return undefined
+  }
+}
+
+/** Whether a parsed value is a JSON object. */
+export function isObject(value: unknown): value is Message {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
+}
+
+function operationOf(message: unknown): McpOperation {
+  const { method, params } = isObject(message) ? message : {}
+  if (typeof method !== 'string') return { method: null, name: null }
+  const member = method.startsWith('resources/') ? 'uri' : 'name'
+  const name = isObject(params) ? params[member] : undefined
+  return { method, name: typeof name === 'string' ? name : null }
+}
+
+function isUnambiguous(message: unknown): boolean {
+  if (!isObject(message) || !hasPlainMembers(message)) return false
+  const { method, params } = message
+  if (method !== 'tools/call') return method === undefined || typeof method === 'string'
+  return isObject(params) && hasPlainMembers(params) && typeof params['name'] === 'string'
+}
+
+function hasPlainMembers(message: Message): boolean {
+  // Upper case first: Unicode has letters beyond ASCII whose upper case is in ASCII.
+  return Object.keys(message).every(
+    (name) => DECIDING.has(name) || !DECIDING.has(name.toUpperCase().toLowerCase()),
+  )
+}

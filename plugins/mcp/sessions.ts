@@ -1,0 +1,40 @@
+import { createHmac, timingSafeEqual } from 'node:crypto'
+import type { AffinityMemory } from '../../gateway/base/affinity-key.ts'
+
+/** What a client's `Mcp-Session-Id` says: the id that the target gave, and the token of that target. */
+export type McpSession = { readonly id: string; readonly token: string }
+
+const SIGNATURE_CHARS = 16
+const TAGGED = /^([!-~]+)\.([0-9a-z]{1,7})\.([\w-]{16})$/
+
+/**
+ * Tells clients a session id with a tag, which names the target that made it. Every gateway reads the tag, without a shared table.
+ * It is signed, so a client cannot choose its target.
+ */
+export class McpSessions {
+  readonly #key: Uint8Array
+
+  constructor(memory: AffinityMemory) {
+    this.#key = new Uint8Array(memory)
+  }
+
+  /** The id for the client. */
+  tagged({ id, token }: McpSession): string {
+    return `${id}.${token}.${this.#sign(id, token)}`
+  }
+
+  /** Null: no gateway of this cluster has told this id. */
+  read(text: string): McpSession | null {
+    const [, id, token, signature] = TAGGED.exec(text) ?? []
+    if (id === undefined || token === undefined || signature === undefined) return null
+    const right = Buffer.from(this.#sign(id, token))
+    return timingSafeEqual(right, Buffer.from(signature)) ? { id, token } : null
+  }
+
+  #sign(id: string, token: string): string {
+    return createHmac('sha256', Buffer.from(this.#key))
+      .update(`${token}\n${id}`)
+      .digest('base64url')
+      .slice(0, SIGNATURE_CHARS)
+  }
+}

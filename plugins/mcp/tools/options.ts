@@ -1,0 +1,68 @@
+import { z } from 'zod'
+import { nameSchema, roleSchema } from '../../../shared/definitions/common.ts'
+import { rateLimitsSchema } from '../../../shared/definitions/consumers/rate-limit.ts'
+import { ROLES_MAX } from '../../../shared/limits.ts'
+import { declarePlugin } from '../../../shared/plugins/declare.ts'
+
+/** Tool names in one list of `mcp-tools`. @limit Other plugins */
+const MCP_TOOLS_MAX = 1_000
+const MCP_TOOL_RULES_MAX = 100
+const MCP_TOOL_CHARS_MAX = 256
+
+const toolsSchema = z
+  .array(
+    z
+      .string()
+      .min(1)
+      .max(MCP_TOOL_CHARS_MAX)
+      .regex(/^[^*]*\*?$/, 'must have `*` at its end only'),
+  )
+  .min(1)
+  .max(MCP_TOOLS_MAX)
+  .describe('Names of tools, as the server writes them. `orders_*`: all that begin with `orders_`.')
+
+const ruleSchema = z.strictObject({
+  tools: toolsSchema,
+  consumers: z.array(nameSchema).min(1).max(MCP_TOOLS_MAX).optional(),
+  roles: z.array(roleSchema).min(1).max(ROLES_MAX).optional(),
+  plans: z.array(nameSchema).min(1).max(MCP_TOOLS_MAX).optional(),
+})
+
+const mcpToolsSchema = z.strictObject({
+  allow: z
+    .array(ruleSchema)
+    .min(1)
+    .max(MCP_TOOL_RULES_MAX)
+    .describe(
+      'Who may see and call which tools: callers that are in any of the lists `consumers`, `roles` and `plans`, or everybody if ' +
+        'there is none. Nobody sees or calls a tool that no rule allows.',
+    ),
+  limits: z
+    .array(z.strictObject({ tools: toolsSchema, limits: rateLimitsSchema }))
+    .min(1)
+    .max(MCP_TOOL_RULES_MAX)
+    .optional()
+    .describe(
+      'How often tools may be called, beside `rate-limit`. Tools of one entry count together.',
+    ),
+})
+
+export const declaration = declarePlugin({
+  name: 'mcp-tools',
+  summary:
+    'Says who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream.',
+  example: {
+    allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
+    limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],
+  },
+  codes: [
+    'ACCESS_DENIED',
+    'BAD_REQUEST',
+    'OVER_RATE_LIMIT',
+    'RESPONSE_TOO_LARGE',
+    'UPSTREAM_BAD_RESPONSE',
+  ],
+  options: mcpToolsSchema,
+})
+
+export type McpToolsOptions = z.infer<typeof mcpToolsSchema>

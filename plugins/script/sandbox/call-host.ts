@@ -1,0 +1,147 @@
+import { createHash, createHmac, randomUUID } from 'node:crypto'
+import { Placeholders } from '../../../gateway/callers/secrets/placeholders.ts'
+import { SCRIPT_FETCHES_MAX, SCRIPT_LOG_CHARS_MAX, SCRIPT_LOG_LINES_MAX } from './bounds.ts'
+import type { ScriptRequest } from './protocol.ts'
+import { fieldFault } from './read-output.ts'
+import type { Answer, ScriptBody } from './sandbox.ts'
+
+const ALGORITHMS = ['sha256', 'sha384', 'sha512', 'sha1', 'md5']
+const ENCODINGS = ['hex', 'base64', 'base64url'] as const
+const METHOD = /^[A-Z]{1,32}$/
+
+/** `http://login/token?a=b`: the host is the name of an Upstream. */
+const URL_PARTS = /^https?:\/\/(?<upstream>[^/?#@]+)(?<path>[/?][^#]*)?(?:#.*)?$/is
+
+/** A request as the prelude writes it. */
+type FetchText = Pick<ScriptRequest, 'id' | 'method' | 'headers'> & { readonly url: string }
+
+/** What a call does outside the sandbox. */
+export type CallEffects = {
+  readonly fetch: (request: ScriptRequest) => void
+  readonly log: (level: string, text: string) => void
+}
+
+/** Answers what the functions of the prelude ask during one call. */
+export class CallHost {
+  /** A script gets placeholders, so it cannot log a Secret, return it to a client, or send it in another form. */
+  readonly secrets = new Placeholders()
+  readonly #values: Readonly<Record<string, string>>
+  /** Placeholders by the names and the text that they stand for. Equal texts must compare equal in a script. */
+  readonly #known = new Map<string, string>()
+  readonly #effects: CallEffects
+  #fetches = 0
+  #lines = 0
+  /** Requests of the call that have no response yet. */
+  openFetches = 0
+
+  constructor(secrets: Readonly<Record<string, string>>, effects: CallEffects) {
+    this.#values = secrets
+    this.#effects = effects
+  }
+
+  readonly answer = (what: string, values: readonly ScriptBody[]): Answer => {
+    switch (what) {
+      case 'field':
+        return errorOf(fieldFault(textOf(values[0])))
+      case 'secret':
+        return this.#secret(textOf(values[0]))
+      case 'btoa':
+        return this.#base64(textOf(values[0]))
+      case 'hash':
+      case 'hmac':
+        return this.#digest(what, values)
+      case 'uuid':
+        return { text: randomUUID() }
+      case 'log':
+        this.#log(textOf(values[0]), textOf(values[1]))
+        return undefined
+      case 'fetch':
+        return this.#fetch(textOf(values[0]), values[1] ?? null)
+      default:
+        return { error: `there is no ${what}` }
+    }
+  }
+
+  #log(level: string, text: string): void {
+    this.#lines += 1
+    if (this.#lines > SCRIPT_LOG_LINES_MAX) return
+    // Names first: a value must not be cut into a part that nobody recognises.
+    this.#effects.log(level, this.secrets.named(text).slice(0, SCRIPT_LOG_CHARS_MAX))
+  }
+
+  #secret(name: string): Answer {
+    const text = Object.hasOwn(this.#values, name) ? this.#values[name] : undefined
+    if (text !== undefined) return { text: this.#placeholderOf(text, [name]) }
+    return {
+      error: `the script names no Secret "${name}": write secret('NAME') with the name as plain text`,
+    }
+  }
+
+  /** Nothing for a text without Secrets: the sandbox can do that itself. */
+  #base64(text: string): Answer {
+    const names = new Set(this.secrets.findIn(text).flatMap(([, value]) => value.names))
+    if (names.size === 0) return undefined
+    const encoded = Buffer.from(this.secrets.open(text)).toString('base64')
+    return { text: this.#placeholderOf(encoded, [...names]) }
+  }
+
+  #placeholderOf(text: string, names: readonly string[]): string {
+    const key = `${names.join()} ${text}`
+    const placeholder = this.#known.get(key) ?? this.secrets.add({ text, names })
+    this.#known.set(key, placeholder)
+    return placeholder
+  }
+
+  #digest(what: 'hash' | 'hmac', [algorithm, encoding, data, key]: readonly ScriptBody[]): Answer {
+    const known = ALGORITHMS.find((each) => each === algorithm)
+    const written = ENCODINGS.find((each) => each === encoding)
+    if (known === undefined) return { error: `${what}: use one of ${ALGORITHMS.join(', ')}` }
+    if (written === undefined) return { error: `${what}: use one of ${ENCODINGS.join(', ')}` }
+    if (data === null || data === undefined) return { error: `${what}: there is no text to read` }
+    if (what === 'hmac' && !key) return { error: 'hmac: there is no key' }
+    const digest = what === 'hash' ? createHash(known) : createHmac(known, this.#opened(key ?? ''))
+    return { text: digest.update(this.#opened(data)).digest(written) }
+  }
+
+  #opened(value: string | Uint8Array): string | Uint8Array {
+    return typeof value === 'string' ? this.secrets.open(value) : value
+  }
+
+  #fetch(text: string, body: ScriptBody): Answer {
+    this.#fetches += 1
+    if (this.#fetches > SCRIPT_FETCHES_MAX) {
+      return { error: `fetch: one call may fetch ${SCRIPT_FETCHES_MAX} times` }
+    }
+    const request = JSON.parse(text) as FetchText // As the prelude writes it.
+    const { upstream, path = '/' } = URL_PARTS.exec(request.url)?.groups ?? {}
+    if (upstream === undefined || this.secrets.has(upstream)) {
+      return { error: `fetch: "${request.url}" is no url such as http://UPSTREAM/path` }
+    }
+    const fault = request.headers.map(([name]) => fieldFault(name)).find((each) => each !== null)
+    if (fault !== undefined) return errorOf(fault)
+    if (!METHOD.test(request.method)) return { error: `fetch: "${request.method}" is no method` }
+    // Nothing in it may end the line that it stands in.
+    const target = encodeURI(path.toWellFormed()).replaceAll('%25', '%')
+    const found = this.secrets.findIn(typeof body === 'string' ? `${text} ${body}` : text)
+    this.openFetches += 1
+    this.#effects.fetch({
+      id: request.id,
+      method: request.method,
+      upstream,
+      path: target.startsWith('?') ? `/${target}` : target,
+      headers: request.headers,
+      body,
+      secrets: [...new Map(found)],
+    })
+    return undefined
+  }
+}
+
+function errorOf(fault: string | null): Answer {
+  return fault === null ? undefined : { error: fault }
+}
+
+/** Anything else a script hands over is no text: turning it into one could take long. */
+function textOf(value: ScriptBody | undefined): string {
+  return typeof value === 'string' ? value : ''
+}

@@ -1,0 +1,152 @@
+import { READ_BODY_BYTES_MAX } from '../../../shared/limits.ts'
+import {
+  encodeForUrl,
+  encodingFor,
+  Placeholders,
+} from '../../../gateway/callers/secrets/placeholders.ts'
+import type { Changes } from './changes.ts'
+import { readOutput } from './read-output.ts'
+import type { ScriptRequest } from './protocol.ts'
+import type { ScriptFunction } from './sandbox.ts'
+import { ScriptRunner, type CallResult, type Fetched } from './script-runner.ts'
+
+type Pairs = readonly (readonly [string, string])[]
+
+/** What a script is tried with. */
+export type DeskInput = {
+  readonly source: string
+  /** The facts that scripts read of a request. */
+  readonly request: { readonly path: string; readonly query: string } & Readonly<
+    Record<string, unknown>
+  >
+  readonly requestBody: string | null
+  /** Null: only the functions of requests run. */
+  readonly response: { readonly status: number; readonly headers: Pairs } | null
+  readonly responseBody: string | null
+  readonly secrets: Readonly<Record<string, string>>
+  readonly fetch: (request: ScriptRequest) => Promise<Fetched>
+}
+
+/** What one step of a request came to: the functions that ran, and what would change. */
+export type DeskStep = {
+  readonly functions: readonly ScriptFunction[]
+  /** Why the script failed. Null: it did not. */
+  readonly fault: string | null
+  /** Returned in place of what would follow. */
+  readonly reply: { readonly status: number; readonly headers: Pairs } | null
+  readonly changes: Changes | null
+  /** The new body, or that of the reply. Null: as it was. */
+  readonly body: string | null
+  readonly cpuMs: number
+}
+
+export type DeskResult = {
+  readonly steps: readonly DeskStep[]
+  readonly logged: readonly string[]
+}
+
+type Step = {
+  readonly wanted: readonly ScriptFunction[]
+  readonly isResponse: boolean
+  readonly body: string | null
+}
+
+/** Runs a script without a gateway, in the same sandbox and with the same bounds. */
+export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
+  const logged: string[] = []
+  const runner = new ScriptRunner({
+    fetch: (request) => input.fetch(withValues(request)),
+    log: ({ text }) => void logged.push(text),
+    warn: () => {},
+  })
+  try {
+    const compiled = await runner.compile(1, input.source)
+    if (compiled.type === 'unusable') return { steps: [failed([], compiled.reason)], logged }
+    const steps: DeskStep[] = []
+    let state: unknown = {}
+    for (const step of stepsOf(input)) {
+      const names = step.wanted.filter((name) => compiled.functions.includes(name))
+      if (names.length === 0) continue
+      const result = await runner.call(callOf(input, step, { names, state }))
+      const output = result.type === 'done' ? readOutput(named(result, result.output)) : null
+      steps.push(stepOf(names, result, output))
+      state = output?.state
+      // A reply ends the request.
+      if (output?.changes === undefined) break
+    }
+    return { steps, logged }
+  } finally {
+    await runner.close()
+  }
+}
+
+/** Shows the names of Secrets in place of their placeholders. */
+function named({ secrets }: Extract<CallResult, { type: 'done' }>, text: string): string {
+  return new Placeholders(secrets).named(text)
+}
+
+/** The values come from the command line, and have no `hosts`. */
+function withValues(request: ScriptRequest): ScriptRequest {
+  const { body, headers, path } = request
+  const secrets = new Placeholders(request.secrets)
+  const type = headers.find(([name]) => name.toLowerCase() === 'content-type')?.[1] ?? ''
+  return {
+    ...request,
+    path: secrets.open(path, encodeForUrl),
+    headers: headers.map(([name, value]) => [name, secrets.open(value)]),
+    body: typeof body === 'string' ? secrets.open(body, encodingFor(type)) : body,
+  }
+}
+
+function stepsOf({ requestBody, response, responseBody }: DeskInput): readonly Step[] {
+  const steps: Step[] = [{ wanted: ['request', 'requestHead'], isResponse: false, body: null }]
+  if (requestBody !== null) {
+    steps.push({ wanted: ['requestBody'], isResponse: false, body: requestBody })
+  }
+  if (response === null) return steps
+  const wanted: readonly ScriptFunction[] =
+    responseBody === null ? ['responseHead'] : ['responseHead', 'responseBody']
+  steps.push({ wanted, isResponse: true, body: responseBody })
+  steps.push({ wanted: ['done'], isResponse: true, body: null })
+  return steps
+}
+
+function callOf(
+  { source, request, response, secrets }: DeskInput,
+  { isResponse, body }: Step,
+  { names, state }: { readonly names: readonly ScriptFunction[]; readonly state: unknown },
+): Parameters<ScriptRunner['call']>[0] {
+  const input = { names, request, response: isResponse ? response : null, state, seed: 1 }
+  return {
+    script: 1,
+    api: '',
+    source,
+    input: JSON.stringify(input),
+    body,
+    secrets,
+    bodyBytesMax: READ_BODY_BYTES_MAX,
+    isForTarget: !isResponse,
+  }
+}
+
+function stepOf(
+  functions: readonly ScriptFunction[],
+  result: CallResult,
+  output: ReturnType<typeof readOutput>,
+): DeskStep {
+  if (result.type === 'failed') return failed(functions, result.reason, result.cpuMs)
+  if (output === null) return failed(functions, 'it returned what cannot be sent', result.cpuMs)
+  const { body } = result
+  return {
+    functions,
+    fault: null,
+    reply: output.reply ?? null,
+    changes: output.changes ?? null,
+    body: body === null ? null : named(result, Buffer.from(body).toString()),
+    cpuMs: result.cpuMs,
+  }
+}
+
+function failed(functions: readonly ScriptFunction[], fault: string, cpuMs = 0): DeskStep {
+  return { functions, fault, reply: null, changes: null, body: null, cpuMs }
+}

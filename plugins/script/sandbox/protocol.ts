@@ -1,0 +1,85 @@
+import type { PlacedSecrets } from '../../../gateway/callers/secrets/placeholders.ts'
+import type { ScriptBody, ScriptFunction } from './sandbox.ts'
+
+/** Messages to a thread that runs scripts. */
+export type ToScripts =
+  | { readonly type: 'compile'; readonly script: number; readonly source: string }
+  | ({ readonly type: 'call'; readonly call: number } & ScriptCall)
+  /** The response to a `fetch` of a call. `answer` is JSON. */
+  | {
+      readonly type: 'fetched'
+      readonly call: number
+      readonly answer: string
+      readonly body: ScriptBody
+    }
+
+/** One call of functions of a script. */
+export type ScriptCall = {
+  readonly script: number
+  /** Name of the Api, for logs. */
+  readonly api: string
+  readonly source: string
+  /** What the functions get, as JSON. */
+  readonly input: string
+  readonly body: ScriptBody
+  /** The largest body that it may return. */
+  readonly bodyBytesMax: number
+  /** By name. They stay outside the sandbox. */
+  readonly secrets: Readonly<Record<string, string>>
+  /** The changes are for a target, which may be told Secrets. Clients may not. */
+  readonly isForTarget: boolean
+}
+
+/** Messages of a thread that runs scripts. */
+export type FromScripts =
+  | {
+      readonly type: 'compiled'
+      readonly script: number
+      readonly functions: readonly ScriptFunction[]
+    }
+  | { readonly type: 'unusable'; readonly script: number; readonly reason: string }
+  | {
+      readonly type: 'done'
+      readonly call: number
+      readonly output: string
+      readonly body: ScriptBody
+      /** The placeholders in `output` and `body`. */
+      readonly secrets: PlacedSecrets
+      readonly cpuMs: number
+    }
+  | {
+      readonly type: 'failed'
+      readonly call: number
+      readonly reason: string
+      readonly cpuMs: number
+    }
+  | ({ readonly type: 'fetch'; readonly call: number } & ScriptRequest)
+  | {
+      readonly type: 'log'
+      readonly script: number
+      readonly api: string
+      readonly level: string
+      readonly text: string
+    }
+
+/** A request that a script makes. */
+export type ScriptRequest = {
+  /** From 1, in the order of the requests of one call. */
+  readonly id: number
+  /** Name of the Upstream. */
+  readonly upstream: string
+  /** Path and query, encoded. */
+  readonly path: string
+  readonly method: string
+  readonly headers: readonly (readonly [string, string])[]
+  readonly body: ScriptBody
+  /** The placeholders in it. */
+  readonly secrets: PlacedSecrets
+}
+
+/**
+ * What a thread does at the moment, in memory that it shares with its owner: the number of the call or, below 0, of the script that
+ * it compiles, and how many runs have begun. 0: it waits.
+ */
+export const RUNNING = 0
+export const RUNS = 1

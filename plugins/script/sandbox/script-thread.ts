@@ -1,0 +1,213 @@
+import { parentPort, workerData } from 'node:worker_threads'
+import { assert, unreachable } from '../../../shared/assert.ts'
+import {
+  SCRIPT_CPU_MS_MAX,
+  SCRIPT_IMAGES_MAX,
+  SCRIPT_OUTPUT_CHARS_MAX,
+  SCRIPT_WAITING_BYTES_MAX,
+  SCRIPTS_WAITING_BYTES_MAX,
+} from './bounds.ts'
+import { CallHost } from './call-host.ts'
+import { withSecrets } from './result-secrets.ts'
+import { RUNNING, RUNS, type FromScripts, type ScriptCall, type ToScripts } from './protocol.ts'
+import {
+  Sandbox,
+  type CompiledScript,
+  type Image,
+  type Outcome,
+  type Run,
+  type ScriptFault,
+} from './sandbox.ts'
+
+// Runs scripts, one run after the other. Its owner ends the thread if a run does not.
+
+const state = workerData as Int32Array // See `RUNNING`.
+const port = parentPort
+assert(port !== null, 'this file runs as a worker thread')
+
+const MESSAGES_AT_ONCE = 8
+/** A run that takes so much more memory costs the thread a new instance, and time to collect the old one. */
+const LARGE_BYTES = 4 * 1_024 * 1_024
+const RENEWAL_MS = 30
+
+/** A call that waits for responses. */
+type Waiting = {
+  readonly given: ScriptCall
+  readonly image: Image
+  readonly host: CallHost
+  readonly cpuMs: number
+}
+
+/** The scripts that were called last stand last. */
+const compiled = new Map<number, CompiledScript>()
+const waiting = new Map<number, Waiting>()
+const queue: ToScripts[] = []
+let isBusy = false
+let outbox: FromScripts[] = []
+const sandbox = await Sandbox.open()
+
+port.on('message', (messages: readonly ToScripts[]) => {
+  queue.push(...messages)
+  if (!isBusy) void work()
+})
+
+/** Never rejects: what goes wrong in a run is its outcome. */
+async function work(): Promise<void> {
+  isBusy = true
+  for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
+    handle(message)
+    if (queue.length === 0 || sandbox.isWorn) flush()
+    if (sandbox.isWorn) await sandbox.renew()
+  }
+  isBusy = false
+}
+
+/** Waking the other thread costs more than a small script, so messages go together. */
+function tell(message: FromScripts): void {
+  outbox.push(message)
+  if (outbox.length >= MESSAGES_AT_ONCE) flush()
+}
+
+function flush(): void {
+  port?.postMessage(outbox)
+  outbox = []
+}
+
+function handle(message: ToScripts): void {
+  switch (message.type) {
+    case 'compile':
+      announce(message.script, compile(message))
+      return
+    case 'call':
+      begin(message.call, message)
+      return
+    case 'fetched':
+      goOn(message)
+      return
+    default:
+      unreachable(message)
+  }
+}
+
+function announce(script: number, result: CompiledScript | ScriptFault): void {
+  if (result.type === 'failed') tell({ type: 'unusable', script, reason: reasonOf(result) })
+  else tell({ type: 'compiled', script, functions: result.functions })
+}
+
+function compile({
+  script,
+  source,
+}: Pick<ScriptCall, 'script' | 'source'>): CompiledScript | ScriptFault {
+  const known = compiled.get(script)
+  const result = known ?? running(-script, () => sandbox.compile(source))
+  if (result.type === 'failed') return result
+  compiled.delete(script)
+  compiled.set(script, result)
+  const [oldest] = compiled.keys()
+  if (compiled.size > SCRIPT_IMAGES_MAX && oldest !== undefined) compiled.delete(oldest)
+  return result
+}
+
+function begin(call: number, given: ScriptCall): void {
+  const { api, script, input, body, secrets } = given
+  const ready = compile(given)
+  if (ready.type === 'failed') {
+    tell({ type: 'failed', call, reason: reasonOf(ready), cpuMs: 0 })
+    return
+  }
+  const host = new CallHost(secrets, {
+    fetch: (request) => tell({ type: 'fetch', call, ...request }),
+    log: (level, text) => tell({ type: 'log', script, api, level, text }),
+  })
+  const held = { given, image: ready.image, host, cpuMs: SCRIPT_CPU_MS_MAX }
+  go(call, held, (run) => sandbox.call({ ...run, input, body }))
+}
+
+function goOn({ call, answer, body }: Extract<ToScripts, { type: 'fetched' }>): void {
+  const held = waiting.get(call)
+  if (held === undefined) return
+  waiting.delete(call)
+  held.host.openFetches -= 1
+  go(call, held, (run) => sandbox.resume({ ...run, input: answer, body }))
+}
+
+function go(
+  call: number,
+  { given, image, host, cpuMs: leftMs }: Waiting,
+  run: (run: Omit<Run, 'input' | 'body'>) => Outcome,
+): void {
+  const [beforeMs, beforeBytes] = [cpuMs(), sandbox.memoryBytes]
+  const outcome = running(call, () => run({ image, host: host.answer, cpuMs: leftMs }))
+  const usedMs = cpuMs() - beforeMs
+  const renewalMs = sandbox.memoryBytes - beforeBytes > LARGE_BYTES ? RENEWAL_MS : 0
+  const spentMs = SCRIPT_CPU_MS_MAX - leftMs + usedMs + renewalMs
+  if (outcome.type === 'waiting' && host.openFetches > 0 && hasRoom(given.script, outcome.image)) {
+    waiting.set(call, { given, image: outcome.image, host, cpuMs: leftMs - usedMs })
+    return
+  }
+  const opened = resultOf(outcome, given, host)
+  if (opened.type === 'done') tell({ ...opened, call, cpuMs: spentMs })
+  else tell({ type: 'failed', call, reason: host.secrets.named(reasonOf(opened)), cpuMs: spentMs })
+}
+
+/** Whether one more call may wait. Calls with much in memory would otherwise fill that of the gateway. */
+function hasRoom(script: number, { bytes }: Image): boolean {
+  let [own, all] = [bytes.length, bytes.length]
+  for (const { given, image } of waiting.values()) {
+    all += image.bytes.length
+    if (given.script === script) own += image.bytes.length
+  }
+  return own <= SCRIPT_WAITING_BYTES_MAX && all <= SCRIPTS_WAITING_BYTES_MAX
+}
+
+function resultOf(
+  outcome: Outcome,
+  given: ScriptCall,
+  host: CallHost,
+): ReturnType<typeof withSecrets> {
+  switch (outcome.type) {
+    case 'failed':
+      return outcome
+    case 'waiting':
+      return fault(
+        host.openFetches === 0
+          ? 'it waits for something that never comes'
+          : 'too many of its calls wait for responses',
+      )
+    case 'done': {
+      if (outcome.output.length > SCRIPT_OUTPUT_CHARS_MAX) {
+        return fault(`it returned more than ${SCRIPT_OUTPUT_CHARS_MAX} characters beside the body`)
+      }
+      if ((outcome.body?.length ?? 0) > given.bodyBytesMax) {
+        return fault(`it returned a body of more than ${given.bodyBytesMax} bytes`)
+      }
+      return withSecrets(outcome, given, host.secrets)
+    }
+    default:
+      return unreachable(outcome)
+  }
+}
+
+function fault(reason: string): ScriptFault {
+  return { type: 'failed', reason, place: '' }
+}
+
+/** Lets the owner see what runs. */
+function running<T>(what: number, run: () => T): T {
+  Atomics.add(state, RUNS, 1)
+  Atomics.store(state, RUNNING, what)
+  try {
+    return run()
+  } finally {
+    Atomics.store(state, RUNNING, 0)
+  }
+}
+
+function reasonOf({ reason, place }: ScriptFault): string {
+  return place === '' ? reason : `${reason} (line ${place.replace(':', ', column ')})`
+}
+
+function cpuMs(): number {
+  const { user, system } = process.threadCpuUsage()
+  return (user + system) / 1_000
+}

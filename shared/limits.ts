@@ -1,0 +1,229 @@
+// Limits that several parts must agree on. Any other limit is declared next to the code that uses it.
+
+/** Length of a definition's name. @limit Definitions */
+export const NAME_CHARS_MAX = 63
+/** Labels on one definition. @limit Definitions */
+export const LABELS_MAX = 64
+/** Length of a label's name or value. @limit Definitions */
+export const LABEL_CHARS_MAX = 63
+/** Hosts of one API. @limit Routing */
+export const HOSTS_PER_API_MAX = 256
+export const HOST_CHARS_MAX = 253
+/** Routes of one API. @limit Routing */
+export const ROUTES_PER_API_MAX = 1_000
+/** Length of a route's path. @limit Routing */
+export const PATH_CHARS_MAX = 1_024
+/** Internal APIs that one request may pass through. @limit Routing */
+export const API_CALLS_MAX = 8
+/** Length of a regular expression. @limit Routing */
+export const REGEX_CHARS_MAX = 512
+/** Total size of the regular expressions of one API. @limit Routing */
+export const REGEX_SIZE_PER_API_MAX = 100_000
+export const PREDICATE_CHARS_MAX = 1_024
+/**
+ * Size of `rewrite.regex`, measured like REGEX_SIZE_MAX. Capturing groups takes twenty times as long as matching.
+ * @limit Routing
+ */
+export const REWRITE_REGEX_SIZE_MAX = 300
+/** Targets of one upstream. @limit Upstreams */
+export const TARGETS_PER_UPSTREAM_MAX = 1_000
+/** Weight of a target. @limit Upstreams */
+export const TARGET_WEIGHT_MAX = 10_000
+/** Length of a URL in a definition. @limit Definitions */
+export const URL_CHARS_MAX = 2_048
+/** Longest timeout that a definition can set. @limit Definitions */
+export const TIMEOUT_MS_MAX = 3_600_000
+/** Retries of one request. @limit Upstreams */
+export const RETRIES_MAX = 10
+export const PRIORITY_MAX = 1_000_000
+/** Size of one definition as JSON. @limit Definitions */
+export const DEFINITION_BYTES_MAX = 1024 * 1024
+/** Length of a description. @limit Definitions */
+export const DESCRIPTION_CHARS_MAX = 1_024
+export const ROLE_CHARS_MAX = 128
+/** Roles in one list. @limit Consumers and rate limits */
+export const ROLES_MAX = 256
+/** Metadata entries of one Consumer. @limit Consumers and rate limits */
+export const METADATA_MAX = 64
+export const METADATA_CHARS_MAX = 1_024
+/** Plans of one Consumer. @limit Consumers and rate limits */
+export const PLANS_PER_CONSUMER_MAX = 32
+/** Credentials of one type on one Consumer. @limit Consumers and rate limits */
+export const CREDENTIALS_PER_CONSUMER_MAX = 64
+export const USERNAME_CHARS_MAX = 256
+export const SUBJECT_CHARS_MAX = 512
+export const REFERERS_MAX = 1_000
+/** Rate limits or quotas of one Consumer, Plan or route. @limit Consumers and rate limits */
+export const LIMITS_PER_OWNER_MAX = 32
+/** Highest value of a rate limit. @limit Consumers and rate limits */
+export const LIMIT_MAX = 1_000_000_000
+/** Longest window of a rate limit. @limit Consumers and rate limits */
+export const LIMIT_WINDOW_MS_MAX = 31 * 24 * 3_600_000
+/** Consumers that a limit can exempt by name. Use a role or a label for more. @limit Consumers and rate limits */
+export const EXEMPT_CONSUMERS_MAX = 1_000
+export const QUOTA_PERIOD_MS_MIN = 1_000
+/** Longest quota period. @limit Consumers and rate limits */
+export const QUOTA_PERIOD_MS_MAX = 366 * 24 * 3_600_000
+/** A quota period or a backup that starts later than this after a node's own time comes from a wrong clock. */
+export const CLOCK_SKEW_MS_MAX = 60_000
+/** Quotas in one usage report of a gateway. */
+export const USAGE_COUNTS_MAX = 5_000
+export const ALERT_TRIES_MAX = 4
+/** Rate-limit counters that the workers of a gateway share, at 41 bytes each. */
+export const LIMIT_COUNTERS_DEFAULT = 262_144
+/** How often gateways and nodes exchange the counts of shared limits. */
+export const COUNTS_MS = 100
+/** If a gateway does not ask for this long, it gets no more counts. */
+export const COUNTS_FORGOTTEN_MS = 10_000
+/** Counters in one question to the gateways: those of one Consumer. */
+export const COUNTERS_READ_MAX = 1_000
+/**
+ * How long a node waits for its gateways' readings, and how long for another node, which waits for its own gateways.
+ */
+export const READINGS_MS_MAX = 1_000
+/** Length of an API key. Longer keys are rejected without a lookup. @limit Authentication */
+export const API_KEY_CHARS_MAX = 512
+/** Longest password. @limit Authentication */
+export const PASSWORD_CHARS_MAX = 1_024
+/** Nodes or gateways that can enrol with one counted token. Its definition lists all of them. */
+export const TOKEN_USES_MAX = 1_000
+/** Longest token. Longer ones are refused without a lookup. */
+export const TOKEN_CHARS_MAX = 512
+/** Length of a secret value, such as the private key of a certificate. @limit Definitions */
+export const SECRET_CHARS_MAX = 64 * 1024
+/** Length of a certificate chain or a list of authorities, as PEM. @limit Definitions */
+export const CERTIFICATE_CHARS_MAX = 256 * 1024
+/** Keys in one seal-key file. */
+export const SEAL_KEYS_MAX = 32
+/** Operations in one transaction. @limit Cluster and admin API */
+export const OPERATIONS_PER_TRANSACTION_MAX = 20_000
+/** Body size of an admin call that writes many definitions. @limit Cluster and admin API */
+export const API_BODY_BYTES_MAX = 16 * 1024 * 1024
+/** Items on one page of a list. @limit Cluster and admin API */
+export const PAGE_ITEMS_MAX = 1_000
+/** Issues reported for one call. Validation stops at this number. @limit Cluster and admin API */
+export const ISSUES_MAX = 100
+/** Longest timeout of `?wait=applied`. @limit Cluster and admin API */
+export const WAIT_APPLIED_MS_MAX = 120_000
+export const BODY_DEPTH_MAX = 100
+/** Largest log entry: the largest body, and the command around it. */
+export const ENTRY_BYTES_MAX = API_BODY_BYTES_MAX + 64 * 1024
+export const TICK_MS_DEFAULT = 20
+export const HEARTBEAT_MS_DEFAULT = 60
+export const ELECTION_MS_DEFAULT = 300
+export const WATCH_LINE_BYTES_MAX = 64 * 1024 * 1024
+/** How long a member may be away before we warn. A planned restart is shorter. */
+export const AWAY_MS_MAX = 30_000
+/** How many times a command tries the list of control URLs. */
+export const CLIENT_ROUNDS_MAX = 3
+/** Delay between two rounds, and before a watch reconnects. */
+export const CLIENT_RETRY_MS = 500
+export const BACKUPS_KEPT_DEFAULT = 48
+/**
+ * How far the revisions of a restored or recovered cluster begin above those of its source. The lost cluster cannot
+ * have used more since, at 10,000 writes/s for a day.
+ */
+export const REVISION_BUMP = 1_000_000_000
+/** How far certificates are backdated, because the clocks of machines differ. */
+export const CERTIFICATE_BACKDATE_MS = 3_600_000
+/** How often a certificate is checked for renewal. */
+export const CERTIFICATE_CHECK_MS = 1_000
+/**
+ * Range of `--remove-dead-after`. Below it, a reboot would remove a member. Above it, nobody would remember the
+ * setting.
+ */
+export const REMOVE_DEAD_MS_MIN = 60_000
+export const REMOVE_DEAD_MS_MAX = 30 * 86_400_000
+export const REMOVE_DEAD_VOTERS_DEFAULT = 3
+/** The longest name of a model. */
+export const MODEL_NAME_CHARS_MAX = 256
+/** Longest line that a gateway writes on the connection of its watch. It posts longer reports. */
+export const LINK_LINE_BYTES_MAX = 64 * 1024
+/** Headers in one list of `headers`. @limit Other plugins */
+export const EDITED_HEADERS_MAX = 100
+/** Highest `bodyBytesMax` of `script` and `transform`. @limit Other plugins */
+export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
+export const CORS_AGE_SECONDS_MAX = 86_400
+export const SIGNED_COMPONENTS_MAX = 64
+export const SIGNATURE_AGE_SECONDS_MAX = 86_400
+/** If Redis takes longer for a decision, we decide without it. */
+export const STORE_RESPONSE_MS_DEFAULT = 100
+export const EVENTS_WAITING_MAX = 1_000
+export const REPORT_MS = 5_000
+export const QUARANTINED_MAX = 1_000
+/** Targets that a gateway reports as failing. */
+export const FAILING_TARGETS_MAX = 100
+/**
+ * Gateways that a node remembers. Disconnected gateways are evicted first, starting with the longest silent.
+ * @limit Cluster and admin API
+ */
+export const GATEWAYS_MAX = 10_000
+/** Longest reason for a quarantined definition. */
+export const QUARANTINE_REASON_CHARS_MAX = 1_024
+/** Candidates that `explain` lists beside the match. */
+export const EXPLAIN_CANDIDATES_MAX = 20
+/** Names that we compare with a misspelt one before giving up. */
+export const SUGGESTION_NAMES_MAX = 1_000
+/** Worker threads of one gateway. @limit Cluster and admin API */
+export const WORKERS_MAX = 64
+/** Default size limit of the request target. A longer one gets 414. @limit Clients */
+export const TARGET_LINE_BYTES_MAX = 8 * 1024
+/** Default size limit of a request head. A larger one gets 431. @limit Clients */
+export const HEAD_BYTES_MAX = 32 * 1024
+/** Default limit on the header fields of a request. More get 431. @limit Clients */
+export const HEAD_FIELDS_MAX = 128
+/** Longest method name. The longest registered one has 17 letters. */
+export const METHOD_BYTES_MAX = 32
+/** A Content-Length with this many digits is still an exact number. */
+export const CONTENT_LENGTH_DIGITS_MAX = 15
+export const CONNECT_MS_DEFAULT = 3_000
+export const DRAIN_MS_DEFAULT = 30_000
+/** Length of a text field in an access record. Longer values are truncated. @limit Access records and metrics */
+export const RECORD_TEXT_CHARS_MAX = 2_048
+export const RECORD_FILES_KEPT_DEFAULT = 5
+export const RECORDS_PER_BATCH_MAX = 100_000
+/** Disk space for records that are not delivered, over all destinations. */
+export const RECORDS_DISK_MIB_DEFAULT = 1_024
+/** Default time that a client has to send a request head. @limit Clients */
+export const CLIENT_HEAD_MS_MAX = 30_000
+/** Default time that a client may stall while it sends or receives. @limit Clients */
+export const CLIENT_IDLE_MS_MAX = 60_000
+/** Default minimum rate of a request body, in bytes per second. A slower client counts as stalled. @limit Clients */
+export const CLIENT_BODY_RATE_MIN = 128
+export const CLIENT_KEEP_ALIVE_MS = 75_000
+/** Default limit on the requests of one connection. @limit Clients */
+export const CLIENT_REQUESTS_PER_CONNECTION_MAX = 100_000
+/** Default limit on the client connections of one gateway. Further connections are closed. @limit Clients */
+export const CLIENT_CONNECTIONS_MAX = 32_768
+/** Default limit on the connections from one address to one worker. Clients behind a NAT share it. @limit Clients */
+export const CLIENT_CONNECTIONS_PER_ADDRESS_MAX = 8_192
+/** Open Stream connections of one worker. @limit Clients */
+export const STREAM_CONNECTIONS_MAX = 16_384
+/** Trusted networks of one gateway. */
+export const TRUSTED_NETWORKS_MAX = 256
+/** Host names accepted on a port without credentials. */
+export const OWN_HOSTS_MAX = 256
+/** Default for how long a request may continue after its route is removed. */
+export const ROUTE_DRAIN_MS_DEFAULT = 30_000
+/** Largest value for the body limit of a route. */
+export const BODY_BYTES_BOUND_MAX = Number.MAX_SAFE_INTEGER
+/** All certificates in one definition, as PEM. */
+export const CERTIFICATES_CHARS_MAX = 256 * 1024
+/** Definitions that a gateway holds, including Consumers. @limit Definitions */
+export const DEFINITIONS_MAX = 2_000_000
+/** Memory of the HTTP cache, in MiB. `--cache-memory-mib` changes it. */
+export const CACHE_MEMORY_MIB_DEFAULT = 128
+/** Room on disk for larger responses, in MiB. `--cache-disk-mib` changes it. */
+export const CACHE_DISK_MIB_DEFAULT = 1_024
+/** Keys or key URLs in the options of one plugin. @limit Authentication */
+export const TOKEN_KEYS_MAX = 32
+/** Shortest key for the HS algorithms (RFC 7518 3.2) and for session encryption. @limit Authentication */
+export const SHARED_KEY_BYTES_MIN = 32
+/** How long a request with the previous session cookie still counts as the refreshed session. */
+export const SESSION_OVERLAP_MS = 60_000
+/** How long other workers wait for the one that renews a session. */
+export const RENEWAL_MS_MAX = 120_000
+/** The encrypted result of one renewal, and all results of the last minute. Beyond that, users log in again. */
+export const RENEWAL_RESULT_CHARS_MAX = 16_384
+/** Logged-out sessions that are remembered. The oldest are evicted first. @limit Authentication */
+export const ENDED_SESSIONS_MAX = 100_000

@@ -1,0 +1,50 @@
+import { describeError, isRaftwayError, RaftwayError } from '../errors.ts'
+import type { PluginDeclaration } from './declare.ts'
+import { PLUGINS, type PluginName } from '../../plugins/list.ts'
+import { OWN_NAMES, ownFile } from './own.ts'
+
+type Module<Name extends PluginName> = Awaited<ReturnType<(typeof PLUGINS)[Name]['declared']>>
+
+/** The declaration of each plugin of this release. */
+export type Declared = { readonly [Name in PluginName]: Module<Name>['declaration'] }
+
+/** The declarations of the operator's own plugins, by name. */
+export const OWN_DECLARATIONS: ReadonlyMap<string, PluginDeclaration> = new Map(
+  await Promise.all(OWN_NAMES.map(async (name) => [name, await loadOwn(name)] as const)),
+)
+
+/** The declarations of this release's plugins. */
+export const DECLARATIONS = Object.fromEntries(
+  await Promise.all(
+    Object.entries(PLUGINS).map(async ([name, { declared }]) => {
+      const { declaration } = await declared()
+      return [name, declaration] as const
+    }),
+  ),
+) as Declared // Each one has its own name as key.
+
+/** Returns the declaration of any plugin. Undefined if this process does not know it. */
+export function declarationOf(name: string): PluginDeclaration | undefined {
+  const all: Readonly<Record<string, unknown>> = DECLARATIONS
+  if (!Object.hasOwn(all, name)) return OWN_DECLARATIONS.get(name)
+  return all[name] as PluginDeclaration // The type of the options does not matter here.
+}
+
+async function loadOwn(name: string): Promise<PluginDeclaration> {
+  const url = ownFile(name, 'options')
+  try {
+    const { declaration }: { declaration?: PluginDeclaration } = await import(url)
+    if (Object.hasOwn(PLUGINS, name)) throw new Error('Raftway has a plugin of this name already')
+    if (declaration === undefined) {
+      throw new Error('it must export `declaration`, as declarePlugin() makes it')
+    }
+    if (declaration.name !== name) {
+      throw new Error(`its name is "${declaration.name}", but its folder is "${name}"`)
+    }
+    return declaration
+  } catch (error) {
+    if (isRaftwayError(error, 'PLUGIN_UNUSABLE')) throw error
+    const detail = `--plugins: ${url} cannot be loaded: ${describeError(error)}`
+    throw new RaftwayError('PLUGIN_UNUSABLE', detail, { cause: error })
+  }
+}

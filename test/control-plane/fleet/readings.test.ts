@@ -1,0 +1,41 @@
+// Goal: gateways that do not respond cost a bounded time and bounded memory. Method: the reading service of a node, and
+// a manual clock.
+import { expect, test } from 'vitest'
+import { READINGS_WAITING_MAX, ReadingService } from '../../../control-plane/fleet/readings.ts'
+import { READINGS_MS_MAX } from '../../../shared/limits.ts'
+import { linkedExchanges } from './linked-exchanges.ts'
+
+test('silent gateways are awaited until the timeout, with a bounded number of requests', async () => {
+  const lines: string[] = []
+  const timers: (() => void)[] = []
+  const service = new ReadingService({
+    plane: linkedExchanges()[0],
+    clock: {
+      after(ms, action) {
+        expect(ms).toBe(READINGS_MS_MAX)
+        timers.push(action)
+        return () => {}
+      },
+    },
+    gateways: {
+      tell(line) {
+        lines.push(line.toString())
+        return ['gw1', 'gw2']
+      },
+    },
+  })
+  const reading = Array.from({ length: READINGS_WAITING_MAX }, () => service.read([]))
+  await expect(service.read([])).rejects.toMatchObject({ code: 'OVERLOADED' })
+
+  const asks = lines.map((line) => JSON.parse(line).ask as string)
+  service.answered(asks[0] ?? '', { gateway: 'gw1', readings: [] })
+  service.answered(asks[0] ?? '', { gateway: 'gw2', readings: [] })
+  expect(await reading[0]).toHaveLength(2)
+  service.answered(asks[1] ?? '', { gateway: 'gw1', readings: [] })
+  for (const over of timers.splice(0)) over()
+  expect((await Promise.all(reading)).map(({ length }) => length).slice(0, 3)).toEqual([2, 1, 0])
+
+  const further = service.read([])
+  for (const over of timers) over()
+  expect(await further).toEqual([])
+})

@@ -1,0 +1,91 @@
+import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import stringWidth from 'string-width'
+import { afterAll, beforeAll, expect, test } from 'vitest'
+import { encodeRecords } from '../../../shared/records/codec.ts'
+import { call } from '../../conformance/api-client.ts'
+import { ANALYTICS } from './store/store-options.ts'
+import { accessRecord } from '../../shared/records/access-record.ts'
+import { raftway } from '../../cli/terminal.ts'
+import { startCluster, type Cluster } from '../../nodes/cluster.ts'
+
+let dir: string
+let running: Cluster
+
+beforeAll(async () => {
+  dir = await mkdtemp(join(tmpdir(), 'raftway-traffic-'))
+  running = await startCluster(1, { analytics: ANALYTICS })
+  const time = Date.now() - 5_000
+  const records = [
+    accessRecord({ time, durationMs: 10 }),
+    accessRecord({ time: time + 1, durationMs: 1_000, status: 502, code: 'UPSTREAM_UNREACHABLE' }),
+    accessRecord({ time: time + 2, api: null, route: null, status: 404, consumer: null }),
+  ]
+  await call(running.url(0), 'POST /v1/gateways/gw1/records', {
+    text: Buffer.from(encodeRecords(records)),
+    headers: { 'raftway-batch': 'a' },
+  })
+})
+afterAll(async () => {
+  await running.close()
+  await rm(dir, { recursive: true })
+})
+
+function run(line: string, around = {}) {
+  return raftway([...line.split(' '), '--control', running.url(0)], around)
+}
+
+test('stats counts by any field', async () => {
+  const { exit, out } = await run('stats --by api,status')
+  expect(exit).toBe(0)
+  expect(out).toMatch(/^API +STATUS +REQUESTS +ERRORS +P50 MS +P95 MS +P99 MS +SENT\n/)
+  expect(out).toMatch(/^petstore +502 +1 +1 \(100%\) +\d{3,4}/m)
+  expect(out).toMatch(/^- +404 +1 +0/m)
+  const wrong = await run('stats --by key')
+  expect(wrong).toMatchObject({ exit: 8 })
+  expect(wrong.said).toContain('did you mean credential?')
+})
+
+test('single requests are listed, newest first', async () => {
+  const { out } = await run('requests --filter status:>=500 -o json')
+  expect(JSON.parse(out).items).toMatchObject([{ status: 502, path: '/pets/7' }])
+  expect((await run('requests')).out.split('\n')[1]).toContain('404')
+})
+
+test('requests are saved in the format that the file name says', async () => {
+  const file = join(dir, 'out.jsonl')
+  expect(await run(`requests save ${file} --filter api:petstore`)).toMatchObject({ exit: 0 })
+  const lines = (await readFile(file, 'utf8')).trim().split('\n')
+  expect(lines.map((line) => JSON.parse(line).status)).toEqual([200, 502])
+  expect(await run(`requests save ${join(dir, 'out.txt')}`)).toMatchObject({ exit: 2 })
+  expect((await readdir(dir)).filter((name) => name.startsWith('out'))).toEqual(['out.jsonl'])
+})
+
+test('a saved file that lacks the requests of a node comes with a note', async () => {
+  const two = await startCluster(2, { analytics: ANALYTICS })
+  await two.node(1).stop()
+  const file = join(dir, 'some.csv')
+  const { exit, said } = await raftway(['requests', 'save', file, '--control', two.url(0)])
+  expect([exit, said]).toEqual([0, expect.stringContaining('without the requests of n2')])
+  await two.close()
+})
+
+test('top fits a terminal of 80 columns, and q ends it', async () => {
+  const pages: string[] = []
+  const { exit } = await run('top --by api,path', {
+    screen: (onKey: (key: string) => void) => ({
+      size: { columns: 80, rows: 24 },
+      show(text: string) {
+        pages.push(text)
+        onKey('q')
+      },
+      close: () => pages.push('closed'),
+    }),
+  })
+  expect(exit).toBe(0)
+  expect(pages).toHaveLength(2)
+  expect(pages[0]).toContain('petstore')
+  for (const line of pages[0]?.split('\n') ?? []) expect(stringWidth(line)).toBeLessThanOrEqual(80)
+  expect((await run('top')).out).toContain('requests a second')
+})

@@ -1,0 +1,43 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { StoreClient } from '../../../../extensions/analytics/store/store-client.ts'
+import { Alarms } from '../../../../shared/alarms.ts'
+import { SILENT } from '../../../../shared/logger.ts'
+import { encodeRecords } from '../../../../shared/records/codec.ts'
+import { accessRecord } from '../../../shared/records/access-record.ts'
+import { storeOptions } from './store-options.ts'
+
+let dir: string
+let store: StoreClient
+let alarms: Alarms
+
+beforeEach(async () => {
+  dir = await mkdtemp(join(tmpdir(), 'raftway-store-'))
+  alarms = new Alarms(SILENT, Date.now)
+  store = new StoreClient(storeOptions(dir), { logger: SILENT, alarms })
+})
+afterEach(async () => {
+  await store.close()
+  await rm(dir, { recursive: true })
+})
+
+test('a batch that a crashed store may have written is not called refused, and the store restarts by itself', async () => {
+  await store.ask('doubts', null)
+  const pid = store.pid ?? 0
+  process.kill(pid, 'SIGSTOP')
+  const bytes = encodeRecords([accessRecord({})])
+  const added = store.ask('add', { id: 'a', gateway: 'gw1', bytes, isRepeat: false, doubt: null })
+  const asked = store.ask('doubts', null)
+  process.kill(pid, 'SIGKILL')
+  // Gateways take OVERLOADED for a promise that nothing was stored.
+  await Promise.all([
+    expect(added).rejects.toMatchObject({ code: 'INTERNAL' }),
+    expect(asked).rejects.toMatchObject({ code: 'OVERLOADED' }),
+  ])
+  expect(alarms.list).toMatchObject([
+    { name: 'analytics', reason: expect.stringContaining('SIGKILL') },
+  ])
+  await expect.poll(() => alarms.list).toEqual([])
+})

@@ -1,0 +1,16 @@
+import type { StoreOptions } from '../../../../extensions/analytics/store/protocol.ts'
+import type { AnalyticsOptions } from '../../../../control-plane/options.ts'
+
+/** The usual options of a node that keeps access records. */
+export const ANALYTICS: AnalyticsOptions = {
+  keepMs: 100 * 365 * 24 * 3_600_000,
+  bytesMax: 2 ** 40,
+  shortensAddresses: false,
+  omits: [],
+  countriesFile: null,
+}
+
+/** The usual options of a store in a directory. */
+export function storeOptions(dir: string, options: Partial<StoreOptions> = {}): StoreOptions {
+  return { ...ANALYTICS, dir, freeBytesMin: 0, ...options }
+}

@@ -1,0 +1,47 @@
+import { mkdtemp, rm } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import type { ImportedDefinition, ImportSource } from '../../../../extensions/importers/source.ts'
+import { importedYaml } from '../../../../extensions/importers/yaml.ts'
+import { runRequests, type Difference } from './run-requests.ts'
+import type { SampleRequest } from './sample.ts'
+
+/** A request, and what the old gateway did with it. */
+export type KnownCall = {
+  readonly send: Partial<SampleRequest['send']> & { readonly url: string }
+  /** `none`: the old gateway refused it. */
+  readonly target: SampleRequest['target']
+}
+
+/** Imports one file as `raftway import --partial` does. */
+export function importText(source: ImportSource, text: string): readonly ImportedDefinition[] {
+  const input = {
+    files: [{ name: 'original', text }],
+    read: () => undefined,
+    document: () => undefined,
+    env: {},
+    options: { defaults: false, keepErrors: false },
+  }
+  return source(input).definitions
+}
+
+/** Sends calls to a gateway with imported definitions, and returns where it did something else than the old gateway. */
+export async function runCalls(
+  definitions: readonly ImportedDefinition[],
+  targets: Readonly<Record<string, string>>,
+  calls: readonly KnownCall[],
+): Promise<readonly Difference[]> {
+  const folder = await mkdtemp(join(tmpdir(), 'raftway-calls-'))
+  const requests = calls.map(({ send, target }) => ({
+    send: { method: 'GET', headers: {}, body: '', ...send },
+    reply: { status: 200, headers: {}, body: 'ok' },
+    target,
+    response: { headers: {}, ...(target !== 'none' && { status: 200 }) },
+  }))
+  try {
+    const file = { targets: { ...targets }, documents: {}, requests }
+    return await runRequests(importedYaml(definitions), file, folder)
+  } finally {
+    await rm(folder, { recursive: true, force: true })
+  }
+}

@@ -1,0 +1,57 @@
+import { vi } from 'vitest'
+import { raftway } from '../../../cli/terminal.ts'
+import { runRequests, type Difference } from './run-requests.ts'
+import { readRequestFile, type RequestFile, type Sample } from './sample.ts'
+
+/**
+ * Imports a sample by `raftway import`, and sends its requests to a gateway with the result. Returns what went wrong as a text
+ * for people, or an empty one. `folder` is an empty one for the files of this run.
+ */
+export async function runSample(sample: Sample, folder: string): Promise<string> {
+  const file = readRequestFile(sample.requestFile)
+  const { exit, out, said } = await importSample(sample, file)
+  const messages = said === '' ? '' : `\nIt said:\n${said}`
+  if (exit !== 0) return `${sample.path}: the import ended with exit code ${exit}.${messages}`
+  const reported = new Set(said.split('\n').map(placeOf))
+  const missing = file.losses.filter((place) => !reported.has(place))
+  const differences = await runRequests(out, file, folder)
+  if (missing.length + differences.length === 0) return ''
+  return [
+    ...missing.map((place) => `${sample.path}: the import must report ${place}`),
+    ...differences.map((difference) => describeDifference(sample, difference)),
+    `${messages}\nIt printed:\n${out}`,
+  ].join('\n')
+}
+
+async function importSample(
+  { source, path }: Sample,
+  { env, losses, documents }: RequestFile,
+): ReturnType<typeof raftway> {
+  vi.stubGlobal('fetch', async (url: string | URL) => {
+    const text = documents[String(url)]
+    if (text === undefined) throw new Error(`the sample has no document ${String(url)}`)
+    return new Response(text, { headers: { 'content-type': 'application/json' } })
+  })
+  try {
+    const partial = losses.length > 0 ? ['--partial'] : []
+    return await raftway(['import', source, path, ...partial, '--env', Object.keys(env).join()], {
+      env,
+    })
+  } finally {
+    vi.unstubAllGlobals()
+  }
+}
+
+/** Returns the place of a line such as `PLACE: lost: TEXT`. */
+function placeOf(line: string): string | undefined {
+  return /^(.+?): (?:lost|changed): /.exec(line)?.[1]
+}
+
+function describeDifference(
+  { source, requestFile }: Sample,
+  { request, send, what, expected, seen, why }: Difference,
+): string {
+  const reason = why === undefined ? '' : ` (${why})`
+  const place = `${source}: ${requestFile}: request ${request}: ${send}`
+  return `${place}: ${what}: expected ${JSON.stringify(expected)}, seen ${JSON.stringify(seen)}${reason}`
+}

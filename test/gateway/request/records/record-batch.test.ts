@@ -1,0 +1,95 @@
+import { expect, test } from 'vitest'
+import {
+  RECORD_BYTES_WAITING_MAX,
+  RecordBatch,
+} from '../../../../gateway/request/records/record-batch.ts'
+import type { RequestContext } from '../../../../gateway/request/context.ts'
+import { RECORD_BATCH_BYTES } from '../../../../gateway/request/records/record-lines.ts'
+import { Random } from '../../../../shared/random.ts'
+
+/** A batch whose clock and output the test controls. */
+function batchOf(sample: number): {
+  readonly batch: RecordBatch
+  readonly sent: { readonly lines: string; readonly records: number; taken(): void }[]
+  readonly timers: (() => void)[]
+  readonly counts: { recorded: number; dropped: number }
+} {
+  const sent: { lines: string; records: number; taken(): void }[] = []
+  const timers: (() => void)[] = []
+  const counts = { recorded: 0, dropped: 0 }
+  const batch = new RecordBatch({
+    settings: { gateway: 'g', format: '{method} {path}', query: 'mask', sample },
+    random: new Random(7),
+    epochMs: () => 0,
+    send: (lines, records) => {
+      const taken = (): void => batch.taken(lines)
+      sent.push({ lines: Buffer.from(lines).toString(), records, taken })
+    },
+    later: (_ms, run) => timers.push(run),
+    onRecorded: () => (counts.recorded += 1),
+    onDropped: () => (counts.dropped += 1),
+  })
+  return { batch, sent, timers, counts }
+}
+
+// The parts of a request that the template above uses.
+const ended = {
+  exchange: { method: 'GET', path: '/x' },
+  route: null,
+} as Partial<RequestContext> as RequestContext
+
+test('records are sent together after some time, each once', () => {
+  const { batch, sent, timers } = batchOf(1)
+  for (let at = 0; at < 3; at++) batch.add(ended, 1)
+  expect([sent.length, timers.length]).toEqual([0, 1])
+  timers[0]?.()
+  expect(sent).toMatchObject([{ lines: 'GET /x\nGET /x\nGET /x\n', records: 3 }])
+  batch.flush()
+  expect(sent.length).toBe(1)
+  batch.add(ended, 1)
+  expect(timers.length).toBe(2)
+})
+
+test('while a batch is being written, the next one is sent only when full', () => {
+  const { batch, sent, timers } = batchOf(1)
+  batch.add(ended, 1)
+  timers.shift()?.()
+  batch.add(ended, 1)
+  timers.shift()?.()
+  expect([sent.length, timers.length]).toEqual([1, 1])
+  sent[0]?.taken()
+  timers.shift()?.()
+  expect([sent.length, timers.length]).toEqual([2, 0])
+  expect(sent[1]?.lines).toBe('GET /x\n')
+})
+
+test('a full batch is sent at once', () => {
+  const { batch, sent } = batchOf(1)
+  while (sent.length === 0) batch.add(ended, 1)
+  expect(sent[0]?.lines.length).toBeGreaterThanOrEqual(RECORD_BATCH_BYTES)
+  expect(sent[0]?.lines.length).toBeLessThan(RECORD_BATCH_BYTES + 10)
+})
+
+test('pending records are limited; further ones are dropped and counted until there is room', () => {
+  const { batch, sent, counts } = batchOf(1)
+  const added = 400_000
+  for (let at = 0; at < added; at++) batch.add(ended, 1)
+  batch.flush()
+  const held = sent.reduce((sum, { lines }) => sum + lines.length, 0)
+  expect(held).toBeLessThanOrEqual(RECORD_BYTES_WAITING_MAX + 10)
+  expect(counts.dropped).toBeGreaterThan(0)
+  expect(counts.recorded + counts.dropped).toBe(added)
+  expect(sent.reduce((sum, { records }) => sum + records, 0)).toBe(counts.recorded)
+  const { dropped } = counts
+  sent[0]?.taken()
+  batch.add(ended, 1)
+  expect(counts.dropped).toBe(dropped)
+})
+
+test('a sample selects its share', () => {
+  const { batch, counts } = batchOf(0.1)
+  for (let at = 0; at < 10_000; at++) batch.add(ended, 1)
+  expect(counts.recorded).toBeGreaterThan(800)
+  expect(counts.recorded).toBeLessThan(1_200)
+  expect(counts.dropped).toBe(0)
+})

@@ -1,0 +1,141 @@
+/**
+ * Goal: records are written as bytes, and exactly match their formats. Method: random requests with long texts, escapes
+ * and non-ASCII characters, compared with a second implementation that uses strings.
+ */
+import { expect, test } from 'vitest'
+import { recordFormat } from '../../../../gateway/request/records/request-record.ts'
+import { recordedQuery } from '../../../../gateway/request/records/masks.ts'
+import { RecordLines } from '../../../../gateway/request/records/record-lines.ts'
+import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
+import type { RequestContext } from '../../../../gateway/request/context.ts'
+import { Random } from '../../../../shared/random.ts'
+import { referenceJson, referenceMillis, referenceShown } from './reference-format.ts'
+
+const SEED = Number(process.env['RAFTWAY_RECORDS_SEED'] ?? 1)
+const RECORDS = Number(process.env['RAFTWAY_RECORDS'] ?? 5_000)
+
+const ALPHABETS = [
+  'abcdefghijklmnopqrstuvwxyz0123456789-./',
+  'a=&?#',
+  '"\\\n\r\t\0\x1f\x7f ~!',
+  'aé\xff\x80€😀\ud83d',
+] as const
+
+function textOf(random: Random): string {
+  const alphabet = ALPHABETS[random.below(ALPHABETS.length)] ?? ''
+  const length = random.below(20) === 0 ? 2_000 + random.below(100) : random.below(40)
+  let text = ''
+  while (text.length < length) text += alphabet[random.below(alphabet.length)] ?? ''
+  return text
+}
+
+function orNull<Value>(random: Random, value: Value): Value | null {
+  return random.below(3) === 0 ? null : value
+}
+
+function numberOf(random: Random): number {
+  return Math.floor(random.below(10) * 10 ** random.below(13)) + random.below(1_000)
+}
+
+function requestOf(random: Random): RequestContext {
+  const fields: Readonly<Record<string, string | null>> = {
+    referer: orNull(random, textOf(random)),
+    'user-agent': orNull(random, textOf(random)),
+  }
+  const exchange: Partial<RequestContext['exchange']> = {
+    clientAddress: random.below(2) === 0 ? '10.1.2.3' : '2001:db8::1',
+    method: random.below(2) === 0 ? 'GET' : "M!#$%&'*+-.^_`|~",
+    isTls: random.below(2) === 0,
+    host: textOf(random),
+    path: textOf(random),
+    query: textOf(random),
+    protocol: random.below(2) === 0 ? 'HTTP/1.1' : 'HTTP/2',
+    header: (name) => fields[name] ?? undefined,
+  }
+  const shown = {
+    consumer: orNull(random, { name: textOf(random) }),
+    credential: orNull(random, textOf(random)),
+  }
+  const route = { api: 'pets', id: 'pets/7', upstreamKey: 'Api/pets' }
+  const mcp = { method: orNull(random, 'tools/call'), name: orNull(random, textOf(random)) }
+  const model = {
+    name: orNull(random, textOf(random)),
+    providerModel: orNull(random, textOf(random)),
+    upstreamKey: orNull(random, 'Upstream/openai'),
+    team: orNull(random, textOf(random)),
+    inputTokens: numberOf(random),
+    outputTokens: numberOf(random),
+    firstTokenMs: orNull(random, numberOf(random) / 999),
+    cost: numberOf(random) / 1e9,
+  }
+  const context: Partial<RequestContext> = {
+    exchange: exchange as RequestContext['exchange'],
+    route: orNull(random, route as RequestContext['route']),
+    shown: orNull(random, shown as RequestContext['shown']),
+    requestId: orNull(random, textOf(random)),
+    status: random.below(2) * (100 + random.below(500)),
+    code: orNull(random, 'UPSTREAM_TIMEOUT'),
+    target: orNull(random, 'http://[::1]:9001'),
+    attempts: random.below(12),
+    requestBytes: numberOf(random),
+    responseBytes: numberOf(random),
+    upstreamMs: orNull(random, (numberOf(random) - 1_000) / 999),
+    cache: orNull(random, { outcome: 'pass', reason: orNull(random, 'set-cookie') }),
+    mcp: orNull(random, mcp as RequestContext['mcp']),
+    model: orNull(random, model as RequestContext['model']),
+  }
+  return context as RequestContext
+}
+
+const TEMPLATE = '{requestId}é{path} "{header.referer}" {responseBytes} {durationMs} {upstreamMs}'
+
+test('lines of random requests equal those of a plain implementation, byte for byte', () => {
+  const random = new Random(SEED)
+  const settings: RecordSettings = { gateway: 'gw "é"', format: 'json', query: 'mask', sample: 1 }
+  const json = recordFormat(settings)
+  const template = recordFormat({ ...settings, format: TEMPLATE })
+  const lines = new RecordLines()
+  let expected = ''
+  for (let at = 0; at < RECORDS; at++) {
+    const context = requestOf(random)
+    const durationMs = numberOf(random) / 1_001
+    const timing = { startedAtMs: Date.UTC(2026, 0, 31) + numberOf(random) / 7, durationMs }
+    json(lines, context, timing)
+    expected += referenceJson(settings, context, timing)
+    template(lines, context, timing)
+    const { exchange, upstreamMs } = context
+    expected +=
+      `${referenceShown(context.requestId)}é${referenceShown(exchange.path)} ` +
+      `"${referenceShown(exchange.header('referer'))}" ${context.responseBytes} ` +
+      `${referenceMillis(durationMs)} ${upstreamMs === null ? '-' : referenceMillis(upstreamMs)}\n`
+    if (at % 7 !== 0) continue
+    expect(Buffer.from(lines.take()).toString(), `seed ${SEED}, record ${at}`).toBe(expected)
+    expected = ''
+  }
+})
+
+test('each parameter of a query is masked', () => {
+  const random = new Random(SEED)
+  for (let at = 0; at < 2_000; at++) {
+    const query = textOf(random).slice(0, 50)
+    const masked = query
+      .split('&')
+      .map((one) => (one.includes('=') ? `${one.slice(0, one.indexOf('='))}=*` : '*'))
+    expect(recordedQuery(query, 'mask')).toBe(query === '' ? '' : masked.join('&'))
+  }
+})
+
+test('lines longer than a batch are complete, and returned memory is reused', () => {
+  const lines = new RecordLines()
+  lines.plain('x'.repeat(200_000))
+  const taken = lines.take()
+  expect([lines.length, taken.length]).toEqual([0, 200_000])
+  lines.text('é')
+  expect(Buffer.from(taken).toString()).toBe('x'.repeat(200_000))
+  lines.giveBack(taken)
+  const { buffer } = lines.take()
+  expect(buffer).not.toBe(taken.buffer)
+  lines.text('é')
+  const again = lines.take()
+  expect([again.buffer, Buffer.from(again).toString()]).toEqual([taken.buffer, 'é'])
+})

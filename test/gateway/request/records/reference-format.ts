@@ -1,0 +1,79 @@
+// A second implementation of the record formats, simple enough to be right: strings, and JSON.stringify for each value.
+import { recordedQuery, recordedReferer } from '../../../../gateway/request/records/masks.ts'
+import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
+import type { Timing } from '../../../../gateway/request/records/timing.ts'
+import type { RequestContext } from '../../../../gateway/request/context.ts'
+import { RECORD_TEXT_CHARS_MAX } from '../../../../shared/limits.ts'
+
+/** The JSON format for a finished request. */
+export function referenceJson(
+  { gateway, query }: RecordSettings,
+  context: RequestContext,
+  { startedAtMs, durationMs }: Timing,
+): string {
+  const { exchange, model, route, shown } = context
+  const referer = exchange.header('referer')
+  const { method = null, name = null } = context.mcp ?? {}
+  const operation = method === null || name === null ? method : `${method} ${name}`
+  const firstTokenMs = model?.firstTokenMs ?? null
+  const members: readonly (readonly [string, string])[] = [
+    ['time', value(new Date(Math.trunc(startedAtMs)).toISOString())],
+    ['gateway', value(gateway)],
+    ['requestId', value(context.requestId)],
+    ['traceId', value(context.trace?.traceId ?? null)],
+    ['client', value(exchange.clientAddress)],
+    ['consumer', value(shown?.consumer?.name ?? null)],
+    ['credential', value(shown?.credential ?? null)],
+    ['method', value(exchange.method)],
+    ['scheme', value(exchange.isTls ? 'https' : 'http')],
+    ['host', value(exchange.host)],
+    ['path', value(exchange.path)],
+    ['query', value(recordedQuery(exchange.query, query))],
+    ['protocol', value(exchange.protocol)],
+    ['status', String(context.status === 0 ? 499 : context.status)],
+    ['code', value(context.code)],
+    ['api', value(route?.api ?? null)],
+    ['route', value(route?.id ?? null)],
+    ['upstream', value(model?.upstreamKey ?? route?.upstreamKey ?? null)],
+    ['target', value(context.target)],
+    ['attempts', String(context.attempts)],
+    ['requestBytes', String(context.requestBytes)],
+    ['responseBytes', String(context.responseBytes)],
+    ['durationMs', referenceMillis(durationMs)],
+    ['upstreamMs', context.upstreamMs === null ? 'null' : referenceMillis(context.upstreamMs)],
+    ['referer', value(referer === undefined ? null : recordedReferer(referer, query))],
+    ['userAgent', value(exchange.header('user-agent') ?? null)],
+    ['cache', value(context.cache?.outcome ?? null)],
+    ['notStored', value(context.cache?.reason ?? null)],
+    ['operation', value(operation)],
+    ['model', value(model?.name ?? null)],
+    ['providerModel', value(model?.providerModel ?? null)],
+    ['team', value(model?.team ?? null)],
+    ['inputTokens', String(model?.inputTokens ?? 0)],
+    ['outputTokens', String(model?.outputTokens ?? 0)],
+    ['firstTokenMs', firstTokenMs === null ? 'null' : referenceMillis(firstTokenMs)],
+    ['cost', JSON.stringify(model?.cost ?? 0)],
+  ]
+  return `{${members.map(([name, text]) => `"${name}":${text}`).join(',')}}\n`
+}
+
+/** Three decimals, never below 0. */
+export function referenceMillis(ms: number): string {
+  return (Math.max(0, Math.round(ms * 1_000)) / 1_000).toFixed(3)
+}
+
+/** A value in a template: `-` if missing, escaped so that it cannot end a line or a quoted text. */
+export function referenceShown(text: string | null | undefined): string {
+  if (text === null || text === undefined || text === '') return '-'
+  const chars = text.slice(0, RECORD_TEXT_CHARS_MAX).split('')
+  return chars.map((char) => (/[ !#-[\]-~]/.test(char) ? char : escaped(char))).join('')
+}
+
+function escaped(char: string): string {
+  const hex = char.charCodeAt(0).toString(16).toUpperCase()
+  return hex.length <= 2 ? `\\x${hex.padStart(2, '0')}` : `\\u${hex.padStart(4, '0')}`
+}
+
+function value(text: string | null): string {
+  return JSON.stringify(text === null ? null : text.slice(0, RECORD_TEXT_CHARS_MAX))
+}

@@ -1,0 +1,141 @@
+import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { CacheFiles, clearFiles, filePlaceOf } from '../../../../plugins/cache/store/cache-files.ts'
+import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
+import { releaseCache } from '../../../../plugins/cache/store/release-cache.ts'
+import { until } from '../../../gateway/support/until.ts'
+import { normalizedMs } from '../../../processor-time.ts'
+
+const MIB = 1_048_576
+
+let dataDir: string
+
+beforeEach(async () => {
+  dataDir = await mkdtemp(join(tmpdir(), 'raftway-cache-files-'))
+})
+
+afterEach(async () => {
+  await rm(dataDir, { recursive: true })
+})
+
+/** The files of two workers that may have three MiB. */
+function bench() {
+  let nowMs = 0
+  const files = filePlaceOf(dataDir, 3 * MIB)!
+  const memory = makeCacheMemory(MIB, [1, 2], files)
+  const ofWorker = (worker: number) =>
+    new CacheFiles(memory, files, { worker, nowMs: () => ++nowMs })
+  return { memory, files: [ofWorker(0), ofWorker(1)] as const }
+}
+
+async function store(
+  files: CacheFiles,
+  text: string,
+  length: number | null = MIB,
+): Promise<number | null> {
+  const writer = files.create(length)
+  if (writer === null) return null
+  writer.write(Buffer.alloc(MIB, text), () => {})
+  return new Promise((resolve) => {
+    writer.finish((isStored) => resolve(isStored ? writer.number : null))
+  })
+}
+
+test('a file is there for all workers until it is dropped', async () => {
+  const { files } = bench()
+  const [one, two] = files
+  const number = (await store(one, 'a'))!
+  expect(two.use(number)).toBe(MIB)
+  expect(await readFile(two.pathOf(number), 'latin1')).toBe('a'.repeat(MIB))
+  two.drop(number)
+  expect([one.use(number), two.use(number)]).toEqual([null, null])
+  await until('no file', async () => (await readdir(join(dataDir, 'cache'))).length === 0)
+})
+
+test('the file that was not used for the longest time makes room, and what is too large is refused', async () => {
+  const { files } = bench()
+  const [one, two] = files
+  const numbers = [await store(one, 'a'), await store(two, 'b'), await store(one, 'c', null)]
+  two.use(numbers[0]!)
+  const last = await store(two, 'd')
+  expect([...numbers, last].map((number) => one.use(number!))).toEqual([MIB, null, MIB, MIB])
+  expect(one.create(4 * MIB)).toBeNull()
+  expect(one.use(last!)).toBe(MIB)
+})
+
+test('a worker dies in the middle of a file, and its room is free again', async () => {
+  const { files, memory } = bench()
+  const [one, two] = files
+  one.create(3 * MIB)
+  expect(two.create(MIB)).toBeNull()
+  releaseCache(memory, 0)
+  expect(await store(two, 'a', 3 * MIB)).not.toBeNull()
+})
+
+test('what an earlier process left is removed', async () => {
+  const { files } = bench()
+  await store(files[0], 'a')
+  await writeFile(join(dataDir, 'other'), 'x')
+  await clearFiles(dataDir)
+  expect(await readdir(dataDir)).toEqual(['other'])
+})
+
+test('a disk that fails keeps nobody waiting', async () => {
+  const { files } = bench()
+  const [one] = files
+  const before = one.create(MIB)!
+  before.discard()
+  const next = one.pathOf(before.number + 1)
+  await writeFile(next, 'in the way')
+  const writer = one.create(null)!
+  expect(writer.path).toBe(next)
+  await new Promise<void>((resolve) => {
+    expect(writer.write(Buffer.alloc(2 * MIB), resolve)).toBe(false)
+  })
+  expect(writer.isGood).toBe(false)
+})
+
+/** Makes all workers see a table full of small stored files. */
+function fillTable(table: SharedArrayBuffer): void {
+  const places = table.byteLength / 24
+  new Float64Array(table, 0, places).fill(48)
+  const numbers = new Int32Array(table, 16 * places, places)
+  for (let at = 0; at < places; at++) numbers[at] = at + places
+  new Int32Array(table, 20 * places, places).fill(-1)
+}
+
+test('a table full of files makes room for a new one', async () => {
+  const { memory, files } = bench()
+  fillTable(memory.files!.table)
+  expect(await store(files[0], 'a')).not.toBeNull()
+})
+
+test('a large file in place of thousands of small ones does not hold its worker up', () => {
+  const { memory, files } = bench()
+  fillTable(memory.files!.table)
+  files[0].drop(65_536 + 1)
+  const before = process.threadCpuUsage()
+  const writer = files[0].create(MIB)
+  const { user, system } = process.threadCpuUsage(before)
+  writer?.discard()
+  expect(writer).not.toBeNull()
+  expect(normalizedMs((user + system) / 1_000)).toBeLessThan(500)
+})
+
+test('hundreds of files make room, the oldest first, and all of them leave the disk', async () => {
+  const { files } = bench()
+  const [one] = files
+  const numbers: number[] = []
+  for (let count = 0; count < 300; count++) {
+    const writer = one.create(MIB / 128)!
+    writer.write(Buffer.alloc(MIB / 128), () => {})
+    await new Promise((resolve) => writer.finish(resolve))
+    numbers.push(writer.number)
+  }
+  for (const number of numbers.toReversed()) one.use(number)
+  expect(await store(one, 'a', 2 * MIB)).not.toBeNull()
+  expect(numbers.filter((number) => one.use(number) !== null)).toEqual(numbers.slice(0, 128))
+  await until('129 files', async () => (await readdir(join(dataDir, 'cache'))).length === 129)
+})

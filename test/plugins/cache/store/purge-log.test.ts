@@ -1,0 +1,93 @@
+import { expect, test } from 'vitest'
+import { PURGES_KNOWN_MAX, PurgeLog } from '../../../../plugins/cache/store/purge-log.ts'
+import type { PurgeSpec } from '../../../../shared/definitions/purge.ts'
+
+function told(log: PurgeLog, purges: PurgeSpec['purges'], forgotten = 0): PurgeLog {
+  const spec = { forgotten, purges }
+  log.adopt([JSON.stringify({ kind: 'Purge', name: 'recent', spec, revision: 1 })])
+  return log
+}
+
+const PAGE = { api: 'shop', url: 'http://shop.example/products/7?a=1', tags: ['product-7', 'home'] }
+
+test.each([
+  [{}, true],
+  [{ api: 'shop' }, true],
+  [{ api: 'other' }, false],
+  [{ tag: 'product-7' }, true],
+  [{ tag: 'home' }, true],
+  [{ tag: 'product' }, false],
+  [{ prefix: '/products/' }, true],
+  [{ prefix: '/products/7?a=1' }, true],
+  [{ prefix: '/products/7?a=12' }, false],
+  [{ prefix: '/product-' }, false],
+  // Escapes that mean the same do not save a response.
+  [{ prefix: '/%70roducts/' }, true],
+  [{ prefix: 'http://shop.example/products/' }, true],
+  [{ prefix: 'http://SHOP.example/' }, true],
+  [{ prefix: 'http://shop.example' }, true],
+  [{ prefix: 'https://shop.example/' }, false],
+  [{ api: 'shop', tag: 'home', prefix: '/products/' }, true],
+  [{ api: 'shop', tag: 'other', prefix: '/products/' }, false],
+  [{ api: 'other', tag: 'home' }, false],
+])('a purge of %j drops a response: %s', (selection, isGone) => {
+  const log = told(new PurgeLog(), [{ at: 5, ...selection }])
+  expect(log.newest).toBe(5)
+  expect(log.covers(PAGE, 4)).toBe(isGone)
+  expect(log.covers(PAGE, 5)).toBe(false)
+})
+
+test('a response whose URL is spelled another way is dropped with the others', () => {
+  const log = told(new PurgeLog(), [{ at: 5, prefix: '/products/' }])
+  const url = 'http://shop.example/%70roducts/7'
+  expect(log.covers({ ...PAGE, url }, 4)).toBe(true)
+  expect(log.covers({ ...PAGE, url: 'http://shop.example/%2Fproducts/7' }, 4)).toBe(false)
+})
+
+test('later purges are added to earlier ones, and old lists change nothing', () => {
+  const log = told(new PurgeLog(), [{ at: 5, tag: 'a' }])
+  told(log, [
+    { at: 5, tag: 'a' },
+    { at: 7, tag: 'home' },
+  ])
+  told(log, [{ at: 5, tag: 'a' }])
+  expect(log.newest).toBe(7)
+  expect(log.covers(PAGE, 6)).toBe(true)
+  expect(log.covers(PAGE, 7)).toBe(false)
+  expect(log.covers({ ...PAGE, tags: ['a'] }, 4)).toBe(true)
+})
+
+test('a worker that missed forgotten purges drops all that it had then', () => {
+  const log = told(new PurgeLog(), [{ at: 5, tag: 'a' }])
+  told(log, [{ at: 9, tag: 'b' }], 8)
+  expect(log.covers({ ...PAGE, tags: [] }, 7)).toBe(true)
+  expect(log.covers({ ...PAGE, tags: [] }, 8)).toBe(false)
+})
+
+test('a worker that knows the forgotten purges keeps what they did not select', () => {
+  const log = told(new PurgeLog(), [
+    { at: 5, tag: 'a' },
+    { at: 8, tag: 'b' },
+  ])
+  told(log, [{ at: 9, tag: 'c' }], 8)
+  expect(log.covers(PAGE, 1)).toBe(false)
+  expect(log.covers({ ...PAGE, tags: ['a'] }, 1)).toBe(true)
+})
+
+test('what is older than the purges that a worker remembers is gone', () => {
+  const log = new PurgeLog()
+  for (let at = 1; at <= PURGES_KNOWN_MAX + 10; at += 200) {
+    told(
+      log,
+      Array.from({ length: 200 }, (_, i) => ({ at: at + i, tag: `t${at + i}` })),
+    )
+  }
+  expect(log.covers(PAGE, 1)).toBe(true)
+  expect(log.covers(PAGE, log.newest - 10)).toBe(false)
+})
+
+test('other definitions are left to others', () => {
+  const log = new PurgeLog()
+  log.adopt(['{"kind":"Api","name":"shop","spec":{}}', 'no definition'])
+  expect(log.newest).toBe(0)
+})

@@ -1,0 +1,67 @@
+// Goal: a script harms only its own requests, whatever it does. Method: real workers with scripts that try.
+import { expect, test } from 'vitest'
+import { benchOf, pluginBench } from '../support.ts'
+
+test('nothing that one call leaves behind is there for the next', async () => {
+  const source = `
+    const kept = []
+    var open = 'new'
+    function request(request) {
+      const seen = [kept.length, open, typeof left, [].left, {}.left, Math.left, hmac.left, fetch.name, request.state.left]
+      kept.push(request.headers.get('X-Secret'))
+      open = globalThis.left = Math.left = hmac.left = Array.prototype.left = Object.prototype.left = kept[0]
+      globalThis.fetch = function left() {}
+      request.state.left = open
+      return { body: seen }
+    }`
+  const bench = await pluginBench({ script: { source } })
+  const bodies: string[] = []
+  for (const who of ['ada', 'bob', 'eve']) bodies.push((await bench.get(`X-Secret: ${who}`)).body)
+  expect(new Set(bodies).size).toBe(1)
+  expect(bodies[0]).toMatch(/^\[0,"new","undefined",null,null,null,null,"[^"]*",null\]$/)
+})
+
+/** Results that would cost the gateway much, or that it cannot read. */
+const RESULTS = {
+  'too many headers': 'for (let at = 0; at < 1e4; at++) request.headers.append("X-" + at, "1")',
+  'a long header': 'request.headers.set("X-Long", "a".repeat(1e6))',
+  'a large body': 'return { body: "a".repeat(2e6) }',
+  'no JSON': 'Object.prototype.toJSON = () => undefined',
+  'other JSON': 'Object.prototype.toJSON = () => "x"',
+  'lists that are none': 'Array.prototype.toJSON = () => ({ length: 1 })',
+  'a Secret by another name': 'secret(new Uint8Array(8e6))',
+  'a response within a response':
+    'return { status: 200, headers: { "X-A": "1\\r\\n\\r\\nHTTP/1.1 200 OK" }, body: 5n }',
+}
+
+test('a result that the gateway cannot use fails, and the thread goes on', async () => {
+  const routes = Object.values(RESULTS).map((code, at) => ({
+    path: `/${at}/`,
+    plugins: { script: { source: `function request(request) { ${code} }` } },
+  }))
+  const bench = await benchOf({ routes }, {}, [])
+  for (const [at, name] of Object.keys(RESULTS).entries()) {
+    const { code } = await bench.ask(`GET /${at}/ HTTP/1.1\r\n`)
+    expect([name, code]).toEqual([name, 'SCRIPT_FAILED'])
+  }
+  expect(JSON.stringify(bench.worker.warnings)).not.toContain('thread')
+  expect(bench.reached).toEqual([])
+})
+
+test('a script cannot flood the log, nor make others wait behind it', async () => {
+  const flood = 'function request() { for (;;) console.log("a".repeat(1e5)) }'
+  const other = 'function request() { return { body: "fine" } }'
+  const routes = [
+    { path: '/flood', plugins: { script: { source: flood } } },
+    { path: '/other', plugins: { script: { source: other } } },
+  ]
+  const bench = await benchOf({ routes }, {}, [])
+  const floods = Array.from({ length: 20 }, () => bench.ask('GET /flood HTTP/1.1\r\n'))
+  const others: string[] = []
+  for (let at = 0; at < 5; at++) others.push((await bench.ask('GET /other HTTP/1.1\r\n')).body)
+  expect(new Set(others)).toEqual(new Set(['fine']))
+  const codes = (await Promise.all(floods)).map(({ code }) => code)
+  expect(new Set(codes)).toEqual(new Set(['SCRIPT_FAILED']))
+  const { logged } = bench.worker
+  expect(JSON.stringify(logged).length).toBeLessThan(20 * 10 * 2_100)
+})

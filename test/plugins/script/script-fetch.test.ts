@@ -1,0 +1,160 @@
+import type { IncomingMessage, ServerResponse } from 'node:http'
+import { text } from 'node:stream/consumers'
+import { afterEach, expect, test } from 'vitest'
+import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
+import { startTarget } from '../../gateway/support/target.ts'
+import { pluginBench } from '../support.ts'
+
+const closing: (() => Promise<void>)[] = []
+
+afterEach(async () => {
+  for (const close of closing.splice(0).toReversed()) await close()
+})
+
+/** An Upstream `login` that keeps what it was asked, as `METHOD PATH HEADERS BODY`. */
+async function loginServer(
+  answer = '{"token":"t0ken"}',
+  ready = Promise.resolve(),
+): Promise<{ readonly asked: string[]; readonly upstream: DefinitionInput }> {
+  const asked: string[] = []
+  const target = await startTarget((request, response) => {
+    void respond(request, response)
+  })
+  const respond = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
+    const { method, url, headers } = request
+    asked.push(`${method} ${url} ${JSON.stringify(headers)} ${await text(request)}`)
+    await ready
+    response.writeHead(200, { 'X-From': 'login' }).end(answer)
+  }
+  closing.push(() => target.close())
+  const spec = { targets: [{ url: target.url }] }
+  return { asked, upstream: { kind: 'Upstream', name: 'login', spec } }
+}
+
+function secret(value: string, hosts?: readonly string[]): DefinitionInput {
+  return { kind: 'Secret', name: 'client', spec: { value, ...(hosts && { hosts: [...hosts] }) } }
+}
+
+test('a script asks an Upstream by name, with a Secret that it never sees', async () => {
+  const login = await loginServer()
+  const source = `
+    async function request(request) {
+      console.log('the secret is', secret('client'), btoa(secret('client')))
+      const response = await fetch('http://login/token?for=a b', {
+        method: 'POST',
+        headers: { Authorization: 'Basic ' + btoa('gateway:' + secret('client')) },
+        body: { client_secret: secret('client') },
+      })
+      const { token } = await response.json()
+      request.headers.set('Authorization', 'Bearer ' + token + ' ' + response.headers.get('x-from'))
+    }`
+  const bench = await pluginBench({ script: { source } }, login.upstream, secret('s3"cret'))
+  expect((await bench.get()).status).toBe(200)
+  const [asked] = login.asked
+  expect(asked).toMatch(/^POST \/token\?for=a%20b /)
+  expect(asked).toContain(`"authorization":"Basic ${btoa('gateway:s3"cret')}"`)
+  expect(asked).toContain(' {"client_secret":"s3\\"cret"}')
+  expect(bench.reached[0]).toContain('Authorization: Bearer t0ken login\r\n')
+  expect(JSON.stringify(bench.worker.logged)).toContain(
+    'the secret is {{secret.client}} {{secret.client}}',
+  )
+})
+
+test('several requests at once, and one after the other', async () => {
+  const login = await loginServer()
+  const source = `
+    async function request(request) {
+      const both = await Promise.all(['a', 'b'].map((id) => fetch('http://login/' + id)))
+      const last = await fetch('http://login/c')
+      request.headers.set('X-All', [...both, last].map(({ status }) => status).join())
+    }`
+  const bench = await pluginBench({ script: { source } }, login.upstream)
+  await bench.get()
+  expect(bench.reached[0]).toContain('X-All: 200,200,200\r\n')
+  expect(login.asked.map((line) => line.slice(5, 6)).toSorted()).toEqual(['a', 'b', 'c'])
+})
+
+test('what cannot be fetched is an error that the script can catch', async () => {
+  const login = await loginServer('x'.repeat(2_000_000))
+  const urls = {
+    'http://elsewhere/': 'there is no Upstream "elsewhere"',
+    'http://127.0.0.1:80/': 'there is no Upstream "127.0.0.1:80"',
+    'login/token': 'is no url',
+    'http://login/': 'larger than',
+  }
+  const source = `
+    async function request({ path }) {
+      try { await fetch(${JSON.stringify(Object.keys(urls))}[path.slice(1)]) }
+      catch (error) { return { body: error.message } }
+    }`
+  const bench = await pluginBench({ script: { source } }, login.upstream)
+  for (const [at, reason] of Object.values(urls).entries()) {
+    expect((await bench.ask(`GET /${at} HTTP/1.1\r\n`)).body).toContain(reason)
+  }
+})
+
+test('a Secret reaches only its hosts, and never a client', async () => {
+  const login = await loginServer()
+  const uses = {
+    header: `request.headers.set('X-Key', secret('client'))`,
+    fetch: `await fetch('http://login/', { headers: { 'X-Key': secret('client') } })`,
+    path: `request.path = '/' + secret('client')`,
+    reply: `return { body: 'it is ' + secret('client') }`,
+    computed: `secret('cli' + 'ent')`,
+    host: `try { await fetch('http://' + secret('client')) } catch (error) { return { body: error.message + secret('client') } }`,
+  }
+  for (const [name, use] of Object.entries(uses)) {
+    const source = `async function request(request) { ${use} }`
+    const bench = await pluginBench(
+      { script: { source } },
+      login.upstream,
+      secret('s3cret', ['https://elsewhere.example']),
+    )
+    const { code, body } = await bench.get()
+    expect([name, code]).toEqual([name, 'SCRIPT_FAILED'])
+    expect(body).not.toContain('s3cret')
+    expect([...bench.reached, ...login.asked].join()).not.toContain('s3cret')
+    expect(JSON.stringify([bench.worker.warnings, bench.worker.logged])).not.toContain('s3cret')
+  }
+})
+
+test('a call that waits for a response survives the end of its thread', async () => {
+  const { promise: ready, resolve } = Promise.withResolvers<void>()
+  const login = await loginServer('ok', ready)
+  const source = `
+    async function request({ path, headers }) {
+      if (path === '/stuck') new Array(2 ** 32 - 1).join('')
+      headers.set('X-Said', await (await fetch('http://login/', { method: 'POST' })).text())
+    }`
+  const bench = await pluginBench({ script: { source } }, login.upstream)
+  const waiting = bench.get()
+  await expect.poll(() => login.asked.length).toBe(1)
+  expect((await bench.ask('GET /stuck HTTP/1.1\r\n')).code).toBe('SCRIPT_FAILED')
+  resolve()
+  expect((await waiting).status).toBe(200)
+  expect(bench.reached[0]).toContain('X-Said: ok\r\n')
+  expect(login.asked).toHaveLength(1)
+})
+
+test('no error tells a script what a Secret is', async () => {
+  const login = await loginServer()
+  const source = `
+    async function request() {
+      const key = secret('client')
+      const tries = [
+        () => fetch('http://' + key + '/'), () => fetch(key), () => fetch('ftp://login/' + key),
+        () => fetch('http://login/', { method: key }), () => fetch('http://login/', { headers: { [key]: 'a' } }),
+        () => hmac(key, 'a', 'b'), () => hash('md5', 'a', key), () => secret(key), () => JSON.parse(key),
+        () => new RegExp('(' + key), () => null[key], () => { throw new Error(key) },
+      ]
+      const said = []
+      for (const attempt of tries) {
+        try { said.push(String(await attempt())) } catch (error) { said.push(error.message + error.stack) }
+      }
+      return { body: said.join('|').replaceAll(/secret-[0-9a-f]+-/g, 'hidden') }
+    }`
+  const bench = await pluginBench({ script: { source } }, login.upstream, secret('s3cret'))
+  const { status, body } = await bench.get()
+  expect([status, body.split('|').length]).toEqual([200, 12])
+  expect(decodeURIComponent(body.replaceAll('%', '%25'))).not.toContain('s3cret')
+})

@@ -12,6 +12,7 @@ import { brotliCompress, constants, gzip } from 'node:zlib'
 const SOURCES = ['console', 'shared', 'plugins', 'extensions', 'package-lock.json']
 /** Holds the hash of the sources from which the other files were built. */
 const HASH_FILE = 'sources.sha256'
+const MANIFEST = /extensions[\\/][\w-]+[\\/]manifest\.ts$/
 
 const here = dirname(fileURLToPath(import.meta.url))
 const root = dirname(here)
@@ -80,6 +81,8 @@ function viteOptions(dir) {
       license: { fileName: 'LICENSES.md' },
       modulePreload: { polyfill: false },
       chunkSizeWarningLimit: 1_000,
+      // The manifests of extensions load code for nodes and commands, which browsers never run.
+      rolldownOptions: { external: (_id, importer = '') => MANIFEST.test(importer) },
     },
     worker: { format: 'es' },
   }

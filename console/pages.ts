@@ -1,18 +1,4 @@
-import type { FunctionComponent } from 'preact'
-
-/** What a page gets. `path` is the rest of the address: for `#/apis/petstore/traffic`, `['petstore', 'traffic']`. */
-export type PageProps = {
-  readonly path: readonly string[]
-  readonly query: Readonly<Record<string, string>>
-}
-
-export type Page = {
-  /** First part of the address. Empty for the start page. */
-  readonly path: string
-  readonly title: string
-  /** Loads the page's code when it is first opened. */
-  readonly load: () => Promise<FunctionComponent<PageProps>>
-}
+import { EXTENSIONS, type Page } from './shell/extensions.tsx'
 
 /** The pages, in the order of the menu. */
 export const PAGES: readonly Page[] = [
@@ -31,12 +17,7 @@ export const PAGES: readonly Page[] = [
     title: 'Consumers',
     load: async () => (await import('./consumers/consumers-page.tsx')).ConsumersPage,
   },
-  {
-    path: 'analytics',
-    title: 'Analytics',
-    load: async () =>
-      (await import('../extensions/analytics/console/analytics-page.tsx')).AnalyticsPage,
-  },
+  ...EXTENSIONS.flatMap(({ pages = [] }) => pages),
   {
     path: 'definitions',
     title: 'Definitions',

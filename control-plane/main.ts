@@ -17,7 +17,6 @@ import { Admission } from './cluster/admission.ts'
 import { formOrJoin, FormingResponder } from './cluster/forming.ts'
 import { expandJoin } from './cluster/join-list.ts'
 import { writeMemberCard, type MemberCard } from './cluster/member-card.ts'
-import { storeOptions } from '../extensions/analytics/store/store-options.ts'
 import { Alarms } from '../shared/alarms.ts'
 import { beginBackups } from './backups.ts'
 import { openOrReplace, type OpenedStore } from './damage.ts'
@@ -242,7 +241,7 @@ class ServerProcess {
         gatewaysFile: join(this.#options.dataDir, 'gateways.known'),
         sealKeys: this.#sealKeys,
         scrub: () => this.#scrub?.report ?? null,
-        analytics: storeOptions(this.#options),
+        node: this.#options,
         backupFailures: () => this.#backups?.failures ?? 0,
         disk: { space: this.#space, onSynced: (listener) => this.#store.onSynced(listener) },
         openId: this.#options.openId,

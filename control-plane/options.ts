@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import * as extensions from '../extensions/list.ts'
 import { wordsOf } from '../shared/definitions/wording.ts'
 import { GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
 import {
@@ -49,22 +50,6 @@ const serviceSchema = z
   .string()
   .regex(/^(srv\+[^:\s/]+|_[^:\s/]+)$/, 'must be HOST:PORT, srv+NAME or _service._tcp.NAME')
 
-/** Fields of access records that a node may leave out. Counts need the others. */
-export const OMITTABLE_FIELDS = [
-  'requestId',
-  'traceId',
-  'client',
-  'country',
-  'consumer',
-  'credential',
-  'host',
-  'path',
-  'query',
-  'target',
-  'referer',
-  'userAgent',
-] as const
-
 const openIdSchema = z.strictObject({
   issuer: z
     .url()
@@ -92,20 +77,26 @@ const S3_FORM =
   'must be a folder or s3://BUCKET/PREFIX, with ?path-style=true if the server needs it. ' +
   'The name of a bucket has 3 to 63 small letters, digits, "-" and "."'
 
-/** How a node keeps access records. */
-const analyticsSchema = z.strictObject({
-  keepMs: z.int().refine((ms) => ms >= 3_600_000, 'must be at least 1h'),
-  bytesMax: z.int().refine((bytes) => bytes >= 16 * 1024 * 1024, 'must be at least 16MiB'),
-  shortensAddresses: z.boolean(),
-  omits: z.array(z.enum(OMITTABLE_FIELDS)),
-  /** A database in MaxMind's format. */
-  countriesFile: z.string().min(1).nullable(),
-})
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly nodeOptions?: () => Promise<{ readonly schema: z.ZodType }>
+}[] = Object.values(extensions)
 
-export type AnalyticsOptions = z.output<typeof analyticsSchema>
+/** The options of each extension are under its name. */
+const extensionSchemas: object = Object.fromEntries(
+  await Promise.all(
+    EXTENSIONS.map(async ({ name, nodeOptions }) => [
+      name,
+      (await nodeOptions?.())?.schema ?? z.never().optional(),
+    ]),
+  ),
+)
+
+type ExtensionOptions = { readonly [Name in keyof typeof extensions]?: unknown }
 
 const optionsSchema = z
   .strictObject({
+    ...extensionSchemas,
     name: nameSchema,
     dataDir: z.string().min(1),
     api: endpointSchema,
@@ -174,8 +165,6 @@ const optionsSchema = z
     scrubBytesPerSecond: z.int().min(0).default(SCRUB_BYTES_PER_SECOND_DEFAULT),
     scrubRestMs: z.int().min(1).default(SCRUB_REST_MS_DEFAULT),
     electionMs: z.int().min(10).max(60_000).default(ELECTION_MS_DEFAULT),
-    /** Null: the node keeps no access records. */
-    analytics: analyticsSchema.nullable().default(null),
     /** Where people log in to the console. Null: with tokens only. */
     openId: openIdSchema.nullable().default(null),
   })
@@ -250,17 +239,18 @@ function isBackupPlace(text: string): boolean {
 const WILDCARDS = ['0.0.0.0', '::', '[::]']
 
 /** Options of one node. Times are in milliseconds. Port 0 lets the system choose. */
-export type ServerOptions = z.input<typeof optionsSchema> & {
-  readonly logger: Logger
-  /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
-  readonly sealKeys?: SealKeys
-  /** Called once with the first admin's token, on the leader that creates it. Without it, nobody gets the token. */
-  readonly announceToken?: (token: string) => void
-  /** Overrides limits of the API. The command line has no such option. */
-  readonly bounds?: Partial<ApiBounds>
-  /** Overrides how much log and history the node keeps. The command line has no such option. */
-  readonly retention?: Partial<Retention>
-}
+export type ServerOptions = z.input<typeof optionsSchema> &
+  ExtensionOptions & {
+    readonly logger: Logger
+    /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
+    readonly sealKeys?: SealKeys
+    /** Called once with the first admin's token, on the leader that creates it. Without it, nobody gets the token. */
+    readonly announceToken?: (token: string) => void
+    /** Overrides limits of the API. The command line has no such option. */
+    readonly bounds?: Partial<ApiBounds>
+    /** Overrides how much log and history the node keeps. The command line has no such option. */
+    readonly retention?: Partial<Retention>
+  }
 
 export type CheckedServerOptions = z.output<typeof optionsSchema>
 

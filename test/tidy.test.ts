@@ -4,6 +4,7 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { describe, expect, test } from 'vitest'
+import * as extensions from '../extensions/list.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 
@@ -25,7 +26,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
   'shared/http1/': ['shared/'],
   'control-plane/': [
-    'extensions/',
     'shared/',
     'shared/definitions/',
     'shared/routing/',
@@ -97,7 +97,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/api/',
   ],
   'control-plane/api/': [
-    'extensions/',
     'control-plane/fleet/',
     'plugins/',
     'shared/',
@@ -125,7 +124,6 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'gateway/request/errors/',
   ],
   'cli/': [
-    'extensions/',
     'shared/',
     'shared/definitions/',
     'shared/routing/',
@@ -136,7 +134,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'gateway/',
   ],
   // Pages for browsers. They know nodes only by their API.
-  'console/': ['extensions/', 'shared/', 'shared/definitions/'],
+  'console/': ['shared/', 'shared/definitions/'],
   // Makes packages out of the program. Their man pages come from the table of commands.
   'deploy/': ['cli/'],
   // Makes the reference pages out of everything that users meet.
@@ -253,11 +251,31 @@ test('imports follow the dependency rule', () => {
     const room = roomOf(source.path) ?? ''
     for (const { target } of importsOf(source)) {
       const to = roomOf(target) ?? 'nowhere'
-      const isAllowed = to === room || (MAY_IMPORT[room]?.includes(to) ?? false)
+      const isAllowed =
+        to === room || target === 'extensions/list.ts' || (MAY_IMPORT[room]?.includes(to) ?? false)
       if (!isAllowed) broken.push(`${source.path} (${room}) may not import ${target} (${to})`)
     }
   }
   expect(broken).toEqual([])
+})
+
+test('extensions are reached only through their list, which has all of them', () => {
+  const folderOf = (path: string) => /^extensions\/([^/]+)\//.exec(path)?.[1]
+  const broken = sources.flatMap(({ path, text }) =>
+    [...text.matchAll(/'(\.{1,2}\/[^'*]+\.tsx?)'/g)]
+      .map(([, specifier = '']) => join(dirname(path), specifier))
+      .filter((target) => ![undefined, folderOf(path)].includes(folderOf(target)))
+      .filter(() => path !== 'extensions/list.ts')
+      .map((target) => `${path} → ${target}`),
+  )
+  expect(broken).toEqual([])
+  const folders = new Set(sources.flatMap(({ path }) => folderOf(path) ?? []))
+  expect(Object.entries(extensions).map(([key, { name }]) => [key, name])).toEqual(
+    [...folders].toSorted().map((name) => [name, name]),
+  )
+  // Every process loads the manifests.
+  const manifests = sources.filter(({ path }) => /^extensions\/[^/]+\/manifest\.ts$/.test(path))
+  expect(manifests.flatMap(importsOf)).toEqual([])
 })
 
 test('no file imports itself through others, types included', () => {

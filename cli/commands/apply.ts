@@ -4,9 +4,7 @@ import { isAccessKind, type DefinitionInput } from '../../shared/definitions/kin
 import type { Issue } from '../../shared/errors.ts'
 import { configResponse, writeResponse, type WriteResponse } from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
-import { affectedApis } from '../apply/affected-apis.ts'
-import { ErrorWatch, type Watched } from '../apply/error-watch.ts'
-import { readDuration } from '../start/option-values.ts'
+import { APPLY_CHECKS, type Verify } from '../apply-checks.ts'
 import { batchesOf, checkTogether, type WrittenOperation } from '../batches.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '../command.ts'
@@ -41,10 +39,7 @@ export const APPLY_COMMANDS = [
     examples: [
       ['raftway apply -f petstore.yaml --wait', 'Push, and return when gateways serve it'],
       ['raftway apply -f definitions/ --prune --dry-run', 'What would a whole folder change?'],
-      [
-        'raftway apply -f definitions/ --watch-errors 2m',
-        'Undo the change if requests fail more often than before',
-      ],
+      ...APPLY_CHECKS.flatMap(({ examples }) => examples),
       ['raftway export | raftway apply -f -', 'Nothing to do: an export is what stands'],
     ],
     positionals: {},
@@ -67,11 +62,7 @@ export const APPLY_COMMANDS = [
         describe: 'reason for the change, shown in the history',
       },
       ...WAIT_OPTIONS,
-      'watch-errors': {
-        type: 'string',
-        describe:
-          'wait, then watch the changed Apis for this long, such as 2m. Undo the change, and exit 1, if 5xx rise above 1 % of at least 100 requests, and above twice the share of the hour before. Needs analytics',
-      },
+      ...APPLY_CHECKS.reduce<object>((all, { options }) => ({ ...all, ...options }), {}),
       ...CONTROL_OPTION,
       ...OUTPUT_OPTION,
     },
@@ -83,15 +74,16 @@ export const APPLY_COMMANDS = [
       }
       const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
       if (loaded.length === 0) throw new UsageError(`no definition in ${args.file?.join(', ')}`)
-      const watched = args['watch-errors']
-      const watchMs = watched === undefined ? 0 : readDuration('--watch-errors', watched)
-      const isWatching = watchMs > 0 && args['dry-run'] !== true
       return withClient(args, terminal, async (client) => {
         const context = { client, terminal, written: new Map(), revisions: [] }
-        if (!isWatching) return finish(await apply(context, loaded, args), { context, args })
-        const watch = await ErrorWatch.begin(context, watchMs)
-        const applied = await apply(context, loaded, { ...args, wait: true })
-        return finish(applied, { context, args, watch })
+        const prepared = await Promise.all(APPLY_CHECKS.map((each) => each.prepare(context, args)))
+        const checks = prepared.filter((verify) => verify !== null)
+        const applied = await apply(
+          context,
+          loaded,
+          checks.length > 0 ? { ...args, wait: true } : args,
+        )
+        return finish(applied, { context, args, checks })
       })
     },
   }),
@@ -186,24 +178,30 @@ async function applyOnce(
   }
 }
 
-/** Prints what was done, and watches the errors if asked to. JSON is printed last, because it holds the outcome. */
+/** Prints what was done, and runs the checks. JSON is printed last, because it holds the outcome. */
 async function finish(
   applied: Applied,
-  how: { readonly context: Context; readonly args: ApplyArguments; readonly watch?: ErrorWatch },
+  how: {
+    readonly context: Context
+    readonly args: ApplyArguments
+    readonly checks: readonly Verify[]
+  },
 ): Promise<ExitCode> {
-  const { context, args, watch } = how
+  const { context, args, checks } = how
   const { terminal, revisions } = context
   const { plan, answer, standing } = applied
   if (args.output === 'text') printReport({ plan, args, terminal, answer })
-  const exit = reportRollout(answer.rollout, terminal)
+  let exit = reportRollout(answer.rollout, terminal)
   const changed = plan.filter(({ change }) => change !== 'unchanged')
-  const after = [...standing, ...plan.flatMap(({ after: each }) => each ?? [])]
-  const apis = watch === undefined ? null : affectedApis(changed, after)
-  const watched =
-    apis === null || apis.size === 0 ? null : await watch?.watch({ revisions, apis }, args)
-  if (args.output === 'json')
-    printReport({ plan, args, terminal, answer, watched: watched ?? null })
-  return watched === null || watched === undefined || watched.exit === EXIT.ok ? exit : watched.exit
+  const definitions = [...standing, ...plan.flatMap(({ after }) => after ?? [])]
+  const checked = {}
+  for (const verify of checks) {
+    const result = await verify({ revisions, changed, definitions })
+    Object.assign(checked, result.report)
+    if (result.exit !== EXIT.ok) exit = result.exit
+  }
+  if (args.output === 'json') printReport({ plan, args, terminal, answer, checked })
+  return exit
 }
 
 function putOf(definition: DefinitionInput, unsure: ReadonlySet<Comparable>): WrittenOperation {
@@ -317,9 +315,9 @@ function printReport(report: {
   readonly args: ApplyArguments
   readonly terminal: Terminal
   readonly answer: Applied['answer']
-  readonly watched?: Watched | null
+  readonly checked?: object
 }): void {
-  const { plan, args, terminal, answer, watched = null } = report
+  const { plan, args, terminal, answer, checked } = report
   const isDry = args['dry-run'] === true
   if (args.output === 'json') {
     const results = plan.map((each) => {
@@ -334,13 +332,12 @@ function printReport(report: {
       }
     })
     const rollout = answer.rollout === undefined ? {} : { rollout: answer.rollout }
-    const errors = watched === null ? {} : { watched: { ...watched, exit: undefined } }
     printJson(terminal, {
       revision: answer.revision,
       dryRun: isDry,
       results,
       ...rollout,
-      ...errors,
+      ...checked,
     })
     return
   }

@@ -10,7 +10,7 @@ import {
 } from '../../shared/limits.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { OUTPUT_OPTION } from '../client-options.ts'
-import { defineCommand } from '../command.ts'
+import { defineCommand, type OptionSpecs } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { UsageError, offline } from '../failures.ts'
 import { printJson } from '../output.ts'
@@ -23,7 +23,7 @@ import {
   nameOfHost,
 } from '../start/option-values.ts'
 import { ADMIN_TOKEN_OPTION, adminTokenTaker } from '../start/admin-token-file.ts'
-import { ANALYTICS_OPTIONS, readAnalyticsArguments } from '../../extensions/analytics/options.ts'
+import * as extensions from '../../extensions/list.ts'
 import { BACKUP_OPTIONS, readBackupOptions } from '../start/backup-options.ts'
 import { OPENID_OPTIONS, readOpenIdArguments } from '../start/openid-options.ts'
 import { compileEarly } from '../start/compile-early.ts'
@@ -36,6 +36,24 @@ import { restartIfRemovedEarlier } from '../start/rejoin.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 import { readTlsOptions, TLS_OPTIONS } from '../start/tls-options.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
+
+/** The options that an extension adds to nodes. The result of `read` is passed on under the extension's name. */
+type NodeOptions = {
+  readonly flags: OptionSpecs
+  read(args: Readonly<Record<string, unknown>>): Promise<unknown>
+  /** Flags by the paths of issues. */
+  readonly flagNames: Readonly<Record<string, string>>
+}
+
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly nodeOptions?: () => Promise<NodeOptions>
+}[] = Object.values(extensions)
+const ADDED = await Promise.all(
+  EXTENSIONS.flatMap(
+    ({ name, nodeOptions }) => nodeOptions?.().then((own) => ({ name, ...own })) ?? [],
+  ),
+)
 
 const START = defineCommand({
   usage: 'server start',
@@ -145,7 +163,7 @@ const START = defineCommand({
       default: '2MiB',
       describe: 'bytes a second that the node reads from its disk to find damage; 0: none',
     },
-    ...ANALYTICS_OPTIONS,
+    ...ADDED.reduce<object>((all, { flags }) => ({ ...all, ...flags }), {}),
     ...OPENID_OPTIONS,
     ...LOG_OPTION,
   },
@@ -188,12 +206,12 @@ const START = defineCommand({
       healCorrupt: args['heal-corrupt'] === 'on',
       scrubBytesPerSecond: readByteSize('--scrub-rate', args['scrub-rate']),
       diskReserveBytes: readByteSize('--disk-reserve', args['disk-reserve']),
-      analytics: await readAnalyticsArguments(args),
       openId: await readOpenIdArguments(args),
       logger,
       sealKeys: await readSealKeyOption(args['seal-key'], terminal.env),
       announceToken: adminTokenTaker(args['admin-token-file'], terminal, logger),
     }
+    for (const added of ADDED) Object.assign(options, { [added.name]: await added.read(args) })
     const { RAFTWAY_SEAL_KEY_FILE: sealKeyFile } = terminal.env
     await warnOfReaders(
       [
@@ -292,8 +310,7 @@ const OPTION_NAMES: Readonly<Record<string, string>> = {
   certLifetimeMs: 'cert-lifetime',
   scrubBytesPerSecond: 'scrub-rate',
   diskReserveBytes: 'disk-reserve',
-  'analytics.keepMs': 'analytics-keep',
-  'analytics.bytesMax': 'analytics-size',
+  ...Object.fromEntries(ADDED.flatMap(({ flagNames }) => Object.entries(flagNames))),
 }
 
 /** `raftway server …`: runs and recovers control-plane nodes. */

@@ -4,6 +4,7 @@ import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
 import { request } from 'undici'
 import { anyResponse, clusterResponse, configResponse } from '../responses.ts'
+import * as extensions from '../../extensions/list.ts'
 import { ControlClient } from '../client.ts'
 import type { Terminal } from '../command.ts'
 import { loadDefinitions } from '../documents/load-definitions.ts'
@@ -14,6 +15,12 @@ import type { DevPlan } from './plan.ts'
 import { startSampleTarget, placeSamples } from './sample-target.ts'
 import { controlUrls, type DevState } from './summary.ts'
 import { commandPrefix, shellWords } from './words.ts'
+
+/** `devOptions`: the options that an extension sets on the nodes of `raftway dev`. */
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly devOptions?: Readonly<Record<string, string>>
+}[] = Object.values(extensions)
 
 const START_MS_MAX = 60_000
 const POLL_MS = 50
@@ -120,7 +127,9 @@ export class DevSession {
         api: `127.0.0.1:${api}`,
         peer: `127.0.0.1:${peer}`,
         'seal-key': this.#sealKey,
-        analytics: 'on',
+        ...Object.fromEntries(
+          EXTENSIONS.flatMap(({ devOptions = {} }) => Object.entries(devOptions)),
+        ),
         ...(hasToForm || at >= expect ? { join: founders.join(',') } : {}),
         ...(hasToForm ? { expect: String(expect) } : {}),
       }

@@ -1,6 +1,12 @@
+import * as extensions from '../../extensions/list.ts'
 import type { Command } from '../command.ts'
 
 type Family = () => Promise<readonly Command[]>
+
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly commands?: Readonly<Record<string, Family>>
+}[] = Object.values(extensions)
 
 /**
  * Groups of commands by first word, in the order of the help. Each group loads on demand, so a gateway does not carry
@@ -17,7 +23,6 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   export: async () => (await import('../commands/definitions.ts')).EXPORT_COMMANDS,
   script: async () => (await import('../commands/script.ts')).SCRIPT_COMMANDS,
   validate: async () => (await import('../commands/validate.ts')).VALIDATE_COMMANDS,
-  import: async () => (await import('../../extensions/importers/command.ts')).IMPORT_COMMANDS,
   schema: async () => (await import('../commands/schema.ts')).SCHEMA_COMMANDS,
   diff: async () => (await import('../commands/diff.ts')).DIFF_COMMANDS,
   history: async () => (await import('../commands/history.ts')).HISTORY_COMMANDS,
@@ -34,13 +39,10 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   token: async () => (await import('../commands/token.ts')).TOKEN_COMMANDS,
   cache: async () => (await import('../commands/cache.ts')).CACHE_COMMANDS,
   secret: async () => (await import('../commands/secret.ts')).SECRET_COMMANDS,
-  stats: async () => (await import('../../extensions/analytics/commands/stats.ts')).STATS_COMMANDS,
-  top: async () => (await import('../../extensions/analytics/commands/top.ts')).TOP_COMMANDS,
-  requests: async () =>
-    (await import('../../extensions/analytics/commands/requests.ts')).REQUESTS_COMMANDS,
   gateways: async () => (await import('../commands/gateways.ts')).GATEWAYS_COMMANDS,
   health: async () => (await import('../commands/health.ts')).HEALTH_COMMANDS,
   watch: async () => (await import('../commands/watch.ts')).WATCH_COMMANDS,
+  ...Object.fromEntries(EXTENSIONS.flatMap(({ commands = {} }) => Object.entries(commands))),
   version: async () => (await import('../commands/version.ts')).VERSION_COMMANDS,
   completion: async () => (await import('../commands/completion.ts')).COMPLETION_COMMANDS,
 }

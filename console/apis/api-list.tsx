@@ -9,7 +9,7 @@ import { useMay } from '../shell/session.tsx'
 import { accessOf, addressText, searchText, targetText, type Access } from './api-summary.ts'
 import { ADD, TEST } from './paths.ts'
 import { TRAFFIC_COLUMNS } from './traffic-columns.tsx'
-import { useTraffic, type Traffic } from './use-traffic.ts'
+import { useTraffic, type Traffic } from '../shell/extensions.tsx'
 
 type Row = {
   readonly name: string
@@ -76,12 +76,7 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
           empty={isComplete ? 'No Api fits the search.' : 'Loading …'}
         />
       )}
-      {traffic.isOff ? (
-        <Notice type="info">
-          This cluster keeps no analytics, so the list shows no traffic. Start nodes with
-          “--analytics on” to see it.
-        </Notice>
-      ) : null}
+      {traffic.notice === undefined ? null : <Notice type="info">{traffic.notice}</Notice>}
     </>
   )
 }

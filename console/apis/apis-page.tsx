@@ -1,4 +1,4 @@
-import type { PageProps } from '../pages.ts'
+import type { PageProps } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
 import { AddApi } from './add-api.tsx'
 import { ApiList } from './api-list.tsx'

@@ -1,6 +1,6 @@
 import { formatMs, formatShare, formatShort } from '../components/format.ts'
 import type { Column } from '../components/table.tsx'
-import type { Traffic } from './use-traffic.ts'
+import type { Traffic } from '../shell/extensions.tsx'
 
 /** Columns for the traffic of the last hour, in lists of Apis and of Consumers. */
 export const TRAFFIC_COLUMNS: readonly Column<{ readonly traffic: Traffic | null }>[] = [

@@ -1,6 +1,6 @@
 import type { FunctionComponent } from 'preact'
 import { Tabs } from '../components/tabs.tsx'
-import type { PageProps } from '../pages.ts'
+import type { PageProps } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
 import { Backups } from './backups.tsx'
 import './cluster.css'

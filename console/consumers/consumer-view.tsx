@@ -8,7 +8,7 @@ import { Gone } from '../definitions/gone.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
 import { savedText } from '../editor/save/rollout-notice.tsx'
 import { saveDefinition } from '../editor/save/write.ts'
-import { analyticsHref } from '../shell/analytics-link.ts'
+import { Panels } from '../shell/extensions.tsx'
 import { useApi } from '../shell/api.ts'
 import { go, href } from '../shell/router.ts'
 import { stateOf, type StoredConsumer } from './consumer.ts'
@@ -88,12 +88,7 @@ function Overview({ consumer }: { readonly consumer: StoredConsumer }) {
               .join(', ') || 'none'}
           </div>
         </div>
-        <div>
-          <span class="muted">Traffic</span>
-          <div>
-            <a href={analyticsHref([`consumer:${name}`])}>Open in Analytics</a>
-          </div>
-        </div>
+        <Panels slot="consumer" name={name} />
       </section>
       <Keys consumer={name} keys={spec.credentials?.keys ?? []} />
       <Passwords

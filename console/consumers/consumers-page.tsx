@@ -1,4 +1,4 @@
-import type { PageProps } from '../pages.ts'
+import type { PageProps } from '../shell/extensions.tsx'
 import { AddConsumer } from './add-consumer.tsx'
 import { ADD } from './consumer.ts'
 import { ConsumerList } from './consumer-list.tsx'

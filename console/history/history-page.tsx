@@ -1,4 +1,4 @@
-import type { PageProps } from '../pages.ts'
+import type { PageProps } from '../shell/extensions.tsx'
 import './history.css'
 import { RevisionList } from './revision-list.tsx'
 import { RevisionView } from './revision-view.tsx'

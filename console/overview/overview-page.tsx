@@ -6,7 +6,7 @@ import { useMay } from '../shell/session.tsx'
 import type { Page } from '../shell/types.ts'
 import { Fleet } from './fleet.tsx'
 import './overview.css'
-import { Traffic } from './traffic.tsx'
+import { Panels } from '../shell/extensions.tsx'
 
 /** `#/`: traffic now, the fleet, and what changed last. */
 export function OverviewPage() {
@@ -15,7 +15,7 @@ export function OverviewPage() {
     <>
       <h1 tabIndex={-1}>Overview</h1>
       {apis?.items.length === 0 ? <FirstSteps /> : null}
-      <Traffic />
+      <Panels slot="overview" />
       <Fleet />
       <LatestChanges />
     </>

@@ -3,10 +3,6 @@ import type { Socket } from 'node:net'
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
 import { takeTurn } from '../../shared/process/turns.ts'
-import { ANALYTICS_CALLS } from '../../extensions/analytics/api/calls.ts'
-import { exportCalls } from '../../extensions/analytics/api/export.ts'
-import { FORGET_CALLS } from '../../extensions/analytics/api/forget-call.ts'
-import { RECORDS_CALLS } from '../../extensions/analytics/api/records-calls.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
 import { guarded, mountCalls, type Call, type FastCall } from './calls.ts'
 import { CLUSTER_CALLS } from './cluster/cluster.ts'
@@ -19,6 +15,7 @@ import { SESSION_CALLS } from './console/session.ts'
 import type { ApiContext } from './context.ts'
 import { COLLECTION_CALLS, DEFINITION_CALLS } from './definitions/definitions.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
+import { NODE_EXTENSIONS } from './extensions.ts'
 import { ENROLMENT_CALLS } from './cluster/enrolment.ts'
 import { EXPLAIN_CALLS } from './definitions/explain.ts'
 import { GATEWAY_ENROLMENT_CALLS } from './gateways/gateway-enrolment.ts'
@@ -73,10 +70,7 @@ export function apiCalls(api: ApiContext): Call[] {
     ...USAGE_CALLS,
     ...ADOPTION_CALLS,
     ...RENEWAL_CALLS,
-    ...RECORDS_CALLS,
-    ...ANALYTICS_CALLS,
-    ...exportCalls(),
-    ...FORGET_CALLS,
+    ...NODE_EXTENSIONS.flatMap((extension) => extension.calls ?? []),
     ...WATCH_CALLS,
     ...CONFIG_CALLS,
     ...HISTORY_CALLS,

@@ -16,7 +16,6 @@ import type { Metrics } from './metrics.ts'
 import type { ReadingService } from '../fleet/readings.ts'
 import type { RolloutBoard } from '../fleet/rollout.ts'
 import type { Strangers } from '../../shared/process/strangers.ts'
-import type { Traffic } from '../../extensions/analytics/api/traffic.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 
@@ -45,7 +44,6 @@ export type ApiContext = {
   readonly usage: UsageRelay
   readonly readings: ReadingService
   readonly renewals: RenewalTable
-  readonly traffic: Traffic
   readonly metrics: Metrics
   /** Null: people log in with tokens only. */
   readonly openId: OpenIdClient | null

@@ -40,7 +40,6 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
     scrub: api.scrub(),
     backup: members.find(({ name }) => name === node)?.backup ?? null,
     backupFailures: api.backupFailures(),
-    analytics: api.traffic.hasStore ? api.traffic.store : null,
   }
 }
 

@@ -1,9 +1,5 @@
 import { collectDefaultMetrics, Counter, Gauge, Histogram, Registry } from 'prom-client'
 import type { BackupReport, DiskRoom, Room, ScrubReport } from '../ports.ts'
-import {
-  addAnalyticsMetrics,
-  type AnalyticsSource,
-} from '../../extensions/analytics/api/metrics.ts'
 
 /** Values that `/metrics` reads on each scrape. */
 export type MetricsSource = {
@@ -27,8 +23,6 @@ export type MetricsSource = {
   /** The backups that this node makes by itself. */
   readonly backup: BackupReport | null
   readonly backupFailures: number
-  /** Null: this node keeps no access records. */
-  readonly analytics: AnalyticsSource | null
   readonly members: readonly {
     readonly name: string
     readonly healthy: boolean
@@ -47,7 +41,7 @@ export type DiskSource = {
 
 /** The metrics of a node. Calls are counted when they end; other values are read on each scrape. */
 export class Metrics {
-  readonly #registry = new Registry()
+  readonly registry = new Registry()
   readonly #seconds: Histogram<'call' | 'status'>
   readonly #watchersCutOff: Counter
   readonly #forwarded: Counter<'outcome'>
@@ -55,8 +49,8 @@ export class Metrics {
   readonly #children = new Map<string, { observe(seconds: number): void }>()
 
   constructor(read: () => MetricsSource, disk?: DiskSource) {
-    const registers = [this.#registry]
-    collectDefaultMetrics({ register: this.#registry })
+    const registers = [this.registry]
+    collectDefaultMetrics({ register: this.registry })
     this.#seconds = new Histogram({
       name: 'raftway_api_request_seconds',
       help: 'Duration of API calls, by call and status.',
@@ -87,7 +81,6 @@ export class Metrics {
     }
     addLabelledGauges(registers, read)
     addBackupMetrics(registers, read)
-    addAnalyticsMetrics(registers, () => read().analytics)
     if (disk !== undefined) addDiskMetrics(registers, disk)
   }
 
@@ -112,11 +105,11 @@ export class Metrics {
 
   /** Metrics in the Prometheus text format, with the content type. */
   async text(): Promise<{ readonly contentType: string; readonly text: string }> {
-    return { contentType: this.#registry.contentType, text: await this.#registry.metrics() }
+    return { contentType: this.registry.contentType, text: await this.registry.metrics() }
   }
 
   close(): void {
-    this.#registry.clear()
+    this.registry.clear()
   }
 }
 

@@ -9,16 +9,15 @@ import { API_HEADERS_MS_MAX, API_LINGER_MS_MAX } from '../limits.ts'
 import { ELECTION_MS_DEFAULT } from '../../shared/limits.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { StoreOptions } from '../../extensions/analytics/store/protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, DiskRoom, OpenIdOptions, ScrubReport } from '../ports.ts'
-import { Traffic } from '../../extensions/analytics/api/traffic.ts'
 import { createApp, createFastCalls, createUpgradeListener } from './app.ts'
 import type { ApiContext, CertificateService } from './context.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from './bounds.ts'
 import { CountExchange } from '../fleet/count-exchange.ts'
 import { FleetEvents } from '../fleet/fleet-events.ts'
 import { Forwarder, isForwarded } from './cluster/forward.ts'
+import { startExtensions, type ExtensionHost } from './extensions.ts'
 import { FastPath } from './fast-path/fast-path.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
 import { enrolBearer } from './gateways/gateway-enrolment.ts'
@@ -81,8 +80,8 @@ export type ApiOptions = {
   readonly denied?: DeniedPlaces
   /** The results of scrubbing; null if it is off. */
   readonly scrub?: () => ScrubReport | null
-  /** Where and how this node keeps access records. Omitted: it keeps none. */
-  readonly analytics?: StoreOptions | null
+  /** All options of the node, for extensions. */
+  readonly node: ExtensionHost['options']
   /** How many of the backups that the node makes by itself have failed. */
   readonly backupFailures?: () => number
   /** The disk of the node's data. Without it, its metrics are missing. */
@@ -232,7 +231,6 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
     usage,
     readings: new ReadingService({ plane, clock, gateways }),
     renewals: new RenewalTable(),
-    traffic: new Traffic({ analytics: null, ...options, tls: tls ?? null }),
     metrics,
     isDiskFull: () => options.disk?.space.look() === 'none',
     scrub: () => options.scrub?.() ?? NOT_SCRUBBED,
@@ -241,6 +239,8 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
     isStopping: () => isStopping,
     isClosed: () => isClosed,
   }
+  const extensions = new AsyncDisposableStack()
+  const host = { options: options.node, alarms: options.alarms, tls: tls ?? null }
   return {
     api,
     certificates,
@@ -250,11 +250,12 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
       isClosed = true
       for (const each of parts) each.close()
     },
-    open: async () => void (await Promise.all([kept?.open(), api.traffic.open()])),
+    open: async () =>
+      void (await Promise.all([kept?.open(), startExtensions(api, host, extensions)])),
     async close() {
       await kept?.close()
       this.stop()
-      await Promise.all([forwarder.close(), api.traffic.close()])
+      await Promise.all([forwarder.close(), extensions.disposeAsync()])
       metrics.close()
     },
   }

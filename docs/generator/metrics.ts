@@ -1,3 +1,4 @@
+import { NODE_EXTENSIONS } from '../../control-plane/api/extensions.ts'
 import { Metrics, type MetricsSource } from '../../control-plane/api/metrics.ts'
 import { prometheusText } from '../../gateway/base/metrics/prometheus.ts'
 import { makeMetrics } from '../../gateway/base/metrics/slots.ts'
@@ -119,6 +120,7 @@ async function nodeText(): Promise<string> {
     space: { freeBytes: 0, reserveBytes: 0 },
     onSynced: (tell) => tell(1),
   })
+  for (const extension of NODE_EXTENSIONS) extension.addMetrics?.([metrics.registry], null)
   metrics.observe('GET /healthz', 200, 1)
   metrics.onForwarded('answered')
   const { text } = await metrics.text()
@@ -146,6 +148,5 @@ const NODE: MetricsSource = {
   scrub: { bytes: 0, passes: 0, damages: 0, isDamaged: false },
   backup: { to: '/var/backups', everyMs: 0, last: null, failure: null },
   backupFailures: 0,
-  analytics: { isUp: true, report: null },
   members: [{ name: 'a', healthy: true, disk: null, sameConfig: true, lastHeardMs: 0 }],
 }

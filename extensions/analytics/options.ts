@@ -1,13 +1,40 @@
 import { access, constants } from 'node:fs/promises'
-import { OMITTABLE_FIELDS, type AnalyticsOptions } from '../../control-plane/options.ts'
+import { z } from 'zod'
 import { describeFileError } from '../../shared/errors.ts'
 import { suggest } from '../../shared/text/suggest.ts'
 import type { ArgumentsOf, OptionSpecs } from '../../cli/command.ts'
 import { UsageError } from '../../cli/failures.ts'
 import { readByteSize, readDuration } from '../../cli/start/option-values.ts'
 
-/** Options of a node for access records. */
-export const ANALYTICS_OPTIONS = {
+/** Fields of access records that a node may leave out. Counts need the others. */
+const OMITTABLE_FIELDS = [
+  'requestId',
+  'traceId',
+  'client',
+  'country',
+  'consumer',
+  'credential',
+  'host',
+  'path',
+  'query',
+  'target',
+  'referer',
+  'userAgent',
+] as const
+
+/** How a node keeps access records. */
+const analyticsSchema = z.strictObject({
+  keepMs: z.int().refine((ms) => ms >= 3_600_000, 'must be at least 1h'),
+  bytesMax: z.int().refine((bytes) => bytes >= 16 * 1024 * 1024, 'must be at least 16MiB'),
+  shortensAddresses: z.boolean(),
+  omits: z.array(z.enum(OMITTABLE_FIELDS)),
+  /** A database in MaxMind's format. */
+  countriesFile: z.string().min(1).nullable(),
+})
+
+export type AnalyticsOptions = z.output<typeof analyticsSchema>
+
+const ANALYTICS_OPTIONS = {
   analytics: {
     type: 'string',
     choices: ['on', 'off'],
@@ -43,8 +70,16 @@ export const ANALYTICS_OPTIONS = {
   },
 } as const satisfies OptionSpecs
 
+/** The options that analytics adds to `raftway server start`. Null: the node keeps no access records. */
+export const NODE_OPTIONS = {
+  flags: ANALYTICS_OPTIONS,
+  read: readAnalyticsArguments,
+  schema: analyticsSchema.nullable().default(null),
+  flagNames: { 'analytics.keepMs': 'analytics-keep', 'analytics.bytesMax': 'analytics-size' },
+}
+
 /** Converts the arguments to options of a node. Null: it keeps no records. Throws UsageError. */
-export async function readAnalyticsArguments(
+async function readAnalyticsArguments(
   args: ArgumentsOf<typeof ANALYTICS_OPTIONS>,
 ): Promise<AnalyticsOptions | null> {
   if (args.analytics === 'off') return null

@@ -1,3 +1,5 @@
+import type { z } from 'zod'
+import * as extensions from '../../extensions/list.ts'
 import type { Feature } from '../features.ts'
 import type { RevocationSpec, TokenSpec } from './consumers/access.ts'
 import type { ApiSpec } from './api.ts'
@@ -45,6 +47,19 @@ export type KindSpec = {
   /** The only name that a definition of the kind may have. */
   readonly onlyName?: string
 }
+
+type KindsOf<Manifest> = Manifest extends { readonly kinds: infer Kinds } ? keyof Kinds : never
+type ExtensionKind = KindsOf<(typeof extensions)[keyof typeof extensions]>
+/** `schema` loads the zod schema of `spec`. */
+type AddedKindSpec = KindSpec & { readonly schema: () => Promise<z.ZodType> }
+
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly kinds?: Readonly<Record<string, AddedKindSpec>>
+}[] = Object.values(extensions)
+
+/** The kinds that extensions add. */
+export const EXTENSION_KINDS = EXTENSIONS.flatMap(({ kinds = {} }) => Object.entries(kinds))
 
 /**
  * Every kind, in the order of exports. The schemas are in `spec-schemas.ts`: loading them takes a tenth of a second,
@@ -115,6 +130,7 @@ export const KINDS = {
     summary: 'What gateways have to drop from their HTTP caches; written by `raftway cache purge`.',
     writtenBy: 'POST /v1/cache/purge',
   },
+  ...(Object.fromEntries(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),
 } as const satisfies Record<string, KindSpec>
 
 export type Kind = keyof typeof KINDS
@@ -143,6 +159,7 @@ export type DefinitionInput =
   | Named<'Token', TokenSpec>
   | Named<'Revocation', RevocationSpec>
   | Named<'Purge', PurgeSpec>
+  | { [K in ExtensionKind]: Named<K, Readonly<Record<string, unknown>>> }[ExtensionKind]
 
 /**
  * A definition in the replicated state. It is canonical: its members have exactly this order, and `canonical` ordered

@@ -12,7 +12,7 @@ import { streamSpecSchema } from './stream.ts'
 import { namedUpstreamSchema } from './upstreams/upstream.ts'
 import { webhookSpecSchema } from './webhook.ts'
 import { labelsSchema, nameSchema } from './common.ts'
-import { KINDS, type Kind, type KindSpec } from './kinds.ts'
+import { EXTENSION_KINDS, KINDS, type Kind, type KindSpec } from './kinds.ts'
 
 /** The schema of `spec`, by kind. */
 export const SPEC_SCHEMAS: Readonly<Record<Kind, z.ZodType>> = {
@@ -29,6 +29,9 @@ export const SPEC_SCHEMAS: Readonly<Record<Kind, z.ZodType>> = {
   Token: tokenSpecSchema,
   Revocation: revocationSpecSchema,
   Purge: purgeSpecSchema,
+  ...Object.fromEntries(
+    await Promise.all(EXTENSION_KINDS.map(async ([kind, { schema }]) => [kind, await schema()])),
+  ),
 }
 
 /** What users may write in a definition of this kind, as JSON Schema (draft 2020-12). */

@@ -1,13 +1,17 @@
 // npm run bench -- NAME …: runs benchmarks by name, or lists them if no name is given. Each prints one JSON line per
 // figure and asserts nothing. The npm script switches the system's OpenSSL configuration off: Node obeys its choice of
 // TLS groups, and other servers have their own.
-import { readdirSync } from 'node:fs'
+import { globSync } from 'node:fs'
 
 const NOT_BENCHES = new Set(['run.ts', 'figures.ts'])
 
-const names = readdirSync(import.meta.dirname)
-  .filter((file) => file.endsWith('.ts') && !NOT_BENCHES.has(file) && !file.includes('-child'))
-  .map((file) => file.slice(0, -'.ts'.length))
+/** Files by name. The benchmark of an extension has the extension's name. */
+const FILES = new Map(
+  globSync(['*.ts', '../extensions/*/bench/bench.ts'], { cwd: import.meta.dirname })
+    .filter((file) => !NOT_BENCHES.has(file) && !file.includes('-child'))
+    .map((file) => [file.split('/')[2] ?? file.slice(0, -'.ts'.length), file]),
+)
+const names = [...FILES.keys()].toSorted()
 const wanted = process.argv.slice(2)
 const unknown = wanted.filter((name) => !names.includes(name))
 
@@ -17,7 +21,7 @@ if (wanted.length === 0 || unknown.length > 0) {
   process.exitCode = 2
 } else {
   for (const name of wanted) {
-    const bench = (await import(`./${name}.ts`)) as { run(): Promise<void> }
+    const bench = (await import(`./${FILES.get(name)}`)) as { run(): Promise<void> }
     await bench.run()
   }
 }

@@ -1,3 +1,4 @@
+import * as extensions from '../../../extensions/list.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
 import { defineCommand, type Terminal } from '../../command.ts'
@@ -7,7 +8,12 @@ import { InvalidInput, UsageError } from '../../failures.ts'
 import { importBar } from '../../consumers/import/bar.ts'
 import { planImport } from '../../consumers/import/import.ts'
 import { KeyFile } from '../../consumers/import/key-file.ts'
-import { readRows, ROW_FORMATS, type Row, type RowIssue } from '../../consumers/import/rows.ts'
+import {
+  readRows,
+  type Row,
+  type RowConverter,
+  type RowIssue,
+} from '../../consumers/import/rows.ts'
 import { sendRows, type Write } from '../../consumers/import/send.ts'
 import { counted, printJson } from '../../output.ts'
 import { reportRollout, WAIT_OPTIONS, type WaitArguments } from '../../rollout.ts'
@@ -18,6 +24,17 @@ const IMPORT_ROWS_MAX = 1_000_000
 const SAID_MAX = 1_000
 /** Line numbers printed for each ignored field. */
 const LINES_SAID_MAX = 5
+
+type Format = { readonly describe: string; readonly load: () => Promise<RowConverter> }
+
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly consumerFormats?: Readonly<Record<string, Format>>
+}[] = Object.values(extensions)
+const FORMATS = new Map(
+  EXTENSIONS.flatMap(({ consumerFormats = {} }) => Object.entries(consumerFormats)),
+)
+const FORMAT_NOTES = [...FORMATS].map(([name, { describe }]) => `${name}: ${describe}`)
 
 /** `raftway consumer import`. */
 export const IMPORT = defineCommand({
@@ -38,9 +55,8 @@ export const IMPORT = defineCommand({
     },
     format: {
       type: 'string',
-      choices: ROW_FORMATS,
-      describe:
-        'default by file extension; csv for standard input. api-umbrella: one user of its admin API per line',
+      choices: ['csv', 'ndjson', ...FORMATS.keys()],
+      describe: ['default by file extension; csv for standard input', ...FORMAT_NOTES].join('. '),
     },
     keys: {
       type: 'string',
@@ -73,7 +89,8 @@ export const IMPORT = defineCommand({
       throw new UsageError('--keys generate and --out FILE go together')
     const [input] = await readInputs([args.file], terminal.stdin)
     if (input === undefined) throw new UsageError(`${args.file} is no file`)
-    const format = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')
+    const name = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')
+    const format = (await FORMATS.get(name)?.load()) ?? (name === 'csv' ? 'csv' : 'ndjson')
     const { rows, issues, leftOut } = readRows(input.text, format, args.keys)
     if (issues.length > 0) throw new InvalidInput(issues.map((issue) => placed(issue, input.file)))
     if (rows.length > IMPORT_ROWS_MAX)

@@ -5,12 +5,14 @@ import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { unknownField } from '../../../shared/text/suggest.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
-import { umbrellaUser } from './api-umbrella.ts'
 import { csvRecords } from './csv.ts'
 
-/** File formats. `api-umbrella` is JSON lines, with one user of API Umbrella's admin API on each. */
-export const ROW_FORMATS = ['csv', 'ndjson', 'api-umbrella'] as const
-export type RowFormat = (typeof ROW_FORMATS)[number]
+/** Converts a JSON line in another gateway's format to the members of a row. */
+export type RowConverter = (
+  line: Readonly<Record<string, unknown>>,
+) => Omit<Given, 'line'> | { readonly issues: readonly Issue[] }
+
+type RowFormat = 'csv' | 'ndjson' | RowConverter
 
 /**
  * Content of the column `key`: a hash, or the key itself. With `generate` the column is empty, and keys are created.
@@ -130,7 +132,7 @@ function* jsonRows(text: string, format: RowFormat, issues: RowIssue[]): Generat
       issues.push({ line, path: '', message: 'is no JSON object' })
       continue
     }
-    const read = format === 'api-umbrella' ? umbrellaUser(members) : { members }
+    const read = typeof format === 'function' ? format(members) : { members }
     if ('members' in read) yield { line, ...read }
     else issues.push(...read.issues.map((issue) => ({ line, ...issue })))
   }

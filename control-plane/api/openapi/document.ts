@@ -6,7 +6,7 @@ import { SPEC_SCHEMAS } from '../../../shared/definitions/spec-schemas.ts'
 import { ERROR_CODES, type ErrorCode } from '../../../shared/errors.ts'
 import { VERSION } from '../../../shared/version.ts'
 import { missingRight, type Need } from '../../access/rights.ts'
-import { ANALYTICS_OPERATIONS } from '../../../extensions/analytics/api/operations.ts'
+import { NODE_EXTENSIONS } from '../extensions.ts'
 import { CONSUMER_OPERATIONS } from './consumer-operations.ts'
 import { DEFINITION_OPERATIONS } from './definition-operations.ts'
 import { GATEWAY_OPERATIONS } from './gateway-operations.ts'
@@ -19,7 +19,9 @@ const OPERATIONS: Operations = {
   ...DEFINITION_OPERATIONS,
   ...CONSUMER_OPERATIONS,
   ...GATEWAY_OPERATIONS,
-  ...ANALYTICS_OPERATIONS,
+  ...Object.fromEntries(
+    NODE_EXTENSIONS.flatMap(({ operations = {} }) => Object.entries(operations)),
+  ),
   ...NODE_OPERATIONS,
 }
 

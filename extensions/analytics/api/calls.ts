@@ -17,6 +17,7 @@ import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { streamResponse } from '../../../control-plane/api/response.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { readGroups, readSelection, SELECTION_PARAMETERS } from './selection.ts'
+import { trafficOf } from './traffic.ts'
 
 const OBSERVE = { right: 'observe' } as const
 
@@ -36,8 +37,8 @@ const SECOND_MS = 1_000
 async function showTotals(api: ApiContext, request: Request, response: Response): Promise<void> {
   const query = readTotalsQuery(api, request)
   const { caller } = api.authenticator.admitted(request)
-  const { parts, missing } = await api.traffic.gather<PartialTotals>(
-    () => api.traffic.store.ask('totals', query),
+  const { parts, missing } = await trafficOf(api).gather<PartialTotals>(
+    () => trafficOf(api).store.ask('totals', query),
     { target: `/v1/analytics/partial?${sameFor(request, query)}`, caller },
   )
   const { rows, hasMore } = await runInSlices(mergeTotals(parts, query))
@@ -48,7 +49,7 @@ async function showTotals(api: ApiContext, request: Request, response: Response)
 }
 
 async function showPartial(api: ApiContext, request: Request, response: Response): Promise<void> {
-  const { rows, hasMore } = await api.traffic.store.ask('totals', readTotalsQuery(api, request))
+  const { rows, hasMore } = await trafficOf(api).store.ask('totals', readTotalsQuery(api, request))
   const { revision } = api.plane.state
   await streamResponse(response, { revision, head: { hasMore }, member: 'rows', items: rows })
 }
@@ -57,7 +58,7 @@ async function showRecords(api: ApiContext, request: Request, response: Response
   const query = readRecordsQuery(api, request)
   const { caller } = api.authenticator.admitted(request)
   const here = async (): Promise<{ readonly items: readonly ShownRecord[] }> => ({
-    items: await api.traffic.store.ask('records', query),
+    items: await trafficOf(api).store.ask('records', query),
   })
   const { revision } = api.plane.state
   if (isForwarded(request)) {
@@ -66,7 +67,7 @@ async function showRecords(api: ApiContext, request: Request, response: Response
     return
   }
   const target = `/v1/analytics/requests?${sameFor(request, query)}`
-  const { parts, missing } = await api.traffic.gather(here, { target, caller })
+  const { parts, missing } = await trafficOf(api).gather(here, { target, caller })
   const lists = parts.map(({ items }) => items)
   const items = mergeRecords(lists, query.limit)
   const last = items.length === query.limit ? items.at(-1) : undefined

@@ -12,6 +12,7 @@ import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { readSelection, SELECTION_PARAMETERS } from './selection.ts'
+import { trafficOf } from './traffic.ts'
 
 /** Exports at a time. Each takes room on the disk. */
 const EXPORTS_MAX = 2
@@ -78,7 +79,7 @@ async function writeExport(
   request: Request,
   query: Selection & { readonly format: keyof typeof FORMATS },
 ): Promise<{ readonly file: FileHandle; readonly missing: readonly string[] }> {
-  const { store } = api.traffic
+  const { store } = trafficOf(api)
   const path = join(store.dir, `export-${randomUUID()}`)
   const parts: string[] = []
   try {
@@ -121,7 +122,7 @@ async function fetchParts(
       missing.push(node.name)
     }
   }
-  const { nodes } = api.traffic
+  const { nodes } = trafficOf(api)
   const others = nodes.others()
   await Promise.all(others.map(fetchPart))
   return missing

@@ -5,6 +5,7 @@ import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { sendResponse } from '../../../control-plane/api/response.ts'
 import { readMoment } from './selection.ts'
+import { trafficOf } from './traffic.ts'
 
 /** `DELETE /v1/analytics/consumers/{name}`: deletes the records of a Consumer, on all nodes. */
 export const FORGET_CALLS: readonly Call[] = [
@@ -23,7 +24,7 @@ async function forgetConsumer(
   const untilMs = readMoment(query, 'until', api.clock.now()) ?? api.clock.now()
   query.finish()
   const consumer = pathName(request)
-  const { traffic } = api
+  const traffic = trafficOf(api)
   if (traffic.hasStore) await traffic.store.ask('forget', { consumer, untilMs })
   const later = isForwarded(request) ? [] : await traffic.forgetting.tellAll({ consumer, untilMs })
   const body = { consumer, until: new Date(untilMs).toISOString(), later }

@@ -8,6 +8,7 @@ import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { checkReporter, reporting } from '../../../control-plane/api/gateways/gateway-report.ts'
 import { sendProblem } from '../../../control-plane/api/problem.ts'
 import { sendResponse } from '../../../control-plane/api/response.ts'
+import { trafficOf } from './traffic.ts'
 
 /** Gateways send access records. Nodes ask each other whether they have a batch. */
 export const RECORDS_CALLS: readonly Call[] = [
@@ -31,7 +32,7 @@ async function takeBatch(api: ApiContext, request: Request, response: Response):
   const gateway = checkReporter(request)
   const { name, api: url } = api.plane.self
   response.setHeader('Raftway-Node', name)
-  const { store, doubts } = api.traffic
+  const { store, doubts } = trafficOf(api)
   const id = checkedId(request.headers['raftway-batch'])
   const sentTo = sentBefore(request)
   const isRepeat = sentTo.includes(name) || sentTo.includes(url)
@@ -58,7 +59,7 @@ async function takeBatch(api: ApiContext, request: Request, response: Response):
 async function claimBatch(api: ApiContext, request: Request, response: Response): Promise<void> {
   checkReporter(request)
   const id = checkedId(pathName(request, 'batch'))
-  const has = await api.traffic.store.ask('claim', { id })
+  const has = await trafficOf(api).store.ask('claim', { id })
   sendResponse(response, { status: 200, revision: api.plane.state.revision, body: { has } })
 }
 

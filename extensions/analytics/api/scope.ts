@@ -3,6 +3,7 @@ import { mayRead } from '../../../control-plane/access/rights.ts'
 import type { Selection, VisibleApi } from '../store/traffic-query.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { seenBy } from '../../../control-plane/api/definitions/shown.ts'
+import { trafficOf } from './traffic.ts'
 
 /** The Apis whose records the caller may see. Null: all records, also those that belong to no Api. */
 export function visibleApis(api: ApiContext, request: Request): readonly VisibleApi[] | null {
@@ -11,7 +12,7 @@ export function visibleApis(api: ApiContext, request: Request): readonly Visible
   const sees = seenBy(api, request)
   return [...api.plane.state.view('Api')]
     .filter(sees)
-    .map(({ name }) => ({ name, sinceMs: api.traffic.beginningOf(name) }))
+    .map(({ name }) => ({ name, sinceMs: trafficOf(api).beginningOf(name) }))
 }
 
 /** The query of a call for other nodes. Their clocks may differ, so they get the times that this node has read. */

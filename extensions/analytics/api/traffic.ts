@@ -6,6 +6,7 @@ import type { Caller } from '../../../control-plane/access/caller.ts'
 import type { StoreOptions } from '../store/protocol.ts'
 import { openStoreClient, type StoreClient } from '../store/store-client.ts'
 import { NodeCalls, type NodeCallsOptions } from '../../../control-plane/api/cluster/node-calls.ts'
+import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { ApiBeginnings } from './api-beginnings.ts'
 import { Doubts } from './doubts.ts'
 import { Forgetting } from './forgetting.ts'
@@ -16,15 +17,37 @@ const NODE_MS_MAX = 10_000
 /** What all nodes answered. `missing`: names of the nodes that did not. */
 export type Gathered<T> = { readonly parts: readonly T[]; readonly missing: readonly string[] }
 
-export type TrafficOptions = NodeCallsOptions & {
+type TrafficOptions = NodeCallsOptions & {
   readonly logger: Logger
   readonly alarms: Alarms
   /** Null: this node keeps no records. */
   readonly analytics: StoreOptions | null
 }
 
+/** By node: tests run several in one process. */
+const running = new WeakMap<ApiContext, Traffic>()
+
+/** Opens the access records of a node. */
+export async function startTraffic(
+  api: ApiContext,
+  options: Pick<TrafficOptions, 'alarms' | 'tls' | 'analytics'>,
+): Promise<Traffic> {
+  const { plane, clock, logger } = api
+  const traffic = new Traffic({ plane, clock, logger, ...options })
+  running.set(api, traffic)
+  await traffic.open()
+  return traffic
+}
+
+/** Returns what `startTraffic` has opened for this node. */
+export function trafficOf(api: ApiContext): Traffic {
+  const traffic = running.get(api)
+  if (traffic !== undefined) return traffic
+  throw new RaftwayError('INTERNAL', 'Analytics has not started.')
+}
+
 /** The access records of the cluster: each node keeps those that it got from gateways. */
-export class Traffic {
+class Traffic {
   /** The other nodes. */
   readonly nodes: NodeCalls
   readonly forgetting: Forgetting

@@ -6,7 +6,7 @@ import {
   formatShort,
 } from '../../../console/components/format.ts'
 import { Notice, Waiting } from '../../../console/components/notice.tsx'
-import type { PageProps } from '../../../console/pages.ts'
+import type { PageProps } from '../../../console/shell/extensions.tsx'
 import { useApi } from '../../../console/shell/api.ts'
 import './analytics.css'
 import { Breakdown } from './breakdown.tsx'

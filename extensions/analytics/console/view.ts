@@ -1,4 +1,4 @@
-import { filtersOf } from '../../../console/shell/analytics-link.ts'
+import { filtersOf } from './link.ts'
 
 /** What the address says: the time, the filters, and what the table groups by. */
 export type View = {

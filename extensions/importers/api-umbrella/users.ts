@@ -1,4 +1,5 @@
 import { readRows } from '../../../cli/consumers/import/rows.ts'
+import { umbrellaUser } from './user-rows.ts'
 import type { ImportedDefinition, Loss } from '../source.ts'
 import type { Placed } from './documents.ts'
 
@@ -8,7 +9,7 @@ export function consumersOf(
   say: (loss: Loss) => void,
 ): readonly ImportedDefinition[] {
   const text = users.map(({ value }) => JSON.stringify(value)).join('\n')
-  const { rows, issues, leftOut } = readRows(text, 'api-umbrella', 'plain')
+  const { rows, issues, leftOut } = readRows(text, umbrellaUser, 'plain')
   const placeOf = (line: number, path: string): string => {
     const user = users[line - 1]
     const within = user !== undefined && 'user' in user.value ? '.user' : ''

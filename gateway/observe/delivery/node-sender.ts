@@ -180,7 +180,7 @@ function isTaken({ status }: NodeResponse): boolean {
   return status >= 200 && status < 300
 }
 
-/** Whether the node keeps no records. */
-function isOff({ status }: NodeResponse): boolean {
-  return status === 501
+/** Whether the node keeps no records: they are switched off, or it has no extension that accepts them. */
+function isOff({ status, text }: NodeResponse): boolean {
+  return status === 501 || (status === 404 && text.includes('"UNKNOWN_CALL"'))
 }

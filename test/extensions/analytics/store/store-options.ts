@@ -1,5 +1,5 @@
 import type { StoreOptions } from '../../../../extensions/analytics/store/protocol.ts'
-import type { AnalyticsOptions } from '../../../../control-plane/options.ts'
+import type { AnalyticsOptions } from '../../../../extensions/analytics/options.ts'
 
 /** The usual options of a node that keeps access records. */
 export const ANALYTICS: AnalyticsOptions = {

@@ -1,4 +1,4 @@
-import { href, type RouteQuery } from './router.ts'
+import { href, type RouteQuery } from '../../../console/shell/router.ts'
 
 /** Returns the link to the page Analytics with filters set, each as the API takes them: `api:petstore`. */
 export function analyticsHref(filters: readonly string[], more: RouteQuery = {}): string {

@@ -3,9 +3,9 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { expect, onTestFinished, test } from 'vitest'
-import { RecordStore } from '../../../extensions/analytics/store/record-store.ts'
-import { confinementSql } from '../../../shared/records/confinement-sql.ts'
-import { storeOptions } from '../../extensions/analytics/store/store-options.ts'
+import { RecordStore } from '../../../../extensions/analytics/store/record-store.ts'
+import { confinementSql } from '../../../../shared/records/confinement-sql.ts'
+import { storeOptions } from './store-options.ts'
 
 async function temporaryFolder(): Promise<string> {
   const root = await mkdtemp(join(tmpdir(), 'raftway-duckdb-'))

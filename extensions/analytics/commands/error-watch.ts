@@ -1,13 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { describeError } from '../../shared/errors.ts'
-import type { ControlClient } from '../client.ts'
-import type { Terminal } from '../command.ts'
-import { totalsResponse } from '../../extensions/analytics/commands/responses.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '../exit-codes.ts'
-import { ApiProblem } from '../failures.ts'
-import { counted } from '../output.ts'
-import { writeResponse } from '../responses.ts'
-import { writeAndWait, type WaitArguments } from '../rollout.ts'
+import { describeError } from '../../../shared/errors.ts'
+import type { ControlClient } from '../../../cli/client.ts'
+import type { Terminal } from '../../../cli/command.ts'
+import { totalsResponse } from './responses.ts'
+import { EXIT, exitCodeOf, type ExitCode } from '../../../cli/exit-codes.ts'
+import { ApiProblem } from '../../../cli/failures.ts'
+import { counted } from '../../../cli/output.ts'
+import { writeResponse } from '../../../cli/responses.ts'
+import { writeAndWait, type WaitArguments } from '../../../cli/rollout.ts'
+import type { ApplyCheck } from '../../../cli/apply-checks.ts'
+import { readDuration } from '../../../cli/start/option-values.ts'
+import { affectedApis } from './affected-apis.ts'
 
 /** Below this, chance decides. */
 const REQUESTS_MIN = 100
@@ -34,7 +37,7 @@ type Written = {
 }
 
 /** The result of watching. `kept`: there are too many errors, but the change could not be undone. */
-export type Watched = {
+type Watched = {
   readonly outcome: 'passed' | 'too few requests' | 'undone' | 'kept' | 'unknown'
   readonly requests: number
   readonly errors: number
@@ -45,22 +48,50 @@ export type Watched = {
 
 type Context = { readonly client: ControlClient; readonly terminal: Terminal }
 
+/** `raftway apply --watch-errors`. */
+export const ERROR_CHECK: ApplyCheck = {
+  options: {
+    'watch-errors': {
+      type: 'string',
+      describe:
+        'wait, then watch the changed Apis for this long, such as 2m. Undo the change, and exit 1, if 5xx rise above 1 % of at least 100 requests, and above twice the share of the hour before. Needs analytics',
+    },
+  },
+  examples: [
+    [
+      'raftway apply -f definitions/ --watch-errors 2m',
+      'Undo the change if requests fail more often than before',
+    ],
+  ],
+  async prepare(context, args) {
+    const duration = args['watch-errors']
+    const watchMs = typeof duration === 'string' ? readDuration('--watch-errors', duration) : 0
+    if (watchMs === 0 || args['dry-run'] === true) return null
+    // Throws if there are no analytics, so that nothing is written.
+    const watch = new ErrorWatch(
+      context,
+      watchMs,
+      (await countsSince(context.client, '-1h')).counts,
+    )
+    return async ({ revisions, changed, definitions }) => {
+      const apis = affectedApis(changed, definitions)
+      if (apis.size === 0) return { exit: EXIT.ok, report: {} }
+      const { exit, ...watched } = await watch.watch({ revisions, apis }, args)
+      return { exit, report: { watched } }
+    }
+  },
+}
+
 /** Watches the errors of changed Apis after an `apply`, and undoes it if they rise. */
-export class ErrorWatch {
+class ErrorWatch {
   readonly #context: Context
   readonly #watchMs: number
   readonly #before: Counts
 
-  private constructor(context: Context, watchMs: number, before: Counts) {
+  constructor(context: Context, watchMs: number, before: Counts) {
     this.#context = context
     this.#watchMs = watchMs
     this.#before = before
-  }
-
-  /** Counts the errors of the hour before. Call it before the write: it throws ApiProblem if there are no analytics. */
-  static async begin(context: Context, watchMs: number): Promise<ErrorWatch> {
-    const { counts } = await countsSince(context.client, '-1h')
-    return new ErrorWatch(context, watchMs, counts)
   }
 
   /** Call it when gateways serve the change. Never throws: the change is written, whatever happens now. */

@@ -1,10 +1,10 @@
 import { useMemo } from 'preact/hooks'
-import { Chart } from '../components/chart.tsx'
-import type { ChartProps } from '../components/chart-canvas.ts'
-import { formatMs, formatShare, formatShort } from '../components/format.ts'
-import { Notice, Waiting } from '../components/notice.tsx'
-import { useApi } from '../shell/api.ts'
-import { href } from '../shell/router.ts'
+import { Chart } from '../../../console/components/chart.tsx'
+import type { ChartProps } from '../../../console/components/chart-canvas.ts'
+import { formatMs, formatShare, formatShort } from '../../../console/components/format.ts'
+import { Notice, Waiting } from '../../../console/components/notice.tsx'
+import { useApi } from '../../../console/shell/api.ts'
+import { href } from '../../../console/shell/router.ts'
 
 const RANGE_SECONDS = 900
 const SLOT_SECONDS = 10

@@ -1,11 +1,11 @@
 // Goal: measure what analytics cost a gateway. Method: gateways that watch a node with analytics and one without, loaded
 // in turns, so that other work on the machine affects both. Processor time of all threads comes from /proc.
-import { BareTarget, benchApi, BenchGateway, load } from './gateway/load.ts'
-import { benchNode } from './analytics/node.ts'
-import { blockCost } from './gateway/in-process.ts'
-import { percentile, printFigure } from './figures.ts'
-import { WatchedNode } from '../nodes/watched-node.ts'
-import { ANALYTICS } from '../extensions/analytics/store/store-options.ts'
+import { BareTarget, benchApi, BenchGateway, load } from '../../../bench/gateway/load.ts'
+import { benchNode } from './node.ts'
+import { blockCost } from '../../../bench/gateway/in-process.ts'
+import { percentile, printFigure } from '../../../bench/figures.ts'
+import { WatchedNode } from '../../../nodes/watched-node.ts'
+import { ANALYTICS } from '../store/store-options.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 15)
 const REQUESTS_PER_ROUND = 8_000

@@ -1,7 +1,7 @@
-import { parseDefinition } from '../../shared/definitions/parse.ts'
-import { secretUsesOf } from '../../shared/definitions/secrets/secret-uses.ts'
-import { referencesOf } from '../../shared/routing/compile/compile-api.ts'
-import type { Comparable } from '../../shared/text/comparable.ts'
+import { parseDefinition } from '../../../shared/definitions/parse.ts'
+import { secretUsesOf } from '../../../shared/definitions/secrets/secret-uses.ts'
+import { referencesOf } from '../../../shared/routing/compile/compile-api.ts'
+import type { Comparable } from '../../../shared/text/comparable.ts'
 
 type Named = { readonly kind: string; readonly name: string }
 

@@ -1,13 +1,6 @@
 import { useMemo } from 'preact/hooks'
-import { useApi } from '../shell/api.ts'
-
-/** Requests of one group within the last hour. */
-export type Traffic = {
-  readonly requests: number
-  readonly errors: number
-  readonly p50Ms: number
-  readonly p95Ms: number
-}
+import { useApi } from '../../../console/shell/api.ts'
+import type { Traffic, TrafficByName } from '../../../console/shell/extensions.tsx'
 
 export type TrafficRow = Traffic & {
   readonly time?: string
@@ -16,15 +9,14 @@ export type TrafficRow = Traffic & {
 
 type Analytics = { readonly rows: readonly TrafficRow[]; readonly missing: readonly string[] }
 
-export type TrafficByName = {
-  readonly byName: ReadonlyMap<string, Traffic>
-  readonly rows: readonly TrafficRow[] | null
-  /** The nodes keep no analytics. */
-  readonly isOff: boolean
-}
+const NOTICE =
+  'This cluster keeps no analytics, so the list shows no traffic. Start nodes with “--analytics on” to see it.'
 
 /** Traffic and errors of the last hour, grouped by a field of access records, and renewed every ten seconds. */
-export function useTraffic(field: string, filter?: string): TrafficByName {
+export function useTraffic(
+  field: string,
+  filter?: string,
+): TrafficByName & { readonly rows: readonly TrafficRow[] | null } {
   const filtered = filter === undefined ? '' : `&filter=${encodeURIComponent(filter)}`
   const { data, error } = useApi<Analytics>(`v1/analytics?by=${field}${filtered}`, {
     everyMs: 10_000,
@@ -34,5 +26,5 @@ export function useTraffic(field: string, filter?: string): TrafficByName {
     [data, field],
   )
   const isOff = error?.code === 'ANALYTICS_OFF'
-  return { byName, rows: data?.rows ?? null, isOff }
+  return { byName, rows: data?.rows ?? null, isOff, ...(isOff && { notice: NOTICE }) }
 }

@@ -3,8 +3,8 @@ import type { ConsumerSpec } from '../../../shared/definitions/consumers/consume
 import { check } from '../../../shared/definitions/issues.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { DESCRIPTION_CHARS_MAX } from '../../../shared/limits.ts'
-import { limitSchema, limitsOf } from '../../../extensions/importers/api-umbrella/limits.ts'
-import { roleName } from '../../../extensions/importers/api-umbrella/protection.ts'
+import { limitSchema, limitsOf } from './limits.ts'
+import { roleName } from './protection.ts'
 
 const textSchema = z.string().nullish()
 const flagSchema = z.boolean().nullish()

@@ -2,15 +2,15 @@
 // as gateways send them, while `apply` watches.
 import { randomUUID } from 'node:crypto'
 import { describe, expect, test, type TestContext } from 'vitest'
-import { affectedApis } from '../../cli/apply/affected-apis.ts'
-import { findFault } from '../../cli/apply/error-watch.ts'
-import { encodeRecords } from '../../shared/records/codec.ts'
-import { call } from '../conformance/api-client.ts'
-import { ANALYTICS } from '../extensions/analytics/store/store-options.ts'
-import { accessRecord } from '../shared/records/access-record.ts'
-import { raftway, type Ran } from './terminal.ts'
-import { startCluster } from '../nodes/cluster.ts'
-import { clusterForTest } from '../nodes/support.ts'
+import { affectedApis } from '../../../extensions/analytics/commands/affected-apis.ts'
+import { findFault } from '../../../extensions/analytics/commands/error-watch.ts'
+import { encodeRecords } from '../../../shared/records/codec.ts'
+import { call } from '../../conformance/api-client.ts'
+import { ANALYTICS } from './store/store-options.ts'
+import { accessRecord } from '../../shared/records/access-record.ts'
+import { raftway, type Ran } from '../../cli/terminal.ts'
+import { startCluster } from '../../nodes/cluster.ts'
+import { clusterForTest } from '../../nodes/support.ts'
 
 const api = (path: string): string =>
   JSON.stringify({

@@ -1,0 +1,75 @@
+import type { FunctionComponent } from 'preact'
+import { useEffect, useState } from 'preact/hooks'
+import * as list from '../../extensions/list.ts'
+
+/** What a page gets. `path` is the rest of the address: for `#/apis/petstore/traffic`, `['petstore', 'traffic']`. */
+export type PageProps = {
+  readonly path: readonly string[]
+  readonly query: Readonly<Record<string, string>>
+}
+
+export type Page = {
+  /** First part of the address. Empty for the start page. */
+  readonly path: string
+  readonly title: string
+  /** Loads the page's code when it is first opened. */
+  readonly load: () => Promise<FunctionComponent<PageProps>>
+}
+
+/** The places where extensions can add a panel. `name` is that of the Api or Consumer, or empty. */
+type Slot = 'overview' | 'api' | 'api-details' | 'consumer'
+type Panel = FunctionComponent<{ readonly name: string }>
+
+/** Requests of one group within the last hour. */
+export type Traffic = { readonly requests: number; readonly errors: number; readonly p95Ms: number }
+
+/** Traffic by the values of one field. `isOff`: none is recorded, and `notice` may explain why. */
+export type TrafficByName = {
+  readonly byName: ReadonlyMap<string, Traffic>
+  readonly isOff: boolean
+  readonly notice?: string
+}
+
+/** What `extensions/NAME/console/extension.ts` exports as `extension`. */
+export type ConsoleExtension = {
+  readonly pages?: readonly Page[]
+  readonly panels?: Readonly<Partial<Record<Slot, () => Promise<Panel>>>>
+  /** Provides the traffic columns of lists, grouped by a field of access records. */
+  readonly useTraffic?: (field: string, filter?: string) => TrafficByName
+}
+
+// Manifests cannot import these files, because nodes are compiled without the types of browsers.
+const FOUND = import.meta.glob<ConsoleExtension>('../../extensions/*/console/extension.ts', {
+  eager: true,
+  import: 'extension',
+})
+
+/** The console parts of the listed extensions. */
+export const EXTENSIONS = Object.keys(list).flatMap(
+  (name) => FOUND[`../../extensions/${name}/console/extension.ts`] ?? [],
+)
+
+const NO_TRAFFIC: TrafficByName = { byName: new Map(), isOff: true }
+
+/** Returns the traffic of the last hour, if an extension provides it. */
+export const useTraffic: NonNullable<ConsoleExtension['useTraffic']> =
+  EXTENSIONS.find((each) => each.useTraffic !== undefined)?.useTraffic ?? (() => NO_TRAFFIC)
+
+/** Loads and shows the panels that extensions have for a slot. */
+export function Panels({ slot, name = '' }: { readonly slot: Slot; readonly name?: string }) {
+  const [loaded, setLoaded] = useState<readonly Panel[]>([])
+  useEffect(() => {
+    // The page works without its panels.
+    Promise.all(EXTENSIONS.flatMap(({ panels }) => panels?.[slot]?.() ?? [])).then(
+      setLoaded,
+      () => {},
+    )
+  }, [slot])
+  return (
+    <>
+      {loaded.map((Each, at) => (
+        <Each key={at} name={name} />
+      ))}
+    </>
+  )
+}

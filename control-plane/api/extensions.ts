@@ -1,0 +1,71 @@
+import type { Registry } from 'prom-client'
+import * as extensions from '../../extensions/list.ts'
+import type { Alarms } from '../../shared/alarms.ts'
+import { describeError } from '../../shared/errors.ts'
+import type { CheckedServerOptions } from '../options.ts'
+import type { Call } from './calls.ts'
+import type { ApiContext } from './context.ts'
+import type { Operations } from './openapi/operation.ts'
+import type { ApiTls } from './tls.ts'
+
+/** What an extension may use besides the API's context. */
+export type ExtensionHost = {
+  /** The extension's own options are under its name. */
+  readonly options: CheckedServerOptions & Readonly<Record<string, unknown>>
+  readonly alarms: Alarms
+  readonly tls: ApiTls | null
+}
+
+/** Work that only the leader does, every `everyMs`. Runs of one task never overlap on a node. Failures are logged. */
+type LeaderTask = { readonly everyMs: number; run(api: ApiContext): Promise<void> }
+
+/** The part of an extension that runs in nodes. */
+export type NodeExtension = {
+  readonly calls?: readonly Call[]
+  readonly operations?: Operations
+  readonly leaderTasks?: readonly LeaderTask[]
+  /** Registers metrics. `api` is null when the reference page is generated. */
+  addMetrics?(registers: Registry[], api: ApiContext | null): void
+  /** Runs before the API listens. Returns a function that stops what it has started. */
+  start?(api: ApiContext, host: ExtensionHost): Promise<() => Promise<void>>
+}
+
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly node?: () => Promise<NodeExtension>
+}[] = Object.values(extensions)
+
+/** The node parts of all extensions. */
+export const NODE_EXTENSIONS = await Promise.all(
+  EXTENSIONS.flatMap(({ name, node }) => node?.().then((part) => ({ name, ...part })) ?? []),
+)
+
+/** Starts all extensions. `stack` stops them, also those that had started before one failed. */
+export async function startExtensions(
+  api: ApiContext,
+  host: ExtensionHost,
+  stack: AsyncDisposableStack,
+): Promise<void> {
+  for (const extension of NODE_EXTENSIONS) {
+    if (extension.start !== undefined) stack.defer(await extension.start(api, host))
+    extension.addMetrics?.([api.metrics.registry], api)
+    for (const task of extension.leaderTasks ?? []) stack.defer(schedule(api, extension.name, task))
+  }
+}
+
+function schedule(api: ApiContext, extension: string, task: LeaderTask): () => Promise<void> {
+  let running: Promise<void> | null = null
+  const stop = api.clock.every(task.everyMs, () => {
+    if (!api.plane.isLeader || api.isStopping()) return
+    running ??= task
+      .run(api)
+      .catch((error: unknown) => {
+        api.logger.warn({ extension, reason: describeError(error) }, 'a leader task failed')
+      })
+      .finally(() => (running = null))
+  })
+  return async () => {
+    stop()
+    await running
+  }
+}

@@ -1,0 +1,31 @@
+import { join } from 'node:path'
+import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
+import { NODE_OPTIONS } from '../options.ts'
+import { ANALYTICS_CALLS } from './calls.ts'
+import { exportCalls } from './export.ts'
+import { FORGET_CALLS } from './forget-call.ts'
+import { addAnalyticsMetrics } from './metrics.ts'
+import { ANALYTICS_OPERATIONS } from './operations.ts'
+import { RECORDS_CALLS } from './records-calls.ts'
+import { startTraffic, trafficOf } from './traffic.ts'
+
+/** Free space that is not for records, as a multiple of what the node reserves for itself. */
+const RESERVES = 4
+
+/** What analytics adds to a node. */
+export const NODE: NodeExtension = {
+  calls: [...RECORDS_CALLS, ...ANALYTICS_CALLS, ...exportCalls(), ...FORGET_CALLS],
+  operations: ANALYTICS_OPERATIONS,
+  addMetrics(registers, api) {
+    const traffic = api === null ? null : trafficOf(api)
+    addAnalyticsMetrics(registers, () => (traffic?.hasStore === true ? traffic.store : null))
+  },
+  async start(api, { options, alarms, tls }) {
+    const own = NODE_OPTIONS.schema.parse(options['analytics'])
+    const dir = join(options.dataDir, 'analytics')
+    const freeBytesMin = RESERVES * options.diskReserveBytes
+    const analytics = own === null ? null : { ...own, dir, freeBytesMin }
+    const traffic = await startTraffic(api, { alarms, tls, analytics })
+    return () => traffic.close()
+  },
+}

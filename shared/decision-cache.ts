@@ -1,3 +1,5 @@
+import { BoundedMap } from './bounded-map.ts'
+
 /** Results that a plugin caches by a text that clients send, such as User-Agent. Longer texts are not cached. */
 const CACHED_DECISIONS_MAX = 1_000
 const CACHED_DECISION_CHARS_MAX = 1_024
@@ -10,11 +12,12 @@ const USUAL: Bounds = { entriesMax: CACHED_DECISIONS_MAX, charsMax: CACHED_DECIS
 export class DecisionCache<T> {
   readonly #decide: (text: string) => T
   readonly #bounds: Bounds
-  readonly #known = new Map<string, T>()
+  readonly #known: BoundedMap<string, T>
 
   constructor(decide: (text: string) => T, bounds: Bounds = USUAL) {
     this.#decide = decide
     this.#bounds = bounds
+    this.#known = new BoundedMap(bounds.entriesMax)
   }
 
   of(text: string): T {
@@ -22,9 +25,7 @@ export class DecisionCache<T> {
     if (known !== undefined) return known
     const decision = this.#decide(text)
     if (text.length > this.#bounds.charsMax) return decision
-    if (this.#known.size >= this.#bounds.entriesMax) this.#known.clear()
     // Copies the text: a slice would keep the whole request head in memory.
-    this.#known.set(Buffer.from(text, 'latin1').toString('latin1'), decision)
-    return decision
+    return this.#known.set(Buffer.from(text, 'latin1').toString('latin1'), decision)
   }
 }

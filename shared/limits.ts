@@ -66,6 +66,8 @@ export const QUOTA_PERIOD_MS_MIN = 1_000
 export const QUOTA_PERIOD_MS_MAX = 366 * 24 * 3_600_000
 /** A quota period or a backup that starts later than this after a node's own time comes from a wrong clock. */
 export const CLOCK_SKEW_MS_MAX = 60_000
+/** Default tolerance for the times in a token, whose issuer has another clock. */
+export const SKEW_SECONDS_DEFAULT = 30
 /** Quotas in one usage report of a gateway. */
 export const USAGE_COUNTS_MAX = 5_000
 export const ALERT_TRIES_MAX = 4

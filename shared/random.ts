@@ -18,8 +18,13 @@ export class Random {
     return (mixed ^ (mixed >>> 14)) >>> 0
   }
 
+  /** Returns a number in 0 ≤ x < 1. */
+  fraction(): number {
+    return this.next() / 0x1_0000_0000
+  }
+
   /** Returns an integer in 0 ≤ x < `bound`. `bound` must be 1 to 2^32. */
   below(bound: number): number {
-    return Math.floor((this.next() / 0x1_0000_0000) * bound)
+    return Math.floor(this.fraction() * bound)
   }
 }

@@ -393,6 +393,22 @@ test('no test sets an upper bound on elapsed time, which a busy machine would ex
   expect(broken).toEqual([])
 })
 
+test.each([
+  // Nodes call each other with their own certificates, and stream the responses.
+  [
+    'httpRequest',
+    /'undici'|(await|return|=) fetch\(/,
+    /^(shared\/net\/http-client|control-plane\/api\/cluster\/|console\/|.*\.tsx$|.*\/console\/)/,
+  ],
+  ['backoffMs', /(MS\w*|Ms) \* 2 \*\*|Math\.min\(.*(Ms \* 2\b|\b2 \* \w+Ms)/, /^shared\/backoff/],
+  ['BoundedMap', /\.size >=? [\w.#]+\) [\w.#]+\.clear\(\)|const \[oldest\] = .*\.keys\(\)/, /^$/],
+])('nothing repeats what %s does', (_name, pattern, allowed) => {
+  const found = sources.filter(
+    ({ path, text }) => !allowed.test(path) && pattern.test(withoutComments(text)),
+  )
+  expect(found.map(({ path }) => path)).toEqual([])
+})
+
 const GATEWAY = {
   from: ['gateway/process/worker.ts', 'gateway/process/supervisor.ts'],
   filesMin: 100,
@@ -403,6 +419,9 @@ test.each([
   // 20 MB, and half the time of a start.
   ['gateways start', 'the schemas', 'zod', GATEWAY],
   ['gateways start', 'a client of Redis', 'ioredis', GATEWAY],
+  ['gateways start', 'an HTTP client', 'undici', GATEWAY],
+  ['gateways start', 'an OAuth client', 'oauth4webapi', GATEWAY],
+  ['gateways start', 'a parser of structured fields', 'structured-headers', GATEWAY],
   // Half the processor time of a command that only prints something.
   ['raftway get runs', 'the schemas of definitions', './spec-schemas.ts', GET],
   ['raftway get runs', 'YAML', 'yaml', GET],

@@ -1,6 +1,4 @@
-import { request as httpRequest, type IncomingMessage } from 'node:http'
-import { request as httpsRequest } from 'node:https'
-import { once } from 'node:events'
+import { httpRequest } from '../../shared/net/http-client.ts'
 import { describeError } from '../../shared/errors.ts'
 import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
 import { OUTPUT_OPTION, readControlUrls } from '../client-options.ts'
@@ -10,7 +8,7 @@ import { UsageError } from '../failures.ts'
 import { printJson } from '../output.ts'
 
 /** Most bytes of a response that are read. A longer one comes from something else than Raftway. */
-const BODY_CHARS_MAX = 64 * 1024
+const BODY_BYTES_MAX = 64 * 1024
 
 /** `raftway health`: lets containers and service managers check a process without a shell or curl. */
 export const HEALTH_COMMANDS = [
@@ -56,29 +54,22 @@ type Health = { readonly healthy: boolean; readonly reason: string }
 
 /** Certificates are not checked: nothing secret is sent, and the response decides about nothing but this command. */
 async function look(url: string, timeoutMs: number): Promise<Health> {
-  const signal = AbortSignal.timeout(timeoutMs)
-  const options = { agent: false, signal } as const
-  const request = url.startsWith('https:')
-    ? httpsRequest(url, { ...options, rejectUnauthorized: false })
-    : httpRequest(url, options)
   try {
-    request.end()
-    const [response] = (await once(request, 'response')) as [IncomingMessage]
-    response.setEncoding('utf8')
-    let text = ''
-    for await (const chunk of response) {
-      text += String(chunk)
-      if (text.length > BODY_CHARS_MAX) break
-    }
-    const healthy = response.statusCode === 200
-    return { healthy, reason: reasonIn(text) ?? `HTTP status ${response.statusCode}` }
+    const { status, text } = await httpRequest({
+      url,
+      guard: null,
+      tls: () => ({ rejectUnauthorized: false }),
+      timeoutMs,
+      responseBytesMax: BODY_BYTES_MAX,
+      truncates: true,
+    })
+    return { healthy: status === 200, reason: reasonIn(text) ?? `HTTP status ${status}` }
   } catch (error) {
-    if (signal.aborted) return { healthy: false, reason: `no response within ${timeoutMs} ms` }
+    if (error instanceof Error && error.name === 'TimeoutError')
+      return { healthy: false, reason: `no response within ${timeoutMs} ms` }
     const cure = error instanceof Error ? tlsMismatch(error, url) : null
     const what = describeError(error)
     return { healthy: false, reason: cure === null ? what : `${what}: ${cure}` }
-  } finally {
-    request.destroy()
   }
 }
 

@@ -1,5 +1,6 @@
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
+import { headerPairs, httpRequest } from '../../shared/net/http-client.ts'
 import { runOnDesk, type DeskResult, type DeskStep } from '../../plugins/script/sandbox/desk.ts'
 import { describeError } from '../../shared/errors.ts'
 import { secretsInScript } from '../../shared/text/script-names.ts'
@@ -11,6 +12,10 @@ import { printJson } from '../output.ts'
 import { readHeader } from '../parse/header.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { printable } from '../render/table.ts'
+
+/** Bounds of a request that a script sends during a dry run. */
+const FETCH_MS_MAX = 300_000
+const FETCH_BYTES_MAX = 64 * 1024 * 1024
 
 /** `raftway script test`: runs a script for the plugin `script` without a gateway. */
 export const SCRIPT_COMMANDS = [
@@ -140,16 +145,19 @@ async function fetchOnDesk(
   if (base === undefined)
     return refused(`say where "${name}" is: --upstream ${name}=http://HOST:PORT`)
   try {
-    const target = new URL(path, base)
-    const sent = body === null ? {} : { body: Buffer.from(body) }
-    const response = await fetch(target, {
+    const response = await httpRequest({
+      url: new URL(path, base).href,
+      guard: null,
       method,
-      headers: headers.map(([a, b]) => [a, b]),
-      ...sent,
+      headers: headers.flat(),
+      body: body === null ? null : Buffer.from(body),
+      followsRedirects: true,
+      timeoutMs: FETCH_MS_MAX,
+      responseBytesMax: FETCH_BYTES_MAX,
     })
     return {
-      answer: JSON.stringify({ id, status: response.status, headers: [...response.headers] }),
-      body: await response.text(),
+      answer: JSON.stringify({ id, status: response.status, headers: headerPairs(response) }),
+      body: response.text,
     }
   } catch (error) {
     return refused(describeError(error))

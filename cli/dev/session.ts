@@ -2,7 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
-import { request } from 'undici'
+import { httpRequest } from '../../shared/net/http-client.ts'
 import { anyResponse, clusterResponse, configResponse } from '../responses.ts'
 import * as extensions from '../../extensions/list.ts'
 import { ControlClient } from '../client.ts'
@@ -210,11 +210,6 @@ function flags(options: Readonly<Record<string, string>>): readonly string[] {
 }
 
 async function answersOk(url: string): Promise<boolean> {
-  try {
-    const answer = await request(url, { headersTimeout: 1_000, bodyTimeout: 1_000 })
-    await answer.body.dump()
-    return answer.statusCode === 200
-  } catch {
-    return false
-  }
+  const response = await httpRequest({ url, guard: null, timeoutMs: 1_000 }).catch(() => null)
+  return response?.status === 200
 }

@@ -1,3 +1,5 @@
+import { backoffMs } from '../../shared/backoff.ts'
+
 /** What has changed: definitions, and the kinds `cluster` and `gateways`. */
 export type LiveChange = {
   readonly revision: number
@@ -55,7 +57,7 @@ export class LiveConnection {
   }
 
   async #run(signal: AbortSignal): Promise<void> {
-    let waitMs = RETRY_MS_MIN
+    let failures = 0
     while (!signal.aborted) {
       const outcome = await this.#follow(signal).catch(() => 'failed' as const)
       if (signal.aborted) return
@@ -63,12 +65,12 @@ export class LiveConnection {
         this.#become({ type: 'refused' })
         return
       }
-      if (outcome === 'ended') waitMs = RETRY_MS_MIN
+      if (outcome === 'ended') failures = 0
       if (this.#state?.type !== 'lost') this.#become({ type: 'lost', sinceMs: Date.now() })
+      const waitMs = backoffMs(failures++, RETRY_MS_MIN, RETRY_MS_MAX)
       await new Promise((resolve) => {
         setTimeout(resolve, waitMs)
       })
-      waitMs = Math.min(2 * waitMs, RETRY_MS_MAX)
     }
   }
 

@@ -1,7 +1,7 @@
 import { createHmac, hash, timingSafeEqual } from 'node:crypto'
 import { z } from 'zod'
 import {
-  ENDED_SESSIONS_MAX,
+  CONSOLE_LOGOUTS_MAX,
   sessionMarkSchema,
   type SessionMark,
 } from '../../shared/definitions/consumers/access.ts'
@@ -85,7 +85,7 @@ export function isEnded(
     const { login, sessions = [] } = each.spec
     if (subject.type === 'login' && login === subject.name) return each.revision > subject.revision
     if (each.name !== own) return false
-    const isFull = sessions.length === ENDED_SESSIONS_MAX
+    const isFull = sessions.length === CONSOLE_LOGOUTS_MAX
     return (
       sessions.some((one) => one.id === id) || (isFull && untilMs <= (sessions[0]?.untilMs ?? 0))
     )
@@ -99,7 +99,7 @@ export function signOutWrite(caller: string, session: SessionMark) {
     const before = current?.kind === 'Revocation' ? (current.spec.sessions ?? []) : []
     const sessions = [...before.filter(({ id }) => id !== session.id), session]
       .toSorted((a, b) => a.untilMs - b.untilMs)
-      .slice(-ENDED_SESSIONS_MAX)
+      .slice(-CONSOLE_LOGOUTS_MAX)
     return { kind: 'Revocation', name, spec: { sessions } }
   }
   return {

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { BoundedMap } from '../../shared/bounded-map.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -74,7 +75,7 @@ export class FormingResponder {
   #failure: RaftwayError | null = null
   #view = NOTHING_SEEN
   /** Peer addresses of nodes that called, oldest first. They may be nodes that this one is looking for. */
-  readonly #callers = new Set<string>()
+  readonly #callers = new BoundedMap<string, true>(FORM_CONTACTS_MAX)
   #onNews: () => void = () => {}
 
   /** `self().id` must stay the same as long as the notes exist. */
@@ -95,7 +96,7 @@ export class FormingResponder {
   }
 
   get callers(): readonly string[] {
-    return [...this.#callers]
+    return [...this.#callers.keys()]
   }
 
   /** Forgets a caller that no longer answers. */
@@ -258,10 +259,8 @@ export class FormingResponder {
   }
 
   #remember(peer: string): void {
-    if (this.#callers.has(peer)) return
-    this.#callers.add(peer)
-    const [oldest] = this.#callers
-    if (this.#callers.size > FORM_CONTACTS_MAX && oldest !== undefined) this.#callers.delete(oldest)
+    if (this.#callers.get(peer) === true) return
+    this.#callers.set(peer, true)
     this.#onNews()
   }
 

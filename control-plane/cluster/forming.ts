@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import { z } from 'zod'
+import { backoffMs } from '../../shared/backoff.ts'
 import { describeError, isRaftwayError, levelOfFailure, RaftwayError } from '../../shared/errors.ts'
 import { FORM_CALL_MS_MAX, FORM_LOG_MS } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -290,8 +291,8 @@ class Search {
       { clusterId, by: by.name, err: error },
       `was not taken in: ${describeError(error)}${hint}`,
     )
-    const backOffMs = Math.min(FORM_POLL_MS * 2 ** this.#joinFailures++, FORM_RETRY_MS_MAX)
-    this.#rest(backOffMs / 2 + random.below(backOffMs))
+    const delayMs = backoffMs(this.#joinFailures++, FORM_POLL_MS, FORM_RETRY_MS_MAX)
+    this.#rest(delayMs / 2 + random.below(delayMs))
   }
 
   /** A follower may respond with `{ leader }`, the leader's peer address, instead of forwarding the request. */

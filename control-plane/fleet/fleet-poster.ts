@@ -2,7 +2,7 @@ import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import type { WebhookSpec } from '../../shared/definitions/webhook.ts'
 import { describeError, isRaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
-import { postEvent } from '../../shared/net/guarded-agent.ts'
+import { sendWebhook, webhookRetryMs } from '../../shared/net/webhook.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, FleetEvent, FleetMemory, HistoryRecord } from '../ports.ts'
@@ -12,9 +12,6 @@ import { idOf, type Delivered } from './next-memory.ts'
 /** Changes of the config in one call of a Webhook, and definitions named in one of them. */
 const FLEET_CHANGES_MAX = 20
 const FLEET_CHANGES_NAMED_MAX = 50
-/** The longest pause before a failed call is repeated. */
-const FLEET_RETRY_MS_MAX = 60_000
-const RETRY_MS_MIN = 1_000
 
 export type PosterOptions = {
   readonly plane: Pick<ControlPlane, 'identity' | 'state'>
@@ -89,15 +86,15 @@ export class FleetPoster {
       const events = [...due.events, ...changed.events]
       const dropped = due.dropped + changed.dropped
       const authorization = authorizationOf(spec, { ...this.#options, state: plane.state })
-      const body = JSON.stringify({ webhook: this.#name, events, dropped })
-      if (events.length + dropped > 0) await postEvent({ guard, url, authorization, body })
+      const body = { webhook: this.#name, events, dropped }
+      if (events.length + dropped > 0)
+        await sendWebhook(guard, () => ({ url, authorization, body }))
       this.#ids = new Set([...this.#ids, ...due.events.map(({ id }) => id)])
       this.#revision = changed.upTo
       this.#dropped += due.dropped
       this.#failures = 0
     } catch (error) {
-      const pauseMs = Math.min(FLEET_RETRY_MS_MAX, RETRY_MS_MIN * 2 ** this.#failures)
-      this.#failures++
+      const pauseMs = webhookRetryMs(this.#failures++)
       this.#retryAtMs = clock.monotonic() + pauseMs
       const fields = { webhook: this.#name, reason: describeError(error), pauseMs }
       logger.warn(fields, 'events of the fleet could not be sent; they are sent again')

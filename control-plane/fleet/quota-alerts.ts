@@ -1,6 +1,6 @@
-import { postEvent } from '../../shared/net/guarded-agent.ts'
+import { sendWebhook, type WebhookCall } from '../../shared/net/webhook.ts'
 import type { TargetGuard } from '../../shared/net/target-guard.ts'
-import { ALERT_TRIES_MAX, EVENTS_WAITING_MAX } from '../../shared/limits.ts'
+import { EVENTS_WAITING_MAX } from '../../shared/limits.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { entitledOf } from '../../shared/callers/entitlements.ts'
@@ -16,7 +16,6 @@ import { authorizationOf } from './webhook-secret.ts'
 
 /** Unsent alerts of one node. Beyond this, alerts are dropped, and a log line says so. */
 const ALERTS_WAITING_MAX = 1_000
-const RETRY_MS = 1_000
 
 /** An alert as JSON. It is sent to the URL of a quota as it is, and to a Webhook as one of its `events`. */
 type Alert = {
@@ -49,11 +48,7 @@ function periodTold(
 }
 
 /** One POST request: an alert to the URL of its quota, or several alerts to a Webhook. */
-type Call = {
-  readonly url: string
-  /** Value of the Authorization header; null for none. */
-  readonly authorization: string | null
-  readonly body: string
+type Call = WebhookCall & {
   /** Fields for the log. */
   readonly about: object
 }
@@ -116,7 +111,7 @@ export class QuotaAlerts {
       alerts.push(alert)
       if (url === undefined) continue
       const about = { consumer: step.consumer, quota: name, percent }
-      this.#tell({ url, authorization: null, body: JSON.stringify(alert), about })
+      this.#tell({ url, authorization: null, body: alert, about })
     }
   }
 
@@ -143,7 +138,7 @@ export class QuotaAlerts {
       const about = { webhook: name, alerts: alerts.length }
       try {
         const authorization = authorizationOf(spec, { state: plane.state, sealKeys })
-        const body = JSON.stringify({ webhook: name, events, dropped })
+        const body = { webhook: name, events, dropped }
         yield { url: spec.url, authorization, body, about }
       } catch (error) {
         logger.warn({ ...about, reason: describeError(error) }, 'quota alerts cannot be sent')
@@ -157,24 +152,20 @@ export class QuotaAlerts {
       return
     }
     this.#waiting += 1
-    void this.#post(call, 1)
+    void this.#post(call)
   }
 
   /** Never rejects. */
-  async #post(call: Call, attempt: number): Promise<void> {
+  async #post(call: Call): Promise<void> {
     const { clock, guard, logger } = this.#options
-    const { about, authorization, body, url } = call
+    const pause = (ms: number): Promise<void> | null =>
+      this.#isClosed ? null : new Promise((resolve) => void clock.after(ms, resolve))
     try {
-      await postEvent({ guard, url, authorization, body })
-      this.#waiting -= 1
-      logger.info(about, 'quota alerts were sent')
+      await sendWebhook(guard, () => call, pause)
+      logger.info(call.about, 'quota alerts were sent')
     } catch (error) {
-      if (attempt < ALERT_TRIES_MAX && !this.#isClosed) {
-        clock.after(RETRY_MS * 2 ** attempt, () => void this.#post(call, attempt + 1))
-        return
-      }
-      this.#waiting -= 1
-      logger.warn({ ...about, reason: describeError(error) }, 'quota alerts could not be sent')
+      logger.warn({ ...call.about, reason: describeError(error) }, 'quota alerts could not be sent')
     }
+    this.#waiting -= 1
   }
 }

@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../shared/backoff.ts'
 import { isRaftwayError, type RaftwayError } from '../../shared/errors.ts'
 import { AWAY_MS_MAX } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -178,11 +179,9 @@ export class PeerLink {
     this.#options.logger[isNews ? 'info' : 'debug'](fields, 'no connection to a member')
   }
 
-  /** Exponential backoff with a random factor of 0.5 to 1, so that nodes do not reconnect in step. */
   #backOffMs(): number {
-    const doubled = PEER_RECONNECT_MS_MIN * 2 ** Math.min(this.#failures - 1, 16)
-    const most = Math.min(doubled, PEER_RECONNECT_MS_MAX)
-    return most / 2 + this.#options.random.below(Math.ceil(most / 2))
+    const most = backoffMs(this.#failures - 1, PEER_RECONNECT_MS_MIN, PEER_RECONNECT_MS_MAX)
+    return Math.floor(withJitter(most, this.#options.random.fraction()))
   }
 
   #drop(): void {

@@ -1,4 +1,5 @@
 import { parse } from 'yaml'
+import { httpRequest } from '../../shared/net/http-client.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { ImportInput, ImportOutput, ImportSource } from './source.ts'
 
@@ -53,17 +54,14 @@ function parseDocument(text: string): unknown {
 
 /** Fetches a text by HTTP. Rejects after 10 seconds, for other statuses than 2xx, and beyond 16 MiB. */
 export async function fetchBounded(url: string): Promise<string> {
-  const response = await fetch(url, { signal: AbortSignal.timeout(DOCUMENT_TIMEOUT_MS) })
-  if (!response.ok) {
-    await response.body?.cancel()
-    throw new Error(`status ${response.status}`)
-  }
-  const pieces: Uint8Array[] = []
-  let bytes = 0
-  for await (const piece of response.body ?? []) {
-    bytes += piece.length
-    if (bytes > DOCUMENT_BYTES_MAX) throw new Error(`more than ${DOCUMENT_BYTES_MAX} bytes`)
-    pieces.push(piece)
-  }
-  return Buffer.concat(pieces).toString('utf8')
+  const { status, text } = await httpRequest({
+    url,
+    guard: null,
+    headers: { accept: '*/*', 'user-agent': 'raftway-import' },
+    followsRedirects: true,
+    timeoutMs: DOCUMENT_TIMEOUT_MS,
+    responseBytesMax: DOCUMENT_BYTES_MAX,
+  })
+  if (status >= 300) throw new Error(`status ${status}`)
+  return text
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../shared/bounded-map.ts'
 import type { Logger } from '../../shared/logger.ts'
 
 /** The same warning is not logged again within this time. */
@@ -7,7 +8,7 @@ const KEPT_MAX = 1_000
 /** Logs the warnings of workers. Each worker notices the same problem, so it is logged once an hour. */
 export class Warnings {
   readonly #logger: Logger
-  readonly #saidAtMs = new Map<string, number>()
+  readonly #saidAtMs = new BoundedMap<string, number>(KEPT_MAX)
 
   constructor(logger: Logger) {
     this.#logger = logger
@@ -17,7 +18,6 @@ export class Warnings {
     const text = JSON.stringify([message, fields])
     const nowMs = performance.now()
     if (nowMs - (this.#saidAtMs.get(text) ?? -Infinity) < QUIET_MS) return
-    if (this.#saidAtMs.size >= KEPT_MAX) this.#saidAtMs.clear()
     this.#saidAtMs.set(text, nowMs)
     this.#logger.warn(fields, message)
   }

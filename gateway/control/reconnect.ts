@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../shared/backoff.ts'
 import { reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
 
 const WATCH_RECONNECT_MS_MIN = 50
@@ -24,6 +25,5 @@ export function reconnectMs(failed: {
   if (failures < nodes) return failures === 1 ? spreadMs : 0
   const round = Math.ceil(failures / nodes) - 1
   const longestMs = isRefused ? WATCH_REFUSED_MS_MAX : WATCH_RECONNECT_MS_MAX
-  const backoffMs = Math.min(longestMs, WATCH_RECONNECT_MS_MIN * 2 ** round) * (0.5 + chance / 2)
-  return backoffMs + spreadMs
+  return withJitter(backoffMs(round, WATCH_RECONNECT_MS_MIN, longestMs), chance) + spreadMs
 }

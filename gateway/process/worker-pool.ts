@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/backoff.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
 import { randomInt } from 'node:crypto'
 import type { MessagePort } from 'node:worker_threads'
@@ -417,10 +418,7 @@ export class WorkerPool implements LinkHandler {
     }
     this.#restarts += 1
     this.#failures += 1
-    const delayMs = Math.min(
-      WORKER_RESTART_MS_MAX,
-      WORKER_RESTART_MS_MIN * 2 ** (this.#failures - 1),
-    )
+    const delayMs = backoffMs(this.#failures - 1, WORKER_RESTART_MS_MIN, WORKER_RESTART_MS_MAX)
     this.#parts.logger.error({ worker: link.index, reason, delayMs }, 'a worker died')
     this.#settle()
     const timer = setTimeout(() => {

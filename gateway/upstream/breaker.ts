@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/backoff.ts'
 import type { BreakerOptions } from '../../shared/routing/types.ts'
 
 /**
@@ -121,7 +122,7 @@ export class Breaker {
 
   #open(nowMs: number): void {
     const { openMs, openMsMax } = this.#options
-    this.#openUntilMs = nowMs + Math.min(openMs * 2 ** this.#openings, openMsMax)
+    this.#openUntilMs = nowMs + backoffMs(this.#openings, openMs, openMsMax)
     this.#openings += 1
     this.#become('open')
   }

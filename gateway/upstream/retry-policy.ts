@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/backoff.ts'
 import type { ErrorCode } from '../../shared/errors.ts'
 import type { Random } from '../../shared/random.ts'
 import type { CompiledRetry } from '../../shared/routing/types.ts'
@@ -54,8 +55,8 @@ export function mayRetryStatus(
  * The delay before retry `retryNumber`, which starts at 1. A random time up to a bound that doubles with every retry.
  * Without the randomness, requests that failed together would be retried together. Source: "full jitter", Brooker 2015.
  */
-export function backoffMs(retry: CompiledRetry, retryNumber: number, random: Random): number {
+export function retryDelayMs(retry: CompiledRetry, retryNumber: number, random: Random): number {
   if (retry.backoffMs === 0) return 0
-  const bound = Math.min(retry.backoffMs * 2 ** (retryNumber - 1), retry.backoffMsMax)
-  return Math.round((random.next() / 0x1_0000_0000) * bound)
+  const bound = backoffMs(retryNumber - 1, retry.backoffMs, retry.backoffMsMax)
+  return Math.round(random.fraction() * bound)
 }

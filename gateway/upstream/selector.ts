@@ -1,3 +1,4 @@
+import { backoffMs } from '../../shared/backoff.ts'
 import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
 import type { Random } from '../../shared/random.ts'
 import type { CompiledHealth } from '../../shared/routing/types.ts'
@@ -86,7 +87,7 @@ export class Selector<T extends HealthCandidate> {
     // A quiet time as long as the longest ejection resets the count.
     const isLongAgo = nowMs - state.ejectedUntilMs > passive.ejectMsMax
     state.ejections = isLongAgo ? 1 : state.ejections + 1
-    const lastsMs = Math.min(passive.ejectMs * 2 ** (state.ejections - 1), passive.ejectMsMax)
+    const lastsMs = backoffMs(state.ejections - 1, passive.ejectMs, passive.ejectMsMax)
     state.ejectedUntilMs = nowMs + lastsMs
     state.failuresInRow = 0
     this.changed()

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../shared/bounded-map.ts'
 import type { RequestContext } from '../../gateway/request/context.ts'
 import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
 import { errorReply, NOT_FOUND, type Reply } from '../../gateway/http/reply.ts'
@@ -21,7 +22,7 @@ export function* compileMock(
   // The definition was validated. If this version cannot read the document, it has no operation.
   if (!read.ok) return () => NOT_FOUND
   const { openApi } = read
-  const ready = new Map<string, Reply>()
+  const ready = new BoundedMap<string, Reply>(READY_MAX)
   return ({ exchange, targetPath }) => {
     const { method } = exchange
     const [path = ''] = targetPath.split('?', 1)
@@ -34,7 +35,6 @@ export function* compileMock(
     let reply = ready.get(key)
     if (reply === undefined) {
       reply = replyOf(exampleResponse(openApi.root, operation.value, wanted))
-      if (ready.size >= READY_MAX) ready.clear()
       ready.set(key, reply)
     }
     return reply

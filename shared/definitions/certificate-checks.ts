@@ -1,5 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { isIP } from 'node:net'
+import { readCertificate } from '../callers/certificate.ts'
 import { hostsOfCertificate } from './certificate-hosts.ts'
 import { describeError, type Issue } from '../errors.ts'
 
@@ -68,14 +69,6 @@ function readChain(pem: string): readonly (X509Certificate | null)[] {
   return blocks
     .filter((block) => block.startsWith('-----BEGIN CERT'))
     .map((block) => readCertificate(block))
-}
-
-function readCertificate(pem: string): X509Certificate | null {
-  try {
-    return new X509Certificate(pem)
-  } catch {
-    return null
-  }
 }
 
 function isKeyOf(cert: string, key: string): boolean {

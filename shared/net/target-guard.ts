@@ -1,6 +1,7 @@
 import { lookup } from 'node:dns'
 import { isIP, type LookupFunction } from 'node:net'
 import { networkInterfaces } from 'node:os'
+import { BoundedMap } from '../bounded-map.ts'
 import { DeniedTargets, type DeniedPlaces } from '../addresses/denied-targets.ts'
 import { RaftwayError } from '../errors.ts'
 import { allowedPath } from '../process/allowed-path.ts'
@@ -25,7 +26,10 @@ export class TargetGuard {
   readonly #allowedFolders: readonly string[]
   readonly #onDenied: (denial: Denial) => void
   /** By `HOST:PORT`. */
-  readonly #denials = new Map<string, { readonly reason: string; readonly toldAtMs: number }>()
+  readonly #denials = new BoundedMap<
+    string,
+    { readonly reason: string; readonly toldAtMs: number }
+  >(DENIALS_KEPT_MAX)
 
   /** `onDenied` is called once for each target, and again after ten minutes if it is still requested. */
   constructor(places: DeniedPlaces, onDenied: (denial: Denial) => void) {
@@ -83,7 +87,6 @@ export class TargetGuard {
     const before = this.#denials.get(target)
     const nowMs = performance.now()
     const isNews = before === undefined || nowMs - before.toldAtMs >= TELL_AGAIN_MS
-    if (isNews && this.#denials.size >= DENIALS_KEPT_MAX) this.#denials.clear()
     this.#denials.set(target, { reason, toldAtMs: isNews ? nowMs : before.toldAtMs })
     if (isNews) this.#onDenied({ target, reason })
     return new RaftwayError('UPSTREAM_DENIED', reason)

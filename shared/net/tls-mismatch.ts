@@ -10,7 +10,7 @@ const PLAIN_RESPONSE = /:(?:wrong version number|packet length too long):/
 export function tlsMismatch(error: Error, url: string): string | null {
   if (PLAIN_RESPONSE.test(describeError(error)))
     return 'it does not speak TLS: give its address with http://'
-  const isClosed = 'code' in error && error.code === 'ECONNRESET'
+  const isClosed = 'code' in error && ['ECONNRESET', 'UND_ERR_SOCKET'].includes(String(error.code))
   return isClosed && url.startsWith('http:')
     ? 'if it speaks TLS, give its address with https://'
     : null

@@ -1,4 +1,5 @@
 import type { IncomingMessage } from 'node:http'
+import { backoffMs } from '../../../shared/backoff.ts'
 import { describeError, ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
@@ -121,8 +122,7 @@ export class Forwarder {
     if (call.isForwarded) return carryOutHere(plane, call)
     let isUncertain = false
     let deadline: number | null = null
-    let pauseMs = FORWARD_RETRY_MS_MIN
-    for (;;) {
+    for (let step = 0; ; step++) {
       const attempt = await this.#attempt(call, deadline).catch((error: unknown) => {
         throw isUncertain && leavesOpen(statusOf(error))
           ? failure(true, describeError(error))
@@ -136,10 +136,10 @@ export class Forwarder {
       if (attempt.type === 'no-leader') throw failure(isUncertain, attempt.reason)
       isUncertain ||= attempt.isUncertain
       deadline ??= clock.monotonic() + this.#options.leaderWaitMs
+      const pauseMs = backoffMs(step, FORWARD_RETRY_MS_MIN, FORWARD_RETRY_MS_MAX)
       const isOver = clock.monotonic() + pauseMs >= deadline
       if (isOver || (isUncertain && !call.isRepeatable)) throw failure(isUncertain, attempt.reason)
       await this.#untilAnotherLeads(attempt.by, pauseMs)
-      pauseMs = Math.min(pauseMs * 2, FORWARD_RETRY_MS_MAX)
     }
   }
 

@@ -1,24 +1,19 @@
-import { createHash, randomBytes, timingSafeEqual } from 'node:crypto'
-import type { JWTPayload } from 'jose'
-import { Agent, fetch } from 'undici'
+import type { AuthorizationServer, IDToken } from 'oauth4webapi'
 import { z } from 'zod'
+import {
+  clientAuthentication,
+  oauthClient,
+  type OAuthClient,
+} from '../../../shared/net/oauth-client.ts'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import { HOST_CHARS_MAX } from '../../../shared/limits.ts'
+import { HOST_CHARS_MAX, SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
 import type { OpenIdOptions } from '../../ports.ts'
 
 const PROVIDER_MS_MAX = 5_000
 const PROVIDER_BYTES_MAX = 1024 * 1024
-const SKEW_SECONDS = 30
-const RANDOM_BYTES = 32
+const ENDPOINTS = ['authorization_endpoint', 'token_endpoint', 'jwks_uri'] as const
 
-const discoverySchema = z.looseObject({
-  issuer: z.string(),
-  authorization_endpoint: z.url(),
-  token_endpoint: z.url(),
-  jwks_uri: z.url(),
-})
-const tokensSchema = z.looseObject({ id_token: z.string() })
-const keysSchema = z.looseObject({ keys: z.array(z.looseObject({ kty: z.string() })) })
+type Claims = Readonly<Record<string, unknown>>
 
 const loginSchema = z.strictObject({
   state: z.string(),
@@ -42,7 +37,6 @@ export type SignedIn = {
 /** Logs people in at an OpenID provider: authorization code flow with PKCE (RFC 7636), state and nonce. */
 export class OpenIdClient {
   readonly #options: OpenIdOptions
-  readonly #agent = new Agent({ maxResponseSize: PROVIDER_BYTES_MAX })
 
   constructor(options: OpenIdOptions) {
     this.#options = options
@@ -58,9 +52,10 @@ export class OpenIdClient {
     redirectUri: string,
     view: string,
   ): Promise<{ readonly url: string; readonly login: Login }> {
-    const { authorization_endpoint: endpoint } = await this.#discover()
-    const [state, nonce, verifier] = [random(), random(), random()]
-    const url = new URL(endpoint)
+    const { oauth, server } = await this.#discover()
+    const [state, nonce] = [oauth.generateRandomState(), oauth.generateRandomNonce()]
+    const verifier = oauth.generateRandomCodeVerifier()
+    const url = new URL(server.authorization_endpoint ?? '')
     const parameters = {
       response_type: 'code',
       client_id: this.#options.clientId,
@@ -68,7 +63,7 @@ export class OpenIdClient {
       scope: 'openid profile email',
       state,
       nonce,
-      code_challenge: createHash('sha256').update(verifier).digest('base64url'),
+      code_challenge: await oauth.calculatePKCECodeChallenge(verifier),
       code_challenge_method: 'S256',
     }
     for (const [name, value] of Object.entries(parameters)) url.searchParams.set(name, value)
@@ -80,31 +75,21 @@ export class OpenIdClient {
    * gives no role, and IDENTITY_UNAVAILABLE if the provider does not respond.
    */
   async finish(login: Login, given: URLSearchParams): Promise<SignedIn> {
-    if (!isEqual(given.get('state') ?? '', login.state))
+    if (given.get('state') !== login.state)
       throw refused('The response belongs to another login. Sign in again.')
-    const code = given.get('code')
-    if (code === null) throw refused(`The provider refused: ${given.get('error') ?? 'no code'}.`)
-    const discovered = await this.#discover()
-    const tokens = await this.#exchange(discovered.token_endpoint, code, login)
-    const keys = keysSchema.parse(await this.#load(discovered.jwks_uri))
-    const { createLocalJWKSet, jwtVerify } = await import('jose')
-    const { payload } = await jwtVerify(tokens.id_token, createLocalJWKSet(keys), {
-      issuer: discovered.issuer,
-      audience: this.#options.clientId,
-      clockTolerance: SKEW_SECONDS,
-      requiredClaims: ['exp', 'sub'],
-    }).catch((error: unknown) => {
-      throw refused(`The ID token is not valid: ${describeError(error)}.`)
+    if (!given.has('code'))
+      throw refused(`The provider refused: ${given.get('error') ?? 'no code'}.`)
+    const claims = await this.#exchange(login, given).catch((error: unknown) => {
+      if (error instanceof RaftwayError) throw error
+      throw refused(`The response of the provider is not valid: ${describeError(error)}.`)
     })
-    if (payload['nonce'] !== login.nonce) throw refused('The ID token belongs to another login.')
-    // OpenID Connect Core 3.1.3.7: a token with several audiences must name the client that it was issued to.
-    const { azp = [payload.aud].flat().length === 1 ? this.#options.clientId : null } = payload
-    if (azp !== this.#options.clientId)
+    // OpenID Connect Core 3.1.3.7. The library checks this only if there are several audiences.
+    if (claims === undefined || (claims.azp ?? this.#options.clientId) !== this.#options.clientId)
       throw refused('The ID token was not issued to this client (azp).')
-    return this.#signedIn(withoutUnverified(payload))
+    return this.#signedIn(withoutUnverified(claims))
   }
 
-  #signedIn(claims: JWTPayload): SignedIn {
+  #signedIn(claims: Claims): SignedIn {
     const name = nameOf(claims)
     const found = this.#options.roles.find(
       ({ claim, value }) => claim === null || valuesOf(claims, claim).includes(value),
@@ -115,51 +100,48 @@ export class OpenIdClient {
     )
   }
 
-  async #discover(): Promise<z.infer<typeof discoverySchema>> {
+  async #discover(): Promise<OAuthClient & { readonly server: AuthorizationServer }> {
     const { issuer } = this.#options
+    const transport = {
+      guard: null,
+      timeoutMs: PROVIDER_MS_MAX,
+      responseBytesMax: PROVIDER_BYTES_MAX,
+    }
+    const { oauth, options } = await oauthClient(transport)
+    // A provider that cannot respond is an outage, not a failed login.
+    const send = options[oauth.customFetch]
+    options[oauth.customFetch] = async (url, request) => {
+      const response = await send(url, request).catch(describeError)
+      if (typeof response !== 'string' && response.ok) return response
+      const reason = typeof response === 'string' ? response : `status ${response.status}`
+      throw unavailable(`${new URL(url).host}: ${reason}`)
+    }
+    const response = await oauth.discoveryRequest(new URL(issuer), options)
+    const server = await oauth.processDiscoveryResponse(new URL(issuer), response).catch(() => null)
+    const isComplete = ENDPOINTS.every((name) => URL.canParse(server?.[name] ?? ''))
+    if (server?.issuer === issuer && isComplete) return { oauth, options, server }
     const url = `${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`
-    const found = discoverySchema.safeParse(await this.#load(url))
-    if (found.success && found.data.issuer === issuer) return found.data
     throw unavailable(`${url} does not describe the provider ${issuer}`)
   }
 
-  async #exchange(
-    endpoint: string,
-    code: string,
-    { verifier, redirectUri }: Login,
-  ): Promise<z.infer<typeof tokensSchema>> {
+  /** Redeems the code, and returns the claims of the ID token once its signature is verified. */
+  async #exchange(login: Login, given: URLSearchParams): Promise<IDToken | undefined> {
+    const { oauth, options, server } = await this.#discover()
     const { clientId, clientSecret } = this.#options
-    const form = new URLSearchParams({
-      grant_type: 'authorization_code',
-      code,
-      redirect_uri: redirectUri,
-      code_verifier: verifier,
-      ...(clientSecret === null ? { client_id: clientId } : {}),
-    })
-    const authorization =
-      clientSecret === null ? {} : { authorization: basic(clientId, clientSecret) }
-    const body = await this.#load(endpoint, {
-      method: 'POST',
-      headers: { 'content-type': 'application/x-www-form-urlencoded', ...authorization },
-      body: form.toString(),
-    })
-    return tokensSchema.parse(body)
-  }
-
-  async #load(url: string, options: Parameters<typeof fetch>[1] = {}): Promise<unknown> {
-    try {
-      const response = await fetch(url, {
-        redirect: 'error',
-        dispatcher: this.#agent,
-        signal: AbortSignal.timeout(PROVIDER_MS_MAX),
-        ...options,
-      })
-      if (response.ok) return await response.json()
-      await response.body?.cancel()
-      throw new Error(`status ${response.status}`)
-    } catch (error) {
-      throw unavailable(`${new URL(url).host}: ${describeError(error)}`)
-    }
+    const client = { client_id: clientId, [oauth.clockTolerance]: SKEW_SECONDS_DEFAULT }
+    const response = await oauth.authorizationCodeGrantRequest(
+      server,
+      client,
+      clientAuthentication(oauth, clientSecret),
+      oauth.validateAuthResponse(server, client, given, login.state),
+      login.redirectUri,
+      login.verifier,
+      options,
+    )
+    const expected = { expectedNonce: login.nonce, requireIdToken: true }
+    const tokens = await oauth.processAuthorizationCodeResponse(server, client, response, expected)
+    await oauth.validateApplicationLevelSignature(server, response, options)
+    return oauth.getValidatedIdTokenClaims(tokens)
   }
 }
 
@@ -186,38 +168,23 @@ export function writeLogin(login: Login): string {
 }
 
 /** Users choose their own address and number. They count only if the provider has verified them (OpenID Connect Core 5.1). */
-function withoutUnverified(claims: JWTPayload): JWTPayload {
+function withoutUnverified(claims: Claims): Claims {
   const isUnverified = (name: string): boolean =>
     ['email', 'phone_number'].includes(name) && claims[`${name}_verified`] !== true
   return Object.fromEntries(Object.entries(claims).filter(([name]) => !isUnverified(name)))
 }
 
-function nameOf({ email, sub = '' }: JWTPayload): string {
-  const name = typeof email === 'string' ? email : sub
+function nameOf({ email, sub }: Claims): string {
+  const name = typeof email === 'string' ? email : String(sub)
   return name.slice(0, HOST_CHARS_MAX - 'openid/'.length)
 }
 
 /** The values of a claim. Dots lead into it: `realm_access.roles`. A claim whose own name has dots counts too. */
-function valuesOf(claims: JWTPayload, claim: string): readonly unknown[] {
+function valuesOf(claims: Claims, claim: string): readonly unknown[] {
   const inner = claim
     .split('.')
     .reduce<unknown>((value, member) => (value as Record<string, unknown> | null)?.[member], claims)
   return [claims[claim] ?? inner].flat()
-}
-
-/** RFC 6749 2.3.1 */
-function basic(id: string, secret: string): string {
-  const escaped = [id, secret].map((each) => encodeURIComponent(each).replaceAll('%20', '+'))
-  return `Basic ${Buffer.from(escaped.join(':')).toString('base64')}`
-}
-
-function random(): string {
-  return randomBytes(RANDOM_BYTES).toString('base64url')
-}
-
-function isEqual(a: string, b: string): boolean {
-  const [left, right] = [Buffer.from(a), Buffer.from(b)]
-  return left.length === right.length && timingSafeEqual(left, right)
 }
 
 function refused(detail: string): RaftwayError {

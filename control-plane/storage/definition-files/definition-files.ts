@@ -1,4 +1,5 @@
 import { setImmediate } from 'node:timers/promises'
+import { backoffMs } from '../../../shared/backoff.ts'
 import { definitionKey, type DefinitionChange } from '../../../shared/changes.ts'
 import type { Kind } from '../../../shared/definitions/kinds.ts'
 import type { StoredDefinition } from '../../../shared/definitions/stored.ts'
@@ -153,7 +154,7 @@ export class DefinitionFiles {
   }
 
   async #work(): Promise<void> {
-    let delayMs = DEFINITION_FILES_RETRY_MS_MIN
+    let failures = 0
     // Starts one turn later, so that simultaneous changes are written together. A large change has already blocked the
     // event loop.
     await setImmediate()
@@ -163,7 +164,7 @@ export class DefinitionFiles {
         assertRoom(this.#space)
         const syncedMs = await this.#writeOnce(this.#state)
         this.#alarms.clear('definition-files')
-        delayMs = DEFINITION_FILES_RETRY_MS_MIN
+        failures = 0
         await this.#rest(syncedMs, DEFINITION_FILES_PAUSE_MS, DEFINITION_FILES_REST_MS_MAX)
       } catch (error) {
         if (this.#isLate) {
@@ -179,8 +180,9 @@ export class DefinitionFiles {
           `${this.#dir} is out of date: ${describeError(error)}`,
         )
         if (this.#isClosed) break
-        await this.#pause(delayMs)
-        delayMs = Math.min(delayMs * 2, DEFINITION_FILES_RETRY_MS_MAX)
+        await this.#pause(
+          backoffMs(failures++, DEFINITION_FILES_RETRY_MS_MIN, DEFINITION_FILES_RETRY_MS_MAX),
+        )
       }
     }
     this.#running = null

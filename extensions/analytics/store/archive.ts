@@ -98,7 +98,6 @@ export class Archive {
       await this.#connection.run(`CREATE SEQUENCE IF NOT EXISTS file_ids START ${first}`)
       for (const id of found) await this.#count(id)
     })
-    await this.#addChecksums()
     await this.#deleteStrays()
     for (const name of names) if (name.startsWith('export-')) await rm(this.#path(name))
     this.#hasForgotten = (await this.#rows('SELECT 1 FROM forgotten LIMIT 1')).length > 0
@@ -138,23 +137,6 @@ export class Archive {
       if (/Cannot open file|Out of Memory/.test(reason)) throw error
       return reason
     }
-  }
-
-  /** Completes the rows of `files` that a release without checksums wrote. */
-  async #addChecksums(): Promise<void> {
-    for (const [id] of await this.#rows('SELECT id FROM files WHERE checksum IS NULL')) {
-      // A file that cannot be read fails its first verification, and is set aside then.
-      const found = await this.#describe(Number(id)).catch(() => null)
-      if (found === null) continue
-      const sql = `UPDATE files SET checksum = ${found.checksum}, columns = $1 WHERE id = ${Number(id)}`
-      await this.#connection.run(sql, [found.columns.join()])
-    }
-  }
-
-  async #describe(id: number): Promise<{ checksum: number; columns: readonly string[] }> {
-    const path = this.sources.pathOf(id)
-    const checksum = await checksumOf(path)
-    return { checksum, columns: await columnsOf(this.#connection, parquetSql([path])) }
   }
 
   /** Deletes the Parquet files that are not in `files`. */
@@ -350,7 +332,8 @@ export class Archive {
   /** From the end of the transaction on, the records of a file count. */
   async #count(file: number): Promise<void> {
     const path = this.sources.pathOf(file)
-    const { checksum, columns } = await this.#describe(file)
+    const checksum = await checksumOf(this.sources.pathOf(file))
+    const columns = await columnsOf(this.#connection, parquetSql([this.sources.pathOf(file)]))
     const source = withAllColumns(parquetSql([path]), columns)
     const [[count] = []] = await this.#rows(`SELECT count(*) FROM ${source}`)
     const records = Number(count)

@@ -1,4 +1,5 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import { decodeRecords } from '../../../shared/records/codec.ts'
 import { inTransaction, type Archive } from './archive.ts'
@@ -27,7 +28,7 @@ export class BatchWriter {
   readonly #filter: RecordFilter
   #waiting: Waiting[] = []
   /** Ids of the latest batches, the oldest first. */
-  readonly #recent = new Set<string>()
+  readonly #recent = new BoundedMap<string, true>(RECENT_MAX)
 
   constructor(connection: DuckDBConnection, archive: Archive, options: StoreOptions) {
     this.#connection = connection
@@ -90,11 +91,7 @@ export class BatchWriter {
       await this.#archive.dropForgotten(nowMs)
     })
     this.#archive.added(count, nowMs)
-    for (const id of stored) this.#recent.add(id)
-    for (const id of this.#recent) {
-      if (this.#recent.size <= RECENT_MAX) break
-      this.#recent.delete(id)
-    }
+    for (const id of stored) this.#recent.set(id, true)
   }
 
   /** Rejects a damaged batch, and returns null. The others are stored. */
@@ -119,7 +116,7 @@ export class BatchWriter {
       await this.noteAbsent(id, nowMs)
     })
     // The batch may still be on its way.
-    this.#recent.add(id)
+    this.#recent.set(id, true)
     return false
   }
 
@@ -130,7 +127,8 @@ export class BatchWriter {
   }
 
   async #isKnown({ id, isRepeat }: Pick<IncomingBatch, 'id' | 'isRepeat'>): Promise<boolean> {
-    if (this.#recent.has(id) || !isRepeat) return this.#recent.has(id)
+    const isRecent = this.#recent.get(id) === true
+    if (isRecent || !isRepeat) return isRecent
     return this.#isIn('batches', id)
   }
 

@@ -1,5 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
 import { Reader, type CountryResponse } from 'mmdb-lib'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { formatAddress, parseAddress } from '../../../shared/addresses/ip-address.ts'
 import type { RecordColumns } from '../../../shared/records/codec.ts'
 import type { StoreOptions } from './protocol.ts'
@@ -13,7 +14,7 @@ type Known = { readonly country: string | null; readonly shown: string }
 /** Decides what is stored of each record: adds the country, shortens addresses, and leaves fields out. */
 export class RecordFilter {
   readonly #options: StoreOptions
-  readonly #addresses = new Map<string, Known>()
+  readonly #addresses = new BoundedMap<string, Known>(ADDRESSES_MAX)
   #countries: Reader<CountryResponse> | null = null
   #readAtMs = 0
 
@@ -49,7 +50,6 @@ export class RecordFilter {
   #know(client: string): Known {
     const found = this.#addresses.get(client)
     if (found !== undefined) return found
-    if (this.#addresses.size >= ADDRESSES_MAX) this.#addresses.clear()
     const address = parseAddress(client)
     const known = {
       country: address === null ? null : this.#countryOf(client, address),

@@ -1,3 +1,4 @@
+import { ConfirmedTime } from '../../../shared/confirmed-time.ts'
 import type { StoreOptions } from './protocol.ts'
 import type { ClosedFile } from './sources.ts'
 
@@ -27,10 +28,8 @@ export class Retention {
   readonly #options: StoreOptions
   readonly #warn: (message: string) => void
   readonly #expiresFromMs: number
-  /** Trusted time minus monotonic time. It follows the wall clock backwards at once, and forwards after JUMP_HOLD_MS. */
-  #offsetMs: number
-  /** The lowest offset of the wall clock in the current hold period. */
-  #period: { lowestMs: number; readonly endsMs: number }
+  readonly #time: ConfirmedTime
+  #now: Instant
   #trustedMs: number
   #fullSinceMs: number | null = null
   #hasWarned = false
@@ -44,9 +43,10 @@ export class Retention {
     this.#options = options
     this.#warn = warn
     this.#expiresFromMs = monotonicMs + (lastRunMs === null ? NEW_STORE_HOLD_MS : 0)
-    this.#trustedMs = Math.min(wallMs, lastRunMs ?? wallMs)
-    this.#offsetMs = this.#trustedMs - monotonicMs
-    this.#period = { lowestMs: wallMs - monotonicMs, endsMs: monotonicMs + JUMP_HOLD_MS }
+    this.#now = { wallMs, monotonicMs }
+    const clock = { now: () => this.#now.wallMs, monotonic: () => this.#now.monotonicMs }
+    this.#time = new ConfirmedTime(clock, JUMP_HOLD_MS, lastRunMs ?? wallMs)
+    this.#trustedMs = this.#time.read() ?? wallMs
   }
 
   /** The time by which records expire, as of the last `plan`. It is never ahead of the wall clock. */
@@ -57,7 +57,8 @@ export class Retention {
   /** Call it every few seconds, with the files oldest first. */
   plan(files: readonly ClosedFile[], now: Instant, freeBytes: number): Deletions {
     const { keepMs, bytesMax } = this.#options
-    this.#readClock(now)
+    this.#now = now
+    this.#trustedMs = this.#time.read() ?? this.#trustedMs
     const cutoffMs = now.monotonicMs < this.#expiresFromMs ? -Infinity : this.#trustedMs - keepMs
     const expired = files.filter(({ expiresFromMs }) => expiresFromMs < cutoffMs)
     const current = files.slice(expired.length)
@@ -66,17 +67,6 @@ export class Retention {
     const free = freeBytes + sumOf([...expired, ...overSize], 'bytes')
     const diskFull = this.#forSpace(current.slice(overSize.length), free, now.monotonicMs)
     return { expired, overSize, diskFull }
-  }
-
-  #readClock({ wallMs, monotonicMs }: Instant): void {
-    const offsetMs = wallMs - monotonicMs
-    this.#offsetMs = Math.min(this.#offsetMs, offsetMs)
-    this.#period.lowestMs = Math.min(this.#period.lowestMs, offsetMs)
-    if (monotonicMs >= this.#period.endsMs) {
-      this.#offsetMs = this.#period.lowestMs
-      this.#period = { lowestMs: offsetMs, endsMs: monotonicMs + JUMP_HOLD_MS }
-    }
-    this.#trustedMs = Math.floor(monotonicMs + this.#offsetMs)
   }
 
   #warnOfJump(files: readonly ClosedFile[], wallMs: number): void {

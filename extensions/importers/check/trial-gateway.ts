@@ -2,6 +2,7 @@ import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
+import { httpRequest } from '../../../shared/net/http-client.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { importedYaml } from '../yaml.ts'
@@ -53,8 +54,7 @@ export async function withTrialGateway<T>(
 async function untilReady(statusPort: number): Promise<void> {
   const url = `http://127.0.0.1:${statusPort}/readyz`
   for (const signal = AbortSignal.timeout(START_MS_MAX); ; await wait(LOOK_MS)) {
-    const response = await fetch(url, { signal })
-    await response.body?.cancel()
-    if (response.ok) return
+    const { status } = await httpRequest({ url, guard: null, timeoutMs: START_MS_MAX, signal })
+    if (status === 200) return
   }
 }

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
@@ -66,7 +67,7 @@ export class Consumers {
   /** Slot → place of the last Consumer that was parsed but not cached. */
   readonly #askedOnce = new Int32Array(CONSUMERS_UNPACKED_MAX)
   /** Text → API key, for keys that were used repeatedly. Cleared when any Consumer changes. */
-  readonly #keys = new Map<string, KnownKey>()
+  readonly #keys = new BoundedMap<string, KnownKey>(KNOWN_KEYS_MAX)
   /**
    * Places of records whose keys were used recently, in pairs. With single slots, two keys with the same slot would
    * replace each other each time.
@@ -77,7 +78,7 @@ export class Consumers {
   /** Whether the key that was found last was also used shortly before. */
   #comesAgain = false
   /** Spec as JSON → entitlements. Consumers with equal specs share them, and whatever plugins compile for them. */
-  readonly #grants = new Map<string, Grants>()
+  readonly #grants = new BoundedMap<string, Grants>(CONSUMERS_UNPACKED_MAX)
   readonly #validities = validitiesIn(this)
   #version = 0
 
@@ -119,7 +120,6 @@ export class Consumers {
     if (key.length > API_KEY_CHARS_MAX) return null
     const found = this.byKey(hashApiKey(key))
     if (found !== null && this.#comesAgain) {
-      if (this.#keys.size >= KNOWN_KEYS_MAX) this.#keys.clear()
       // Copies the text: a slice would keep the whole request head in memory.
       this.#keys.set(Buffer.from(key).toString(), found)
     }
@@ -148,13 +148,7 @@ export class Consumers {
 
   #grantsOf(spec: Consumer['spec']): Grants {
     const text = JSON.stringify(spec)
-    let grants = this.#grants.get(text)
-    if (grants === undefined) {
-      grants = new Grants(spec)
-      if (this.#grants.size >= CONSUMERS_UNPACKED_MAX) this.#grants.clear()
-      this.#grants.set(text, grants)
-    }
-    return grants
+    return this.#grants.get(text) ?? this.#grants.set(text, new Grants(spec))
   }
 
   /** Finds a `basic` credential by its user name. */

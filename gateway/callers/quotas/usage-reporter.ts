@@ -1,5 +1,6 @@
 import { randomBytes } from 'node:crypto'
 import type { Agent } from 'node:http'
+import { backoffMs } from '../../../shared/backoff.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -56,7 +57,7 @@ export class UsageReporter {
   #node: { readonly origin: string; readonly agent: Agent } | null = null
   #link: NodeLink | null = null
   #isSending = false
-  #retryMs = USAGE_RETRY_MS_MIN
+  #retries = 0
   #timer: NodeJS.Timeout | null = null
   #whenEmpty: (() => void)[] = []
 
@@ -89,7 +90,7 @@ export class UsageReporter {
       origin === null || access === null
         ? null
         : { origin, agent: access.agent(origin, { keepAlive: true, maxSockets: 1 }) }
-    this.#retryMs = USAGE_RETRY_MS_MIN
+    this.#retries = 0
     this.#next()
   }
 
@@ -179,7 +180,7 @@ export class UsageReporter {
 
   #told({ totals }: UsageResponse): void {
     this.#isSending = false
-    this.#retryMs = USAGE_RETRY_MS_MIN
+    this.#retries = 0
     const told = this.#waiting.shift()
     const columns = columnsOf(totals)
     for (const worker of this.#workers) {
@@ -192,12 +193,14 @@ export class UsageReporter {
   #failed(error: unknown): void {
     this.#isSending = false
     this.#logger.debug({ reason: describeError(error) }, 'usage could not be reported')
-    this.#timer = setTimeout(() => {
-      this.#timer = null
-      this.#next()
-    }, this.#retryMs)
+    this.#timer = setTimeout(
+      () => {
+        this.#timer = null
+        this.#next()
+      },
+      backoffMs(this.#retries++, USAGE_RETRY_MS_MIN, USAGE_RETRY_MS_MAX),
+    )
     this.#timer.unref()
-    this.#retryMs = Math.min(USAGE_RETRY_MS_MAX, this.#retryMs * 2)
     // If this process dies now, only later counts are lost.
     void this.#keep()
   }

@@ -1,5 +1,6 @@
 import { isIP } from 'node:net'
 import { Redis } from 'ioredis'
+import { backoffMs, withJitter } from '../../../shared/backoff.ts'
 import { CONNECT_MS_DEFAULT } from '../../../shared/limits.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Random } from '../../../shared/random.ts'
@@ -162,7 +163,7 @@ export class RedisLink {
   }
 
   #retryMs(times: number): number {
-    const most = Math.min(STORE_RETRY_MS_MAX, STORE_RETRY_MS_MIN * 2 ** Math.min(times, 10))
-    return most / 2 + this.#parts.random.below(most / 2)
+    const most = backoffMs(times, STORE_RETRY_MS_MIN, STORE_RETRY_MS_MAX)
+    return Math.floor(withJitter(most, this.#parts.random.fraction()))
   }
 }

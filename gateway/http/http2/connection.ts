@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { assert } from '../../../shared/assert.ts'
 import { AbuseBudget, SMALL_COST, type Abuse } from './abuse-budget.ts'
 import { FrameReader, type Frame, type FrameSink } from './frame-reader.ts'
@@ -91,7 +92,7 @@ export class Http2Engine implements FrameSink, StreamLink {
   #isReading = false
   readonly #afterRead: Http2Stream[] = []
   /** Priorities that came before their streams (RFC 9218 7). */
-  #earlyPriorities: Map<number, Priority> | null = null
+  #earlyPriorities: BoundedMap<number, Priority> | null = null
   /** The progress at the peer's last PING. */
   #pingedAt = 0
   #receivedBytes = 0
@@ -296,8 +297,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     const stream = this.#streams.get(streamId)
     if (stream !== undefined) stream.priority = readPriority(value)
     else if (this.#isIdle(streamId)) {
-      this.#earlyPriorities ??= new Map()
-      if (this.#earlyPriorities.size >= HTTP2_STREAMS_MAX) this.#earlyPriorities.clear()
+      this.#earlyPriorities ??= new BoundedMap(HTTP2_STREAMS_MAX)
       this.#earlyPriorities.set(streamId, readPriority(value))
     }
     this.charge('empty-frames', SMALL_COST * (1 + value.length / 32))

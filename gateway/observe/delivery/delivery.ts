@@ -1,3 +1,4 @@
+import { backoffMs, withJitter } from '../../../shared/backoff.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { BatchRefused, type Batch, type Batches, type BatchSender } from './batch.ts'
@@ -359,10 +360,10 @@ export class Delivery {
 
   /** Waits longer after each failure, with a random part. */
   async #pause(): Promise<void> {
-    const longest = Math.min(DELIVERY_PAUSE_MS_MAX, DELIVERY_PAUSE_MS_MIN * 2 ** this.#failures)
+    const longest = backoffMs(this.#failures, DELIVERY_PAUSE_MS_MIN, DELIVERY_PAUSE_MS_MAX)
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#wake = resolve
-    const timer = setTimeout(resolve, longest * (0.5 + Math.random() / 2))
+    const timer = setTimeout(resolve, withJitter(longest, Math.random()))
     await promise
     clearTimeout(timer)
   }

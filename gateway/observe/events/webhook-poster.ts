@@ -1,6 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { sendWebhook, type WebhookCall } from '../../../shared/net/webhook.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { ALERT_TRIES_MAX, EVENTS_WAITING_MAX } from '../../../shared/limits.ts'
+import { EVENTS_WAITING_MAX } from '../../../shared/limits.ts'
 import type { WebhookSpec } from '../../../shared/definitions/webhook.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -14,7 +15,6 @@ import type { TargetEvent } from './target-events.ts'
 const EVENTS_GATHER_MS = 1_000
 /** How long a stopping gateway may take to send its last events. */
 const EVENTS_FLUSH_MS_MAX = 3_000
-const RETRY_MS = 1_000
 
 /** Any event that a Webhook can subscribe to. */
 export type GatewayEvent = RequestEvent | TargetEvent | CertificateEvent | CountersEvent
@@ -94,43 +94,29 @@ export class WebhookPoster {
       const dropped = this.#dropped
       this.#waiting = new Map()
       this.#dropped = 0
-      const { gateway, name, logger } = this.#parts
-      const failure = await this.#tell(JSON.stringify({ gateway, webhook: name, events, dropped }))
-      if (failure === null) continue
-      this.drop(dropped + events.reduce((sum, each) => sum + ('count' in each ? each.count : 1), 0))
-      logger.warn({ webhook: name, reason: failure }, 'events could not be sent')
+      const { gateway, name, guard, logger } = this.#parts
+      const call = (): WebhookCall => this.#callWith({ gateway, webhook: name, events, dropped })
+      try {
+        await sendWebhook(guard, call, (ms) => this.#pause(ms))
+      } catch (error) {
+        this.drop(events.reduce((sum, each) => sum + ('count' in each ? each.count : 1), dropped))
+        logger.warn({ webhook: name, reason: describeError(error) }, 'events could not be sent')
+      }
     }
   }
 
-  /** Returns why the call failed, or null. */
-  async #tell(body: string): Promise<string | null> {
-    for (let attempt = 1; ; attempt++) {
-      const failure = await this.#call(body)
-      const isLast = attempt >= ALERT_TRIES_MAX || this.#stopped.signal.aborted
-      if (failure === null || isLast) return failure
-      await this.#pause(RETRY_MS * 2 ** attempt)
-    }
-  }
-
-  async #call(body: string): Promise<string | null> {
+  #callWith(body: object): WebhookCall {
     const { authorization, url } = this.spec
-    const { guard, secrets } = this.#parts
-    const shown = authorization === undefined ? '' : secrets.getFor(authorization.secret, url)
-    if (shown === null)
-      return `the Secret "${authorization?.secret}" cannot be used here, or is not for this host`
-    try {
-      // The HTTP client is loaded with the first event.
-      const { postEvent } = await import('../../../shared/net/guarded-agent.ts')
-      await postEvent({ guard, url, authorization: shown === '' ? null : shown, body })
-      return null
-    } catch (error) {
-      return describeError(error)
-    }
+    if (authorization === undefined) return { url, authorization: null, body }
+    const { secret } = authorization
+    const value = this.#parts.secrets.getFor(secret, url)
+    if (value !== null) return { url, authorization: value === '' ? null : value, body }
+    throw new Error(`the Secret "${secret}" cannot be used here, or is not for this host`)
   }
 
-  /** Ends early when the gateway stops. */
-  async #pause(ms: number): Promise<void> {
+  /** Ends early when the gateway stops. Null if it has stopped already. */
+  #pause(ms: number): Promise<void> | null {
     const { signal } = this.#stopped
-    if (!signal.aborted) await sleep(ms, undefined, { ref: false, signal }).catch(() => {})
+    return signal.aborted ? null : sleep(ms, undefined, { ref: false, signal }).catch(() => {})
   }
 }

@@ -1,7 +1,6 @@
 import { isIP } from 'node:net'
-import { Agent, request } from 'undici'
 import type { UpstreamTls } from '../../../shared/definitions/upstreams/upstream-tls.ts'
-import { guardedConnector } from '../../../shared/net/guarded-agent.ts'
+import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { TlsSource } from '../../upstream/connections/target-tls.ts'
 import { RecordsRefused } from './sink.ts'
@@ -27,27 +26,25 @@ type Call = {
 
 /** Calls one HTTP server that a definition names. */
 export class SinkClient {
-  readonly #agent: Agent
+  readonly #tls: TlsSource
+  readonly #guard: TargetGuard
 
   constructor(url: string, tls: UpstreamTls | undefined, guard: TargetGuard) {
-    const source = tlsSourceOf(new URL(url).hostname, tls, guard)
-    this.#agent = new Agent({
-      connections: 2,
-      connect: guardedConnector(guard, () => source.get()),
-    })
+    this.#tls = tlsSourceOf(new URL(url).hostname, tls, guard)
+    this.#guard = guard
   }
 
   /** Posts a body. Returns the text of the response. Throws RecordsRefused if the server will never take the body. */
-  async post({ url, headers, body, signal }: Call): Promise<string> {
-    const response = await request(url, {
-      dispatcher: this.#agent,
+  async post(call: Call): Promise<string> {
+    const { status, text } = await httpRequest({
+      ...call,
       method: 'POST',
-      headers,
-      body,
-      signal: AbortSignal.any([signal, AbortSignal.timeout(SINK_RESPONSE_MS_MAX)]),
+      guard: this.#guard,
+      tls: () => this.#tls.get(),
+      pool: this,
+      timeoutMs: SINK_RESPONSE_MS_MAX,
+      responseBytesMax: SINK_RESPONSE_BYTES_MAX,
     })
-    const text = await readText(response.body)
-    const status = response.statusCode
     if (status < 300) return text
     const reason = `status ${status}${text === '' ? '' : `: ${text.slice(0, REASON_CHARS_MAX)}`}`
     if (status >= 400 && status < 500 && !OF_CALL.includes(status)) throw new RecordsRefused(reason)
@@ -55,7 +52,7 @@ export class SinkClient {
   }
 
   async close(): Promise<void> {
-    await this.#agent.destroy()
+    await closePool(this)
   }
 }
 
@@ -67,15 +64,4 @@ export function tlsSourceOf(
 ): TlsSource {
   const name = host.replace(/^\[(.*)\]$/, '$1')
   return new TlsSource(tls ?? null, isIP(name) === 0 ? name : host, guard, () => performance.now())
-}
-
-async function readText(body: AsyncIterable<Buffer>): Promise<string> {
-  const pieces: Buffer[] = []
-  let bytes = 0
-  for await (const piece of body) {
-    bytes += piece.length
-    if (bytes > SINK_RESPONSE_BYTES_MAX) throw new Error('the response is too large')
-    pieces.push(piece)
-  }
-  return Buffer.concat(pieces).toString('utf8')
 }

@@ -2,7 +2,12 @@ import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { BreakerPass } from '../../upstream/breaker-pass.ts'
 import type { UpstreamFailure } from '../../upstream/connections/upstream-connection.ts'
 import type { LiveTarget, LiveUpstream } from '../../upstream/live-upstreams.ts'
-import { backoffMs, isIdempotent, mayRetry, mayRetryStatus } from '../../upstream/retry-policy.ts'
+import {
+  isIdempotent,
+  mayRetry,
+  mayRetryStatus,
+  retryDelayMs,
+} from '../../upstream/retry-policy.ts'
 import { callEnded } from '../../upstream/target-state.ts'
 import type { RequestContext } from '../context.ts'
 import type { Reply } from '../../http/reply.ts'
@@ -180,7 +185,7 @@ export class Attempts {
     metrics.count('retries')
     if (this.target !== null) this.#failed = [...this.#failed, this.target]
     this.leave()
-    return backoffMs(this.#compiled.retry, this.#failed.length, random)
+    return retryDelayMs(this.#compiled.retry, this.#failed.length, random)
   }
 
   /** Ends the current attempt. */

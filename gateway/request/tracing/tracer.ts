@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
 import type { CounterSink } from '../../base/metrics/counters.ts'
 import type { RequestContext } from '../context.ts'
 import { without } from '../../http/hop-by-hop.ts'
@@ -70,6 +71,7 @@ export class Tracer {
     await this.#exporting
     this.#counts.count('spansDropped', this.#waiting.length)
     this.#waiting = []
+    await closePool(this)
   }
 
   #begin({ exchange }: RequestContext): Trace {
@@ -116,14 +118,17 @@ export class Tracer {
   async #post(spans: readonly OtlpSpan[]): Promise<void> {
     const { url, gateway } = this.#settings
     try {
-      const answer = await fetch(url, {
+      const { status } = await httpRequest({
+        url,
+        guard: null,
+        pool: this,
+        followsRedirects: true,
         method: 'POST',
         headers: { 'Content-Type': 'application/json' },
         body: otlpBody(gateway, spans),
-        signal: AbortSignal.timeout(TRACE_EXPORT_MS_MAX),
+        timeoutMs: TRACE_EXPORT_MS_MAX,
       })
-      await answer.arrayBuffer()
-      if (!answer.ok) this.#counts.count('spansDropped', spans.length)
+      if (status >= 300) this.#counts.count('spansDropped', spans.length)
     } catch {
       this.#counts.count('spansDropped', spans.length)
     }

@@ -1,3 +1,5 @@
+import { backoffMs } from '../../../shared/backoff.ts'
+
 /** Delay after a failed discovery: the first one, and the longest. */
 const DISCOVERY_RETRY_MS_MIN = 250
 const DISCOVERY_RETRY_MS_MAX = 30_000
@@ -56,8 +58,12 @@ export class KnownEndpoints {
     if (finding.type === 'failed') {
       this.#failure = finding.reason
       this.#failures += 1
-      const askAfterMs = DISCOVERY_RETRY_MS_MIN * 2 ** Math.min(this.#failures - 1, 16)
-      return { isChanged: false, askAfterMs: Math.min(askAfterMs, DISCOVERY_RETRY_MS_MAX) }
+      const askAfterMs = backoffMs(
+        this.#failures - 1,
+        DISCOVERY_RETRY_MS_MIN,
+        DISCOVERY_RETRY_MS_MAX,
+      )
+      return { isChanged: false, askAfterMs }
     }
     this.#failure = null
     this.#failures = 0

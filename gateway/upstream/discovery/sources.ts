@@ -1,4 +1,6 @@
 import { readFile, stat } from 'node:fs/promises'
+import { urlToHttpOptions } from 'node:url'
+import { httpRequest } from '../../../shared/net/http-client.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import { unreachable } from '../../../shared/assert.ts'
 import { describeError } from '../../../shared/errors.ts'
@@ -7,8 +9,10 @@ import type { DiscoveryOptions, ListOptions } from '../../../shared/routing/type
 import type { DnsOutcome, DnsService } from '../dns/dns-answer.ts'
 import type { Resolver } from '../dns/resolver.ts'
 import { readEndpointList } from './endpoint-list.ts'
-import { DISCOVERY_BYTES_MAX, getText } from './http-get.ts'
 import type { Endpoint, Finding } from './known-endpoints.ts'
+
+/** Size of a response or file that lists targets. @limit Upstreams */
+const DISCOVERY_BYTES_MAX = 4 * 1024 * 1024
 
 /** Looks up the endpoints of an upstream once. Never rejects: a failure is a `Finding`. */
 export type Ask = (signal: AbortSignal) => Promise<Finding>
@@ -104,11 +108,29 @@ async function findOverHttp(
   signal: AbortSignal,
 ): Promise<Finding> {
   try {
-    const limit = AbortSignal.any([signal, AbortSignal.timeout(timeoutMs)])
-    return findingOf(await getText(url, guard, limit), list, ttlMsMin)
+    const { status, text } = await httpRequest({
+      url,
+      guard,
+      headers: {
+        Accept: 'application/json',
+        'User-Agent': 'raftway-discovery',
+        ...credentialsIn(url),
+      },
+      timeoutMs,
+      signal,
+      responseBytesMax: DISCOVERY_BYTES_MAX,
+    })
+    if (status !== 200) return { type: 'failed', reason: `status ${status}` }
+    return findingOf(text, list, ttlMsMin)
   } catch (error) {
     return { type: 'failed', reason: describeError(error) }
   }
+}
+
+/** A user name and password in the URL become Basic authentication. */
+function credentialsIn(url: string): { readonly Authorization?: string } {
+  const { auth } = urlToHttpOptions(new URL(url))
+  return auth ? { Authorization: `Basic ${Buffer.from(auth).toString('base64')}` } : {}
 }
 
 async function findInFile(

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { BasicAuthOptions, declaration } from './options.ts'
 import type {
   Authenticated,
@@ -81,7 +82,7 @@ function codeOf(username: string, password: string): string {
 
 /** Valid passwords with their stored hashes, and comparisons in progress. */
 class Remembered {
-  readonly #good = new Map<string, string>()
+  readonly #good = new BoundedMap<string, string>(KNOWN_PASSWORDS_MAX)
   readonly #underWay = new Map<string, Promise<Authenticated>>()
 
   has(code: string, hash: string): boolean {
@@ -89,7 +90,6 @@ class Remembered {
   }
 
   put(code: string, hash: string): void {
-    if (this.#good.size >= KNOWN_PASSWORDS_MAX) this.#good.clear()
     this.#good.set(code, hash)
   }
 

@@ -1,5 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
-import { readByteSequences } from '../../../shared/http1/structured-fields.ts'
+import { readByteSequences } from './dictionary.ts'
 
 const ALGORITHMS = { 'sha-512': 'sha512', 'sha-256': 'sha256' } as const
 

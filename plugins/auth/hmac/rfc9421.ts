@@ -1,3 +1,12 @@
+import {
+  serializeInnerList,
+  serializeItem,
+  Token,
+  type InnerList,
+  type Item,
+  type Parameters,
+} from 'structured-headers'
+import { SIGNED_COMPONENTS_MAX } from '../../../shared/limits.ts'
 import { parameterValues } from './query-parameter.ts'
 import {
   requestTarget,
@@ -5,57 +14,53 @@ import {
   type ReadSignatures,
   type SignedRequest,
 } from './signature.ts'
-import {
-  readByteSequences,
-  readSignatureInput,
-  type Component,
-  type Parameters,
-  type SignatureInput,
-} from '../../../shared/http1/structured-fields.ts'
+import { readByteSequences, readDictionary } from './dictionary.ts'
 
 /** Reads the signatures in Signature-Input and Signature (RFC 9421), each with its signature base. */
 export function readRfc9421(request: SignedRequest): ReadSignatures {
   const input = request.header('signature-input')
   const given = request.header('signature')
   if (input === undefined) return 'none'
-  const inputs = readSignatureInput(input)
+  const inputs = readDictionary(input)
   const signatures = given === undefined ? null : readByteSequences(given)
   if (inputs === null || signatures === null) return 'malformed'
   const found: GivenSignature[] = []
-  for (const each of inputs) {
-    const signature = signatures.get(each.label)
-    const base = signature === undefined ? null : signatureBase(each, request)
-    const keyId = textOf(each.parameters, 'keyid')
+  for (const [label, [components, parameters]] of inputs) {
+    if (!Array.isArray(components) || components.length > SIGNED_COMPONENTS_MAX) return 'malformed'
+    const signature = signatures.get(label)
+    const base = signature === undefined ? null : signatureBase([components, parameters], request)
+    const keyId = textOf(parameters, 'keyid')
     if (signature === undefined || base === null || keyId === null) return 'malformed'
     found.push({
       keyId,
-      algorithm: textOf(each.parameters, 'alg') ?? 'hmac-sha256',
+      algorithm: textOf(parameters, 'alg') ?? 'hmac-sha256',
       signature,
       base,
-      covered: each.components.map(({ name }) => name),
-      created: numberOf(each.parameters, 'created'),
-      expires: numberOf(each.parameters, 'expires'),
-      nonce: textOf(each.parameters, 'nonce'),
+      covered: components.map(([name]) => name).filter((name) => typeof name === 'string'),
+      created: numberOf(parameters, 'created'),
+      expires: numberOf(parameters, 'expires'),
+      nonce: textOf(parameters, 'nonce'),
     })
   }
   return found
 }
 
 /** Builds the signature base, RFC 9421 2.5. Null if a covered component is missing, repeated or unsupported. */
-function signatureBase({ components, raw }: SignatureInput, request: SignedRequest): string | null {
+function signatureBase(input: InnerList, request: SignedRequest): string | null {
   let base = ''
   const seen = new Set<string>()
-  for (const component of components) {
+  for (const component of input[0]) {
+    const name = serializeItem(component)
     const value = valueOf(component, request)
-    if (value === null || seen.has(component.raw)) return null
-    seen.add(component.raw)
-    base += `${component.raw}: ${value}\n`
+    if (value === null || seen.has(name)) return null
+    seen.add(name)
+    base += `${name}: ${value}\n`
   }
-  return `${base}"@signature-params": ${raw}`
+  return `${base}"@signature-params": ${serializeInnerList(input)}`
 }
 
-function valueOf(component: Component, request: SignedRequest): string | null {
-  const { name, parameters } = component
+function valueOf([name, parameters]: Item, request: SignedRequest): string | null {
+  if (typeof name !== 'string') return null
   if (name === '@query-param') return queryParameter(parameters, request)
   // Not supported: strict form, single members, trailers, and fields of the request in a response.
   if (parameters.size > 0) return null
@@ -99,15 +104,15 @@ function authorityOf({ authority, isTls }: SignedRequest): string {
 
 /** RFC 9421 2.2.8. A parameter that occurs twice has no single value. */
 function queryParameter(parameters: Parameters, { query }: SignedRequest): string | null {
-  const name = parameters.get('name')
-  if (typeof name !== 'string' || parameters.size !== 1) return null
+  const name = textOf(parameters, 'name')
+  if (name === null || parameters.size !== 1) return null
   const values = parameterValues(query, name)
   return values.length === 1 ? (values[0] ?? null) : null
 }
 
 function textOf(parameters: Parameters, name: string): string | null {
   const value = parameters.get(name)
-  return typeof value === 'string' ? value : null
+  return typeof value === 'string' || value instanceof Token ? value.toString() : null
 }
 
 function numberOf(parameters: Parameters, name: string): number | null {

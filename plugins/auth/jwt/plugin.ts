@@ -1,3 +1,4 @@
+import { SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
 import type { declaration, JwtOptions } from './options.ts'
 import type { Authenticator, CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
 import { Identity } from '../../../gateway/callers/consumers/identity.ts'
@@ -13,7 +14,6 @@ import type { TokenRules } from '../tokens/verify-token.ts'
 
 /** How long a valid token without expiry is cached. */
 const KNOWN_TOKEN_MS_MAX = 300_000
-const SKEW_SECONDS_DEFAULT = 30
 
 /** Which tokens this plugin handles. */
 type TokenTaste = {

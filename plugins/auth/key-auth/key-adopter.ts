@@ -1,5 +1,7 @@
 import type { Agent } from 'node:http'
 import type { MessagePort } from 'node:worker_threads'
+import { httpRequest } from '../../../shared/net/http-client.ts'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
@@ -38,7 +40,7 @@ type Verdict = { readonly isGood: boolean; readonly untilMs: number }
 export class KeyAdopter {
   readonly #parts: AdopterParts
   readonly #warnings: Warnings
-  readonly #verdicts = new Map<string, Verdict>()
+  readonly #verdicts = new BoundedMap<string, Verdict>(ADOPTION_VERDICTS_MAX)
   readonly #underWay = new Map<string, Promise<AdoptionOutcome>>()
   readonly #waiting = new Set<{ readonly revision: number; readonly resolve: () => void }>()
   #node: { readonly origin: string; readonly agent: Agent } | null = null
@@ -110,32 +112,17 @@ export class KeyAdopter {
   }
 
   #remember(key: string, isGood: boolean): void {
-    this.#verdicts.delete(key)
     this.#verdicts.set(key, { isGood, untilMs: performance.now() + ADOPTION_VERDICT_MS })
-    const [oldest] = this.#verdicts.keys()
-    if (this.#verdicts.size > ADOPTION_VERDICTS_MAX && oldest !== undefined) {
-      this.#verdicts.delete(oldest)
-    }
   }
 
   /** Asks the old gateway. Only 401 and 403 are refusals. Throws if the response says nothing about the key. */
   async #ask({ target, headers }: AdoptionRequest): Promise<boolean> {
-    // Loaded with the first key, because the client costs memory.
-    const [{ request }, { guardedAgent }] = await Promise.all([
-      import('undici'),
-      import('../../../shared/net/guarded-agent.ts'),
-    ])
-    const { statusCode, body } = await request(target, {
-      dispatcher: guardedAgent(this.#parts.guard),
-      method: 'GET',
-      headers,
-      signal: AbortSignal.timeout(ADOPTION_MS_MAX),
-    })
-    // The size of the body does not matter: at most 128 KiB are read.
-    await body.dump().catch(() => undefined)
-    if (statusCode >= 200 && statusCode < 300) return true
-    if (statusCode === 401 || statusCode === 403) return false
-    throw new Error(`the old gateway responded with ${statusCode}`)
+    const { guard } = this.#parts
+    const call = { url: target, guard, pool: guard, headers, timeoutMs: ADOPTION_MS_MAX }
+    const { status } = await httpRequest(call)
+    if (status >= 200 && status < 300) return true
+    if (status === 401 || status === 403) return false
+    throw new Error(`the old gateway responded with ${status}`)
   }
 
   /** Returns the revision that has the Consumer. Null: the key was revoked here. */

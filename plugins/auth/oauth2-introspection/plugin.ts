@@ -1,3 +1,7 @@
+import { SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
+import { transportOf, withJson } from '../tokens/discovery.ts'
+import { clientAuthentication, oauthClient } from '../../../shared/net/oauth-client.ts'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { declaration, Oauth2IntrospectionOptions } from './options.ts'
 import type { Authenticator, CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
@@ -14,7 +18,6 @@ import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'
 const INTROSPECTIONS_UNDER_WAY_MAX = 256
 /** Inactive tokens that one plugin caches. */
 const INACTIVE_TOKENS_MAX = 10_000
-const SKEW_SECONDS_DEFAULT = 30
 
 /** The server's response for a token. Null if it was late or invalid. */
 type TokenClaims = Claims | null
@@ -54,7 +57,7 @@ class Introspection {
   /** Recently valid tokens, which pass for `staleSeconds` while the server does not respond. */
   readonly #stale: KnownTokens
   /** Token hash → until when the token is known to be inactive. */
-  readonly #inactive = new Map<string, number>()
+  readonly #inactive = new BoundedMap<string, number>(INACTIVE_TOKENS_MAX)
   readonly #underWay = new Map<string, Promise<TokenClaims>>()
   #version = -1
   #lastMs = 0
@@ -102,7 +105,7 @@ class Introspection {
     const refusal = this.#refusalOf(claims, nowMs)
     if (refusal === null) return this.#admitted(context, this.#keep(claims, lookup, nowMs))
     const { negativeSeconds = 5 } = this.#options
-    remember(this.#inactive, hashed, nowMs + negativeSeconds * 1_000)
+    this.#inactive.set(hashed, nowMs + negativeSeconds * 1_000)
     this.#known.forget(hashed)
     this.#stale.forget(hashed)
     return refusal
@@ -166,19 +169,20 @@ class Introspection {
 
 /** Queries the server (RFC 7662 2). Never rejects. */
 async function ask(
-  { url, clientId, clientAuth = 'basic', timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
+  { url, clientId, clientAuth, timeoutMs = 3_000 }: Oauth2IntrospectionOptions,
   { token, secret }: { readonly token: string; readonly secret: string },
   guard: TargetGuard,
 ): Promise<TokenClaims> {
-  const call = { guard, url, timeoutMs }
-  const form = { token, token_type_hint: 'access_token' }
   try {
-    const { callJson, clientAuthorization } = await import('../tokens/remote-json.ts')
-    const { status, body } = await callJson(
-      clientAuth === 'basic'
-        ? { ...call, form, authorization: clientAuthorization(clientId, secret) }
-        : { ...call, form: { ...form, client_id: clientId, client_secret: secret } },
+    const { oauth, options } = await oauthClient(transportOf(guard, timeoutMs))
+    const response = await oauth.introspectionRequest(
+      { issuer: url, introspection_endpoint: url },
+      { client_id: clientId },
+      clientAuthentication(oauth, secret, clientAuth),
+      token,
+      { ...options, additionalParameters: { token_type_hint: 'access_token' } },
     )
+    const { status, body } = withJson(response.status, await response.text())
     // If the server refuses the gateway itself, its response says nothing about the token.
     const { error } = Object(body) as Claims
     const isAboutClient = error === 'invalid_client' || error === 'unauthorized_client'
@@ -188,11 +192,4 @@ async function ask(
   } catch {
     return null
   }
-}
-
-function remember(inactive: Map<string, number>, hashed: string, untilMs: number): void {
-  inactive.delete(hashed)
-  inactive.set(hashed, untilMs)
-  const [oldest] = inactive.keys()
-  if (inactive.size > INACTIVE_TOKENS_MAX && oldest !== undefined) inactive.delete(oldest)
 }

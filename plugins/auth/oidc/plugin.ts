@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { declaration, OidcOptions } from './options.ts'
 import type {
   Authenticator,
@@ -94,7 +95,7 @@ class RelyingParty {
   /** Sessions by the hash of their cookie, until they must be refreshed. */
   readonly #known: KnownTokens
   /** By the hash of the old cookie. */
-  readonly #renewals = new Map<string, Renewal>()
+  readonly #renewals = new BoundedMap<string, Renewal>(KNOWN_SESSIONS_MAX)
   #seal: CookieSeal | null = null
   #version = -1
   /** `version` of the ended sessions at the last check. */
@@ -231,13 +232,7 @@ class RelyingParty {
       ),
       untilMs: Infinity,
     }
-    this.#renewals.delete(hashed)
-    this.#renewals.set(hashed, renewal)
-    const [oldest] = this.#renewals.keys()
-    if (this.#renewals.size > KNOWN_SESSIONS_MAX && oldest !== undefined) {
-      this.#renewals.delete(oldest)
-    }
-    return renewal
+    return this.#renewals.set(hashed, renewal)
   }
 
   #withoutSession(context: RequestContext, seal: CookieSeal): Reply | null | Promise<Reply | null> {

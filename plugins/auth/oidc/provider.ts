@@ -1,12 +1,25 @@
+import { SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
+import {
+  clientAuthentication,
+  oauthClient,
+  type OAuthTransport,
+} from '../../../shared/net/oauth-client.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { isObject } from '../../../shared/openapi/json.ts'
 import type { OidcOptions } from './options.ts'
 import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
 import { secondsOf } from '../../../gateway/callers/consumers/claims.ts'
 import { remoteKeys } from '../tokens/jwks.ts'
-import { metadataIn, metadataUrl, urlIn } from '../tokens/discovery.ts'
+import {
+  getJson,
+  metadataIn,
+  metadataUrl,
+  transportOf,
+  urlIn,
+  withJson,
+  type RemoteResponse,
+} from '../tokens/discovery.ts'
 import { RemoteDocument } from '../tokens/remote-document.ts'
-import type { RemoteResponse } from '../tokens/remote-json.ts'
 import { remoteSource } from '../tokens/token-sources.ts'
 import type { TokenParts } from '../tokens/token-identity.ts'
 
@@ -41,7 +54,6 @@ export type Granted = {
 export type Grant = Granted | 'refused' | 'unavailable' | 'lost'
 
 const KEYS_CACHE_MS = 600_000
-const SKEW_SECONDS_DEFAULT = 30
 
 /** The client of an OpenID provider. */
 export class ProviderClient {
@@ -49,12 +61,14 @@ export class ProviderClient {
   readonly timeoutMs: number
   readonly #options: OidcOptions
   readonly #parts: TokenParts
+  readonly #transport: OAuthTransport
   readonly #document: RemoteDocument<Provider>
 
   constructor(options: OidcOptions, parts: TokenParts) {
     this.#options = options
     this.#parts = parts
     this.timeoutMs = options.timeoutMs ?? 5_000
+    this.#transport = transportOf(parts.guard, this.timeoutMs, options.ca)
     this.#document = new RemoteDocument({
       options: {
         url: metadataUrl(options.issuer),
@@ -101,7 +115,8 @@ export class ProviderClient {
   async #userInfo(provider: Provider, token: string | null): Promise<Granted['userInfo']> {
     const url = provider.userInfoEndpoint
     if (url === null || token === null || this.#options.userInfo === false) return null
-    const response = await this.#call(url, { authorization: `Bearer ${token}` }).catch(() => null)
+    const headers = { authorization: `Bearer ${token}` }
+    const response = await getJson(url, this.#transport, headers).catch(() => null)
     if (response === null || isOutage(response)) return 'unavailable'
     const { status, body, text } = response
     if (status === 200 && isObject(body)) return body
@@ -114,21 +129,9 @@ export class ProviderClient {
     return null
   }
 
-  async #call(
-    url: string,
-    more: {
-      readonly form?: Readonly<Record<string, string>>
-      readonly authorization?: string
-    } = {},
-  ): Promise<RemoteResponse> {
-    const { callJson } = await import('../tokens/remote-json.ts')
-    const { guard } = this.#parts
-    return callJson({ guard, url, ca: this.#options.ca, timeoutMs: this.timeoutMs, ...more })
-  }
-
   async #load(url: string): Promise<Provider> {
     try {
-      return providerOf(metadataIn(await this.#call(url), this.#options.issuer))
+      return providerOf(metadataIn(await getJson(url, this.#transport), this.#options.issuer))
     } catch (error) {
       const fields = { plugin: 'oidc', url, reason: describeError(error) }
       this.#parts.warn(fields, 'the metadata of the provider cannot be loaded')
@@ -150,19 +153,22 @@ export class ProviderClient {
 
   async #post(
     url: string,
-    form: Readonly<Record<string, string>>,
+    { grant_type: type = '', ...form }: Readonly<Record<string, string>>,
   ): Promise<RemoteResponse | 'unavailable' | 'lost'> {
-    const { clientId, clientSecret, clientAuth = 'basic' } = this.#options
+    const { clientId, clientSecret, clientAuth, issuer } = this.#options
     const secret = this.#secretFor(url)
     if (clientSecret !== undefined && secret === null) return 'unavailable'
     try {
-      const { clientAuthorization } = await import('../tokens/remote-json.ts')
-      if (secret !== null && clientAuth === 'basic') {
-        const authorization = clientAuthorization(clientId, secret)
-        return await this.#call(url, { form, authorization })
-      }
-      const shown = secret === null ? {} : { client_secret: secret }
-      return await this.#call(url, { form: { ...form, client_id: clientId, ...shown } })
+      const { oauth, options } = await oauthClient(this.#transport)
+      const response = await oauth.genericTokenEndpointRequest(
+        { issuer, token_endpoint: url },
+        { client_id: clientId },
+        clientAuthentication(oauth, secret, clientAuth),
+        type,
+        form,
+        options,
+      )
+      return withJson(response.status, await response.text())
     } catch (error) {
       const { syscall } = Object(error) as { readonly syscall?: string }
       return syscall === 'connect' || syscall === 'getaddrinfo' ? 'unavailable' : 'lost'

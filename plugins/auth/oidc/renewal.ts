@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { backoffMs } from '../../../shared/backoff.ts'
 import type { PluginServices } from '../../../gateway/request/phases/plugin.ts'
 import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
 import { RENEWAL_MS_MAX, SESSION_OVERLAP_MS } from '../../../shared/limits.ts'
@@ -39,7 +40,7 @@ export async function renewOnce(
   const purpose = `renewal ${key}`
   const forMs = Math.min(CALLS_MAX * client.timeoutMs, RENEWAL_MS_MAX)
   // A renewal is pending for at most RENEWAL_MS_MAX, so the loop ends.
-  for (let pauseMs = POLL_MS_MIN; ; pauseMs = Math.min(2 * pauseMs, POLL_MS_MAX)) {
+  for (let step = 0; ; step++) {
     const dueForMs = Math.max(0, epochMs() - (refreshAtMs ?? 0))
     const state = await renewals({ type: 'claim', ...ids, forMs, dueForMs })
     if (state.type === 'granted') break
@@ -47,7 +48,7 @@ export async function renewOnce(
     // Only this function can have encrypted it, so the type is safe.
     if (state.type === 'done')
       return (seal.open(purpose, state.result) as RenewalOutcome | null) ?? 'uncoordinated'
-    await sleep(pauseMs)
+    await sleep(backoffMs(step, POLL_MS_MIN, POLL_MS_MAX))
   }
   const outcome = await refreshed(session, client, epochMs)
   const result = seal.seal(purpose, outcome)

@@ -1,5 +1,42 @@
 import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
-import type { RemoteResponse } from './remote-json.ts'
+import { httpRequest } from '../../../shared/net/http-client.ts'
+import type { OAuthTransport } from '../../../shared/net/oauth-client.ts'
+import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+
+const REMOTE_RESPONSE_BYTES_MAX = 512 * 1024
+
+/** A response of an authorization server. `body` is null unless `text` is JSON. */
+export type RemoteResponse = {
+  readonly status: number
+  readonly body: unknown
+  readonly text: string
+}
+
+/** How a plugin reaches its authorization server. `ca` replaces the authorities of the system, as PEM. */
+export function transportOf(guard: TargetGuard, timeoutMs: number, ca?: string): OAuthTransport {
+  const connections = ca === undefined ? { pool: guard } : { tls: () => ({ ca }) }
+  return { guard, timeoutMs, responseBytesMax: REMOTE_RESPONSE_BYTES_MAX, ...connections }
+}
+
+/** Fetches a JSON document, whatever the status of the response. */
+export async function getJson(
+  url: string,
+  transport: OAuthTransport,
+  more: Readonly<Record<string, string>> = {},
+): Promise<RemoteResponse> {
+  const headers = { accept: 'application/json', 'user-agent': 'raftway', ...more }
+  const { status, text } = await httpRequest({ ...transport, url, headers })
+  return withJson(status, text)
+}
+
+/** Parses the body of a response. */
+export function withJson(status: number, text: string): RemoteResponse {
+  try {
+    return { status, text, body: JSON.parse(text) as unknown }
+  } catch {
+    return { status, text, body: null }
+  }
+}
 
 /** The URL of an issuer's metadata (OpenID Connect Discovery 4.1). */
 export function metadataUrl(issuer: string): string {

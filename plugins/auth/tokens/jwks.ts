@@ -1,7 +1,14 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { metadataIn, metadataUrl, urlIn } from './discovery.ts'
+import {
+  getJson,
+  metadataIn,
+  metadataUrl,
+  transportOf,
+  urlIn,
+  type RemoteResponse,
+} from './discovery.ts'
 import { RemoteDocument, type DocumentOptions } from './remote-document.ts'
-import type { RemoteResponse } from './remote-json.ts'
 import { areSameKeys, keysOfSet, type TokenKey } from './token-keys.ts'
 import type { TokenParts } from './token-identity.ts'
 
@@ -19,28 +26,25 @@ type KeySetOptions = DocumentOptions & {
 }
 
 /** Key sets of each worker, shared by all definitions with the same options. They survive config changes. */
-const SETS = new WeakMap<TokenParts, Map<string, KeySet>>()
+const SETS = new WeakMap<TokenParts, BoundedMap<string, KeySet>>()
 
 /** Returns the public keys of the JWK set at a URL (RFC 7517 5). */
 export function remoteKeys(options: KeySetOptions, parts: TokenParts): KeySet {
   let sets = SETS.get(parts)
   if (sets === undefined) {
-    sets = new Map()
+    sets = new BoundedMap(REMOTE_DOCUMENTS_MAX)
     SETS.set(parts, sets)
   }
   const key = JSON.stringify(options)
   const known = sets.get(key)
   if (known !== undefined) return known
-  // Plugins keep the sets that they already use.
-  if (sets.size >= REMOTE_DOCUMENTS_MAX) sets.clear()
   const load = (): Promise<readonly TokenKey[]> =>
     loadKeys(options, parts).catch((error: unknown) => {
       parts.warn({ url: options.url, reason: describeError(error) }, 'keys cannot be fetched')
       throw error
     })
   const set = new RemoteDocument({ options, load, isSame: areSameKeys, epochMs: parts.epochMs })
-  sets.set(key, set)
-  return set
+  return sets.set(key, set)
 }
 
 async function loadKeys(options: KeySetOptions, parts: TokenParts): Promise<readonly TokenKey[]> {
@@ -56,15 +60,19 @@ async function loadKeys(options: KeySetOptions, parts: TokenParts): Promise<read
 
 async function get(
   url: string,
-  { accept, ca, secret, timeoutMs }: KeySetOptions & { readonly accept?: string },
+  {
+    accept = 'application/json',
+    ca,
+    secret,
+    timeoutMs,
+  }: KeySetOptions & { readonly accept?: string },
   { guard, secrets }: TokenParts,
 ): Promise<RemoteResponse> {
-  // The HTTP client is loaded only when needed.
-  const { callJson } = await import('./remote-json.ts')
-  const call = { guard, url, timeoutMs, ca, accept }
-  if (secret === undefined) return callJson(call)
+  const transport = transportOf(guard, timeoutMs, ca)
+  if (secret === undefined) return getJson(url, transport, { accept })
   const token = secrets.getFor(secret, url)
-  if (token !== null) return callJson({ ...call, authorization: `Bearer ${token.trim()}` })
+  if (token !== null)
+    return getJson(url, transport, { accept, authorization: `Bearer ${token.trim()}` })
   const { origin } = new URL(url)
   throw new Error(`the Secret "${secret}" is missing, or its \`hosts\` do not include ${origin}`)
 }

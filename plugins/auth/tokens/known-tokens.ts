@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
 import type { Identity } from '../../../gateway/callers/consumers/identity.ts'
 import type { Reply } from '../../../gateway/http/reply.ts'
@@ -30,8 +31,10 @@ export function tokenHash(token: string): string {
 export class KnownTokens {
   readonly #identify: Identify
   readonly #consumers: Consumers
-  readonly #known = new Map<string, Known>()
-  #chars = 0
+  readonly #known = new BoundedMap<string, Known>(KNOWN_TOKENS_MAX, {
+    sizeMax: KNOWN_TOKENS_CHARS_MAX,
+    sizeOf: ({ chars }) => chars,
+  })
 
   constructor(identify: Identify, consumers: Consumers) {
     this.#identify = identify
@@ -51,35 +54,22 @@ export class KnownTokens {
     tokenHashed: string,
     { claims, untilMs, chars }: Pick<Known, 'claims' | 'untilMs' | 'chars'>,
   ): Identity | Reply {
-    this.forget(tokenHashed)
     const result = this.#identify(claims)
     const { version } = this.#consumers
     this.#known.set(tokenHashed, { claims, untilMs, chars, result, version })
-    this.#chars += chars
-    for (const [oldest, entry] of this.#known) {
-      if (this.#known.size <= KNOWN_TOKENS_MAX && this.#chars <= KNOWN_TOKENS_CHARS_MAX) break
-      this.#remove(oldest, entry)
-    }
     return result
   }
 
   forget(tokenHashed: string): void {
-    const known = this.#known.get(tokenHashed)
-    if (known !== undefined) this.#remove(tokenHashed, known)
+    this.#known.delete(tokenHashed)
   }
 
   clear(): void {
     this.#known.clear()
-    this.#chars = 0
   }
 
   #identifyAgain(known: Known): void {
     known.result = this.#identify(known.claims)
     known.version = this.#consumers.version
-  }
-
-  #remove(tokenHashed: string, { chars }: Known): void {
-    this.#known.delete(tokenHashed)
-    this.#chars -= chars
   }
 }

@@ -1,3 +1,4 @@
+import { backoffMs } from '../../../shared/backoff.ts'
 import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
 
 /** Shortest time between two fetches of an issuer's keys when a token names an unknown one. */
@@ -96,7 +97,7 @@ export class RemoteDocument<T> {
   /** Never rejects. */
   async #refresh(): Promise<void> {
     if (this.#loading !== null) return this.#loading
-    const waitMs = Math.min(REMOTE_RETRY_MS_MAX, REMOTE_RETRY_MS_MIN * 2 ** (this.#failures - 1))
+    const waitMs = backoffMs(this.#failures - 1, REMOTE_RETRY_MS_MIN, REMOTE_RETRY_MS_MAX)
     if (this.#failures > 0 && this.#sinceMs(this.#triedAtMs) < waitMs) return undefined
     this.#loading = this.#load().finally(() => {
       this.#loading = null

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { ownerOf } from '../policy/storage.ts'
 import { variantOf } from '../policy/variant.ts'
@@ -47,7 +48,7 @@ type Known = {
 /** The stored responses, by request. */
 export class Responses {
   readonly #cache: WorkerCache
-  readonly #known = new Map<string, Known>()
+  readonly #known = new BoundedMap<string, Known>(KNOWN_MAX)
 
   constructor(cache: WorkerCache) {
     this.#cache = cache
@@ -148,11 +149,9 @@ export class Responses {
     if (known !== undefined && store.findAgain(known.slot, known.number)) return known
     const number = store.find(key)
     if (number === 0) return null
-    if (this.#known.size >= KNOWN_MAX) this.#known.clear()
     const place = outdated.placeOf(url)
     const read = { number, slot: store.slot, entry: readEntry(store.text), place, livesAt: 0 }
-    this.#known.set(key, read)
-    return read
+    return this.#known.set(key, read)
   }
 
   /** Whether the response was asked for before a purge of it, or before a change behind its URL. */

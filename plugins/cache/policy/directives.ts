@@ -1,4 +1,4 @@
-import { readDictionary } from '../../../shared/http1/structured-fields.ts'
+import { parseDictionary, Token, type Dictionary } from 'structured-headers'
 import { listElements } from '../../../shared/text/quoted-lists.ts'
 import type { FieldReader } from './types.ts'
 
@@ -124,10 +124,15 @@ function unquoted(text: string): string {
  */
 function targetedMembers(text: string | undefined): Members | null {
   if (text === undefined || text.trim() === '') return null
-  const dictionary = readDictionary(text)
-  if (dictionary === null) return null
+  let dictionary: Dictionary
+  try {
+    dictionary = parseDictionary(text)
+  } catch {
+    return null
+  }
   const found = new Map<string, string | true>()
-  for (const [name, value] of dictionary) {
+  for (const [name, [item]] of dictionary) {
+    const value = item instanceof Token ? item.toString() : item
     const isNumber = typeof value === 'number'
     if (value === true && !IN_SECONDS.has(name)) found.set(name, true)
     else if (isNumber && IN_SECONDS.has(name) && Number.isInteger(value) && value >= 0) {

@@ -1,4 +1,5 @@
 import { parentPort, workerData } from 'node:worker_threads'
+import { BoundedMap } from '../../../shared/bounded-map.ts'
 import { assert, unreachable } from '../../../shared/assert.ts'
 import {
   SCRIPT_CPU_MS_MAX,
@@ -39,7 +40,7 @@ type Waiting = {
 }
 
 /** The scripts that were called last stand last. */
-const compiled = new Map<number, CompiledScript>()
+const compiled = new BoundedMap<number, CompiledScript>(SCRIPT_IMAGES_MAX)
 const waiting = new Map<number, Waiting>()
 const queue: ToScripts[] = []
 let isBusy = false
@@ -100,12 +101,7 @@ function compile({
 }: Pick<ScriptCall, 'script' | 'source'>): CompiledScript | ScriptFault {
   const known = compiled.get(script)
   const result = known ?? running(-script, () => sandbox.compile(source))
-  if (result.type === 'failed') return result
-  compiled.delete(script)
-  compiled.set(script, result)
-  const [oldest] = compiled.keys()
-  if (compiled.size > SCRIPT_IMAGES_MAX && oldest !== undefined) compiled.delete(oldest)
-  return result
+  return result.type === 'failed' ? result : compiled.set(script, result)
 }
 
 function begin(call: number, given: ScriptCall): void {

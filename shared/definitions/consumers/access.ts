@@ -114,7 +114,7 @@ export const tokenSpecSchema = z
 export type TokenSpec = z.infer<typeof tokenSpecSchema>
 
 /** A Revocation lists this many sessions at most. If it is full, all sessions that expire earlier have ended too. */
-export const ENDED_SESSIONS_MAX = 32
+export const CONSOLE_LOGOUTS_MAX = 32
 
 /** Identifies a session of the console. */
 export const sessionMarkSchema = z.strictObject({
@@ -149,7 +149,7 @@ export const revocationSpecSchema = z
       ),
     sessions: z
       .array(sessionMarkSchema)
-      .max(ENDED_SESSIONS_MAX)
+      .max(CONSOLE_LOGOUTS_MAX)
       .optional()
       .describe(
         'Written by nodes: the console sessions that one token or login has signed out of.',

@@ -1,3 +1,4 @@
+import { BoundedMap } from '../../bounded-map.ts'
 import { normalPath, placeInPath } from '../match/normal-path.ts'
 import { compileRegex, groupsPathMax, quoteRegex, type Place } from './regex.ts'
 import { asTargetText } from './rewrite.ts'
@@ -105,8 +106,8 @@ type Reader = {
   readonly placesIn: (path: string) => readonly Place[]
 }
 
-const READERS = new Map<string, Reader>()
 const READERS_MAX = 1_000
+const READERS = new BoundedMap<string, Reader>(READERS_MAX)
 
 /** Returns the names of a template's parameters, without `*`. */
 export function parametersOf(template: string): readonly string[] {
@@ -145,12 +146,7 @@ export function decodedPart(text: string): string {
 }
 
 function readerOf(template: string): Reader {
-  const known = READERS.get(template)
-  if (known !== undefined) return known
-  const reader = makeReader(template)
-  if (READERS.size >= READERS_MAX) READERS.clear()
-  READERS.set(template, reader)
-  return reader
+  return READERS.get(template) ?? READERS.set(template, makeReader(template))
 }
 
 function makeReader(template: string): Reader {

@@ -3,7 +3,7 @@
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { request } from 'undici'
-import { ENDED_SESSIONS_MAX } from '../../../shared/definitions/consumers/access.ts'
+import { CONSOLE_LOGOUTS_MAX } from '../../../shared/definitions/consumers/access.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { signIn as signInAt } from '../../nodes/sessions.ts'
 import { addToken, callAs, makeToken } from '../../nodes/tokens.ts'
@@ -96,7 +96,7 @@ describe('a session', () => {
   test('stays ended after more sign-outs than the cluster remembers', async () => {
     const token = await addToken(running, 'restless', { role: 'viewer' })
     const ended: Headers[] = []
-    for (let count = 0; count < ENDED_SESSIONS_MAX + 2; count++) {
+    for (let count = 0; count < CONSOLE_LOGOUTS_MAX + 2; count++) {
       const { session } = await signIn(token)
       expect(await statusOf('DELETE /v1/session', session)).toBe(204)
       ended.push(session)

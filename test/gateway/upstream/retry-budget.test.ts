@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Random } from '../../../shared/random.ts'
 import { compileRetry } from '../../../shared/routing/compile/compile-retries.ts'
 import { RetryBudget } from '../../../gateway/upstream/retry-budget.ts'
-import { backoffMs, mayRetryStatus } from '../../../gateway/upstream/retry-policy.ts'
+import { retryDelayMs, mayRetryStatus } from '../../../gateway/upstream/retry-policy.ts'
 
 function taken(budget: RetryBudget, asked: number, nowMs: number): number {
   let count = 0
@@ -38,12 +38,12 @@ test('delays grow up to their limit, and are spread over the whole range', () =>
     [3, 300],
     [9, 300],
   ] as const) {
-    const waits = Array.from({ length: 500 }, () => backoffMs(retry, retryNumber, random))
+    const waits = Array.from({ length: 500 }, () => retryDelayMs(retry, retryNumber, random))
     expect(Math.max(...waits)).toBeLessThanOrEqual(bound)
     expect(Math.max(...waits)).toBeGreaterThan(bound * 0.95)
     expect(Math.min(...waits)).toBeLessThan(bound * 0.05)
   }
-  expect(backoffMs(compileRetry({ attempts: 1 }, undefined), 1, random)).toBe(0)
+  expect(retryDelayMs(compileRetry({ attempts: 1 }, undefined), 1, random)).toBe(0)
 })
 
 test.for([

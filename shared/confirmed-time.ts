@@ -1,21 +1,25 @@
-import type { Clock } from '../clock.ts'
+/** Wall time and monotonic time, in milliseconds. */
+type Clocks = { readonly now: () => number; readonly monotonic: () => number }
 
 /**
  * The time for decisions that cannot be undone. It follows a jump of the clock backwards at once, but a jump forwards
  * only after the jump has lasted for `confirmMs`. Read it regularly.
  */
 export class ConfirmedTime {
-  readonly #clock: Pick<Clock, 'now' | 'monotonic'>
+  readonly #clock: Clocks
   readonly #confirmMs: number
   /** The readings of the last `confirmMs` and one before, oldest first. `offsetMs` is wall minus monotonic time. */
   readonly #readings: { readonly atMs: number; readonly offsetMs: number }[] = []
 
-  constructor(clock: Pick<Clock, 'now' | 'monotonic'>, confirmMs: number) {
+  /** `startMs` is a time that is trusted from the start, such as the last one that an earlier process confirmed. */
+  constructor(clock: Clocks, confirmMs: number, startMs?: number) {
     this.#clock = clock
     this.#confirmMs = confirmMs
+    if (startMs === undefined) return
+    this.#readings.push({ atMs: -Infinity, offsetMs: startMs - clock.monotonic() })
   }
 
-  /** Milliseconds since 1970. Null for the first `confirmMs`, because the process may have started with a wrong clock. */
+  /** Milliseconds since 1970. Without `startMs`, null for the first `confirmMs`, because the process may have started with a wrong clock. */
   read(): number | null {
     const readings = this.#readings
     const atMs = this.#clock.monotonic()

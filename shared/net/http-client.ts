@@ -1,0 +1,135 @@
+import { addAbortListener } from 'node:events'
+import type { ConnectionOptions } from 'node:tls'
+import type * as Undici from 'undici'
+import { HEAD_BYTES_MAX } from '../limits.ts'
+import type { TargetGuard } from './target-guard.ts'
+
+/** Connections of one pool to one origin. */
+const POOL_CONNECTIONS_MAX = 16
+const REDIRECTS_MAX = 20
+
+/** An HTTP request that Raftway sends on its own behalf. */
+export type HttpCall = {
+  readonly url: string
+  /** Checks each connection. Null only for URLs from the command line or from process options, never from a definition. */
+  readonly guard: TargetGuard | null
+  /** Default GET. */
+  readonly method?: string
+  /** An object, or a list in which names and values alternate. */
+  readonly headers?: Readonly<Record<string, string>> | string[]
+  readonly body?: string | Uint8Array | null
+  /** For the whole call, from connecting to the end of the response. */
+  readonly timeoutMs: number
+  readonly signal?: AbortSignal
+  /** A larger body fails the call, unless `truncates` is set. Omitted: the body is discarded. */
+  readonly responseBytesMax?: number
+  readonly truncates?: boolean
+  readonly followsRedirects?: boolean
+  /** Called for each TLS connection. By default, certificates are verified against the authorities of the system. */
+  readonly tls?: () => Pick<
+    ConnectionOptions,
+    'ca' | 'rejectUnauthorized' | 'secureContext' | 'servername'
+  >
+  /**
+   * Calls that pass the same object share keep-alive connections, so their `guard` and `tls` must be the same too. Omitted: the
+   * call has a connection of its own.
+   */
+  readonly pool?: object
+}
+
+/** A complete response. Header names are in lower case. */
+export type HttpResponse = {
+  readonly status: number
+  readonly headers: Readonly<Record<string, string | string[] | undefined>>
+  readonly text: string
+}
+
+const POOLS = new WeakMap<object, Undici.Agent>()
+
+/**
+ * Sends a request and reads the response, whatever its status. Rejects if the connection is denied or fails, or if the response
+ * is late or too large. The first call loads undici, which an idle gateway does not need.
+ */
+export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
+  const undici = await import('undici')
+  const { pool } = call
+  const timeout = AbortSignal.timeout(call.timeoutMs)
+  const signal = call.signal === undefined ? timeout : AbortSignal.any([call.signal, timeout])
+  const agent =
+    (pool && POOLS.get(pool)) ??
+    new undici.Agent({
+      connections: POOL_CONNECTIONS_MAX,
+      maxHeaderSize: HEAD_BYTES_MAX,
+      connect: connector(undici, call, pool === undefined ? { signal } : {}),
+    })
+  if (pool !== undefined) POOLS.set(pool, agent)
+  // undici notices an abort only once it has connected.
+  const aborted = Promise.withResolvers<never>()
+  const listener = addAbortListener(signal, () => aborted.reject(signal.reason))
+  try {
+    return await Promise.race([aborted.promise, send(undici, agent, { ...call, signal })])
+  } finally {
+    listener[Symbol.dispose]()
+    if (pool === undefined) await agent.destroy()
+  }
+}
+
+/** The headers of a response as pairs of name and value, as the Fetch API takes them. */
+export function headerPairs({ headers }: HttpResponse): [string, string][] {
+  return Object.entries(headers).flatMap(([name, values = []]) =>
+    [values].flat().map((value): [string, string] => [name, value]),
+  )
+}
+
+/** Closes the connections of a pool. Calls in flight fail. */
+export async function closePool(pool: object): Promise<void> {
+  const agent = POOLS.get(pool)
+  POOLS.delete(pool)
+  await agent?.destroy()
+}
+
+function connector(
+  { buildConnector }: typeof Undici,
+  { guard, tls }: HttpCall,
+  lifetime: { readonly signal?: AbortSignal },
+): Undici.buildConnector.connector {
+  return (target, callback) => {
+    const isTls = target.protocol === 'https:'
+    try {
+      const options = (isTls ? tls?.() : undefined) ?? {}
+      const { servername = target.servername } = options
+      const guarded = guard?.dialOptions(target.hostname, Number(target.port) || (isTls ? 443 : 80))
+      const connect = buildConnector({ ...options, ...guarded, ...lifetime })
+      connect(servername === undefined ? target : { ...target, servername }, callback)
+    } catch (error) {
+      callback(error instanceof Error ? error : new Error(String(error)), null)
+    }
+  }
+}
+
+async function send(
+  { interceptors, request }: typeof Undici,
+  agent: Undici.Agent,
+  call: HttpCall & { readonly signal: AbortSignal },
+): Promise<HttpResponse> {
+  const { url, method = 'GET', headers = {}, body = null, signal, responseBytesMax } = call
+  const dispatcher =
+    call.followsRedirects === true
+      ? agent.compose(interceptors.redirect({ maxRedirections: REDIRECTS_MAX }))
+      : agent
+  const response = await request(url, { dispatcher, method, headers, body, signal })
+  const head = { status: response.statusCode, headers: response.headers }
+  if (responseBytesMax === undefined) {
+    await response.body.dump()
+    return { ...head, text: '' }
+  }
+  const chunks: Buffer[] = []
+  let bytes = 0
+  for await (const chunk of response.body as AsyncIterable<Buffer>) {
+    bytes += chunk.length
+    if (bytes <= responseBytesMax) chunks.push(chunk)
+    else if (call.truncates === true) break
+    else throw new Error(`the response is too large: more than ${responseBytesMax} bytes`)
+  }
+  return { ...head, text: Buffer.concat(chunks).toString() }
+}

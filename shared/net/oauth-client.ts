@@ -1,0 +1,49 @@
+import type * as OAuth from 'oauth4webapi'
+import { headerPairs, httpRequest, type HttpCall } from './http-client.ts'
+
+type RequestOptions = OAuth.HttpRequestOptions<'GET' | 'POST', URLSearchParams | undefined>
+
+/** How to reach an authorization server. */
+export type OAuthTransport = Pick<
+  HttpCall,
+  'guard' | 'tls' | 'pool' | 'timeoutMs' | 'responseBytesMax'
+>
+
+/** oauth4webapi, and the options that make it send its requests through `httpRequest`. */
+export type OAuthClient = {
+  readonly oauth: typeof OAuth
+  readonly options: RequestOptions & Required<Pick<RequestOptions, typeof OAuth.customFetch>>
+}
+
+/** Loads oauth4webapi. Plain HTTP is allowed: operators may configure it, and callers check the URLs in metadata. */
+export async function oauthClient(transport: OAuthTransport): Promise<OAuthClient> {
+  const oauth = await import('oauth4webapi')
+  const options: OAuthClient['options'] = {
+    headers: { 'user-agent': 'raftway' },
+    [oauth.allowInsecureRequests]: true,
+    [oauth.customFetch]: async (url, { method, headers, body }) => {
+      const call = { ...transport, url, method, headers, body: body?.toString() ?? null }
+      const response = await httpRequest(call)
+      const { status, text } = response
+      return new Response(text === '' ? null : text, { status, headers: headerPairs(response) })
+    },
+  }
+  return { oauth, options }
+}
+
+/** Authenticates a client at the server (RFC 6749 2.3.1). Without a secret, it is a public client. */
+export function clientAuthentication(
+  oauth: typeof OAuth,
+  secret: string | null,
+  method: 'basic' | 'post' = 'basic',
+): OAuth.ClientAuth {
+  if (secret === null) return oauth.None()
+  if (method === 'post') return oauth.ClientSecretPost(secret)
+  // `ClientSecretBasic` also escapes `-`, `_` and `.`, and many servers do not decode them.
+  return (_server, { client_id: id }, _body, headers) => {
+    const escaped = [id, secret].map((each) =>
+      new URLSearchParams({ '': each }).toString().slice(1),
+    )
+    headers.set('authorization', `Basic ${btoa(escaped.join(':'))}`)
+  }
+}

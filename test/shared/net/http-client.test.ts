@@ -1,0 +1,35 @@
+import { once } from 'node:events'
+import { createServer } from 'node:http'
+import { createServer as createTcpServer, type AddressInfo, type Server } from 'node:net'
+import { expect, onTestFinished, test } from 'vitest'
+import { closePool, httpRequest } from '../../../shared/net/http-client.ts'
+
+const CALL = { guard: null, timeoutMs: 30_000, responseBytesMax: 100 }
+
+async function hostOf(server: Server): Promise<string> {
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  onTestFinished(() => void server.close())
+  return `127.0.0.1:${(server.address() as AddressInfo).port}`
+}
+
+test('a response beyond the bound fails the call, unless it may be truncated', async () => {
+  const url = `http://${await hostOf(createServer((_, response) => response.write('x'.repeat(101))))}`
+  await expect(httpRequest({ ...CALL, url })).rejects.toThrow('too large')
+  expect(await httpRequest({ ...CALL, url, truncates: true })).toMatchObject({ status: 200 })
+})
+
+test('redirects are followed only on request', async () => {
+  const server = createServer(({ url }, response) =>
+    response.writeHead(url === '/' ? 302 : 200, { location: '/b' }).end(url),
+  )
+  const url = `http://${await hostOf(server)}`
+  expect(await httpRequest({ ...CALL, url })).toMatchObject({ status: 302 })
+  expect(await httpRequest({ ...CALL, url, followsRedirects: true })).toMatchObject({ text: '/b' })
+})
+
+test.each([{}, { pool: {} }])('the timeout includes the TLS handshake: %j', async (pooled) => {
+  const url = `https://${await hostOf(createTcpServer())}`
+  const sent = httpRequest({ ...CALL, ...pooled, url, timeoutMs: 50 })
+  await expect(sent).rejects.toMatchObject({ name: 'TimeoutError' })
+  await closePool(pooled.pool ?? {})
+})

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { afterEach, beforeEach, expect, test } from 'vitest'
+import { checksumOf } from '../../../../extensions/analytics/store/sources.ts'
 import type { StoreOptions } from '../../../../extensions/analytics/store/protocol.ts'
 import { RecordStore } from '../../../../extensions/analytics/store/record-store.ts'
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
@@ -189,7 +190,8 @@ test('tables and files that another release wrote with other columns keep workin
   await rename(older, file)
   await alter(`ALTER TABLE live DROP COLUMN team; ALTER TABLE doubtful DROP COLUMN team;
     ALTER TABLE live ADD COLUMN later INTEGER; ALTER TABLE files ADD COLUMN later INTEGER;
-    ALTER TABLE files DROP COLUMN IF EXISTS checksum`)
+    UPDATE files SET checksum = ${await checksumOf(file)},
+      columns = (SELECT string_agg(column_name, ',') FROM (DESCRIBE SELECT * FROM '${file}'))`)
   await addFile({ path: '/3', team: 'shop' })
   const { rows } = await store.totals({ ...ALL, by: ['team'], everyMs: null, groupsMax: 10 })
   expect(Object.fromEntries(rows.map(({ group, requests }) => [group, requests]))).toEqual({

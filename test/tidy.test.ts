@@ -83,6 +83,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/api/',
   ],
   'extensions/': [
+    'shared/net/',
     'shared/',
     'shared/definitions/',
     'shared/routing/',

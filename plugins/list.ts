@@ -1,5 +1,12 @@
 import type { PluginManifest } from '../shared/plugins/manifest.ts'
 import { OWN_NAMES } from '../shared/plugins/own.ts'
+import { manifest as keyAuth } from './auth/key-auth/manifest.ts'
+import { manifest as cache } from './cache/manifest.ts'
+import { manifest as deprecation } from './deprecation/manifest.ts'
+import { manifest as mcp } from './mcp/manifest.ts'
+import { manifest as model } from './model/manifest.ts'
+import { manifest as script } from './script/manifest.ts'
+import { manifest as transform } from './transform/manifest.ts'
 
 /**
  * Every plugin, in the order in which they handle a request. To add a plugin, add one line here and its folder.
@@ -47,6 +54,7 @@ export const PLUGINS = {
   'key-auth': {
     declared: () => import('./auth/key-auth/options.ts'),
     code: () => import('./auth/key-auth/plugin.ts'),
+    manifest: keyAuth,
     knowsCallers: true,
   },
   'basic-auth': {
@@ -109,6 +117,7 @@ export const PLUGINS = {
   'mcp-tools': {
     declared: () => import('./mcp/tools/options.ts'),
     code: () => import('./mcp/tools/plugin.ts'),
+    manifest: mcp,
   },
   buffer: {
     declared: () => import('./buffer/options.ts'),
@@ -120,10 +129,15 @@ export const PLUGINS = {
     refuses: isRefusal,
   },
   // Before `transform` and `script`, which may change the response that it reads.
-  model: { declared: () => import('./model/options.ts'), code: () => import('./model/plugin.ts') },
+  model: {
+    declared: () => import('./model/options.ts'),
+    code: () => import('./model/plugin.ts'),
+    manifest: model,
+  },
   transform: {
     declared: () => import('./transform/options.ts'),
     code: () => import('./transform/plugin.ts'),
+    manifest: transform,
   },
   headers: {
     declared: () => import('./headers/options.ts'),
@@ -134,15 +148,18 @@ export const PLUGINS = {
   deprecation: {
     declared: () => import('./deprecation/options.ts'),
     code: () => import('./deprecation/plugin.ts'),
+    manifest: deprecation,
     refuses: false,
   },
   script: {
     declared: () => import('./script/options.ts'),
     code: () => import('./script/plugin.ts'),
+    manifest: script,
   },
   cache: {
     declared: () => import('./cache/options.ts'),
     code: () => import('./cache/plugin.ts'),
+    manifest: cache,
     refuses: false,
   },
   compress: {

@@ -534,3 +534,11 @@ function functionsOf(text: string): readonly { readonly name: string; readonly l
   })
   return found
 }
+
+test('the code of records, metrics and traces names no plugin', () => {
+  const folders = /^(shared\/records|gateway\/base\/metrics|gateway\/request\/(records|tracing))\//
+  const naming = sources.filter(
+    ({ path, text }) => folders.test(path) && /cache|model|mcp/i.test(withoutComments(text)),
+  )
+  expect(naming.map(({ path }) => path)).toEqual([])
+})

@@ -1,11 +1,11 @@
 import { NODE_EXTENSIONS } from '../../control-plane/api/extensions.ts'
 import { Metrics, type MetricsSource } from '../../control-plane/api/metrics.ts'
+import { MetricHandle, PLUGIN_METRICS } from '../../gateway/base/metrics/plugin-metrics.ts'
 import { prometheusText } from '../../gateway/base/metrics/prometheus.ts'
-import { makeMetrics } from '../../gateway/base/metrics/slots.ts'
 import { StreamMetrics } from '../../gateway/base/metrics/stream-metrics.ts'
 import { deliveryText } from '../../gateway/observe/delivery/deliveries.ts'
 import { targetSeries } from '../../gateway/observe/target-series.ts'
-import { WorkerMetrics } from '../../gateway/base/metrics/worker-metrics.ts'
+import { makeMetrics, WorkerMetrics } from '../../gateway/base/metrics/worker-metrics.ts'
 import type { UpstreamReport } from '../../gateway/upstream/report.ts'
 import { code, page, table } from './markdown.ts'
 
@@ -62,7 +62,12 @@ function familiesIn(text: string): ReadonlyMap<string, Family> {
 function gatewayText(): string {
   const memory = makeMetrics(1, 'full')
   const worker = new WorkerMetrics(memory, 0)
-  worker.mcpCallEnded('api/0', { method: 'tools/call', name: 'tool' }, 200, 1)
+  for (const metric of PLUGIN_METRICS) {
+    const handle = new MetricHandle(metric, memory, 0)
+    const labels = Object.fromEntries(metric.listed.map(([label, [value = '']]) => [label, value]))
+    if (metric.type === 'counter') handle.add(1, labels)
+    else handle.observe(1, labels)
+  }
   worker.requestEnded({
     route: 'api/0',
     status: 200,

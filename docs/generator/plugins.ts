@@ -2,6 +2,7 @@ import { stringify } from 'yaml'
 import { z } from 'zod'
 import type { PluginDeclaration } from '../../shared/plugins/declare.ts'
 import { DECLARATIONS } from '../../shared/plugins/declared.ts'
+import { MANIFESTS } from '../../shared/plugins/manifests.ts'
 import { ERROR_CODES } from '../../shared/errors.ts'
 import { fieldsOf } from '../../cli/render/schema-fields.ts'
 import { fieldTables } from './fields.ts'
@@ -40,7 +41,8 @@ function pluginPage(plugin: PluginDeclaration): string {
   )
 }
 
-function errorsOf({ codes = [], errors = {} }: PluginDeclaration): string {
+function errorsOf({ name, codes = [] }: PluginDeclaration): string {
+  const errors = MANIFESTS.get(name)?.errors ?? {}
   const rows = [
     ...codes.map((each) => [code(each), String(ERROR_CODES[each].status), ERROR_CODES[each].title]),
     ...Object.entries(errors).map(([own, { status, message }]) => [

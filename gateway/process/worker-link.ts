@@ -10,7 +10,7 @@ import type { CounterName, Readings } from '../../shared/protocols/reading-proto
 import { keyOf, nameOfText, type DefinitionName } from '../base/definition-text.ts'
 import type { WorkerChange } from '../config/served-config.ts'
 import type { GatheredEvents } from '../request/request-events.ts'
-import type { RecordBlock } from '../request/records/record-blocks.ts'
+import type { RecordBlock } from '../request/records/recorder.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
 import type { RenewalMessage } from '../../plugins/auth/oidc/renewals.ts'
 import type { AdoptionRequest } from '../../plugins/auth/key-auth/adoption-request.ts'

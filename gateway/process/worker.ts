@@ -62,7 +62,7 @@ import { targetProbe } from '../upstream/health/probes.ts'
 import { reportUpstreams } from '../upstream/report.ts'
 import type { TlsAcceptor } from '../downstream/tls/tls-acceptor.ts'
 import type { Tracer } from '../request/tracing/tracer.ts'
-import { workerRecords } from './worker-records.ts'
+import { workerRecorder } from './worker-records.ts'
 import type { FromWorker, ToWorker, WorkerStart } from './worker-protocol.ts'
 import type { WorkerThreadData } from './worker-thread.ts'
 
@@ -126,7 +126,7 @@ function makeWorker(tell: Tell, optional: Optional) {
   const held = heldRequests({ consumers, plugins, current, deadlines })
   const requestIds = new RequestIds()
   const hold = new RequestHold()
-  const { records, blocks } = workerRecords(start, { metrics, random, tell, epochMs })
+  const records = workerRecorder(start, { metrics, random, tell, epochMs })
   const events = new RequestEvents(start.events)
   const tracer = optional.tracer(metrics)
   const live = {
@@ -135,7 +135,6 @@ function makeWorker(tell: Tell, optional: Optional) {
     upstreams,
     ...held,
     records,
-    blocks,
     events,
     tracer,
     requestIds,
@@ -149,7 +148,7 @@ function makeWorker(tell: Tell, optional: Optional) {
     nextRequestId: () => requestIds.next(),
     onRefused: (refused) => {
       metrics.count('refused')
-      if (refused !== null) for (const one of [records, blocks]) one?.addRefused(refused)
+      if (refused !== null) records.addRefused(refused)
     },
     onTooMany: () => metrics.count('clientsRefused'),
     deadlines,
@@ -195,13 +194,13 @@ function runWorker(tell: Tell, optional: Optional): (message: ToWorker) => void 
         parts.hold.set(message.isHeld)
         return
       case 'records-taken':
-        parts.records?.taken(message.lines)
+        parts.records.lines.taken(message.lines)
         return
       case 'record-blocks':
-        parts.blocks.set(message.isOn)
+        parts.records.sendsBlocks = message.isOn
         return
       case 'block-taken':
-        parts.blocks.taken(message.bytes)
+        parts.records.blocks.taken(message.bytes)
         return
       case 'join-fetch':
         parts.cache.joined(message.key, message.port)
@@ -282,7 +281,7 @@ async function drain(
   { quietMs, telling }: { readonly quietMs: number; readonly telling: NodeJS.Timeout },
   tell: Tell,
 ): Promise<void> {
-  const { blocks, connections, limitStore, listeners, records, scripts } = parts
+  const { connections, limitStore, listeners, records, scripts } = parts
   const { streams, tracer, tunnels, upstreams } = parts
   const times = { quietMs, drainMs: start.drainMs }
   await Promise.all([drainTraffic({ ...listeners, tunnels }, times), streams.drain()])
@@ -291,8 +290,7 @@ async function drain(
   upstreams.close()
   await connections.close()
   limitStore?.close()
-  records?.flush()
-  blocks.flush()
+  records.flush()
   await tracer?.close()
   clearInterval(telling)
   tellUsage(parts, tell)

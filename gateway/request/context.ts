@@ -3,7 +3,8 @@ import type { McpOperation } from '../../shared/routing/mcp.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '../../shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
 import type { RequestSecrets } from '../callers/secrets/request-secrets.ts'
-import type { CacheOutcome } from '../../plugins/cache/store/cache-outcome.ts'
+import type { FieldValue, FieldValues } from '../../shared/records/access-record.ts'
+import type { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { CutOff, Exchange, ExchangeHandler, ResponseWriter } from '../http/exchange.ts'
@@ -12,6 +13,7 @@ import type { BodyFilter, WholeBody } from './phases/body-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
 import { isGrpc } from '../http/grpc.ts'
 import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
+import { setPluginFields } from './records/plugin-fields.ts'
 import type { Trace } from './tracing/trace-parent.ts'
 
 /** The path and the query that a plugin has chosen for the target, encoded. Null: it has left that part alone. */
@@ -49,15 +51,16 @@ export type McpRequest = McpOperation & {
   learn(operations: readonly McpOperation[]): Reply | undefined
   /** The response headers for the client. Its session id names the target with this token. */
   responseLines(lines: string, fields: Fields, token: string): string
+  /** Sets the record field and the metrics of a finished call. */
+  ended(context: RequestContext, metrics: WorkerMetrics, durationMs: number): void
 }
 
 /** What the gateway knows of a call to a model. The plugin `model` provides it. */
 export type ModelRequest = {
   /** The model that the client asked for. Null: the body is not read yet, or names none that is served. */
   readonly name: string | null
-  /** The last provider's name of the model, and its upstream. Null: no provider was asked. */
+  /** The last provider's name of the model. Null: no provider was asked. */
   readonly providerModel: string | null
-  readonly upstreamKey: string | null
   /** A label of the caller's Consumer. */
   readonly team: string | null
   /** 0 until `settle`, like `outputTokens` and `cost`. */
@@ -166,8 +169,8 @@ export class RequestContext {
   #isOver = false
   requestBytes = 0
   responseBytes = 0
-  /** Result of the cache. Null: the route has none. */
-  cache: CacheOutcome | null = null
+  /** The record fields that plugins have set with `record`. Null: none. */
+  fields: (Record<string, FieldValue> & FieldValues) | null = null
   /** Set for requests of the gateway itself, which are not counted or recorded. Null: a client has sent the request. */
   fetch: ResponseOwner | null = null
   /** The client's request that `fetch` is a copy of. Its caller counts for internal Apis. */
@@ -197,12 +200,20 @@ export class RequestContext {
     else (this.#waiting ??= []).push({ watcher, scope: PLUGIN_SCOPE.getStore() })
   }
 
+  /** Sets fields of the access record. Throws for a field that no manifest declares, and for a value of the wrong type. */
+  record(values: FieldValues): void {
+    setPluginFields((this.fields ??= {}), values)
+  }
+
+  /** Runs the `done` phase. Called once, before the record is written. */
+  runDone(phase: NonNullable<RoutePhases['done']>): void {
+    this.#isOver = true
+    for (const done of phase) done(this)
+  }
+
   /** Ends the request. Called once. */
   over(): void {
     this.#isOver = true
-    if (this.plugins !== null && this.plugins.done !== null) {
-      for (const done of this.plugins.done) done(this)
-    }
     const waiting = this.#waiting
     if (waiting === null) return
     this.#waiting = null

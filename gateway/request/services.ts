@@ -1,6 +1,5 @@
 import type { RequestEvents } from './request-events.ts'
-import type { RecordBatch } from './records/record-batch.ts'
-import type { RecordBlocks } from './records/record-blocks.ts'
+import type { Recorder } from './records/recorder.ts'
 import type { Tracer } from './tracing/tracer.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { McpSessions } from '../../plugins/mcp/sessions.ts'
@@ -18,10 +17,7 @@ export type RequestServices = SharedServices & {
   readonly tunnels: Tunnels
   readonly mcpSessions: McpSessions
   readonly routeDrain: RouteDrain
-  /** Null: the gateway writes no access records. */
-  readonly records: RecordBatch | null
-  /** For analytics and Sinks. */
-  readonly blocks: Pick<RecordBlocks, 'add'>
+  readonly records: Recorder
   readonly events: RequestEvents
   /** Null: the gateway makes no spans. */
   readonly tracer: Tracer | null

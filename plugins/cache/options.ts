@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
 import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { errors } from './errors.ts'
 
 /** Times in the options of `cache`: a year. */
 const CACHE_SECONDS_MAX = 31_536_000
@@ -70,7 +69,6 @@ export const declaration = declarePlugin({
   name: 'cache',
   summary: 'Stores responses and answers from them, as their headers allow (RFC 9111).',
   example: { defaultSeconds: 60, staleIfErrorSeconds: 600 },
-  errors,
   options: cacheSchema,
 })
 

@@ -6,6 +6,7 @@ import { OWN_NAMES } from '../../shared/plugins/own.ts'
 import type { PluginSet } from '../../shared/plugins/schema.ts'
 import { isSignedForTarget } from '../../gateway/request/phases/signed-request.ts'
 import { compileCaller } from './caller.ts'
+import { manifest } from './manifest.ts'
 import type { declaration } from './options.ts'
 import { askedOf, type CacheRoute } from './lookup/asked.ts'
 import { pass } from './lookup/pass.ts'
@@ -16,6 +17,9 @@ import { settingsOf, type CacheSettings } from './settings.ts'
 
 /** Enough of a digest: there are few routes for one URL. */
 const TOLD_CHARS = 16
+
+const OUTCOMES = manifest.metrics.requests.labels.outcome
+const REASONS = manifest.metrics.notStored.labels.reason
 
 /** Serves requests from the store that all workers share. */
 export const compile: CompilePlugin<typeof declaration> = (given, services, { api, plugins }) => {
@@ -34,14 +38,23 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
     told: toldBy(plugins),
     callerOf: compileCaller(plugins, services),
   }
+  const metrics = services.metrics.of(manifest)
   return {
     serve(context, forwarder) {
       if (context.upgrade !== null || context.isGrpc || context.mcp !== null) return false
       const asked = askedOf(route, context, forwarder)
-      if (isSignedForTarget(context)) context.cache = { outcome: 'pass', reason: 'signed' }
+      if (isSignedForTarget(context)) context.record({ cache: 'pass', notStored: 'signed' })
       else if (passage.serve(asked)) return true
       pass(asked, services.cache)
       return false
+    },
+    done({ fetch, fields }) {
+      const outcome = OUTCOMES.find((each) => each === fields?.cache)
+      if (fetch !== null || outcome === undefined) return
+      metrics.requests.add(1, { outcome })
+      const reason =
+        outcome === 'pass' ? REASONS.find((each) => each === fields?.notStored) : undefined
+      if (reason !== undefined) metrics.notStored.add(1, { reason })
     },
   }
 }

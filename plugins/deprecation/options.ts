@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { momentSchema } from '../../shared/definitions/common.ts'
 import { URL_CHARS_MAX } from '../../shared/limits.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { errors } from './errors.ts'
 
 const deprecationSchema = z
   .strictObject({
@@ -40,6 +39,5 @@ export const declaration = declarePlugin({
     sunset: '2027-07-01T00:00:00Z',
     link: 'https://example.com/v1-ends',
   },
-  errors,
   options: deprecationSchema,
 })

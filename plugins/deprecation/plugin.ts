@@ -1,9 +1,9 @@
 import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
 import { errorOf } from '../../gateway/request/phases/error-of.ts'
-import { errors } from './errors.ts'
+import { manifest } from './manifest.ts'
 import type { declaration } from './options.ts'
 
-const GONE = errorOf({ errors }, 'GONE')
+const GONE = errorOf(manifest, 'GONE')
 
 /** Sends the dates with every response, also with errors of the gateway. */
 export const compile: CompilePlugin<typeof declaration> = (options, { epochMs }) => {

@@ -9,6 +9,8 @@ import type { Exchange } from '../../gateway/http/exchange.ts'
 import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
 import { errorReply, type Reply } from '../../gateway/http/reply.ts'
 import { without } from '../../gateway/http/hop-by-hop.ts'
+import type { WorkerMetrics } from '../../gateway/base/metrics/worker-metrics.ts'
+import { manifest } from './manifest.ts'
 import { readOperations, readStrictly } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
 
@@ -96,6 +98,22 @@ export class McpCall implements McpRequest {
     if (id === undefined) return lines
     const tagged = this.#sessions.tagged({ id, token })
     return `${without(lines, SESSION_FIELD)}Mcp-Session-Id: ${tagged}\r\n`
+  }
+
+  ended(context: RequestContext, metrics: WorkerMetrics, durationMs: number): void {
+    const { method, name } = this
+    const { attempts, identity, route, status } = context
+    if (method === null) return
+    context.record({ operation: name === null ? method : `${method} ${name}` })
+    // Rejected strangers get no series: they could fill the table with names of their choice.
+    if (route === null || (identity === null && attempts === 0)) return
+    const tool = method === 'tools/call' ? name || 'other' : ''
+    const labels = { route: route.id, method: method || 'other', tool }
+    const classes = manifest.metrics.calls.labels.class
+    const ofStatus = classes[Math.min(5, Math.trunc(status / 100)) - 1] ?? 'aborted'
+    const { calls, duration } = metrics.of(manifest)
+    calls.add(1, { ...labels, class: ofStatus })
+    duration.observe(durationMs, labels)
   }
 
   #hasBodyUpTo(bytesMax: number): boolean {

@@ -17,6 +17,7 @@ import type { Price } from './options.ts'
 import { modelList, type ModelRefusal } from './own-responses.ts'
 import { NO_PROVIDER, providerUpstream, withKey, type Choice, type Providers } from './providers.ts'
 import { readBody, type CallBody } from './request-body.ts'
+import { manifest } from './manifest.ts'
 import {
   choicesReader,
   codedReader,
@@ -45,7 +46,6 @@ const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
 export class ModelCall implements ModelRequest {
   name: string | null = null
   providerModel: string | null = null
-  upstreamKey: string | null = null
   readonly team: string | null
   inputTokens = 0
   outputTokens = 0
@@ -142,7 +142,8 @@ export class ModelCall implements ModelRequest {
         continue
       }
       context.lines = lines
-      this.upstreamKey = key
+      if (this.#current !== null) services.metrics.of(manifest).failovers.add(1)
+      context.record({ upstream: key })
       this.#address(choice)
       return context.upstream
     }
@@ -177,6 +178,31 @@ export class ModelCall implements ModelRequest {
   }
 
   settle(): void {
+    try {
+      this.#countTokens()
+    } finally {
+      const {
+        name: model,
+        providerModel,
+        team,
+        inputTokens,
+        outputTokens,
+        firstTokenMs,
+        cost,
+      } = this
+      this.#context.record({
+        model,
+        providerModel,
+        team,
+        inputTokens,
+        outputTokens,
+        firstTokenMs,
+        cost,
+      })
+    }
+  }
+
+  #countTokens(): void {
     const context = this.#context
     const body = this.#body
     const reading = this.reader?.reading()
@@ -198,8 +224,9 @@ export class ModelCall implements ModelRequest {
     this.inputTokens = Math.max(usage.input ?? 0, input)
     this.outputTokens = Math.max(usage.output ?? 0, isOutputKnown ? 0 : estimate)
     const { prices, services } = this.#settings
-    services.metrics.count('modelInputTokens', this.inputTokens)
-    services.metrics.count('modelOutputTokens', this.outputTokens)
+    const metrics = services.metrics.of(manifest)
+    metrics.inputTokens.add(this.inputTokens)
+    metrics.outputTokens.add(this.outputTokens)
     const price = prices.get(this.providerModel ?? '') ?? prices.get(body.model)
     if (price === undefined) return
     this.cost = costOf({ ...usage, input: this.inputTokens, output: this.outputTokens }, price)

@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { bodyOptions } from '../../shared/plugins/body-options.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { syntaxFault } from './check-syntax.ts'
-import { errors } from './errors.ts'
 
 /** Length of a script. @limit Other plugins */
 const SCRIPT_CHARS_MAX = 64 * 1_024
@@ -35,6 +34,5 @@ export const declaration = declarePlugin({
       '}',
     ].join('\n'),
   },
-  errors,
   options: scriptSchema,
 })

@@ -11,15 +11,15 @@ import { secretsInScript } from '../../shared/text/script-names.ts'
 import type { BodyRules } from '../../gateway/request/phases/body-rules.ts'
 import { errorOf } from '../../gateway/request/phases/error-of.ts'
 import { scriptReply } from './edits.ts'
-import { errors } from './errors.ts'
+import { manifest } from './manifest.ts'
 import { requestFacts, type RequestFacts, type ResponseFacts } from './message.ts'
 
 /** For requests that have no id yet when their script runs. */
 const REQUEST_IDS = new RequestIds()
 
-const FAILED = errorOf({ errors }, 'SCRIPT_FAILED')
+const FAILED = errorOf(manifest, 'SCRIPT_FAILED')
 const SCRIPT = { plugin: 'script', reply: FAILED }
-const BUSY = errorOf({ errors }, 'SCRIPT_BUSY')
+const BUSY = errorOf(manifest, 'SCRIPT_BUSY')
 
 /** What is kept of one request between its functions. */
 type Course = {

@@ -2,7 +2,6 @@ import { z } from 'zod'
 import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
 import { bodyOptions } from '../../shared/plugins/body-options.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
-import { errors } from './errors.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
 
 /** Length of a `transform` template. @limit Other plugins */
@@ -51,7 +50,6 @@ export const declaration = declarePlugin({
     },
   },
   codes: ['REQUEST_INVALID'],
-  errors,
   options: transformSchema,
 })
 

@@ -10,12 +10,12 @@ import type { Variable } from '../../shared/text/value-template.ts'
 import { bodyRules, type BodyRules } from '../../gateway/request/phases/body-rules.ts'
 import { errorOf } from '../../gateway/request/phases/error-of.ts'
 import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
-import { errors } from './errors.ts'
+import { manifest } from './manifest.ts'
 import type { BodyOptions, declaration } from './options.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'
 import { isReadable, parseBody } from './parse-body.ts'
 
-const FAILED = errorOf({ errors }, 'TRANSFORM_FAILED')
+const FAILED = errorOf(manifest, 'TRANSFORM_FAILED')
 
 /** Headers that are wrong for another body. */
 const OF_OLD_BODY = [

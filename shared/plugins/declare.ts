@@ -1,7 +1,6 @@
 import type { z } from 'zod'
 import type { ErrorCode } from '../errors.ts'
 import type { Feature } from '../features.ts'
-import type { PluginError } from './manifest.ts'
 
 /** Describes a plugin to nodes, the schema command and the reference pages. */
 export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
@@ -19,8 +18,6 @@ export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
    * with the code.
    */
   readonly codes?: readonly ErrorCode[]
-  /** The plugin's own errors, by code in capitals: `LOGIN_FAILED`. */
-  readonly errors?: Readonly<Record<string, PluginError>>
 }
 
 /** Declares a plugin. `options.ts` in its folder exports the result as `declaration`. */

@@ -1,3 +1,16 @@
+/**
+ * What every process must know about a plugin, whether or not it runs the plugin. `manifest.ts` in the plugin's folder exports it
+ * as `manifest`. All threads and nodes load that file at start, so it must import nothing but types.
+ */
+export type PluginManifest = {
+  /** By code, in capitals: `LOGIN_FAILED`. `errorOf(manifest, CODE)` returns the reply. */
+  readonly errors?: Readonly<Record<string, PluginError>>
+  /** Access record fields by name, in camelCase. `context.record()` sets them. */
+  readonly fields?: Readonly<Record<string, PluginField>>
+  /** By the name of the handle that `services.metrics.of(manifest)` returns. */
+  readonly metrics?: Readonly<Record<string, PluginMetric>>
+}
+
 /** An error that a plugin responds with. */
 export type PluginError = {
   /** 400 to 599. */
@@ -6,11 +19,39 @@ export type PluginError = {
   readonly message: string
 }
 
-/**
- * What every process must know about a plugin, whether or not it runs the plugin. `manifest.ts` in the plugin's folder exports it
- * as `manifest`. All threads and nodes load that file at start, so it must import nothing but types.
- */
-export type PluginManifest = {
-  /** By code, in capitals: `LOGIN_FAILED`. */
-  readonly errors?: Readonly<Record<string, PluginError>>
+/** An access record field. Analytics can filter by every field, groups by texts, and reports totals of numbers. */
+export type PluginField = {
+  /**
+   * `count` is an integer, `amount` has nine decimals, and `millis` three. Numbers are never negative. An unset `count` or
+   * `amount` is 0, and an unset `text` or `millis` is null.
+   */
+  readonly type: 'text' | 'count' | 'amount' | 'millis'
+  /** For the reference page. */
+  readonly description: string
+  /** The label in the console, and in tables of totals. */
+  readonly title?: string
+  /**
+   * How many different values a text has. Analytics includes `low` fields in its rollups, and does not group by `unique` ones.
+   * Databases use no dictionary for `high` and `unique`.
+   */
+  readonly cardinality?: 'low' | 'high' | 'unique'
+  /** Totals cover the records in which the named field is set. Default: the field itself. */
+  readonly totalWhere?: string
+  /** The OpenTelemetry attribute. Default: `raftway.NAME`. */
+  readonly otlp?: string
+}
+
+/** A metric on the gateway's status port. */
+export type PluginMetric = {
+  /** A histogram observes milliseconds, and is exported in seconds. */
+  readonly type: 'counter' | 'histogram'
+  /** Without the prefix `raftway_gateway_`. A counter ends in `_total`, and a histogram in `_seconds`. */
+  readonly name: string
+  readonly help: string
+  /**
+   * A list contains all values of a label. `text` accepts any short ASCII value without spaces; others become `other`. `route`
+   * accepts a route id, adds the label `api`, and drops the series when the route is deleted. A metric with `text` or `route`
+   * labels has a limited number of series, and is exported only with `--metrics full`.
+   */
+  readonly labels?: Readonly<Record<string, readonly string[] | 'text' | 'route'>>
 }

@@ -30,13 +30,18 @@ export const OWN_NAMES: readonly string[] = folder === null ? [] : namesIn(folde
 
 /** Returns the URL of a file of an own plugin. Throws PLUGIN_UNUSABLE if it is missing. */
 export function ownFile(name: string, file: 'options' | 'plugin'): string {
+  const url = findOwnFile(name, file)
+  if (url !== null) return url
+  const path = join(resolve(folder ?? ''), name, file)
+  const detail = `--plugins: the plugin "${name}" has no ${path}.ts, and no .js or .mjs either`
+  throw new RaftwayError('PLUGIN_UNUSABLE', detail)
+}
+
+/** Returns the URL of an optional file of an own plugin, or null. */
+export function findOwnFile(name: string, file: string): string | null {
   const base = join(resolve(folder ?? ''), name, file)
   const found = EXTENSIONS.map((extension) => base + extension).find((path) => existsSync(path))
-  if (found !== undefined) return pathToFileURL(found).href
-  throw new RaftwayError(
-    'PLUGIN_UNUSABLE',
-    `--plugins: the plugin "${name}" has no ${base}.ts, and no .js or .mjs either`,
-  )
+  return found === undefined ? null : pathToFileURL(found).href
 }
 
 function namesIn(path: string): readonly string[] {

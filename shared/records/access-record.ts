@@ -1,107 +1,231 @@
-/**
- * One finished request, or one finished connection of a Stream. docs/reference/access-records.md explains the fields. A
- * connection has the protocol `TCP`, and `stream` instead of `api`.
- */
-export type AccessRecord = {
-  /** Milliseconds since 1970, a whole number. JSON shows it as a text in UTC. */
-  readonly time: number
-  readonly gateway: string
-  readonly requestId: string | null
-  readonly traceId: string | null
-  readonly client: string
-  readonly consumer: string | null
-  readonly credential: string | null
-  readonly method: string
-  readonly scheme: string
-  readonly host: string
-  readonly path: string
-  readonly query: string
-  readonly protocol: string
-  /** 0 for a connection of a Stream. */
-  readonly status: number
-  readonly code: string | null
-  readonly api: string | null
-  readonly route: string | null
-  readonly upstream: string | null
-  readonly target: string | null
-  readonly attempts: number
-  readonly requestBytes: number
-  readonly responseBytes: number
-  /** With three decimals. */
-  readonly durationMs: number
-  readonly upstreamMs: number | null
-  readonly referer: string | null
-  readonly userAgent: string | null
-  readonly cache: string | null
-  readonly notStored: string | null
-  /** What a call to an MCP server asks for, such as `tools/call search`. */
-  readonly operation: string | null
-  /** The model that the client asked for. Null for other requests, like the next two. */
-  readonly model: string | null
-  readonly providerModel: string | null
-  readonly team: string | null
-  /** 0 for other requests, like `outputTokens` and `cost`. */
-  readonly inputTokens: number
-  readonly outputTokens: number
-  readonly firstTokenMs: number | null
-  readonly cost: number
-  /** Null for a request. */
-  readonly stream: string | null
+import type { PluginField } from '../plugins/manifest.ts'
+import { declaredIn, isText, type BuiltIn, type Declared } from '../plugins/manifests.ts'
+
+/** Record fields that all plugins together may declare. @limit Access records and metrics */
+const PLUGIN_FIELDS_MAX = 64
+
+/** `time` is in milliseconds since 1970. JSON shows it as a string in UTC. */
+export type FieldType = PluginField['type'] | 'time'
+
+type FieldSpec = Omit<PluginField, 'type'> & {
+  readonly type: FieldType
+  /** The value is never null. */
+  readonly isRequired?: true
+  /** Whether analytics can group by the field. Default: by texts that are not unique. */
+  readonly isGroup?: boolean
 }
 
-export type RecordField = keyof AccessRecord
+/** The fields that the gateway sets itself, in the order of JSON lines. `requestRecord` provides their values. */
+const CORE_FIELDS = {
+  time: { type: 'time', isRequired: true, description: "when the request's head arrived, in UTC" },
+  gateway: { type: 'text', isRequired: true, title: 'Gateway', description: 'name of the gateway' },
+  requestId: {
+    type: 'text',
+    cardinality: 'unique',
+    description: 'as in the header `X-Request-Id`',
+  },
+  traceId: {
+    type: 'text',
+    cardinality: 'unique',
+    description: 'the trace of the request, or null',
+  },
+  client: {
+    type: 'text',
+    isRequired: true,
+    cardinality: 'high',
+    title: 'Address',
+    otlp: 'client.address',
+    description: 'IP address of the client',
+  },
+  consumer: {
+    type: 'text',
+    title: 'Consumer',
+    description: 'the owner of the credentials, also if they were rejected; null: unknown',
+  },
+  credential: {
+    type: 'text',
+    title: 'Key',
+    description: "name of the credential, such as the key's",
+  },
+  method: {
+    type: 'text',
+    isRequired: true,
+    title: 'Method',
+    otlp: 'http.request.method',
+    description: 'as sent',
+  },
+  scheme: { type: 'text', isRequired: true, otlp: 'url.scheme', description: '`http` or `https`' },
+  host: {
+    type: 'text',
+    isRequired: true,
+    title: 'Host',
+    otlp: 'server.address',
+    description: 'lower case, without the port',
+  },
+  path: {
+    type: 'text',
+    isRequired: true,
+    cardinality: 'high',
+    title: 'Path',
+    otlp: 'url.path',
+    description: 'as sent, without the query',
+  },
+  query: {
+    type: 'text',
+    isRequired: true,
+    cardinality: 'high',
+    isGroup: false,
+    otlp: 'url.query',
+    description: 'names only, `*` for values; see `--access-log-query`',
+  },
+  protocol: { type: 'text', isRequired: true, description: '`HTTP/1.1` and so on' },
+  status: {
+    type: 'count',
+    isGroup: true,
+    title: 'Status',
+    otlp: 'http.response.status_code',
+    description: 'status of the response; 499: the client disconnected first',
+  },
+  code: {
+    type: 'text',
+    title: 'Error code',
+    otlp: 'error.type',
+    description:
+      'why the gateway responded itself or aborted the response ([errors](errors.md)); else null',
+  },
+  api: { type: 'text', title: 'Api', description: 'name of the API; null: no route matched' },
+  route: {
+    type: 'text',
+    title: 'Route',
+    description: "the API's name and the number of the route: `petstore/0`",
+  },
+  upstream: {
+    type: 'text',
+    description: '`Upstream/pets`, or `Api/petstore` for an inline upstream',
+  },
+  target: {
+    type: 'text',
+    title: 'Target',
+    description: 'the target that responded, or the last one that was tried',
+  },
+  attempts: { type: 'count', description: 'how many targets were tried' },
+  requestBytes: {
+    type: 'count',
+    otlp: 'http.request.body.size',
+    description: 'size of the request body',
+  },
+  responseBytes: {
+    type: 'count',
+    otlp: 'http.response.body.size',
+    description: 'size of the response body, before `compress`',
+  },
+  durationMs: {
+    type: 'millis',
+    isRequired: true,
+    description: "from the request's head to the end of the response",
+  },
+  upstreamMs: {
+    type: 'millis',
+    description: 'from sending the request to the target to the head of its response, or null',
+  },
+  referer: {
+    type: 'text',
+    cardinality: 'high',
+    description: 'without user name, password and fragment; its query is masked',
+  },
+  userAgent: {
+    type: 'text',
+    title: 'User agent',
+    otlp: 'user_agent.original',
+    description: 'as sent',
+  },
+} as const satisfies Readonly<Record<string, FieldSpec>>
+
+/** The last field. JSON lines of requests omit it. */
+const STREAM_FIELD = {
+  stream: { type: 'text', description: 'the Stream of a TCP connection; null for a request' },
+} as const satisfies Readonly<Record<string, FieldSpec>>
+
+type ValueOf<Spec> = Spec extends { type: 'count' | 'amount' }
+  ? number
+  :
+      | (Spec extends { type: 'text' } ? string : number)
+      | (Spec extends { isRequired: true } ? never : null)
+
+type Values<Specs> = { readonly [Name in keyof Specs]: ValueOf<Specs[Name]> }
+
+/** The value of any field. */
+export type FieldValue = string | number | null
+
+/** The values of the fields that the gateway sets itself. */
+export type CoreRecord = Values<typeof CORE_FIELDS & typeof STREAM_FIELD>
 
 /**
- * How a field is stored. `text` repeats among records, `id` does not. `whole` is at least 0. `millis` has three
- * decimals, `amount` nine. Those with `?` may be null.
+ * One finished request, or one finished connection of a Stream. A connection has the protocol `TCP`, the status 0, and `stream`
+ * instead of `api`. The fields of operators' plugins have no static types.
  */
-export type FieldKind =
-  | 'time'
-  | 'text'
-  | 'text?'
-  | 'id?'
-  | 'whole'
-  | 'amount'
-  | 'millis'
-  | 'millis?'
+export type AccessRecord = CoreRecord & Values<BuiltIn<'fields'>>
 
-/** All fields in the order of JSON lines. */
-export const RECORD_FIELDS = {
-  time: 'time',
-  gateway: 'text',
-  requestId: 'id?',
-  traceId: 'id?',
-  client: 'text',
-  consumer: 'text?',
-  credential: 'text?',
-  method: 'text',
-  scheme: 'text',
-  host: 'text',
-  path: 'text',
-  query: 'text',
-  protocol: 'text',
-  status: 'whole',
-  code: 'text?',
-  api: 'text?',
-  route: 'text?',
-  upstream: 'text?',
-  target: 'text?',
-  attempts: 'whole',
-  requestBytes: 'whole',
-  responseBytes: 'whole',
-  durationMs: 'millis',
-  upstreamMs: 'millis?',
-  referer: 'text?',
-  userAgent: 'text?',
-  cache: 'text?',
-  notStored: 'text?',
-  operation: 'text?',
-  model: 'text?',
-  providerModel: 'text?',
-  team: 'text?',
-  inputTokens: 'whole',
-  outputTokens: 'whole',
-  firstTokenMs: 'millis?',
-  cost: 'amount',
-  stream: 'text?',
-} as const satisfies Readonly<Record<RecordField, FieldKind>>
+/** Values by field name. A missing field has its `unset` value. */
+export type FieldValues = Partial<AccessRecord> & Readonly<Record<string, FieldValue | undefined>>
+
+/** A row of the table of fields. */
+export type RecordField = FieldSpec & {
+  readonly name: string
+  /** The plugin that declares the field. Null: the gateway sets it. */
+  readonly plugin: string | null
+  /** The value in records that do not set the field. */
+  readonly unset: FieldValue
+}
+
+/** Names that log templates, Sinks and the queries of analytics use for something else. */
+const RESERVED =
+  `clfTime requestLine header id country bucket buckets batch file slot count counts total requests errors
+  sent received p50Ms p95Ms p99Ms`.split(/\s+/)
+
+/** All fields, in the order of JSON lines. Encoders, Sinks, analytics and the reference page derive from this table. */
+export const RECORD_FIELDS: readonly RecordField[] = [
+  ...Object.entries(CORE_FIELDS).map(([name, spec]) => fieldOf(name, spec, null)),
+  ...declaredIn('fields', faultOf).map(({ key, spec, plugin }) => fieldOf(key, spec, plugin)),
+  fieldOf('stream', STREAM_FIELD.stream, null),
+]
+
+/** The same fields by name. */
+export const FIELDS_BY_NAME: ReadonlyMap<string, RecordField> = new Map(
+  RECORD_FIELDS.map((field) => [field.name, field]),
+)
+
+function fieldOf(name: string, spec: FieldSpec, plugin: string | null): RecordField {
+  const { type, isRequired = false } = spec
+  const isNullable = (type === 'text' || type === 'millis') && !isRequired
+  return { ...spec, name, plugin, unset: isNullable ? null : type === 'text' ? '' : 0 }
+}
+
+function faultOf(
+  { plugin, key, spec }: Declared<'fields'>,
+  earlier: readonly Declared<'fields'>[],
+): string | null {
+  if (!/^[a-z][a-zA-Z0-9]{0,31}$/.test(key)) {
+    return 'the name must be in camelCase, with up to 32 letters and digits'
+  }
+  // SQL ignores the case of column names.
+  const isSame = (name: string): boolean => name.toLowerCase() === key.toLowerCase()
+  if (key in {} || [...Object.keys(CORE_FIELDS), 'stream', ...RESERVED].some(isSame)) {
+    return 'Raftway uses this name; choose another one'
+  }
+  const other = earlier.find((each) => isSame(each.key))
+  if (other !== undefined) return `the plugin "${other.plugin}" uses this name; choose another one`
+  if (earlier.length >= PLUGIN_FIELDS_MAX) {
+    return `plugins may declare ${PLUGIN_FIELDS_MAX} fields in total (PLUGIN_FIELDS_MAX)`
+  }
+  const { type, description, cardinality = 'high', totalWhere = key } = spec
+  if (!isText(type, /^(text|count|amount|millis)$/)) {
+    return 'type must be text, count, amount or millis'
+  }
+  if (!isText(description)) return 'description must be one line of text'
+  if (!isText(cardinality, /^(low|high|unique)$/)) return 'cardinality must be low, high or unique'
+  const isKnown = earlier.some((each) => each.plugin === plugin && each.key === totalWhere)
+  return totalWhere === key || isKnown
+    ? null
+    : 'totalWhere must name an earlier field of the plugin'
+}

@@ -1,6 +1,6 @@
 import { RaftwayError } from '../errors.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
-import { RECORD_FIELDS, type FieldKind } from './access-record.ts'
+import { FIELDS_BY_NAME, type FieldValue } from './access-record.ts'
 import {
   AMOUNT_PARTS,
   BLOCK_HEAD_BYTES,
@@ -17,13 +17,13 @@ const TEXT_BYTES_MAX = 3 * RECORD_TEXT_CHARS_MAX
 /** More fields than any release sends. */
 const FIELDS_MAX = 256
 
-const KINDS: ReadonlyMap<string, FieldKind> = new Map(Object.entries(RECORD_FIELDS))
-
-type Value = string | number | null
-type Column = Value[]
+type Column = FieldValue[]
 
 /** Reads one field of the next row. */
-type FieldReader = { readonly column: Column | null; readonly read: (bytes: ByteReader) => Value }
+type FieldReader = {
+  readonly column: Column | null
+  readonly read: (bytes: ByteReader) => FieldValue
+}
 
 /**
  * Reads the block that begins at `from`, and adds its rows to the columns. Skips fields without a column. Fills columns
@@ -54,7 +54,10 @@ export function readBlock(
     }
   }
   if (reader.at !== end) throw damaged('a block has more bytes than records')
-  for (const [name, column] of missing) fill(name, column, rows)
+  for (const [name, column] of missing) {
+    const unset = FIELDS_BY_NAME.get(name)?.unset ?? null
+    for (let row = 0; row < rows; row++) column.push(unset)
+  }
   return { rows, end }
 }
 
@@ -66,14 +69,14 @@ function readFields(reader: ByteReader, missing: Map<string, Column>): readonly 
   for (let at = 0; at < count; at++) {
     const wireKind = reader.whole()
     const name = reader.text(reader.whole())
-    const column = missing.get(name) ?? null
-    missing.delete(name)
-    const kind = KINDS.get(name)
-    if (kind !== undefined && WIRE_KINDS[kind] !== wireKind) {
-      throw damaged(`the field ${name} has another type`)
-    }
-    const read = kind === 'amount' ? readAmount : readerOf(wireKind, kind?.endsWith('?') ?? true)
-    fields.push({ column, read })
+    const field = FIELDS_BY_NAME.get(name)
+    const isKnown = field !== undefined && WIRE_KINDS[field.type] === wireKind
+    // The gateway may run another version of a plugin. Its other fields are still useful.
+    if (!isKnown && field?.plugin === null) throw damaged(`the field ${name} has another type`)
+    const column = isKnown ? (missing.get(name) ?? null) : null
+    if (isKnown) missing.delete(name)
+    const isAmount = isKnown && field.type === 'amount'
+    fields.push({ column, read: isAmount ? readAmount : readerOf(wireKind, field?.unset ?? null) })
   }
   return fields
 }
@@ -82,7 +85,7 @@ function readAmount(bytes: ByteReader): number {
   return bytes.whole() / AMOUNT_PARTS
 }
 
-function readerOf(wireKind: number, mayBeNull: boolean): FieldReader['read'] {
+function readerOf(wireKind: number, unset: FieldValue): FieldReader['read'] {
   switch (wireKind) {
     case WIRE_KINDS.time: {
       let last = 0
@@ -93,24 +96,24 @@ function readerOf(wireKind: number, mayBeNull: boolean): FieldReader['read'] {
       }
     }
     case WIRE_KINDS.text:
-      return textReader(mayBeNull ? null : '')
-    case WIRE_KINDS.whole:
+      return textReader(unset)
+    case WIRE_KINDS.count:
       return (bytes) => bytes.whole()
     case WIRE_KINDS.millis:
       return (bytes) => {
         const micros = bytes.whole()
-        return micros === 0 ? (mayBeNull ? null : 0) : (micros - 1) / 1_000
+        return micros === 0 ? unset : (micros - 1) / 1_000
       }
     default:
       throw damaged('a field has an unknown type')
   }
 }
 
-function textReader(absent: string | null): FieldReader['read'] {
+function textReader(unset: FieldValue): FieldReader['read'] {
   const known: string[] = []
   return (bytes) => {
     const mark = bytes.whole()
-    if (mark === TEXT_NULL) return absent
+    if (mark === TEXT_NULL) return unset
     if (mark >= FIRST_KNOWN) {
       const text = known[mark - FIRST_KNOWN]
       if (text === undefined) throw damaged('a text refers to one that is not there')
@@ -123,13 +126,6 @@ function textReader(absent: string | null): FieldReader['read'] {
     if (mark === TEXT_NEW && known.length < TEXTS_KNOWN_MAX) known.push(text)
     return text
   }
-}
-
-/** Fills the column of a field that the block does not contain. */
-function fill(name: string, column: Column, rows: number): void {
-  const kind = KINDS.get(name)
-  const value = kind?.endsWith('?') === true ? null : kind === 'text' ? '' : 0
-  for (let row = 0; row < rows; row++) column.push(value)
 }
 
 class ByteReader {

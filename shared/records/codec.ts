@@ -1,9 +1,9 @@
 import { constants, zstdCompressSync, zstdDecompressSync } from 'node:zlib'
 import { RaftwayError } from '../errors.ts'
 import { RECORDS_PER_BATCH_MAX } from '../limits.ts'
-import { RECORD_FIELDS, type AccessRecord, type RecordField } from './access-record.ts'
+import { RECORD_FIELDS, type AccessRecord, type FieldValues } from './access-record.ts'
 import { readBlock } from './block-reader.ts'
-import { BLOCK_FIELDS, RecordWriter, type KnownTexts } from './record-writer.ts'
+import { RecordWriter } from './record-writer.ts'
 
 /** A batch of access records for a node or a Sink: compressed, uncompressed, and how many records. */
 export const RECORDS_BODY_BYTES_MAX = 4 * 1024 * 1024
@@ -12,40 +12,17 @@ const RECORDS_PLAIN_BYTES_MAX = 8 * 1024 * 1024
 /** Access records as one array a field. All have `count` values. */
 export type RecordColumns = {
   readonly count: number
-  readonly columns: { readonly [F in RecordField]: readonly AccessRecord[F][] }
+  readonly columns: { readonly [F in keyof AccessRecord]: readonly AccessRecord[F][] }
 }
 
 /** Larger levels take more time than a gateway has. Records compress well anyway. */
 const COMPRESSION = { params: { [constants.ZSTD_c_compressionLevel]: 1 } } as const
 
-const FIELDS = Object.entries(RECORD_FIELDS) as [RecordField, (typeof RECORD_FIELDS)[RecordField]][]
-
-/** Encodes records as one batch. Gateways write theirs field by field, with RecordWriter. */
-export function encodeRecords(records: readonly AccessRecord[]): Uint8Array {
+/** Encodes records as one batch. */
+export function encodeRecords(records: readonly FieldValues[]): Uint8Array {
   const writer = new RecordWriter()
-  const known = new Map(FIELDS.map(([name]) => [name, writer.knownTexts()]))
-  for (const record of records) {
-    writer.begin()
-    for (const name of BLOCK_FIELDS) {
-      writeField(writer, RECORD_FIELDS[name], record[name], known.get(name))
-    }
-    writer.end()
-  }
+  for (const record of records) writer.add(record)
   return zstdCompressSync(records.length === 0 ? new Uint8Array(0) : writer.take(), COMPRESSION)
-}
-
-function writeField(
-  writer: RecordWriter,
-  kind: (typeof RECORD_FIELDS)[RecordField],
-  value: string | number | null,
-  known: KnownTexts | undefined,
-): void {
-  if (typeof value === 'string' && known !== undefined) writer.text(known, value)
-  else if (kind === 'time') writer.time(Number(value))
-  else if (kind === 'whole') writer.whole(Number(value))
-  else if (kind === 'amount') writer.amount(Number(value))
-  else if (typeof value === 'number') writer.millis(value)
-  else writer.whole(0)
 }
 
 /**
@@ -54,7 +31,9 @@ function writeField(
  */
 export function decodeRecords(batch: Uint8Array): RecordColumns {
   const bytes = decompressed(batch)
-  const columns = Object.fromEntries(FIELDS.map(([name]) => [name, []])) as unknown as Columns
+  const columns = Object.fromEntries(
+    RECORD_FIELDS.map(({ name }) => [name, []]),
+  ) as unknown as Columns
   let count = 0
   for (let at = 0; at < bytes.length;) {
     const block = readBlock(bytes, at, { columns, rowsMax: RECORDS_PER_BATCH_MAX - count })
@@ -64,7 +43,7 @@ export function decodeRecords(batch: Uint8Array): RecordColumns {
   return { count, columns }
 }
 
-type Columns = { readonly [F in RecordField]: AccessRecord[F][] }
+type Columns = { readonly [F in keyof AccessRecord]: AccessRecord[F][] }
 
 function decompressed(batch: Uint8Array): Uint8Array {
   if (batch.length > RECORDS_BODY_BYTES_MAX) {
@@ -85,7 +64,7 @@ export function recordsOf(
   rows: readonly number[] = Array.from({ length: count }, (_, row) => row),
 ): AccessRecord[] {
   return rows.map((row) => {
-    const values = FIELDS.map(([name]) => [name, columns[name][row]])
-    return Object.fromEntries(values) as AccessRecord // FIELDS has every field.
+    const values = Object.entries(columns).map(([name, column]) => [name, column[row]])
+    return Object.fromEntries(values) as AccessRecord // Each field has a column.
   })
 }

@@ -1,5 +1,5 @@
 import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
-import { RECORD_FIELDS, type FieldKind, type RecordField } from './access-record.ts'
+import { RECORD_FIELDS, type FieldType, type FieldValues } from './access-record.ts'
 
 // A block of records. Numbers are varints: seven bits a byte, the lowest first.
 //
@@ -14,47 +14,16 @@ import { RECORD_FIELDS, type FieldKind, type RecordField } from './access-record
 
 export const BLOCK_HEAD_BYTES = 8
 
-/** Fields that are usually equal in all requests to one route. They come first, so that `repeat` can copy them. */
-const COMMON_FIELDS: readonly RecordField[] = [
-  'gateway',
-  'method',
-  'scheme',
-  'protocol',
-  'code',
-  'api',
-  'route',
-  'upstream',
-  'cache',
-  'notStored',
-  'stream',
-  'model',
-  'providerModel',
-  'team',
-  'inputTokens',
-  'outputTokens',
-  'firstTokenMs',
-  'cost',
-]
-
-/** The order of the fields in a block. */
-export const BLOCK_FIELDS: readonly RecordField[] = [
-  ...COMMON_FIELDS,
-  ...(Object.keys(RECORD_FIELDS) as RecordField[]).filter((name) => !COMMON_FIELDS.includes(name)),
-]
-
 /** First byte of a field in the head of a block. */
-export const WIRE_KINDS: Readonly<Record<FieldKind, number>> = {
+export const WIRE_KINDS: Readonly<Record<FieldType, number>> = {
   time: 0,
   text: 1,
-  'text?': 1,
-  'id?': 1,
-  whole: 2,
+  count: 2,
   amount: 2,
   millis: 3,
-  'millis?': 3,
 }
 
-/** An `amount` is sent as a whole number of these parts. */
+/** An `amount` is sent as a whole number of these parts, so it ends at about nine million. */
 export const AMOUNT_PARTS = 1e9
 
 /** First number of a text. Larger numbers mean the text with this index among the remembered ones, plus FIRST_KNOWN. */
@@ -67,7 +36,7 @@ export const FIRST_KNOWN = 3
 export const TEXTS_KNOWN_MAX = 1_000
 
 /** All numbers of a row, the longest possible. */
-const ROW_NUMBERS_BYTES = 10 * Object.keys(RECORD_FIELDS).length
+const ROW_NUMBERS_BYTES = 10 * RECORD_FIELDS.length
 const BYTES_A_CHAR = 3
 const FIRST_BYTES = 64 * 1_024
 const SMALL_MAX = 0x7fff_ffff
@@ -76,46 +45,30 @@ const encoder = new TextEncoder()
 const FIELD_TABLE = fieldTable()
 
 /** The texts of one field in the current block. */
-export class KnownTexts {
+class KnownTexts {
   readonly indexes = new Map<string, number>()
   /** Most requests repeat the text of the one before. */
   last: string | null = null
   lastIndex = 0
 }
 
-/**
- * Writes records into one buffer. Each record calls one method a field, in the order of BLOCK_FIELDS, between `begin`
- * and `end`. A request takes less than half a microsecond (`npm run bench -- analytics`).
- */
+/** Writes records into one block. `npm run bench -- analytics` measures it. */
 export class RecordWriter {
   #bytes = new Uint8Array(0)
   #at = 0
   #rows = 0
-  #literals = 0
   #lastTime = 0
-  readonly #known: KnownTexts[] = []
+  readonly #columns = RECORD_FIELDS.map(({ name, type, cardinality }) => ({
+    name,
+    type,
+    known: type === 'text' && cardinality !== 'unique' ? new KnownTexts() : null,
+  }))
   /** Returned memory for reuse. */
   readonly #spare: ArrayBuffer[] = []
 
   /** Bytes written since the last `take`. */
   get length(): number {
     return this.#at
-  }
-
-  get rows(): number {
-    return this.#rows
-  }
-
-  /** How many texts were written out, not only referred to. */
-  get literals(): number {
-    return this.#literals
-  }
-
-  /** Returns texts that this writer remembers, for one field. */
-  knownTexts(): KnownTexts {
-    const known = new KnownTexts()
-    this.#known.push(known)
-    return known
   }
 
   /** Returns the block, and starts a new one. `giveBack` returns the memory. */
@@ -128,7 +81,8 @@ export class RecordWriter {
     this.#at = 0
     this.#rows = 0
     this.#lastTime = 0
-    for (const known of this.#known) {
+    for (const { known } of this.#columns) {
+      if (known === null) continue
       known.indexes.clear()
       known.last = null
     }
@@ -140,38 +94,36 @@ export class RecordWriter {
     this.#spare.push(buffer)
   }
 
-  begin(): void {
+  /** Appends a record. */
+  add(record: FieldValues): void {
     this.#makeRoom(FIELD_TABLE.length + BLOCK_HEAD_BYTES + ROW_NUMBERS_BYTES)
-    if (this.#at > 0) return
-    this.#bytes.set(FIELD_TABLE, BLOCK_HEAD_BYTES)
-    this.#at = BLOCK_HEAD_BYTES + FIELD_TABLE.length
-  }
-
-  end(): void {
+    if (this.#at === 0) {
+      this.#bytes.set(FIELD_TABLE, BLOCK_HEAD_BYTES)
+      this.#at = BLOCK_HEAD_BYTES + FIELD_TABLE.length
+    }
+    for (const { name, type, known } of this.#columns) {
+      const value = record[name] ?? null
+      // In every type, 0 encodes the value of an unset field.
+      if (value === null) this.#whole(0)
+      else if (typeof value === 'string') this.#text(known, value)
+      else if (type === 'count') this.#whole(value)
+      else if (type === 'millis') this.#whole(1 + Math.max(0, Math.round(value * 1_000)))
+      else if (type === 'time') this.#time(value)
+      else this.#whole(Math.min(Math.round(value * AMOUNT_PARTS), Number.MAX_SAFE_INTEGER))
+    }
     this.#rows += 1
   }
 
-  /** Copies fields of an earlier record in this block. They must not contain texts that were written out. */
-  repeat(from: number, to: number): void {
-    const bytes = this.#bytes
-    let at = this.#at
-    for (let next = from; next < to; next++) {
-      bytes[at] = bytes[next] ?? 0
-      at += 1
-    }
-    this.#at = at
-  }
-
-  /** Milliseconds since 1970. */
-  time(ms: number): void {
+  /** Writes the difference to the time of the previous record. */
+  #time(ms: number): void {
     const whole = Math.trunc(ms)
     const step = whole - this.#lastTime
     this.#lastTime = whole
-    this.whole(step < 0 ? -2 * step - 1 : 2 * step)
+    this.#whole(step < 0 ? -2 * step - 1 : 2 * step)
   }
 
   /** A whole number of at least 0. */
-  whole(value: number): void {
+  #whole(value: number): void {
     let rest = value
     for (; rest > SMALL_MAX; rest = Math.floor(rest / 128)) {
       this.#bytes[this.#at] = (rest % 128) | 128
@@ -185,37 +137,21 @@ export class RecordWriter {
     this.#at += 1
   }
 
-  /** Milliseconds with three decimals. Negative values become 0. */
-  millis(ms: number | null): void {
-    this.whole(ms === null ? 0 : 1 + Math.max(0, Math.round(ms * 1_000)))
-  }
-
-  /** A number of at least 0, with nine decimals. More than nine million become nine million. */
-  amount(value: number): void {
-    this.whole(Math.min(Math.round(value * AMOUNT_PARTS), Number.MAX_SAFE_INTEGER))
-  }
-
-  /** A text that differs in each record. */
-  id(text: string | null | undefined): void {
-    if (text === null || text === undefined) this.whole(TEXT_NULL)
-    else this.#literal(TEXT_ONCE, text)
-  }
-
-  /** A text that repeats among records. */
-  text(known: KnownTexts, text: string | null | undefined): void {
-    if (text === null || text === undefined) {
-      this.whole(TEXT_NULL)
+  /** `known` is null for texts that differ in each record. */
+  #text(known: KnownTexts | null, text: string): void {
+    if (known === null) {
+      this.#literal(TEXT_ONCE, text)
       return
     }
     if (text === known.last) {
-      this.whole(known.lastIndex)
+      this.#whole(known.lastIndex)
       return
     }
     const index = known.indexes.get(text)
     if (index !== undefined) {
       known.last = text
       known.lastIndex = index
-      this.whole(index)
+      this.#whole(index)
       return
     }
     const { size } = known.indexes
@@ -230,9 +166,8 @@ export class RecordWriter {
     const { length } = text
     this.#makeRoom(BYTES_A_CHAR * length + ROW_NUMBERS_BYTES)
     const from = this.#at
-    this.#literals += 1
-    this.whole(mark)
-    this.whole(length)
+    this.#whole(mark)
+    this.#whole(length)
     const bytes = this.#bytes
     const to = this.#at
     for (let at = 0; at < length; at++) {
@@ -249,8 +184,8 @@ export class RecordWriter {
 
   #encoded(mark: number, text: string): void {
     const bytes = encoder.encode(text)
-    this.whole(mark)
-    this.whole(bytes.length)
+    this.#whole(mark)
+    this.#whole(bytes.length)
     this.#bytes.set(bytes, this.#at)
     this.#at += bytes.length
   }
@@ -264,8 +199,8 @@ export class RecordWriter {
 }
 
 function fieldTable(): Uint8Array {
-  const named = BLOCK_FIELDS.map((name) =>
-    Buffer.from([WIRE_KINDS[RECORD_FIELDS[name]], name.length, ...Buffer.from(name)]),
+  const named = RECORD_FIELDS.map(({ name, type }) =>
+    Buffer.from([WIRE_KINDS[type], name.length, ...Buffer.from(name)]),
   )
   return Buffer.concat([Buffer.from([named.length]), ...named])
 }

@@ -15,8 +15,4 @@ export const declaration = declarePlugin({
     clientSecret: secretNameSchema,
     audience: z.string().min(1).describe('Who the new token is for.'),
   }),
-  errors: {
-    TOKEN_NOT_SWAPPED: { status: 401, message: 'the login server does not take this token' },
-    LOGIN_SERVER_AWAY: { status: 503, message: 'the login server gives no response' },
-  },
 })

@@ -1,8 +1,9 @@
 import { errorOf, type CompilePlugin, type RequestContext } from 'raftway/plugin'
-import { declaration } from './options.ts'
+import { manifest } from './manifest.ts'
+import type { declaration } from './options.ts'
 
-const NOT_SWAPPED = errorOf(declaration, 'TOKEN_NOT_SWAPPED')
-const AWAY = errorOf(declaration, 'LOGIN_SERVER_AWAY')
+const NOT_SWAPPED = errorOf(manifest, 'TOKEN_NOT_SWAPPED')
+const AWAY = errorOf(manifest, 'LOGIN_SERVER_AWAY')
 const TIMEOUT_MS = 3_000
 const TOKENS_MAX = 10_000
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { GROUP_FIELDS } from '../store/traffic-query.ts'
+import { GROUP_FIELDS, percentileName, TOTAL_FIELDS } from '../store/traffic-query.ts'
 import type { Operations } from '../../../control-plane/api/openapi/operation.ts'
 import { momentSchema } from '../../../control-plane/api/openapi/schemas.ts'
 
@@ -24,6 +24,26 @@ const missing = z
   .describe('Nodes that did not respond. Their records are missing.')
 const value = z.union([z.string(), z.number()]).nullable()
 
+const pluginTotals = TOTAL_FIELDS.flatMap(
+  ({ name, type, totalWhere = name }): [string, z.ZodType][] => {
+    const where = `Only in rows with records that have \`${totalWhere}\`.`
+    if (type !== 'millis') {
+      return [
+        [name, (type === 'count' ? z.int() : z.number()).optional().describe(`The sum. ${where}`)],
+      ]
+    }
+    const percentile = z
+      .number()
+      .nullable()
+      .optional()
+      .describe(`Null: no record has \`${name}\`. ${where}`)
+    return [
+      [percentileName(name, 50), percentile],
+      [percentileName(name, 95), percentile],
+    ]
+  },
+)
+
 const totalsSchema = z.strictObject({
   from: momentSchema,
   to: momentSchema,
@@ -38,18 +58,7 @@ const totalsSchema = z.strictObject({
       p50Ms: z.number().describe('Half of the requests took at most this long, within 5 %.'),
       p95Ms: z.number(),
       p99Ms: z.number(),
-      inputTokens: z
-        .int()
-        .optional()
-        .describe('Only in rows with calls to models, like the next four.'),
-      outputTokens: z.int().optional(),
-      cost: z.number().optional().describe('By the `prices` of the plugin `model`.'),
-      firstTokenP50Ms: z
-        .number()
-        .nullable()
-        .optional()
-        .describe('Of streams. Null: there were none.'),
-      firstTokenP95Ms: z.number().nullable().optional(),
+      ...Object.fromEntries(pluginTotals),
     }),
   ),
   missing,
@@ -66,14 +75,7 @@ const partialSchema = z.strictObject({
       requestBytes: z.int(),
       responseBytes: z.int(),
       histogram: z.string(),
-      models: z
-        .strictObject({
-          inputTokens: z.int(),
-          outputTokens: z.int(),
-          cost: z.number(),
-          firstTokens: z.string().nullable(),
-        })
-        .optional(),
+      totals: z.record(z.string(), z.union([z.number(), z.string()])).optional(),
     }),
   ),
   hasMore: z.boolean(),

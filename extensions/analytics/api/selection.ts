@@ -1,18 +1,12 @@
 import { isNetwork } from '../../../shared/addresses/networks.ts'
 import { suggest } from '../../../shared/text/suggest.ts'
-import {
-  FILTER_FIELDS,
-  GROUP_FIELDS,
-  type Filter,
-  type FilterField,
-  type GroupField,
-  type Selection,
-} from '../store/traffic-query.ts'
+import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'
 import type { Query } from '../../../control-plane/api/bodies/query.ts'
 
 /** Parameters of every call about traffic. */
 export const SELECTION_PARAMETERS = ['from', 'to', 'filter'] as const
 
+const FILTER_FIELDS = STORED_FIELDS.map(({ name }) => name).filter((name) => name !== 'time')
 const FILTERS_MAX = 32
 const FILTER_CHARS_MAX = 2_048
 const HOUR_MS = 3_600_000
@@ -24,7 +18,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
 }
 
 /** Words that people use for a field, besides its name. */
-const OTHER_WORDS: Readonly<Record<string, FilterField>> = {
+const OTHER_WORDS: Readonly<Record<string, string>> = {
   key: 'credential',
   address: 'client',
   ip: 'client',
@@ -46,7 +40,7 @@ export function readSelection(query: Query, nowMs: number): Omit<Selection, 'api
 }
 
 /** Reads the fields to group by, separated by commas. */
-export function readGroups(query: Query): readonly GroupField[] {
+export function readGroups(query: Query): readonly string[] {
   const names = (query.text('by') ?? '').split(',').filter((name) => name !== '')
   return [...new Set(names)].flatMap((name) => {
     const field = GROUP_FIELDS.find((known) => known === name)
@@ -90,7 +84,7 @@ export function parseFilter(text: string): Filter | string {
   if (field === undefined) return unknown(name, FILTER_FIELDS)
   const value = text.slice(colon + 1)
   if (value === '') return { field, isNot, type: 'equals', value: null }
-  if (NUMBERS.includes(field)) {
+  if (STORED_FIELDS.some((each) => each.name === field && each.type !== 'text')) {
     const range = parseRange(value)
     return range === null
       ? `${name} must be a number or a range, such as 404, 5xx, 400-499 or >=500`
@@ -103,19 +97,6 @@ export function parseFilter(text: string): Filter | string {
   if (value.includes('*')) return { field, isNot, type: 'matches', pattern: value }
   return { field, isNot, type: 'equals', value }
 }
-
-const NUMBERS: readonly FilterField[] = [
-  'status',
-  'attempts',
-  'requestBytes',
-  'responseBytes',
-  'durationMs',
-  'upstreamMs',
-  'inputTokens',
-  'outputTokens',
-  'firstTokenMs',
-  'cost',
-]
 
 type NumberCondition =
   | { readonly type: 'equals'; readonly value: number }

@@ -1,15 +1,16 @@
 import { colours } from '../../../cli/render/colour.ts'
 import { renderTable } from '../../../cli/render/table.ts'
+import { percentileName, TOTAL_FIELDS } from '../store/traffic-query.ts'
 import type { TotalsResponse } from './responses.ts'
 
 type Row = TotalsResponse['rows'][number]
 
-/** Heads of columns whose field names are long. */
-const HEADS: Readonly<Record<string, string>> = {
-  userAgent: 'USER AGENT',
-  notStored: 'NOT STORED',
-  providerModel: 'PROVIDER MODEL',
-}
+/** A column for each number of a plugin. Durations show their median. */
+const PLUGIN_COLUMNS = TOTAL_FIELDS.map(({ name, type, title = wordsOf(name) }) =>
+  type === 'millis'
+    ? { key: percentileName(name, 50), head: `${title.split(' ')[0]} ms`, text: durationText }
+    : { key: name, head: title, text: type === 'count' ? String : amountText },
+)
 
 /** A table of counts by group. `seconds`: shows rates over this time in place of counts. */
 export function renderTotals(
@@ -19,17 +20,19 @@ export function renderTotals(
 ): string {
   const { red, dim } = colours({ hasColour })
   const hasTime = rows.some(({ time }) => time !== undefined)
-  const hasModels = seconds === null && rows.some(({ inputTokens }) => inputTokens !== undefined)
+  const more = PLUGIN_COLUMNS.filter(
+    ({ key }) => seconds === null && rows.some((row) => key in row),
+  )
   const head = [
     ...(hasTime ? ['TIME'] : []),
-    ...by.map((field) => HEADS[field] ?? field.toUpperCase()),
+    ...by.map((field) => wordsOf(field).toUpperCase()),
     seconds === null ? 'REQUESTS' : 'PER SEC',
     'ERRORS',
     'P50 MS',
     'P95 MS',
     'P99 MS',
     'SENT',
-    ...(hasModels ? ['TOKENS IN', 'TOKENS OUT', 'FIRST MS', 'COST'] : []),
+    ...more.map((column) => column.head.toUpperCase()),
   ]
   const cells = rows.map((row) => [
     ...(hasTime ? [(row.time ?? '').replace(/\.000Z$/, 'Z')] : []),
@@ -40,7 +43,9 @@ export function renderTotals(
     durationText(row.p95Ms),
     durationText(row.p99Ms),
     bytesText(row.responseBytes),
-    ...(hasModels ? modelCells(row).map((cell) => cell ?? dim('-')) : []),
+    ...more.map(
+      ({ key, text }) => (typeof row[key] === 'number' ? text(row[key]) : null) ?? dim('-'),
+    ),
   ])
   return renderTable(head, cells, width)
 }
@@ -56,15 +61,13 @@ function groupText(value: unknown): string | null {
   return typeof value === 'string' || typeof value === 'number' ? String(value) : null
 }
 
-/** Tokens, the median time to the first one, and the cost. Null: the row has no such value. */
-function modelCells(row: Row): readonly (string | number | null)[] {
-  const { inputTokens = null, outputTokens = null, firstTokenP50Ms = null, cost = 0 } = row
-  return [
-    inputTokens,
-    outputTokens,
-    firstTokenP50Ms === null ? null : durationText(firstTokenP50Ms),
-    cost === 0 ? null : cost.toFixed(cost >= 1 ? 2 : 6),
-  ]
+/** `userAgent` → `user Agent` */
+function wordsOf(field: string): string {
+  return field.replaceAll(/[A-Z]/g, ' $&')
+}
+
+function amountText(amount: number): string | null {
+  return amount === 0 ? null : amount.toFixed(amount >= 1 ? 2 : 6)
 }
 
 /** The number, and its share if it matters. */

@@ -8,10 +8,6 @@ const counts = {
   p50Ms: z.number(),
   p95Ms: z.number(),
   p99Ms: z.number(),
-  inputTokens: z.number().optional(),
-  outputTokens: z.number().optional(),
-  cost: z.number().optional(),
-  firstTokenP50Ms: z.number().nullish(),
 }
 
 /** Counts by group. The values of the groups stand beside the counts. */

@@ -1,4 +1,5 @@
 import { open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
+import { HAS_TOTALS_SQL } from './conditions.ts'
 import { join } from 'node:path'
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { describeError } from '../../../shared/errors.ts'
@@ -343,8 +344,8 @@ export class Archive {
     // A record from the future must not keep its file for ever. The median guards against a clock that is behind here.
     const expiresFrom = `least(max("time"), greatest(approx_quantile("time", 0.5), ${Math.ceil(mtimeMs)}))`
     await this.#connection.run(
-      `INSERT INTO files (id, from_ms, to_ms, expires_from_ms, records, bytes, has_models, checksum, columns)
-        SELECT ${file}, min("time"), max("time"), ${expiresFrom}, ${records}, ${bytes}, count(model) > 0,
+      `INSERT INTO files (id, from_ms, to_ms, expires_from_ms, records, bytes, has_totals, checksum, columns)
+        SELECT ${file}, min("time"), max("time"), ${expiresFrom}, ${records}, ${bytes}, bool_or(${HAS_TOTALS_SQL}),
           ${checksum}, ${quoted(columns.join())} FROM ${source}`,
     )
   }

@@ -98,9 +98,10 @@ export class BatchWriter {
   #decode({ bytes, gateway }: IncomingBatch, reject: Waiting['reject']): StoredColumns | null {
     try {
       const stored = this.#filter.apply(decodeRecords(bytes))
-      if (stored.gateway === null) return stored
+      if (stored.columns['gateway'] === null) return stored
       // A gateway speaks for itself only, whatever its records say.
-      return { ...stored, gateway: Array.from({ length: stored.count }, () => gateway) }
+      const names = Array.from({ length: stored.count }, () => gateway)
+      return { ...stored, columns: { ...stored.columns, gateway: names } }
     } catch (error) {
       reject(error)
       return null

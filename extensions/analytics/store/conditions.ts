@@ -1,4 +1,5 @@
-import type { Filter, Selection } from './traffic-query.ts'
+import { FIELDS_BY_NAME, type RecordField } from '../../../shared/records/access-record.ts'
+import { TOTAL_FIELDS, type Filter, type Selection } from './traffic-query.ts'
 
 /** Values by name. A condition refers to them as `$name`. */
 export type SqlValues = Record<string, string | number>
@@ -15,6 +16,14 @@ export type SqlCondition = {
 
 /** Requests that failed: status 5xx, or a response that broke off after its head. */
 export const IS_ERROR_SQL = `("status" >= 500 OR ("code" IS NOT NULL AND "status" < 400))`
+
+/** The records that the total of a plugin's field covers. */
+export function coveredSql({ name, totalWhere = name }: RecordField): string {
+  return `"${totalWhere}" ${FIELDS_BY_NAME.get(totalWhere)?.unset === 0 ? '> 0' : 'IS NOT NULL'}`
+}
+
+/** The records that any such total covers. */
+export const HAS_TOTALS_SQL = `(${[...new Set(TOTAL_FIELDS.map(coveredSql))].join(' OR ') || 'FALSE'})`
 
 /** The condition for the records of a selection. */
 export function conditionOf({ fromMs, toMs, filters, apis }: Selection): SqlCondition {

@@ -1,10 +1,10 @@
 import { chmod } from 'node:fs/promises'
 import type { DuckDBConnection } from '@duckdb/node-api'
-import { RECORD_FIELDS } from '../../../shared/records/access-record.ts'
+import type { RecordField } from '../../../shared/records/access-record.ts'
 import { PARQUET_SQL } from './archive.ts'
 import { conditionOf, type SqlValues } from './conditions.ts'
-import type { ExportQuery, StoredField } from './traffic-query.ts'
-import { STORED_FIELDS, withAllColumns } from './record-table.ts'
+import { STORED_FIELDS, type ExportQuery } from './traffic-query.ts'
+import { FIELDS_SQL, withAllColumns } from './record-table.ts'
 import { filesOf, parquetSql, quoted, type Sources } from './sources.ts'
 import { columnsOf } from './tables.ts'
 
@@ -35,17 +35,20 @@ export async function exportRecords(
 ): Promise<void> {
   const { format, path, parts } = query
   const { time, rest, values } = conditionOf(query)
-  const fields = STORED_FIELDS.map((field) => `"${field}"`).join(', ')
   const files = await filesOf(connection, query)
   const sources = ['recent']
   for (const file of files) sources.push(await closed.sql([file]))
-  const own = sources.map((source) => `SELECT ${fields} FROM ${source} WHERE ${time} AND ${rest}`)
+  const own = sources.map(
+    (source) => `SELECT ${FIELDS_SQL} FROM ${source} WHERE ${time} AND ${rest}`,
+  )
   const others: string[] = []
   for (const part of parts.map((each) => parquetSql([each]))) {
     // During an upgrade, the other node may have other columns.
-    others.push(`SELECT ${fields} FROM ${withAllColumns(part, await columnsOf(connection, part))}`)
+    others.push(
+      `SELECT ${FIELDS_SQL} FROM ${withAllColumns(part, await columnsOf(connection, part))}`,
+    )
   }
-  const shown = STORED_FIELDS.map((field) => `${cellSql(field, format)} AS "${field}"`)
+  const shown = STORED_FIELDS.map((field) => `${cellSql(field, format)} AS "${field.name}"`)
   const select = inlined(
     `SELECT ${shown.join(', ')} FROM (${[...own, ...others].join(' UNION ALL ')}) AS records
       ORDER BY records."time"`,
@@ -56,10 +59,9 @@ export async function exportRecords(
 }
 
 /** Clients choose paths and headers. In CSV, a `'` keeps spreadsheets from running such a text as a formula. */
-function cellSql(field: StoredField, format: ExportQuery['format']): string {
+function cellSql({ name: field, type }: RecordField, format: ExportQuery['format']): string {
   if (field === 'time') return TIMES[format]
-  const isText = field !== 'country' && ['text', 'text?', 'id?'].includes(RECORD_FIELDS[field])
-  if (format !== 'csv' || !isText) return `"${field}"`
+  if (format !== 'csv' || type !== 'text') return `"${field}"`
   // Where the list separator is `;` or a tab, a cell also begins after these.
   return String.raw`regexp_replace("${field}", '(^|[;\t\r\n])([ "]*[=+@-])', '\1''\2', 'g')`
 }

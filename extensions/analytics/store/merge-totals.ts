@@ -1,5 +1,12 @@
 import { percentiles, readHistogram } from './histogram.ts'
-import type { GroupValue, ModelTotals, PartialTotals, TotalsQuery } from './traffic-query.ts'
+import {
+  percentileName,
+  TOTAL_FIELDS,
+  type GroupValue,
+  type PartialRow,
+  type PartialTotals,
+  type TotalsQuery,
+} from './traffic-query.ts'
 
 /** One row of a response, with the values of `by` under their names. */
 export type TotalsRow = Readonly<Record<string, GroupValue>>
@@ -13,7 +20,7 @@ type Sum = {
   responseBytes: number
   /** One of each node. */
   readonly histograms: string[]
-  readonly models: ModelTotals[]
+  readonly totals: PartialRow['totals'][]
 }
 
 type Group = { readonly key: string; requests: number; readonly slots: Map<number | null, Sum> }
@@ -48,21 +55,20 @@ function* grouped(
 ): Generator<undefined, ReadonlyMap<string, Group>, undefined> {
   const groups = new Map<string, Group>()
   for (const { rows } of parts) {
-    for (const { group, timeMs, histogram, models, ...row } of rows) {
+    for (const { group, timeMs, histogram, totals, ...row } of rows) {
       yield
       const key = JSON.stringify(group)
       const found: Group = groups.get(key) ?? { key, requests: 0, slots: new Map() }
       groups.set(key, found)
       found.requests += row.requests
       const sum = found.slots.get(timeMs)
-      const ofModels = models === undefined ? [] : [models]
       if (sum === undefined) {
         found.slots.set(timeMs, {
           group,
           timeMs,
           ...row,
           histograms: [histogram],
-          models: ofModels,
+          totals: [totals],
         })
         continue
       }
@@ -71,7 +77,7 @@ function* grouped(
       sum.requestBytes += row.requestBytes
       sum.responseBytes += row.responseBytes
       sum.histograms.push(histogram)
-      sum.models.push(...ofModels)
+      sum.totals.push(totals)
     }
   }
   return groups
@@ -91,22 +97,26 @@ function rowOf(sum: Sum, by: TotalsQuery['by']): TotalsRow {
     p50Ms,
     p95Ms,
     p99Ms,
-    ...(sum.models.length > 0 && modelsOf(sum.models)),
+    ...pluginTotals(sum.totals),
   }
 }
 
-function modelsOf(parts: readonly ModelTotals[]): TotalsRow {
-  const sumOf = (name: 'inputTokens' | 'outputTokens' | 'cost'): number =>
-    parts.reduce((sum, part) => sum + part[name], 0)
-  const streams = parts.flatMap(({ firstTokens }) => firstTokens ?? [])
-  const [p50 = null, p95 = null] =
-    streams.length === 0 ? [] : percentiles(readHistogram(streams), [0.5, 0.95])
-  return {
-    inputTokens: sumOf('inputTokens'),
-    outputTokens: sumOf('outputTokens'),
-    // Records have nine decimals. More are errors of rounding.
-    cost: Number(sumOf('cost').toFixed(9)),
-    firstTokenP50Ms: p50,
-    firstTokenP95Ms: p95,
+function pluginTotals(parts: Sum['totals']): TotalsRow {
+  const row: Record<string, GroupValue> = {}
+  for (const { name, type } of TOTAL_FIELDS) {
+    const values = parts.flatMap((part) => part?.[name] ?? [])
+    if (values.length === 0) continue
+    if (type !== 'millis') {
+      const sum = values.reduce<number>((all, value) => all + Number(value), 0)
+      // Records have nine decimals. Further ones are rounding errors.
+      row[name] = Number(sum.toFixed(9))
+      continue
+    }
+    const histograms = values.map(String).filter((text) => text !== '')
+    const [p50 = null, p95 = null] =
+      histograms.length === 0 ? [] : percentiles(readHistogram(histograms), [0.5, 0.95])
+    row[percentileName(name, 50)] = p50
+    row[percentileName(name, 95)] = p95
   }
+  return row
 }

@@ -4,7 +4,6 @@ import type {
   PartialTotals,
   RecordsQuery,
   ShownRecord,
-  StoredField,
   TotalsQuery,
 } from './traffic-query.ts'
 
@@ -23,7 +22,7 @@ export type StoreOptions = {
   /** Stores only the network of each client: /24 of IPv4, /48 of IPv6. */
   readonly shortensAddresses: boolean
   /** Fields that are never stored. */
-  readonly omits: readonly StoredField[]
+  readonly omits: readonly string[]
   /** A database in MaxMind's format that knows the countries of addresses. */
   readonly countriesFile: string | null
 }

@@ -38,13 +38,11 @@ export class RecordFilter {
     const needsAddresses = shortensAddresses || this.#countries !== null
     const known = needsAddresses ? columns.client.map((client) => this.#know(client)) : []
     const omitted = Object.fromEntries(omits.map((field) => [field, null]))
-    return {
-      ...columns,
+    const added = {
       country: this.#countries === null ? null : known.map(({ country }) => country),
       ...(shortensAddresses ? { client: known.map(({ shown }) => shown) } : {}),
-      ...omitted,
-      count,
     }
+    return { count, columns: { ...columns, ...added, ...omitted } }
   }
 
   #know(client: string): Known {

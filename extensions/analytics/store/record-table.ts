@@ -7,9 +7,13 @@ import {
   type DuckDBType,
   type DuckDBValue,
 } from '@duckdb/node-api'
-import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
+import {
+  FIELDS_BY_NAME,
+  type FieldType,
+  type FieldValue,
+} from '../../../shared/records/access-record.ts'
 import { bucketOf } from './histogram.ts'
-import type { StoredField } from './traffic-query.ts'
+import { STORED_FIELDS } from './traffic-query.ts'
 
 /** Rows of a data chunk. DuckDB takes no more. */
 const CHUNK_ROWS = 2_048
@@ -20,26 +24,22 @@ const CHUNK_ROWS = 2_048
  */
 const TEXT_CHARS_MAX = 512
 
-const TYPES: Readonly<Record<FieldKind, DuckDBType>> = {
+const TYPES: Readonly<Record<FieldType, DuckDBType>> = {
   time: BIGINT,
   text: VARCHAR,
-  'text?': VARCHAR,
-  'id?': VARCHAR,
-  whole: BIGINT,
+  count: BIGINT,
   amount: DOUBLE,
   millis: DOUBLE,
-  'millis?': DOUBLE,
 }
 
 /** Whole numbers that fit 32 bits, which take less time than others. */
 const SMALL = ['status', 'attempts']
 
 /** Columns of stored records, in order. `bucket` is that of `durationMs` in histograms. */
-const COLUMNS: readonly (readonly [name: StoredField | 'bucket', type: DuckDBType])[] = [
-  ...Object.entries(RECORD_FIELDS).map(
-    ([name, kind]) => [name as StoredField, SMALL.includes(name) ? INTEGER : TYPES[kind]] as const, // Object.entries forgets the names.
+const COLUMNS: readonly (readonly [name: string, type: DuckDBType])[] = [
+  ...STORED_FIELDS.map(
+    ({ name, type }) => [name, SMALL.includes(name) ? INTEGER : TYPES[type]] as const,
   ),
-  ['country', VARCHAR],
   ['bucket', INTEGER],
 ]
 
@@ -50,10 +50,9 @@ export const RECORD_COLUMNS: Readonly<Record<string, string>> = Object.fromEntri
 
 /** The SQL value of a column in rows that were stored before it existed. It matches records from an older gateway. */
 export function defaultOf(column: string): string {
-  const kinds: Readonly<Record<string, FieldKind>> = RECORD_FIELDS
-  const kind = kinds[column]
-  if (kind === undefined || kind.endsWith('?')) return 'NULL'
-  return kind === 'text' ? "''" : '0'
+  const unset = FIELDS_BY_NAME.get(column)?.unset ?? null
+  if (unset === null) return 'NULL'
+  return unset === '' ? "''" : '0'
 }
 
 /** Gives a source of records in SQL, which has the columns `found`, exactly the columns of this release. */
@@ -65,15 +64,14 @@ export function withAllColumns(source: string, found: readonly string[]): string
   return `(SELECT ${values.join(', ')} FROM ${source})`
 }
 
-/** Fields of stored records, in the order in which they are shown. */
-export const STORED_FIELDS: readonly StoredField[] = COLUMNS.flatMap(([name]) =>
-  name === 'bucket' ? [] : [name],
-)
+/** The fields of stored records as a list in SQL. */
+export const FIELDS_SQL = STORED_FIELDS.map(({ name }) => `"${name}"`).join(', ')
 
-/** Records with the values that are stored. Null stands for fields that are left out. */
-export type StoredColumns = Readonly<
-  Record<StoredField, readonly (string | number | null)[] | null>
-> & { readonly count: number }
+/** Records with the values that are stored. The column of an omitted field is null. */
+export type StoredColumns = {
+  readonly count: number
+  readonly columns: Readonly<Record<string, readonly FieldValue[] | null>>
+}
 
 /**
  * Converts records for DuckDB, column by column. This takes half as long as row by row. `batch` is one more column, if it is
@@ -102,15 +100,15 @@ export function* chunksOf(
 }
 
 type Slice = {
-  readonly name: StoredField | 'bucket'
+  readonly name: string
   readonly type: DuckDBType
   readonly from: number
   readonly rows: number
 }
 
 function valuesOf(records: StoredColumns, { name, type, from, rows }: Slice): DuckDBValue[] {
-  const column = records[name === 'bucket' ? 'durationMs' : name]
-  if (column === null) return Array.from({ length: rows }, () => null)
+  const column = records.columns[name === 'bucket' ? 'durationMs' : name]
+  if (column === null || column === undefined) return Array.from({ length: rows }, () => null)
   const values = column.slice(from, from + rows)
   if (name === 'bucket') return values.map((value) => bucketOf(Number(value)))
   if (type === VARCHAR) return values.map(shortened)

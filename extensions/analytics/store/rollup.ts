@@ -1,11 +1,15 @@
 import type { DuckDBConnection } from '@duckdb/node-api'
-import type { TotalsQuery, StoredField } from './traffic-query.ts'
+import { STORED_FIELDS, type TotalsQuery } from './traffic-query.ts'
 
 /** Counts of closed records by some fields, in time slots of one length. Null: one slot for a whole file. */
-type Cube = { readonly slotMs: number | null; readonly fields: readonly StoredField[] }
+type Cube = { readonly slotMs: number | null; readonly fields: readonly string[] }
 
 const MINUTE_MS = 60_000
 const QUARTER_MS = 15 * MINUTE_MS
+
+const OF_PLUGINS = STORED_FIELDS.filter(
+  ({ type, cardinality }) => type === 'text' && cardinality === 'low',
+).map(({ name }) => name)
 
 /**
  * What long ranges are read from. Each cube is much smaller than the records, because it has few fields. A query uses the
@@ -16,7 +20,17 @@ const CUBES: readonly Cube[] = [
   { slotMs: MINUTE_MS, fields: ['api', 'status', 'code'] },
   {
     slotMs: QUARTER_MS,
-    fields: ['gateway', 'api', 'route', 'method', 'status', 'code', 'cache', 'country', 'stream'],
+    fields: [
+      'gateway',
+      'api',
+      'route',
+      'method',
+      'status',
+      'code',
+      ...OF_PLUGINS,
+      'country',
+      'stream',
+    ],
   },
   { slotMs: QUARTER_MS, fields: ['consumer', 'credential', 'status', 'code'] },
   { slotMs: QUARTER_MS, fields: ['host', 'target', 'status', 'code'] },
@@ -108,7 +122,7 @@ function selectSql({ slotMs, fields }: Cube, file: number, source: string): stri
 export function cubeFor({ by, everyMs, filters, apis, fromMs }: TotalsQuery): number | null {
   // Records of a former Api of the same name can only be told apart by their exact times.
   if (apis?.some(({ sinceMs }) => sinceMs > fromMs) === true) return null
-  const needed: readonly StoredField[] = [
+  const needed: readonly string[] = [
     ...by,
     ...filters.map(({ field }) => field),
     ...(apis === null ? [] : (['api'] as const)),

@@ -1,9 +1,9 @@
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
 import { conditionOf } from './conditions.ts'
 import { mergeRecords } from './merge-records.ts'
-import { STORED_FIELDS } from './record-table.ts'
+import { FIELDS_SQL } from './record-table.ts'
 import { filesOf, type Sources } from './sources.ts'
-import type { RecordsQuery, ShownRecord } from './traffic-query.ts'
+import { STORED_FIELDS, type RecordsQuery, type ShownRecord } from './traffic-query.ts'
 
 /**
  * Returns single records, newest first. Reads the live table, then file after file, the newest first, until all others are
@@ -20,9 +20,8 @@ export async function selectRecords(
     before === null
       ? ''
       : ` AND ("time", coalesce("requestId", '')) < ($timeMs::DOUBLE::BIGINT, $requestId::VARCHAR)`
-  const fields = STORED_FIELDS.map((field) => `"${field}"`).join(', ')
   const read = async (source: string): Promise<readonly ShownRecord[]> => {
-    const sql = `SELECT ${fields} FROM ${source} WHERE ${time} AND ${rest}${place}
+    const sql = `SELECT ${FIELDS_SQL} FROM ${source} WHERE ${time} AND ${rest}${place}
       ORDER BY "time" DESC, coalesce("requestId", '') DESC LIMIT ${limit}`
     return (await connection.runAndReadAll(sql, { ...values, ...before })).getRows().map(recordOf)
   }
@@ -37,7 +36,7 @@ export async function selectRecords(
 }
 
 function recordOf(row: readonly DuckDBValue[]): ShownRecord {
-  const values = STORED_FIELDS.map((field, at) => [field, shown(row[at] ?? null)] as const)
+  const values = STORED_FIELDS.map(({ name }, at) => [name, shown(row[at] ?? null)] as const)
   return Object.fromEntries(values) as ShownRecord // STORED_FIELDS has every field.
 }
 

@@ -1,9 +1,21 @@
 import type { DuckDBConnection, DuckDBValue } from '@duckdb/node-api'
-import { conditionOf, IS_ERROR_SQL, type SqlValues } from './conditions.ts'
+import {
+  conditionOf,
+  coveredSql,
+  HAS_TOTALS_SQL,
+  IS_ERROR_SQL,
+  type SqlValues,
+} from './conditions.ts'
 import { bucketSql } from './histogram.ts'
 import { cubeFor, rollupName } from './rollup.ts'
 import { filesOf, type ClosedFile, type Sources } from './sources.ts'
-import type { GroupValue, PartialRow, PartialTotals, TotalsQuery } from './traffic-query.ts'
+import {
+  TOTAL_FIELDS,
+  type GroupValue,
+  type PartialRow,
+  type PartialTotals,
+  type TotalsQuery,
+} from './traffic-query.ts'
 
 /** Records, or counts of records, and the condition for them. */
 type Source = { readonly from: string; readonly where: string; readonly isRolledUp: boolean }
@@ -18,10 +30,10 @@ export async function selectTotals(
   query: TotalsQuery,
 ): Promise<PartialTotals> {
   const { by, groupsMax } = query
-  const { sources, models, values } = await sourcesOf(connection, closed, query)
+  const { sources, covered, values } = await sourcesOf(connection, closed, query)
   const groups = by.map((field) => `"${field}"`)
   const totals = groups.length === 0 ? totalSql(sources, query) : groupsSql(sources, groups, query)
-  const sql = withModelsSql(totals, models, groups, query)
+  const sql = withPluginTotalsSql(totals, covered, groups, query)
   const rows = (await connection.runAndReadAll(sql, values)).getRows()
   return {
     rows: rows.map((row) => rowOf(row, by.length)),
@@ -35,8 +47,8 @@ async function sourcesOf(
   query: TotalsQuery,
 ): Promise<{
   readonly sources: readonly Source[]
-  /** The records that are calls to models, as SQL. */
-  readonly models: string
+  /** The records that the totals of plugins' fields cover, as SQL. */
+  readonly covered: string
   readonly values: SqlValues
 }> {
   const { fromMs, toMs } = query
@@ -59,11 +71,11 @@ async function sourcesOf(
     const isIn = `file IN (${inRollup.map(({ id }) => id).join(', ')})`
     sources.push({ from: rollupName(cube), where: `${isIn} AND ${rest}`, isRolledUp: true })
   }
-  const withModels = files.filter(({ hasModels }) => hasModels)
-  const models = ['recent', ...(withModels.length === 0 ? [] : [await closed.sql(withModels)])]
-    .map((from) => `SELECT * FROM ${from} AS records WHERE model IS NOT NULL AND ${where}`)
+  const withTotals = files.filter(({ hasTotals }) => hasTotals)
+  const covered = ['recent', ...(withTotals.length === 0 ? [] : [await closed.sql(withTotals)])]
+    .map((from) => `SELECT * FROM ${from} AS records WHERE ${HAS_TOTALS_SQL} AND ${where}`)
     .join(' UNION ALL BY NAME ')
-  return { sources, models, values }
+  return { sources, covered, values }
 }
 
 async function rolledUpFiles(
@@ -103,25 +115,33 @@ function slotSql(everyMs: number | null): string {
 }
 
 /**
- * Adds the sums of calls to models to each row of `totals`. They come from the records, not from rollups: so a store without
- * such calls pays nearly nothing for them.
+ * Adds a column for each of TOTAL_FIELDS to the rows of `totals`. It is null if the total covers no record of the row. The values
+ * come from the records, not from rollups, so a store without such records pays almost nothing for them.
  */
-function withModelsSql(
+function withPluginTotalsSql(
   totals: string,
-  models: string,
+  covered: string,
   groups: readonly string[],
   { everyMs }: TotalsQuery,
 ): string {
+  if (TOTAL_FIELDS.length === 0) return totals
   const keys = [...groups, 'slot']
   const isSame = keys.map((key) => `totals.${key} IS NOT DISTINCT FROM sums.${key}`)
-  return `SELECT totals.*, input_sum, output_sum, cost_sum, first_tokens FROM (${totals}) AS totals LEFT JOIN (
-      SELECT ${keys.join(', ')}, sum(inputs)::DOUBLE AS input_sum, sum(outputs)::DOUBLE AS output_sum,
-        sum(costs) AS cost_sum, string_agg(first_bucket || ':' || calls, ',') AS first_tokens
-      FROM (
-        SELECT ${[...groups, slotSql(everyMs)].join(', ')}, ${bucketSql('"firstTokenMs"')} AS first_bucket,
-          count(*) AS calls, sum("inputTokens") AS inputs, sum("outputTokens") AS outputs, sum(cost) AS costs
-        FROM (${models}) GROUP BY ALL
-      ) GROUP BY ALL
+  const cells = TOTAL_FIELDS.map((field, at) =>
+    field.type === 'millis'
+      ? `${bucketSql(`"${field.name}"`)} AS bucket_${at}, sum(1) FILTER (${coveredSql(field)}) AS cell_${at}`
+      : `sum("${field.name}") FILTER (${coveredSql(field)}) AS cell_${at}`,
+  )
+  const sums = TOTAL_FIELDS.map(({ type }, at) =>
+    type === 'millis'
+      ? `CASE WHEN sum(cell_${at}) > 0 THEN coalesce(string_agg(bucket_${at} || ':' || cell_${at}, ','), '') END AS sum_${at}`
+      : `sum(cell_${at})::DOUBLE AS sum_${at}`,
+  )
+  const columns = TOTAL_FIELDS.map((_, at) => `sum_${at}`)
+  return `SELECT totals.*, ${columns.join(', ')} FROM (${totals}) AS totals LEFT JOIN (
+      SELECT ${[...keys, ...sums].join(', ')}
+      FROM (SELECT ${[...groups, slotSql(everyMs), ...cells].join(', ')} FROM (${covered}) GROUP BY ALL)
+      GROUP BY ALL
     ) AS sums ON ${isSame.join(' AND ')}`
 }
 
@@ -169,12 +189,15 @@ function groupsSql(
     FROM buckets GROUP BY ${keys}, slot`
 }
 
-/** Where a row has the number of groups, after the values of its group. The sums of models follow. */
+/** Where a row has the number of groups, after the values of its group. The totals of plugins' fields follow. */
 const GROUP_COUNT_AT = 6
 
 function rowOf(row: readonly DuckDBValue[], groups: number): PartialRow {
   const [timeMs, requests, errors, sent, received, histogram] = row.slice(groups)
-  const [input, output, cost, firstTokens] = row.slice(groups + GROUP_COUNT_AT + 1)
+  const totals = TOTAL_FIELDS.flatMap(({ name }, at) => {
+    const total = groupValue(row[groups + GROUP_COUNT_AT + 1 + at] ?? null)
+    return total === null ? [] : [[name, total] as const]
+  })
   return {
     group: row.slice(0, groups).map(groupValue),
     timeMs: timeMs === null ? null : Number(timeMs),
@@ -183,14 +206,7 @@ function rowOf(row: readonly DuckDBValue[], groups: number): PartialRow {
     requestBytes: Number(sent),
     responseBytes: Number(received),
     histogram: String(histogram),
-    ...(input !== null && {
-      models: {
-        inputTokens: Number(input),
-        outputTokens: Number(output),
-        cost: Number(cost),
-        firstTokens: typeof firstTokens === 'string' ? firstTokens : null,
-      },
-    }),
+    ...(totals.length > 0 && { totals: Object.fromEntries(totals) }),
   }
 }
 

@@ -23,8 +23,8 @@ export type ClosedFile = {
   readonly toMs: number
   /** Retention counts from this time. It is before `toMs` if some records are dated in the future. */
   readonly expiresFromMs: number
-  /** Whether it has records of calls to models. */
-  readonly hasModels: boolean
+  /** Whether the totals of plugins' fields cover any of its records. */
+  readonly hasTotals: boolean
   /** CRC-32 of the whole file. */
   readonly checksum: number
   /** Its column names, separated by commas. Another release may have written it. */
@@ -93,7 +93,7 @@ export async function filesOf(
     fromMs: Number(row['from_ms']),
     toMs: Number(row['to_ms']),
     expiresFromMs: Number(row['expires_from_ms'] ?? row['to_ms']),
-    hasModels: row['has_models'] === true,
+    hasTotals: row['has_totals'] === true,
     checksum: Number(row['checksum']),
     columns: String(row['columns']),
   }))

@@ -23,7 +23,7 @@ const TABLES: Readonly<Record<string, Columns>> = {
     expires_from_ms: 'BIGINT',
     records: 'INTEGER',
     bytes: 'BIGINT',
-    has_models: 'BOOLEAN',
+    has_totals: 'BOOLEAN',
     checksum: 'BIGINT',
     columns: 'VARCHAR',
   },

@@ -1,60 +1,40 @@
-import type { RecordField } from '../../../shared/records/access-record.ts'
+import {
+  RECORD_FIELDS,
+  type CoreRecord,
+  type FieldValue,
+  type RecordField,
+} from '../../../shared/records/access-record.ts'
 
-/** A field of a stored record: all of an access record, and the country of the client. */
-export type StoredField = RecordField | 'country'
+/** The field that analytics adds to each record. */
+const COUNTRY: RecordField = {
+  name: 'country',
+  type: 'text',
+  title: 'Country',
+  description: 'ISO code of the country of the client',
+  plugin: null,
+  unset: null,
+}
 
-/** The fields by which records can be grouped, in the order of access records. */
-export const GROUP_FIELDS = [
-  'gateway',
-  'client',
-  'country',
-  'consumer',
-  'credential',
-  'method',
-  'scheme',
-  'host',
-  'path',
-  'protocol',
-  'status',
-  'code',
-  'api',
-  'route',
-  'upstream',
-  'target',
-  'referer',
-  'userAgent',
-  'cache',
-  'notStored',
-  'operation',
-  'model',
-  'providerModel',
-  'team',
-  'stream',
-] as const satisfies readonly StoredField[]
+/** The fields of stored records, in the order in which they are shown. */
+export const STORED_FIELDS: readonly RecordField[] = [...RECORD_FIELDS, COUNTRY]
 
-export type GroupField = (typeof GROUP_FIELDS)[number]
+/** The fields by which records can be grouped. */
+export const GROUP_FIELDS: readonly string[] = STORED_FIELDS.filter(
+  ({ type, cardinality, isGroup }) => isGroup ?? (type === 'text' && cardinality !== 'unique'),
+).map(({ name }) => name)
 
-/** The fields that a filter can name. */
-export const FILTER_FIELDS = [
-  ...GROUP_FIELDS,
-  'requestId',
-  'traceId',
-  'query',
-  'attempts',
-  'requestBytes',
-  'responseBytes',
-  'durationMs',
-  'upstreamMs',
-  'inputTokens',
-  'outputTokens',
-  'firstTokenMs',
-  'cost',
-] as const satisfies readonly StoredField[]
+/** The numbers of plugins. Rows of totals contain the sum of a count or an amount, and percentiles of a duration. */
+export const TOTAL_FIELDS = RECORD_FIELDS.filter(
+  ({ plugin, type }) => plugin !== null && type !== 'text',
+)
 
-export type FilterField = (typeof FILTER_FIELDS)[number]
+/** The name of a duration's percentile in a row of totals: `firstTokenMs` has `firstTokenP50Ms`. */
+export function percentileName(field: string, percent: 50 | 95): string {
+  return `${field.replace(/Ms$/, '')}P${percent}Ms`
+}
 
 /** One condition. `isNot` turns it around. */
-export type Filter = { readonly field: FilterField; readonly isNot: boolean } & Condition
+export type Filter = { readonly field: string; readonly isNot: boolean } & Condition
 
 type Condition =
   /** Null: the record has no such value. */
@@ -82,7 +62,7 @@ export type Selection = {
 
 /** Asks for counts and durations by group and time. */
 export type TotalsQuery = Selection & {
-  readonly by: readonly GroupField[]
+  readonly by: readonly string[]
   /** Length of a time slot. Null: one slot for all. */
   readonly everyMs: number | null
   /** Only the groups with the most requests. */
@@ -122,21 +102,14 @@ export type PartialRow = {
   readonly responseBytes: number
   /** Requests by bucket of their durations. See `readHistogram`. */
   readonly histogram: string
-  /** Omitted: there were no calls to models. */
-  readonly models?: ModelTotals
-}
-
-/** The sums of calls to models. */
-export type ModelTotals = {
-  readonly inputTokens: number
-  readonly outputTokens: number
-  readonly cost: number
-  /** Streams by bucket of their time to the first token, like `histogram`. Null: there were none. */
-  readonly firstTokens: string | null
+  /** The sum or the histogram for each of TOTAL_FIELDS that applies to these records. Omitted: none applies. */
+  readonly totals?: Readonly<Record<string, number | string>>
 }
 
 /** `hasMore`: there are groups beyond `groupsMax`. */
 export type PartialTotals = { readonly rows: readonly PartialRow[]; readonly hasMore: boolean }
 
 /** A stored record as the API shows it. */
-export type ShownRecord = Readonly<Record<StoredField, string | number | null>>
+export type ShownRecord = Readonly<
+  Record<keyof CoreRecord, FieldValue> & Record<string, FieldValue>
+>

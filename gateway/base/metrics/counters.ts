@@ -59,22 +59,11 @@ export const COUNTERS = {
     'Exceptions in plugins. Each fails at most one request.',
   ],
   shed: ['shed_total', 'Requests refused because a worker was overloaded.'],
-  keysAdopted: [
-    'keys_adopted_total',
-    'Requests that waited until a key of an old gateway was adopted.',
-  ],
-  adoptionsFailed: [
-    'adoptions_failed_total',
-    'Requests refused because the old gateway, or the cluster, could not say whether their key is good.',
-  ],
   overLimit: ['over_limit_total', 'Requests refused by a rate limit.'],
   limitsUncounted: [
     'limits_uncounted_total',
     'Rate limits not counted, because the table was full or the store failed.',
   ],
-  modelInputTokens: ['model_input_tokens_total', 'Input tokens of calls to models.'],
-  modelOutputTokens: ['model_output_tokens_total', 'Output tokens of calls to models.'],
-  modelFailovers: ['model_failovers_total', 'Calls to models that went on to the next provider.'],
 } as const satisfies Readonly<Record<string, readonly [name: string, help: string]>>
 
 export type Counter = keyof typeof COUNTERS

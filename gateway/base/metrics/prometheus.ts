@@ -1,7 +1,6 @@
-import { CACHE_OUTCOMES, NOT_STORED } from '../../../plugins/cache/store/cache-outcome.ts'
 import { COUNTER_NAMES, COUNTERS, type Counter } from './counters.ts'
 import { Lines } from './lines.ts'
-import { mcpLines } from './mcp-series.ts'
+import { pluginLines } from './plugin-metrics.ts'
 import { seriesLines } from './series-text.ts'
 import { streamLines } from './stream-metrics.ts'
 import { COUNTER_TABLES, SLOT, sumSlots, UPSTREAM_ERRORS, type MetricsMemory } from './slots.ts'
@@ -43,7 +42,6 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
   COUNTER_TABLES.forEach((table, i) => {
     lines.value('counters_full_total', { table }, at(SLOT.noRoom + i))
   })
-  cacheLines(lines, at)
   const lost: Partial<Record<Counter, number>> = { recordsDropped: gauges.recordsLost }
   for (const counter of COUNTER_NAMES) {
     const [name, help] = COUNTERS[counter]
@@ -55,22 +53,10 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
   levelLines(lines, gauges, { clients: at(SLOT.clients), active: at(SLOT.active) })
   if (memory.level === 'full') {
     seriesLines(memory, lines)
-    mcpLines(memory, lines)
     streamLines(memory, lines)
   }
+  pluginLines(memory, lines)
   return lines.text()
-}
-
-function cacheLines(lines: Lines, at: (slot: number) => number): void {
-  const requests = 'Requests to routes with `cache`, by what it did.'
-  lines.family('cache_requests_total', 'counter', requests)
-  CACHE_OUTCOMES.forEach((outcome, i) => {
-    lines.value('cache_requests_total', { outcome }, at(SLOT.cacheOutcomes + i))
-  })
-  lines.family('cache_not_stored_total', 'counter', 'Responses that were not stored, by reason.')
-  NOT_STORED.forEach((reason, i) => {
-    lines.value('cache_not_stored_total', { reason }, at(SLOT.notStored + i))
-  })
 }
 
 /** Adds the gauges. */

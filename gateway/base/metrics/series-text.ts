@@ -1,4 +1,4 @@
-import type { Lines } from './lines.ts'
+import { routeLabels, type Lines } from './lines.ts'
 import { sumSeries } from './series.ts'
 import {
   ROUTE_SERIES,
@@ -14,22 +14,22 @@ export function seriesLines(memory: MetricsMemory, lines: Lines): void {
   const routes = [...sumSeries(memory.routes, ROUTE_SERIES)].filter(hasCounted)
   lines.family('route_requests_total', 'counter', 'Requests by route and class of their response.')
   for (const [route, values] of routes) {
-    lines.classes('route_requests_total', values, ROUTE_SLOT.statusClass, labelsOf(route))
+    lines.classes('route_requests_total', values, ROUTE_SLOT.statusClass, routeLabels(route))
   }
   lines.family('route_request_bytes_total', 'counter', 'Body bytes from clients, by route.')
   for (const [route, values] of routes) {
     const bytes = values[ROUTE_SLOT.requestBytes] ?? 0
-    lines.value('route_request_bytes_total', labelsOf(route), bytes)
+    lines.value('route_request_bytes_total', routeLabels(route), bytes)
   }
   lines.family('route_response_bytes_total', 'counter', 'Body bytes to clients, by route.')
   for (const [route, values] of routes) {
     const bytes = values[ROUTE_SLOT.responseBytes] ?? 0
-    lines.value('route_response_bytes_total', labelsOf(route), bytes)
+    lines.value('route_response_bytes_total', routeLabels(route), bytes)
   }
   const durations = 'From the head of a request to the end of its response, by route.'
   lines.family('route_request_duration_seconds', 'histogram', durations)
   for (const [route, values] of routes) {
-    const labels = labelsOf(route)
+    const labels = routeLabels(route)
     lines.histogram('route_request_duration_seconds', values, ROUTE_SLOT.duration, labels)
   }
   const ambiguous =
@@ -37,7 +37,7 @@ export function seriesLines(memory: MetricsMemory, lines: Lines): void {
   lines.family('route_ambiguous_paths_total', 'counter', ambiguous)
   for (const [route, values] of routes) {
     const count = values[ROUTE_SLOT.ambiguousPaths] ?? 0
-    if (count > 0) lines.value('route_ambiguous_paths_total', labelsOf(route), count)
+    if (count > 0) lines.value('route_ambiguous_paths_total', routeLabels(route), count)
   }
   upstreamLines(memory, lines)
 }
@@ -68,10 +68,4 @@ function upstreamLines(memory: MetricsMemory, lines: Lines): void {
 
 function hasCounted([, values]: readonly [string, Float64Array]): boolean {
   return values.some((value) => value !== 0)
-}
-
-/** `petstore/0` belongs to the Api petstore. `other` and `none` belong to no Api. */
-function labelsOf(route: string): { readonly api: string; readonly route: string } {
-  const slash = route.lastIndexOf('/')
-  return { api: slash === -1 ? route : route.slice(0, slash), route }
 }

@@ -1,13 +1,7 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
-import { CACHE_OUTCOMES, NOT_STORED } from '../../../plugins/cache/store/cache-outcome.ts'
 import { COUNTER_NAMES, type Counter } from './counters.ts'
-import { makeSeries, type SeriesShape } from './series.ts'
+import type { SeriesShape } from './series.ts'
 
-/**
- * Combinations of route, MCP method and tool that have their own metrics in one worker. The rest are counted as `other`.
- * @limit Access records and metrics
- */
-const MCP_SERIES_MAX = 500
 /** Routes that have their own metrics in one worker. Further routes share one series. @limit Access records and metrics */
 export const ROUTE_SERIES_MAX = 1_000
 /**
@@ -40,7 +34,7 @@ export const COUNTER_TABLES = ['limits', 'attempts'] as const
 export type CounterTable = (typeof COUNTER_TABLES)[number]
 
 /** A histogram: the sum, then the buckets. */
-const HISTOGRAM = 1 + BUCKETS
+export const HISTOGRAM = 1 + BUCKETS
 
 /** The slots behind the histograms, one for each counter without labels. */
 const COUNTERS_AT = 15 + 2 * HISTOGRAM
@@ -48,9 +42,6 @@ const COUNTERS_AT = 15 + 2 * HISTOGRAM
 const COUNTER_SLOTS = Object.fromEntries(
   COUNTER_NAMES.map((counter, i) => [counter, COUNTERS_AT + i]),
 ) as Readonly<Record<Counter, number>> // Made from all names.
-
-/** Behind the counters: what the cache did, and why it did not store. */
-const CACHE_AT = COUNTERS_AT + COUNTER_NAMES.length
 
 /** Where each counter of a worker lies in its slots. */
 export const SLOT = {
@@ -66,8 +57,6 @@ export const SLOT = {
   duration: 15,
   /** Histogram: from the request to a target to the head of its response. */
   firstByte: 15 + HISTOGRAM,
-  cacheOutcomes: CACHE_AT,
-  notStored: CACHE_AT + CACHE_OUTCOMES.length,
   ...COUNTER_SLOTS,
 } as const
 
@@ -99,15 +88,6 @@ export const UPSTREAM_SERIES: SeriesShape = {
   slots: UPSTREAM_SLOT.firstByte + HISTOGRAM,
 }
 
-/** Where each counter of an MCP method or tool lies in its series. */
-export const MCP_SLOT = { statusClass: 0, duration: 6 } as const
-
-/** Series by route, MCP method and tool. */
-export const MCP_SERIES: SeriesShape = {
-  seriesMax: MCP_SERIES_MAX,
-  slots: MCP_SLOT.duration + HISTOGRAM,
-}
-
 /** What connections of Streams come to instead of bytes, each with a counter of its own. */
 export const STREAM_ERRORS = [
   'UPSTREAM_UNREACHABLE',
@@ -132,7 +112,7 @@ export const STREAM_SERIES: SeriesShape = {
 }
 
 /** Slots of one worker: one writer, read by the supervisor at any moment. */
-const SLOTS_PER_WORKER = CACHE_AT + CACHE_OUTCOMES.length + NOT_STORED.length
+export const SLOTS_PER_WORKER = COUNTERS_AT + COUNTER_NAMES.length
 
 /** What is counted: everything, everything but routes and upstreams by name, or nothing. */
 export const METRICS_LEVELS = ['full', 'totals', 'off'] as const
@@ -147,21 +127,8 @@ export type MetricsMemory = {
   readonly routes: SharedArrayBuffer
   readonly upstreams: SharedArrayBuffer
   readonly streams: SharedArrayBuffer
-  readonly mcp: SharedArrayBuffer
-}
-
-/** Memory for the counters of so many workers, all 0. */
-export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory {
-  const bytes = SLOTS_PER_WORKER * Float64Array.BYTES_PER_ELEMENT
-  return {
-    workers,
-    level,
-    slots: new SharedArrayBuffer(workers * bytes),
-    routes: makeSeries(level === 'full' ? workers : 0, ROUTE_SERIES),
-    upstreams: makeSeries(level === 'full' ? workers : 0, UPSTREAM_SERIES),
-    mcp: makeSeries(level === 'full' ? workers : 0, MCP_SERIES),
-    streams: makeSeries(level === 'full' ? workers : 0, STREAM_SERIES),
-  }
+  /** By the name of the metric. */
+  readonly plugins: Readonly<Record<string, SharedArrayBuffer>>
 }
 
 /** The part of one worker, 0 ≤ worker. */
@@ -179,4 +146,16 @@ export function sumSlots({ slots }: MetricsMemory): Float64Array {
     sum[slot] = (sum[slot] ?? 0) + (all[at] ?? 0)
   }
   return sum
+}
+
+/** Adds to a slot. Only its worker writes to it. */
+export function add(slots: Float64Array, slot: number, amount: number): void {
+  slots[slot] = (slots[slot] ?? 0) + amount
+}
+
+/** Returns the offset from a histogram's sum to the bucket of a duration. */
+export function bucketOf(ms: number): number {
+  let bucket = 0
+  while (ms > (DURATION_BUCKETS_MS[bucket] ?? Number.POSITIVE_INFINITY)) bucket++
+  return bucket + 1
 }

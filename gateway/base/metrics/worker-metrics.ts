@@ -1,19 +1,16 @@
-import {
-  CACHE_OUTCOMES,
-  NOT_STORED,
-  type CacheOutcome,
-} from '../../../plugins/cache/store/cache-outcome.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import { SERIES_FORGET_MS } from '../limits.ts'
-import type { McpOperation } from '../../../shared/routing/mcp.ts'
+import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
 import type { Counter } from './counters.ts'
-import { mcpSeriesName, routeOfMcpSeries } from './mcp-series.ts'
-import { SeriesTable } from './series.ts'
+import { MetricHandle, PLUGIN_METRICS, type MetricHandles } from './plugin-metrics.ts'
+import { makeSeries, SeriesTable } from './series.ts'
 import {
   COUNTER_TABLES,
-  DURATION_BUCKETS_MS,
-  MCP_SERIES,
-  MCP_SLOT,
+  add,
+  bucketOf,
+  SLOTS_PER_WORKER,
+  STREAM_SERIES,
+  type MetricsLevel,
   ROUTE_SERIES,
   ROUTE_SLOT,
   SLOT,
@@ -53,7 +50,9 @@ export class WorkerMetrics {
   readonly #isCounting: boolean
   readonly #routes: SeriesTable | null
   readonly #upstreams: SeriesTable | null
-  readonly #mcp: SeriesTable | null
+  /** By the name of the metric. */
+  readonly #handles: ReadonlyMap<string, MetricHandle>
+  readonly #ofManifests = new WeakMap<PluginManifest, object>()
   #forgotAtMs = Number.NEGATIVE_INFINITY
 
   /** Continues the counts of a dead worker. Its requests are over. */
@@ -63,7 +62,9 @@ export class WorkerMetrics {
     this.#slots = slotsOf(memory, worker)
     this.#routes = isFull ? new SeriesTable(memory.routes, worker, ROUTE_SERIES) : null
     this.#upstreams = isFull ? new SeriesTable(memory.upstreams, worker, UPSTREAM_SERIES) : null
-    this.#mcp = isFull ? new SeriesTable(memory.mcp, worker, MCP_SERIES) : null
+    this.#handles = new Map(
+      PLUGIN_METRICS.map((metric) => [metric.name, new MetricHandle(metric, memory, worker)]),
+    )
     this.#slots[SLOT.active] = 0
   }
 
@@ -93,21 +94,19 @@ export class WorkerMetrics {
     add(values, place + ROUTE_SLOT.duration + bucket, 1)
   }
 
-  /** Counts a finished call to an MCP server by its method and tool. */
-  mcpCallEnded(route: string, operation: McpOperation, status: number, durationMs: number): void {
-    if (this.#mcp === null) return
-    const place = this.#mcp.place(mcpSeriesName(route, operation))
-    const { values } = this.#mcp
-    add(values, place + MCP_SLOT.statusClass + Math.min(5, Math.trunc(status / 100)), 1)
-    add(values, place + MCP_SLOT.duration, durationMs)
-    add(values, place + MCP_SLOT.duration + bucketOf(durationMs), 1)
-  }
-
-  /** Counts what the cache did with a request. */
-  cacheDid({ outcome, reason }: CacheOutcome): void {
-    if (!this.#isCounting) return
-    add(this.#slots, SLOT.cacheOutcomes + CACHE_OUTCOMES.indexOf(outcome), 1)
-    if (reason !== null) add(this.#slots, SLOT.notStored + NOT_STORED.indexOf(reason), 1)
+  /** Returns the handles for the metrics of a plugin. Throws for a metric that no loaded manifest declares. */
+  of<Manifest extends PluginManifest>(manifest: Manifest): MetricHandles<Manifest> {
+    let handles = this.#ofManifests.get(manifest)
+    if (handles === undefined) {
+      const entries = Object.entries(manifest.metrics ?? {}).map(([key, { name }]) => {
+        const handle = this.#handles.get(name)
+        if (handle === undefined) throw new Error(`no manifest.ts declares the metric ${name}`)
+        return [key, handle] as const
+      })
+      handles = Object.fromEntries(entries)
+      this.#ofManifests.set(manifest, handles)
+    }
+    return handles as MetricHandles<Manifest> // Has a handle for each key of `metrics`.
   }
 
   /** Counts the response head of a target, and the time it took. */
@@ -161,7 +160,7 @@ export class WorkerMetrics {
   /** Runs every SERIES_LOOK_MS. Drops series whose name was deleted some time ago. */
   look(names: Names): void {
     this.#routes?.look(isRouteOf(names))
-    this.#mcp?.look((series) => names.hasRoute(routeOfMcpSeries(series)))
+    for (const handle of this.#handles.values()) handle.look(isRouteOf(names))
     this.#upstreams?.look((key) => names.hasUpstream(key))
   }
 }
@@ -170,13 +169,18 @@ function isRouteOf(names: Names): (id: string) => boolean {
   return (id) => id === NO_ROUTE || names.hasRoute(id)
 }
 
-function add(slots: Float64Array, slot: number, amount: number): void {
-  slots[slot] = (slots[slot] ?? 0) + amount
-}
-
-/** Returns the offset from a histogram's sum to the bucket of a duration. */
-function bucketOf(ms: number): number {
-  let bucket = 0
-  while (ms > (DURATION_BUCKETS_MS[bucket] ?? Number.POSITIVE_INFINITY)) bucket++
-  return bucket + 1
+/** Memory for the counters of so many workers, all 0. */
+export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory {
+  const bytes = SLOTS_PER_WORKER * Float64Array.BYTES_PER_ELEMENT
+  return {
+    workers,
+    level,
+    slots: new SharedArrayBuffer(workers * bytes),
+    routes: makeSeries(level === 'full' ? workers : 0, ROUTE_SERIES),
+    upstreams: makeSeries(level === 'full' ? workers : 0, UPSTREAM_SERIES),
+    plugins: Object.fromEntries(
+      PLUGIN_METRICS.map(({ name, shape }) => [name, makeSeries(workers, shape)]),
+    ),
+    streams: makeSeries(level === 'full' ? workers : 0, STREAM_SERIES),
+  }
 }

@@ -6,8 +6,7 @@ import type { CurrentTable } from '../../base/current-table.ts'
 import type { Deadlines } from '../../base/deadlines.ts'
 import { StreamMetrics } from '../../base/metrics/stream-metrics.ts'
 import { trustedProxiesOf } from '../network-options.ts'
-import type { RecordBatch } from '../../request/records/record-batch.ts'
-import type { RecordBlocks } from '../../request/records/record-blocks.ts'
+import type { Recorder } from '../../request/records/recorder.ts'
 import type { LiveUpstreams } from '../../upstream/live-upstreams.ts'
 import type { Applied, FromWorker, Ports, WorkerStart } from '../../process/worker-protocol.ts'
 import { StreamPorts } from './stream-ports.ts'
@@ -19,9 +18,7 @@ export type WorkerStreamsParts = {
   readonly upstreams: LiveUpstreams
   readonly guard: TargetGuard
   readonly deadlines: Deadlines
-  /** Null: no access records. */
-  readonly records: RecordBatch | null
-  readonly blocks: RecordBlocks
+  readonly records: Recorder
   readonly tell: (message: FromWorker) => void
 }
 
@@ -41,7 +38,7 @@ export class WorkerStreams {
   #quarantined: readonly Quarantined[] = []
 
   constructor(parts: WorkerStreamsParts) {
-    const { start, current, upstreams, guard, deadlines, records, blocks } = parts
+    const { start, current, upstreams, guard, deadlines, records } = parts
     const { network, metrics, index, drainMs } = start
     this.#parts = parts
     this.#metrics = new StreamMetrics(metrics, index)
@@ -51,10 +48,7 @@ export class WorkerStreams {
       upstreams,
       guard,
       metrics: this.#metrics,
-      record: (record, ms) => {
-        records?.addConnection(record, ms)
-        blocks.addConnection(record, ms)
-      },
+      record: (record, ms) => records.addConnection(record, ms),
       host: network.streamHost,
       rules: { allowed: network.streamPorts, own: this.#own },
       trusted: trustedProxiesOf(network)?.networks ?? null,

@@ -1,6 +1,6 @@
 import type { ClickhousePlace } from '../../../shared/definitions/sinks/places.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
+import { RECORD_FIELDS, type FieldType } from '../../../shared/records/access-record.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { PlaceParts } from './open-sink.ts'
@@ -63,26 +63,20 @@ export function openClickhouse(place: ClickhousePlace, { guard, secrets }: Place
   }
 }
 
-const TYPES: Readonly<Record<FieldKind, string>> = {
+const TYPES: Readonly<Record<FieldType, string>> = {
   time: "DateTime64(3, 'UTC')",
-  text: 'LowCardinality(String)',
-  'text?': 'LowCardinality(Nullable(String))',
-  'id?': 'Nullable(String)',
-  whole: 'UInt64',
+  text: 'String',
+  count: 'UInt64',
   amount: 'Float64',
   millis: 'Float64',
-  'millis?': 'Nullable(Float64)',
 }
-
-/** These have too many different values for a dictionary. */
-const MANY_VALUES: readonly string[] = ['client', 'path', 'query', 'referer']
 
 /** The definitions of the columns in SQL, by name. */
 const COLUMNS: ReadonlyMap<string, string> = new Map(
-  Object.entries(RECORD_FIELDS).map(([name, kind]) => {
-    const type = TYPES[kind]
-    const plain = type.replace(/^LowCardinality\((.*)\)$/, '$1')
-    return [name, `${name} ${MANY_VALUES.includes(name) ? plain : type}`]
+  RECORD_FIELDS.map(({ name, type, unset, cardinality = 'low' }) => {
+    const plain = unset === null ? `Nullable(${TYPES[type]})` : TYPES[type]
+    const hasDictionary = type === 'text' && cardinality === 'low'
+    return [name, `"${name}" ${hasDictionary ? `LowCardinality(${plain})` : plain}`]
   }),
 )
 

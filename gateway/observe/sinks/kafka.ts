@@ -9,7 +9,6 @@ import {
 } from '@platformatic/kafka'
 import { destinationsOf } from '../../../shared/definitions/sinks/destinations.ts'
 import type { KafkaPlace } from '../../../shared/definitions/sinks/places.ts'
-import type { RecordField } from '../../../shared/records/access-record.ts'
 import { SINK_CONNECT_MS_MAX } from '../../base/limits.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
@@ -98,7 +97,7 @@ function loginOf(place: KafkaPlace, secrets: PlaceParts['secrets']): SASLOptions
   return { mechanism: MECHANISMS[mechanism], username, password: current }
 }
 
-function keyIn(text: string, field: RecordField): string | null {
+function keyIn(text: string, field: string): string | null {
   // The gateway wrote it.
   const value = (JSON.parse(text) as Readonly<Record<string, string | number | null>>)[field]
   return value === null || value === undefined ? null : String(value)

@@ -1,31 +1,11 @@
 import type { OtlpPlace } from '../../../shared/definitions/sinks/places.ts'
+import { FIELDS_BY_NAME } from '../../../shared/records/access-record.ts'
 import { VERSION } from '../../../shared/version.ts'
 import { compressed } from './http.ts'
 import { SinkClient } from './http-client.ts'
 import type { PlaceParts } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
 import { SentInPart, type SinkPlace, type SinkRecord } from './sink.ts'
-
-/** Names that OpenTelemetry has for fields. Others are called `raftway.FIELD`. */
-const NAMES: Readonly<Record<string, string>> = {
-  client: 'client.address',
-  method: 'http.request.method',
-  scheme: 'url.scheme',
-  host: 'server.address',
-  path: 'url.path',
-  query: 'url.query',
-  status: 'http.response.status_code',
-  code: 'error.type',
-  requestBytes: 'http.request.body.size',
-  responseBytes: 'http.response.body.size',
-  userAgent: 'user_agent.original',
-  model: 'gen_ai.request.model',
-  inputTokens: 'gen_ai.usage.input_tokens',
-  outputTokens: 'gen_ai.usage.output_tokens',
-}
-
-/** These are 0 in all records but those of calls to models. */
-const OF_MODELS = new Set(['inputTokens', 'outputTokens', 'cost'])
 
 const INFO = { severityNumber: 9, severityText: 'INFO' }
 const ERROR = { severityNumber: 17, severityText: 'ERROR' }
@@ -86,11 +66,11 @@ function logRecordOf({ time, traceId, ...fields }: Fields): object {
     observedTimeUnixNano: nanos,
     ...(isFailed ? ERROR : INFO),
     body: { stringValue: what },
-    attributes: Object.entries(fields).flatMap(([name, value]) =>
-      value === null || value === undefined || value === '' || (value === 0 && OF_MODELS.has(name))
-        ? []
-        : [attributeOf(NAMES[name] ?? `raftway.${name}`, value)],
-    ),
+    attributes: Object.entries(fields).flatMap(([name, value]) => {
+      const { otlp = `raftway.${name}`, plugin = null } = FIELDS_BY_NAME.get(name) ?? {}
+      const isUnset = value === '' || (value === 0 && plugin !== null)
+      return value === null || value === undefined || isUnset ? [] : [attributeOf(otlp, value)]
+    }),
     ...(typeof traceId === 'string' ? { traceId } : {}),
   }
 }

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { DuckDBInstance } from '@duckdb/node-api'
 import { confinementSql } from '../../../shared/records/confinement-sql.ts'
-import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
+import { RECORD_FIELDS, type FieldType } from '../../../shared/records/access-record.ts'
 
 /** Bounded, and without anything that DuckDB would download. */
 const OPTIONS = {
@@ -13,18 +13,15 @@ const OPTIONS = {
   autoload_known_extensions: 'false',
 }
 
-const TYPES: Readonly<Record<FieldKind, string>> = {
+const TYPES: Readonly<Record<FieldType, string>> = {
   time: 'TIMESTAMPTZ',
   text: 'VARCHAR',
-  'text?': 'VARCHAR',
-  'id?': 'VARCHAR',
-  whole: 'BIGINT',
+  count: 'BIGINT',
   amount: 'DOUBLE',
   millis: 'DOUBLE',
-  'millis?': 'DOUBLE',
 }
 
-const COLUMNS = Object.entries(RECORD_FIELDS).map(([name, kind]) => `"${name}": '${TYPES[kind]}'`)
+const COLUMNS = RECORD_FIELDS.map(({ name, type }) => `"${name}": '${TYPES[type]}'`)
 
 /** Writes JSON lines as a Parquet file, in a folder of its own that is gone afterwards. Returns the bytes of the file. */
 export async function parquetOf(lines: string): Promise<Uint8Array> {

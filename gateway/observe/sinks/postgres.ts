@@ -3,7 +3,7 @@ import { Client, DatabaseError } from 'pg'
 import type { PostgresPlace } from '../../../shared/definitions/sinks/places.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { SINK_CONNECT_MS_MAX } from '../../base/limits.ts'
-import { RECORD_FIELDS, type FieldKind } from '../../../shared/records/access-record.ts'
+import { RECORD_FIELDS, type FieldType } from '../../../shared/records/access-record.ts'
 import { guardSocket } from './guarded-socket.ts'
 import { SINK_RESPONSE_MS_MAX, tlsSourceOf } from './http-client.ts'
 import type { PlaceParts } from './open-sink.ts'
@@ -14,22 +14,19 @@ import { fieldsOf, TableColumns } from './table-columns.ts'
 const PORT = 5432
 const NO_PASSWORD = 'the server asks for a password: name a Secret in `password`'
 
-const TYPES: Readonly<Record<FieldKind, string>> = {
+const TYPES: Readonly<Record<FieldType, string>> = {
   time: 'timestamptz',
   text: 'text',
-  'text?': 'text',
-  'id?': 'text',
-  whole: 'bigint',
+  count: 'bigint',
   amount: 'double precision',
   millis: 'double precision',
-  'millis?': 'double precision',
 }
 
 /** The field and the type of each column, by name. */
 const COLUMNS: ReadonlyMap<string, { readonly field: string; readonly type: string }> = new Map([
   ['id', { field: 'id', type: 'text' }],
-  ...Object.entries(RECORD_FIELDS).map(
-    ([field, kind]) => [columnOf(field), { field, type: TYPES[kind] }] as const,
+  ...RECORD_FIELDS.map(
+    ({ name, type }) => [columnOf(name), { field: name, type: TYPES[type] }] as const,
   ),
 ])
 
@@ -149,7 +146,7 @@ async function readColumns(
   if (!createTable)
     throw new Error(`the table "${table}" does not exist: create it, or set \`createTable: true\``)
   const rules: Readonly<Record<string, string>> = { id: ' PRIMARY KEY', time: ' NOT NULL' }
-  const columns = [...COLUMNS].map(([name, { type }]) => `${name} ${type}${rules[name] ?? ''}`)
+  const columns = [...COLUMNS].map(([name, { type }]) => `"${name}" ${type}${rules[name] ?? ''}`)
   await client
     .query(`CREATE TABLE IF NOT EXISTS ${table} (${columns.join(', ')})`)
     .catch((error: unknown) => {
@@ -162,7 +159,7 @@ async function readColumns(
 function addTo(table: string, missing: readonly string[]): string {
   const changes = missing.map(
     (name) =>
-      `ADD COLUMN IF NOT EXISTS ${name} ${COLUMNS.get(name)?.type}${name === 'id' ? ' UNIQUE' : ''}`,
+      `ADD COLUMN IF NOT EXISTS "${name}" ${COLUMNS.get(name)?.type}${name === 'id' ? ' UNIQUE' : ''}`,
   )
   return `${LOCK_SQL}; ALTER TABLE ${table} ${changes.join(', ')}`
 }
@@ -172,7 +169,7 @@ function insertInto(table: string, names: readonly string[]): string {
   const values = columns.map(({ field }) => `"${field}"`)
   const types = columns.map(({ field, type }) => `"${field}" ${type}`)
   return (
-    `INSERT INTO ${table} (${names.join(', ')}) SELECT ${values.join(', ')} ` +
+    `INSERT INTO ${table} ("${names.join('", "')}") SELECT ${values.join(', ')} ` +
     `FROM json_to_recordset($1::json) AS sent (${types.join(', ')}) ON CONFLICT DO NOTHING`
   )
 }

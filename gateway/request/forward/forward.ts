@@ -350,7 +350,6 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** Leaves the call of a model to the next provider. */
   #failOver(upstream: CompiledUpstream): void {
     this.#close()
-    this.#services.metrics.count('modelFailovers')
     new Forwarding(this.#context, upstream, this.#services).start()
   }
 

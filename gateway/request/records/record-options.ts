@@ -6,7 +6,7 @@ import {
   type RecordDestination,
   type RecordSettings,
 } from './settings.ts'
-import { faultOfFormat } from './request-record.ts'
+import { faultOfFormat } from './log-format.ts'
 
 const RECORD_FILES_KEPT_MAX = 1_000
 const RECORD_FILE_BYTES_MIN = 64 * 1024

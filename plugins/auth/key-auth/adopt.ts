@@ -6,6 +6,7 @@ import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import type { KeyAuthOptions } from './options.ts'
+import { manifest } from './manifest.ts'
 
 /** The key of a request, and where it came from. `name` is that of the header, the query parameter or the cookie. */
 export type Sent = {
@@ -45,7 +46,7 @@ export function keyAdoption(
       key.length < LAST_FOUR_CHARS_MIN ? named : { ...named, lastFour: key.slice(-4) }
     return adoptions.adopt({ adoption, ...asSent(url, exchange, sent) }).then((outcome) => {
       if (outcome === 'refused') return refused
-      metrics.count(outcome === 'adopted' ? 'keysAdopted' : 'adoptionsFailed')
+      metrics.of(manifest)[outcome === 'adopted' ? 'keysAdopted' : 'adoptionsFailed'].add(1)
       return outcome === 'adopted' ? null : UNAVAILABLE
     })
   }

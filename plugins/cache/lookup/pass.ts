@@ -13,7 +13,9 @@ export function pass({ context, request, route, url }: Asked, cache: WorkerCache
   const { plugins } = context
   if (plugins === null) return
   const { method, hasBody } = request
-  context.cache ??= { outcome: 'pass', reason: hasBody ? 'request-body' : 'method' }
+  if (context.fields?.cache === undefined) {
+    context.record({ cache: 'pass', notStored: hasBody ? 'request-body' : 'method' })
+  }
   const line = method === 'GET' ? 'raftway; fwd=miss' : 'raftway; fwd=method'
   const responseHead: NonNullable<PluginPhases['responseHead']> = (status, head) => {
     if (CONSUMED.some((name) => head.get(name) !== undefined)) head.remove(...CONSUMED)

@@ -1,7 +1,7 @@
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { isStreamType } from '../../../shared/text/type-patterns.ts'
 import { errorOf } from '../../../gateway/request/phases/error-of.ts'
-import { errors } from '../errors.ts'
+import { manifest } from '../manifest.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
 import { clientSays } from '../policy/directives.ts'
 import { readerOf } from '../policy/field-lines.ts'
@@ -22,7 +22,7 @@ import { Waiter } from './waiter.ts'
  */
 const NOT_STORED_MS = 10_000
 
-const NOT_CACHED = errorOf({ errors }, 'NOT_CACHED')
+const NOT_CACHED = errorOf(manifest, 'NOT_CACHED')
 
 const TRIES_MAX = 3
 
@@ -134,7 +134,7 @@ export class Passage implements FlightOwner {
   }
 
   #pass({ context }: Asked, reason: Reason): boolean {
-    context.cache = { outcome: 'pass', reason }
+    context.record({ cache: 'pass', notStored: reason })
     return false
   }
 
@@ -152,7 +152,7 @@ export class Passage implements FlightOwner {
       if (!meetsDemands(request, stored)) return false
     }
     const outcome = use === 'fresh' ? 'hit' : 'stale'
-    context.cache = { outcome, reason: null }
+    context.record({ cache: outcome, notStored: null })
     const release = (): void => {
       this.#responses.release()
       // Before the response ends: the next request of the connection takes the place of this one.
@@ -227,7 +227,7 @@ export class Passage implements FlightOwner {
   /** Asks the target for one request alone, after others had a response or waited for one. */
   #forward(asked: Asked): void {
     const { context, forwarder } = asked
-    if (context.cache?.outcome !== 'pass') context.cache = { outcome: 'pass', reason: null }
+    if (context.fields?.cache !== 'pass') context.record({ cache: 'pass', notStored: null })
     pass(asked, this.#cache)
     forwarder.forward(context)
   }

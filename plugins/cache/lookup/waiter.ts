@@ -89,12 +89,12 @@ export class Waiter implements ResponseHandler, FirstFollower {
     const age = ageSeconds(rules, this.#parts.nowMs())
     const ageLine = age === 0 ? '' : `Age: ${age}\r\n`
     const isFirst = ownLines !== undefined
-    context.cache = { outcome: isFirst ? 'miss' : 'joined', reason: null }
+    context.record({ cache: isFirst ? 'miss' : 'joined', notStored: null })
     this.#begin(status, (ownLines ?? lines) + ageLine + (isFirst ? MISS_LINE : JOINED_LINE), length)
   }
 
   onOwnHead({ status, lines, reason }: OwnHead, length: number | null): void {
-    this.#asked.context.cache = { outcome: 'pass', reason }
+    this.#asked.context.record({ cache: 'pass', notStored: reason })
     this.#begin(status, lines + PASS_LINE, length)
   }
 

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { HOST_CHARS_MAX, URL_CHARS_MAX } from '../../limits.ts'
-import { RECORD_FIELDS, type RecordField } from '../../records/access-record.ts'
+import { RECORD_FIELDS } from '../../records/access-record.ts'
 import { headerNameSchema } from '../key-source.ts'
 import { remoteUrlSchema, secretNameSchema } from '../token-checks.ts'
 import { upstreamTlsSchema } from '../upstreams/upstream-tls.ts'
@@ -11,7 +11,8 @@ const SINK_NAME_CHARS_MAX = 255
 
 // The places that can receive access records. One schema each, in the order of the reference page.
 
-export const RECORD_FIELD_NAMES = Object.keys(RECORD_FIELDS) as readonly RecordField[] // The names of a constant object.
+/** The fields that a Sink can refer to. */
+export const RECORD_FIELD_NAMES = RECORD_FIELDS.map(({ name }) => name)
 
 const nameSchema = z.string().min(1).max(SINK_NAME_CHARS_MAX)
 

@@ -1,12 +1,11 @@
 // Measures metrics and access records alone in this process. On a busy machine, ratios of whole requests cannot show
 // nanoseconds.
-import { makeMetrics, type MetricsLevel } from '../../../gateway/base/metrics/slots.ts'
-import { WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
-import { RecordBatch } from '../../../gateway/request/records/record-batch.ts'
-import { RecordBlocks } from '../../../gateway/request/records/record-blocks.ts'
-import type { Recorded } from '../../../gateway/request/records/record-format.ts'
+import type { MetricsLevel } from '../../../gateway/base/metrics/slots.ts'
+import { makeMetrics, WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
+import type { Recorder } from '../../../gateway/request/records/recorder.ts'
+import type { Recorded } from '../../../gateway/request/records/request-record.ts'
 import type { RequestContext } from '../../../gateway/request/context.ts'
-import { Random } from '../../../shared/random.ts'
+import { recorderWith } from '../../gateway/request/records/support.ts'
 import { percentile } from '../figures.ts'
 
 const ROUNDS = 15
@@ -43,31 +42,22 @@ export function metricsCost(level: MetricsLevel): number {
 
 /** The cost of formatting one access record and adding it to its batch. */
 export function recordCost(format: string): number {
-  const batch: RecordBatch = new RecordBatch({
-    settings: { gateway: 'gw1', format, query: 'mask', sample: 1 },
-    random: new Random(1),
+  const batch: Recorder = recorderWith({
+    log: { format, sample: 1 },
     epochMs: () => Date.now(),
-    send: (lines) => batch.taken(lines),
-    later: () => {},
-    onRecorded: () => {},
-    onDropped: () => {},
+    sendLines: ({ bytes }) => batch.lines.taken(bytes),
   })
   return costOf((at) => batch.add(endedRequest(at), (at % 60) / 10))
 }
 
 /** The cost of a record for analytics and Sinks. */
 export function blockCost(): number {
-  const blocks: RecordBlocks = new RecordBlocks(
-    {
-      gateway: 'gw1',
-      query: 'mask',
-      epochMs: () => Date.now(),
-      send: ({ bytes }) => blocks.taken(bytes),
-      later: () => {},
-    },
-    true,
-  )
-  return costOf((at) => blocks.add(endedRequest(at), (at % 60) / 10))
+  const recorder: Recorder = recorderWith({
+    isOn: true,
+    epochMs: () => Date.now(),
+    sendBlock: ({ bytes }) => recorder.blocks.taken(bytes),
+  })
+  return costOf((at) => recorder.add(endedRequest(at), (at % 60) / 10))
 }
 
 /** The parts of a finished request that a record reads. */
@@ -85,9 +75,7 @@ function endedRequest(at: number): RequestContext {
     requestBytes: 0,
     responseBytes: 100,
     upstreamMs: (at % 50) / 10,
-    cache: null,
-    mcp: null,
-    model: null,
+    fields: null,
   }
   return context as RequestContext
 }

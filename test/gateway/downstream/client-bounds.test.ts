@@ -10,7 +10,8 @@ import {
   type ClientOptions,
 } from '../../../gateway/downstream/client-bounds.ts'
 import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
-import { makeMetrics, SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { makeMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { api, targets } from '../support/definitions.ts'

@@ -5,13 +5,10 @@ import { TableAdopter } from '../../../gateway/config/table-adopter.ts'
 import { Deadlines } from '../../../gateway/base/deadlines.ts'
 import { Discovery, type Discover } from '../../../gateway/upstream/discovery/discovery.ts'
 import { StreamMetrics } from '../../../gateway/base/metrics/stream-metrics.ts'
-import {
-  makeMetrics,
-  STREAM_SERIES,
-  type MetricsMemory,
-} from '../../../gateway/base/metrics/slots.ts'
+import { STREAM_SERIES, type MetricsMemory } from '../../../gateway/base/metrics/slots.ts'
+import { makeMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
 import { sumSeries } from '../../../gateway/base/metrics/series.ts'
-import type { ConnectionRecord } from '../../../gateway/request/records/connection-record.ts'
+import type { ConnectionRecord } from '../../../gateway/request/records/request-record.ts'
 import { StreamPorts } from '../../../gateway/downstream/streams/stream-ports.ts'
 import type { PortRules } from '../../../gateway/downstream/streams/port-rules.ts'
 import { activeChecks } from '../../../gateway/upstream/health/health-checks.ts'

@@ -32,9 +32,9 @@ import {
 import { TICKET_KEY_MS } from '../../../gateway/process/worker-pool.ts'
 import { DRAIN_MS_DEFAULT } from '../../../shared/limits.ts'
 import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-parts.ts'
-import { makeMetrics, slotsOf, type MetricsMemory } from '../../../gateway/base/metrics/slots.ts'
+import { slotsOf, type MetricsMemory } from '../../../gateway/base/metrics/slots.ts'
 import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
-import { WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
+import { makeMetrics, WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
 import { loadPluginCode, type PluginCode } from '../../../gateway/request/phases/code.ts'
 import { Plugins } from '../../../gateway/request/phases/route-plugins.ts'
 import { Passwords } from '../../../plugins/auth/basic-auth/passwords.ts'
@@ -42,8 +42,7 @@ import { Pipeline } from '../../../gateway/request/pipeline.ts'
 import { RenewalTable } from '../../../shared/callers/renewal-table.ts'
 import { Adoptions } from '../../../plugins/auth/key-auth/adoptions.ts'
 import { UsageBook } from '../../../gateway/callers/quotas/usage-book.ts'
-import { RecordBatch } from '../../../gateway/request/records/record-batch.ts'
-import { RecordBlocks, type RecordBlock } from '../../../gateway/request/records/record-blocks.ts'
+import { Recorder } from '../../../gateway/request/records/recorder.ts'
 import type { RecordSettings } from '../../../gateway/request/records/settings.ts'
 import type { TraceSettings } from '../../../gateway/request/tracing/settings.ts'
 import { Tracer } from '../../../gateway/request/tracing/tracer.ts'
@@ -167,29 +166,29 @@ export async function startImpatientWorker(
   const wanted = makeWantedEvents().fill(-1)
   const events = new RequestEvents(wanted)
   const lines: string[] = []
-  const records =
-    settings === undefined
-      ? null
-      : new RecordBatch({
-          settings,
-          random,
-          epochMs: () => Date.now(),
-          send: (bytes, count) => {
-            lines.push(...Buffer.from(bytes).toString().split('\n').slice(0, count))
-            records?.taken(bytes)
-          },
-          later: (_ms, run) => void setTimeout(run, 1),
-          onRecorded: () => metrics.count('recorded'),
-          onDropped: () => metrics.count('recordsDropped'),
-        })
   const after = (ms: number, run: () => void): (() => void) => {
     const timer = setTimeout(run, ms)
     return () => clearTimeout(timer)
   }
   const plain: Uint8Array[] = []
-  const send = (block: RecordBlock): void => void plain.push(block.bytes)
-  const blockSettings = { gateway: 'gw1', query: 'mask' } as const
-  const blocks = new RecordBlocks({ ...blockSettings, epochMs, later: after, send }, true)
+  const records: Recorder = new Recorder({
+    gateway: settings?.gateway ?? 'gw1',
+    query: settings?.query ?? 'mask',
+    log: settings ?? null,
+    isOn: true,
+    metrics,
+    random,
+    epochMs,
+    later: (_ms, run) => void setTimeout(run, 1),
+    sendLines: ({ bytes, records: count }) => {
+      lines.push(...Buffer.from(bytes).toString().split('\n').slice(0, count))
+      records.lines.taken(bytes)
+    },
+    sendBlock: ({ bytes }) => {
+      plain.push(bytes.slice())
+      records.blocks.taken(bytes)
+    },
+  })
   const ticketKeys = secure?.ticketKeys ?? new TicketKeyMaker(TICKET_KEY_MS).memory
   const tls = secure === undefined ? null : new TlsAcceptor(sealKeys, ticketKeys, metrics, epochMs)
   const tracer = traces === undefined ? null : new Tracer(traces, metrics)
@@ -248,7 +247,6 @@ export async function startImpatientWorker(
     routeDrain,
     metrics,
     records,
-    blocks,
     events,
     tracer,
     tls,
@@ -264,8 +262,7 @@ export async function startImpatientWorker(
     onRefused: (refused: RefusedRequest | null) => {
       metrics.count('refused')
       if (refused === null) return
-      records?.addRefused(refused)
-      blocks.addRefused(refused)
+      records.addRefused(refused)
     },
     onTooMany: () => metrics.count('clientsRefused'),
     clients: new ClientCount(memory, 0),
@@ -301,7 +298,7 @@ export async function startImpatientWorker(
     metricsMemory: memory,
     records: lines,
     allRecords: () => {
-      blocks.flush()
+      records.blocks.flush()
       return recordsOf(decodeRecords(zstdCompressSync(Buffer.concat(plain))))
     },
     warnings,

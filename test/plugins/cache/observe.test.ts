@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { CACHE_OUTCOMES, NOT_STORED } from '../../../plugins/cache/store/cache-outcome.ts'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { manifest } from '../../../plugins/cache/manifest.ts'
+import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import { benchOf } from '../support.ts'
 
 const RECORDS = { gateway: 'gw1', format: 'json', query: 'mask', sample: 1 } as const
@@ -30,10 +30,16 @@ test('access records and metrics say what the cache did, and why a response was 
     ['pass', 'private'],
     ['pass', 'method'],
   ])
-  const { slots } = bench.worker
-  const counted = CACHE_OUTCOMES.map((name, at) => [name, slots[SLOT.cacheOutcomes + at]])
+  const values = pluginMetrics(bench.worker)
+  const counted = manifest.metrics.requests.labels.outcome.map((name) => [
+    name,
+    values[`cache_requests_total{outcome="${name}"}`],
+  ])
   expect(Object.fromEntries(counted)).toMatchObject({ hit: 1, miss: 1, pass: 4, stale: 0 })
-  const reasons = NOT_STORED.map((name, at) => [name, slots[SLOT.notStored + at]])
+  const reasons = manifest.metrics.notStored.labels.reason.map((name) => [
+    name,
+    values[`cache_not_stored_total{reason="${name}"}`],
+  ])
   expect(Object.fromEntries(reasons)).toMatchObject({
     private: 2,
     'set-cookie': 1,

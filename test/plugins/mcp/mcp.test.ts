@@ -5,7 +5,7 @@
 import { afterEach, describe, expect, test } from 'vitest'
 import { makeAffinityMemory } from '../../../gateway/base/affinity-key.ts'
 import { Lines } from '../../../gateway/base/metrics/lines.ts'
-import { mcpLines } from '../../../gateway/base/metrics/mcp-series.ts'
+import { pluginLines } from '../../../gateway/base/metrics/plugin-metrics.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
@@ -306,7 +306,7 @@ describe('a call', () => {
     one.adopt(locked)
     await call(one, 'tools/list', { 'Mcp-Method': 'tools/list' })
     const lines = new Lines('')
-    mcpLines(one.metricsMemory, lines)
+    pluginLines(one.metricsMemory, lines)
     expect(lines.text().match(/^mcp_calls_total.* [1-9]$/gm)).toEqual([
       'mcp_calls_total{api="x",route="x/0",method="tools/call",tool="search",class="2xx"} 2',
       'mcp_calls_total{api="x",route="x/0",method="tools/call",tool="other",class="2xx"} 1',

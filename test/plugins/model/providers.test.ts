@@ -4,7 +4,7 @@
  */
 import { BadRequestError } from 'openai'
 import { expect, test } from 'vitest'
-import { SLOT } from '../../../gateway/base/metrics/slots.ts'
+import { pluginMetrics } from '../../gateway/support/metric-values.ts'
 import type { ModelOptions } from '../../../plugins/model/options.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { targets } from '../../gateway/support/definitions.ts'
@@ -49,7 +49,7 @@ test.each(ALL_CALLS)(
         cost: 0.003,
       },
     ])
-    expect(bench.worker.slots[SLOT.modelFailovers]).toBe(1)
+    expect(pluginMetrics(bench.worker)['model_failovers_total']).toBe(1)
   },
 )
 

@@ -14,23 +14,24 @@ import {
 import { accessRecord } from './access-record.ts'
 
 const text = fc.string({ unit: 'grapheme', maxLength: 40 })
-const some = fc.option(text)
 const whole = fc.nat(2 ** 31).map((value) => value * 1_000)
 const millis = fc.nat(2 ** 31).map((micros) => micros / 1_000)
 
 const ARBITRARY = {
   time: fc.nat(2 ** 31).map((value) => value * 1_000 + 7),
   text,
-  'text?': some,
-  'id?': some,
-  whole,
+  count: whole,
   amount: whole.map((parts) => parts / 1e9),
   millis,
-  'millis?': fc.option(millis),
 }
 
 const records: fc.Arbitrary<AccessRecord> = fc.record(
-  Object.fromEntries(Object.entries(RECORD_FIELDS).map(([name, kind]) => [name, ARBITRARY[kind]])),
+  Object.fromEntries(
+    RECORD_FIELDS.map(({ name, type, unset }) => [
+      name,
+      unset === null ? fc.option<unknown>(ARBITRARY[type]) : ARBITRARY[type],
+    ]),
+  ),
 ) as fc.Arbitrary<AccessRecord>
 
 test('records come back as they were', () => {
@@ -74,6 +75,13 @@ test.each([
   ['method', 'future', { method: '', path: '/a' }],
 ])('a node reads the records of a gateway that sends %s as %s', (from, to, expected) => {
   expect(recordsOf(decodeRecords(renamed(from, to)))[0]).toMatchObject(expected)
+})
+
+test("a plugin's field of another type is ignored, and the record is kept", () => {
+  const block = zstdDecompressSync(encodeRecords([accessRecord({ cost: 1, path: '/a' })]))
+  block[block.indexOf('\x04cost') - 1] = WIRE_KINDS.millis
+  const [record] = recordsOf(decodeRecords(zstdCompressSync(block)))
+  expect(record).toMatchObject({ cost: 0, path: '/a' })
 })
 
 /** Returns the number of records, or the code of the error. */

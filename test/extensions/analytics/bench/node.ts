@@ -176,7 +176,7 @@ async function fillFile(
     FROM range(${count}) AS rows(i) LEFT JOIN live ON FALSE
   ) TO '${path}' (${CLOSED_FILE_SQL})`)
   const records = `read_parquet('${path}')`
-  await connection.run(`INSERT INTO files (id, from_ms, to_ms, records, bytes, has_models)
+  await connection.run(`INSERT INTO files (id, from_ms, to_ms, records, bytes, has_totals)
     SELECT nextval('file_ids'), min("time"), max("time"), count(*), 1, FALSE FROM ${records}`)
   await rollUp(connection, { file, records: count, source: records })
 }

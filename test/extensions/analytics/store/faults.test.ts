@@ -166,7 +166,7 @@ test('a flipped bit in a closed file is noticed, also after the file was read', 
 test('an hour that cannot be closed leaves no files, and retention still runs', async () => {
   await addFile({ path: '/old', time: Date.now() - 29 * DAY })
   // The Parquet file is complete before its row is refused.
-  await alter('CREATE UNIQUE INDEX one_file ON files (has_models)')
+  await alter('CREATE UNIQUE INDEX one_file ON files (has_totals)')
   await add({ path: '/new' })
   for (const _attempt of [1, 2]) await maintain(0, HOUR).catch(() => {})
   expect(await parquetFiles()).toEqual(['records-1.parquet'])

@@ -1,15 +1,15 @@
 import { expect, test } from 'vitest'
 import {
   RECORD_BYTES_WAITING_MAX,
-  RecordBatch,
-} from '../../../../gateway/request/records/record-batch.ts'
+  type Recorder,
+} from '../../../../gateway/request/records/recorder.ts'
 import type { RequestContext } from '../../../../gateway/request/context.ts'
 import { RECORD_BATCH_BYTES } from '../../../../gateway/request/records/record-lines.ts'
-import { Random } from '../../../../shared/random.ts'
+import { recorderWith } from './support.ts'
 
 /** A batch whose clock and output the test controls. */
 function batchOf(sample: number): {
-  readonly batch: RecordBatch
+  readonly batch: Recorder
   readonly sent: { readonly lines: string; readonly records: number; taken(): void }[]
   readonly timers: (() => void)[]
   readonly counts: { recorded: number; dropped: number }
@@ -17,26 +17,24 @@ function batchOf(sample: number): {
   const sent: { lines: string; records: number; taken(): void }[] = []
   const timers: (() => void)[] = []
   const counts = { recorded: 0, dropped: 0 }
-  const batch = new RecordBatch({
-    settings: { gateway: 'g', format: '{method} {path}', query: 'mask', sample },
-    random: new Random(7),
-    epochMs: () => 0,
-    send: (lines, records) => {
-      const taken = (): void => batch.taken(lines)
+  const batch = recorderWith({
+    log: { format: '{method} {path}', sample },
+    sendLines: ({ bytes: lines, records }) => {
+      const taken = (): void => batch.lines.taken(lines)
       sent.push({ lines: Buffer.from(lines).toString(), records, taken })
     },
     later: (_ms, run) => timers.push(run),
-    onRecorded: () => (counts.recorded += 1),
-    onDropped: () => (counts.dropped += 1),
+    metrics: { count: (counter) => (counts[counter === 'recorded' ? 'recorded' : 'dropped'] += 1) },
   })
   return { batch, sent, timers, counts }
 }
 
-// The parts of a request that the template above uses.
+// The parts of a request that a record needs.
 const ended = {
-  exchange: { method: 'GET', path: '/x' },
+  exchange: { method: 'GET', path: '/x', query: '', header: () => undefined },
   route: null,
-} as Partial<RequestContext> as RequestContext
+  fields: null,
+} as unknown as RequestContext
 
 test('records are sent together after some time, each once', () => {
   const { batch, sent, timers } = batchOf(1)

@@ -3,9 +3,8 @@
 import { afterEach, expect, test } from 'vitest'
 import {
   RECORD_BLOCK_BYTES_WAITING_MAX,
-  RecordBlocks,
   type RecordBlock,
-} from '../../../../gateway/request/records/record-blocks.ts'
+} from '../../../../gateway/request/records/recorder.ts'
 import type { RefusedRequest } from '../../../../gateway/http/exchange.ts'
 import { consumer, withKey } from '../../../plugins/support.ts'
 import { api, targets } from '../../support/definitions.ts'
@@ -13,6 +12,7 @@ import { startImpatientWorker, type OneWorker } from '../../support/one-worker.t
 import { sendRaw } from '../../support/raw-client.ts'
 import { deadUrl, startTarget } from '../../support/target.ts'
 import { until } from '../../support/until.ts'
+import { recorderWith } from './support.ts'
 
 const closing: (() => Promise<void>)[] = []
 
@@ -71,10 +71,7 @@ test('the sample of the access log does not change them', async () => {
 
 test('a supervisor that takes no blocks costs records, not memory, and they are counted', () => {
   const sent: RecordBlock[] = []
-  const blocks = new RecordBlocks(
-    { gateway: 'gw1', query: 'mask', epochMs: () => 0, later: () => {}, send: (b) => sent.push(b) },
-    true,
-  )
+  const recorder = recorderWith({ isOn: true, sendBlock: (block) => sent.push(block) })
   const target = `/${'x'.repeat(2_000)}`
   const refused: RefusedRequest = {
     clientAddress: '::1',
@@ -88,12 +85,12 @@ test('a supervisor that takes no blocks costs records, not memory, and they are 
     responseBytes: 0,
   }
   for (let at = 0; at < 10_000; at++) {
-    blocks.addRefused({ ...refused, target: `${target}${at % 5_000}` })
+    recorder.addRefused({ ...refused, target: `${target}${at % 5_000}` })
   }
   const bytes = sent.reduce((sum, block) => sum + block.bytes.length, 0)
   expect(bytes).toBeLessThan(RECORD_BLOCK_BYTES_WAITING_MAX + 300_000)
-  for (const block of sent.splice(0)) blocks.taken(block.bytes)
-  blocks.addRefused(refused)
-  blocks.flush()
+  for (const block of sent.splice(0)) recorder.blocks.taken(block.bytes)
+  recorder.addRefused(refused)
+  recorder.flush()
   expect(sent[0]?.dropped).toBeGreaterThan(1_000)
 })

@@ -3,7 +3,8 @@
  * and non-ASCII characters, compared with a second implementation that uses strings.
  */
 import { expect, test } from 'vitest'
-import { recordFormat } from '../../../../gateway/request/records/request-record.ts'
+import { LogFormat } from '../../../../gateway/request/records/log-format.ts'
+import { requestRecord } from '../../../../gateway/request/records/request-record.ts'
 import { recordedQuery } from '../../../../gateway/request/records/masks.ts'
 import { RecordLines } from '../../../../gateway/request/records/record-lines.ts'
 import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
@@ -57,11 +58,13 @@ function requestOf(random: Random): RequestContext {
     credential: orNull(random, textOf(random)),
   }
   const route = { api: 'pets', id: 'pets/7', upstreamKey: 'Api/pets' }
-  const mcp = { method: orNull(random, 'tools/call'), name: orNull(random, textOf(random)) }
-  const model = {
-    name: orNull(random, textOf(random)),
+  const ofPlugins = {
+    cache: orNull(random, 'pass'),
+    notStored: orNull(random, 'set-cookie'),
+    operation: orNull(random, textOf(random)),
+    model: orNull(random, textOf(random)),
     providerModel: orNull(random, textOf(random)),
-    upstreamKey: orNull(random, 'Upstream/openai'),
+    ...(random.below(2) === 0 && { upstream: 'Upstream/openai' }),
     team: orNull(random, textOf(random)),
     inputTokens: numberOf(random),
     outputTokens: numberOf(random),
@@ -80,9 +83,7 @@ function requestOf(random: Random): RequestContext {
     requestBytes: numberOf(random),
     responseBytes: numberOf(random),
     upstreamMs: orNull(random, (numberOf(random) - 1_000) / 999),
-    cache: orNull(random, { outcome: 'pass', reason: orNull(random, 'set-cookie') }),
-    mcp: orNull(random, mcp as RequestContext['mcp']),
-    model: orNull(random, model as RequestContext['model']),
+    fields: orNull(random, ofPlugins),
   }
   return context as RequestContext
 }
@@ -92,17 +93,18 @@ const TEMPLATE = '{requestId}é{path} "{header.referer}" {responseBytes} {durati
 test('lines of random requests equal those of a plain implementation, byte for byte', () => {
   const random = new Random(SEED)
   const settings: RecordSettings = { gateway: 'gw "é"', format: 'json', query: 'mask', sample: 1 }
-  const json = recordFormat(settings)
-  const template = recordFormat({ ...settings, format: TEMPLATE })
+  const json = new LogFormat('json')
+  const template = new LogFormat(TEMPLATE)
   const lines = new RecordLines()
   let expected = ''
   for (let at = 0; at < RECORDS; at++) {
     const context = requestOf(random)
     const durationMs = numberOf(random) / 1_001
     const timing = { startedAtMs: Date.UTC(2026, 0, 31) + numberOf(random) / 7, durationMs }
-    json(lines, context, timing)
+    const record = requestRecord(context, settings, timing)
+    json.writeRequest(lines, record, context.exchange)
     expected += referenceJson(settings, context, timing)
-    template(lines, context, timing)
+    template.writeRequest(lines, record, context.exchange)
     const { exchange, upstreamMs } = context
     expected +=
       `${referenceShown(context.requestId)}é${referenceShown(exchange.path)} ` +

@@ -1,7 +1,7 @@
 // A second implementation of the record formats, simple enough to be right: strings, and JSON.stringify for each value.
 import { recordedQuery, recordedReferer } from '../../../../gateway/request/records/masks.ts'
 import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
-import type { Timing } from '../../../../gateway/request/records/timing.ts'
+import type { Timing } from '../../../../gateway/request/records/request-record.ts'
 import type { RequestContext } from '../../../../gateway/request/context.ts'
 import { RECORD_TEXT_CHARS_MAX } from '../../../../shared/limits.ts'
 
@@ -11,11 +11,9 @@ export function referenceJson(
   context: RequestContext,
   { startedAtMs, durationMs }: Timing,
 ): string {
-  const { exchange, model, route, shown } = context
+  const { exchange, fields, route, shown } = context
   const referer = exchange.header('referer')
-  const { method = null, name = null } = context.mcp ?? {}
-  const operation = method === null || name === null ? method : `${method} ${name}`
-  const firstTokenMs = model?.firstTokenMs ?? null
+  const firstTokenMs = fields?.firstTokenMs ?? null
   const members: readonly (readonly [string, string])[] = [
     ['time', value(new Date(Math.trunc(startedAtMs)).toISOString())],
     ['gateway', value(gateway)],
@@ -34,7 +32,7 @@ export function referenceJson(
     ['code', value(context.code)],
     ['api', value(route?.api ?? null)],
     ['route', value(route?.id ?? null)],
-    ['upstream', value(model?.upstreamKey ?? route?.upstreamKey ?? null)],
+    ['upstream', value(fields?.upstream ?? route?.upstreamKey ?? null)],
     ['target', value(context.target)],
     ['attempts', String(context.attempts)],
     ['requestBytes', String(context.requestBytes)],
@@ -43,16 +41,16 @@ export function referenceJson(
     ['upstreamMs', context.upstreamMs === null ? 'null' : referenceMillis(context.upstreamMs)],
     ['referer', value(referer === undefined ? null : recordedReferer(referer, query))],
     ['userAgent', value(exchange.header('user-agent') ?? null)],
-    ['cache', value(context.cache?.outcome ?? null)],
-    ['notStored', value(context.cache?.reason ?? null)],
-    ['operation', value(operation)],
-    ['model', value(model?.name ?? null)],
-    ['providerModel', value(model?.providerModel ?? null)],
-    ['team', value(model?.team ?? null)],
-    ['inputTokens', String(model?.inputTokens ?? 0)],
-    ['outputTokens', String(model?.outputTokens ?? 0)],
+    ['cache', value(fields?.cache ?? null)],
+    ['notStored', value(fields?.notStored ?? null)],
+    ['operation', value(fields?.operation ?? null)],
+    ['model', value(fields?.model ?? null)],
+    ['providerModel', value(fields?.providerModel ?? null)],
+    ['team', value(fields?.team ?? null)],
+    ['inputTokens', String(fields?.inputTokens ?? 0)],
+    ['outputTokens', String(fields?.outputTokens ?? 0)],
     ['firstTokenMs', firstTokenMs === null ? 'null' : referenceMillis(firstTokenMs)],
-    ['cost', JSON.stringify(model?.cost ?? 0)],
+    ['cost', JSON.stringify(fields?.cost ?? 0)],
   ]
   return `{${members.map(([name, text]) => `"${name}":${text}`).join(',')}}\n`
 }

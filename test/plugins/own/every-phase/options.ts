@@ -22,5 +22,4 @@ export const declaration = declarePlugin({
       ])
       .optional(),
   }),
-  errors: { TOO_RUDE: { status: 422, message: 'say please' } },
 })

@@ -1,7 +1,8 @@
 import { errorOf, type BodyFilter, type CompilePlugin } from 'raftway/plugin'
-import { declaration } from './options.ts'
+import { manifest } from './manifest.ts'
+import type { declaration } from './options.ts'
 
-const RUDE = errorOf(declaration, 'TOO_RUDE')
+const RUDE = errorOf(manifest, 'TOO_RUDE')
 const BYTES_MAX = 100_000
 
 /** Converts a body to upper case, either streamed or as a whole. */

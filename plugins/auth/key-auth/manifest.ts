@@ -1,0 +1,17 @@
+import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+
+/** The metrics of the plugin `key-auth`. */
+export const manifest = {
+  metrics: {
+    keysAdopted: {
+      type: 'counter',
+      name: 'keys_adopted_total',
+      help: 'Requests that waited until a key of an old gateway was adopted.',
+    },
+    adoptionsFailed: {
+      type: 'counter',
+      name: 'adoptions_failed_total',
+      help: 'Requests refused because the old gateway, or the cluster, could not verify their key.',
+    },
+  },
+} as const satisfies PluginManifest

@@ -1,0 +1,70 @@
+import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+
+/** The record fields and metrics of the plugin `model`. */
+export const manifest = {
+  fields: {
+    model: {
+      type: 'text',
+      title: 'Model',
+      otlp: 'gen_ai.request.model',
+      description: 'the requested model, on routes with the plugin `model`; else null',
+    },
+    providerModel: {
+      type: 'text',
+      title: 'Provider’s model',
+      description:
+        "the provider's name of the model that served the call, or of the last one that was tried; else null",
+    },
+    team: {
+      type: 'text',
+      title: 'Team',
+      description:
+        "for calls to models: the Consumer's label `team`, or the one that `teamLabel` names; else null",
+    },
+    inputTokens: {
+      type: 'count',
+      title: 'Tokens in',
+      totalWhere: 'model',
+      otlp: 'gen_ai.usage.input_tokens',
+      description:
+        'tokens that the model read, including cached ones; an estimate if the provider did not report them; else 0',
+    },
+    outputTokens: {
+      type: 'count',
+      title: 'Tokens out',
+      totalWhere: 'model',
+      otlp: 'gen_ai.usage.output_tokens',
+      description:
+        'tokens that the model wrote; an estimate if the provider did not report them; else 0',
+    },
+    firstTokenMs: {
+      type: 'millis',
+      title: 'First token',
+      totalWhere: 'model',
+      description: "from the request's head to the first token of a stream, or null",
+    },
+    cost: {
+      type: 'amount',
+      title: 'Cost',
+      totalWhere: 'model',
+      description: 'the cost of the tokens, by the `prices` of the plugin `model`; else 0',
+    },
+  },
+  metrics: {
+    inputTokens: {
+      type: 'counter',
+      name: 'model_input_tokens_total',
+      help: 'Input tokens of calls to models.',
+    },
+    outputTokens: {
+      type: 'counter',
+      name: 'model_output_tokens_total',
+      help: 'Output tokens of calls to models.',
+    },
+    failovers: {
+      type: 'counter',
+      name: 'model_failovers_total',
+      help: 'Calls to models that went on to the next provider.',
+    },
+  },
+} as const satisfies PluginManifest

@@ -423,8 +423,10 @@ test.each([
   ['gateways start', 'an HTTP client', 'undici', GATEWAY],
   ['gateways start', 'an OAuth client', 'oauth4webapi', GATEWAY],
   ['gateways start', 'a parser of structured fields', 'structured-headers', GATEWAY],
+  ['gateways start', 'parsers that explain syntax errors', '(saxes|jsonc-parser)', GATEWAY],
   // Half the processor time of a command that only prints something.
   ['raftway get runs', 'the schemas of definitions', './spec-schemas.ts', GET],
+  ['raftway get runs', 'other parsers', '(saxes|jsonc-parser|csv-parse/sync)', GET],
   ['raftway get runs', 'YAML', 'yaml', GET],
   ['raftway get runs', 'a second HTTP client', 'undici', GET],
   ['raftway get runs', 'a WebSocket client', 'node:http', GET],

@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { xmlFault } from '../text/xml-fault.ts'
 import type { ErrorCode } from '../errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../text/error-template.ts'
 import { TRAFFIC_MESSAGES } from '../traffic-messages.ts'
@@ -102,7 +103,8 @@ export const apiErrorsSchema = z
       text: string | undefined,
       escaping: Parameters<typeof errorTemplateFault>[1],
     ): void => {
-      const fault = text === undefined ? null : errorTemplateFault(text, escaping, variables)
+      const fault =
+        text === undefined ? null : errorTemplateFault(text, escaping, variables, xmlFault)
       if (fault !== null) context.addIssue({ code: 'custom', path: [...path], message: fault })
     }
     for (const format of ['json', 'xml', 'csv', 'html'] as const) {

@@ -75,3 +75,13 @@ export function canonicalJson(value: unknown): string {
 export function readableJson(value: unknown): string {
   return `${JSON.stringify(canonical(value), null, 2)}\n`
 }
+
+/** Whether `JSON.parse` accepts a text. */
+export function isJson(text: string): boolean {
+  try {
+    JSON.parse(text)
+    return true
+  } catch {
+    return false
+  }
+}

@@ -1,5 +1,4 @@
-import { isJson } from './json-fault.ts'
-import { xmlFault } from './xml-fault.ts'
+import { isJson } from './canonical-json.ts'
 
 /** Length of a rendered error. A longer one is replaced by the default response. @limit Routing */
 const ERROR_BODY_CHARS_MAX = 128 * 1_024
@@ -144,12 +143,13 @@ const HOSTILE = `a "b" 'c' <d> & \\ , ;\n{{e}}`
 
 /**
  * Checks a template. Returns null, or the reason why it is unusable, in one sentence: braces that are no variable, or a
- * result that is no valid JSON or XML.
+ * result that is no valid JSON or XML. Gateways omit `xmlFault`, so that they need no XML parser: nodes have checked the template.
  */
 export function errorTemplateFault(
   text: string,
   escaping: Escaping,
   variables: ReadonlySet<string>,
+  xmlFault: (text: string) => string | null = () => null,
 ): string | null {
   const parsed = parseErrorTemplate(text, escaping)
   if (!parsed.ok) return parsed.reason

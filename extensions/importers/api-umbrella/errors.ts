@@ -1,3 +1,4 @@
+import { xmlFault } from '../../../shared/text/xml-fault.ts'
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../../../shared/text/error-template.ts'
@@ -91,7 +92,7 @@ export function errorsOf(
   const known = new Set([...ERROR_VARIABLES, ...Object.keys(common)])
   const checked = (place: string, text: string, escaping: Escaping): string | undefined => {
     const plain = plainTemplate(text)
-    if (errorTemplateFault(plain, escaping, known) === null) return plain
+    if (errorTemplateFault(plain, escaping, known, xmlFault) === null) return plain
     lost.push(place)
     return undefined
   }

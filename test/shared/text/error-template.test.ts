@@ -62,7 +62,7 @@ test.each([
   ['xml', '<e a="{{code}}"/>', null],
   ['xml', '<e>{{code}}', 'is no XML: <e> is never closed'],
 ] as const)('%s: the fault of %s', (escaping, text, wanted) => {
-  expect(errorTemplateFault(text, escaping, new Set(['code']))).toBe(wanted)
+  expect(errorTemplateFault(text, escaping, new Set(['code']), xmlFault)).toBe(wanted)
 })
 
 test.each([

@@ -27,6 +27,7 @@ import { PeerSwitch } from './node/membership/peer-switch.ts'
 import { assertNotRemoved, isRemoved } from './node/membership/removal.ts'
 import {
   checkServerOptions,
+  NODE_OPTIONS,
   apiAccessOf,
   needsTokens,
   usesTls,
@@ -130,7 +131,8 @@ export async function startServer(given: ServerOptions): Promise<Server> {
  */
 async function withKeptTls(given: ServerOptions): Promise<ServerOptions> {
   if ((given.tls ?? null) !== null || given.auth === 'on') return given
-  const hasAuthority = await access(join(given.dataDir, 'tls', 'authority.crt')).then(
+  const dataDir = given.dataDir ?? NODE_OPTIONS.dataDir.default
+  const hasAuthority = await access(join(dataDir, 'tls', 'authority.crt')).then(
     () => true,
     () => false,
   )

@@ -1,258 +1,400 @@
-import { z } from 'zod'
 import * as extensions from '../extensions/list.ts'
-import { wordsOf } from '../shared/definitions/wording.ts'
-import { GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
+import { DENY_TARGETS_OPTION } from '../shared/addresses/denied-targets.ts'
+import { isHostPattern } from '../shared/addresses/own-hosts.ts'
+import { NAME_PATTERN } from '../shared/definitions/common.ts'
+import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
+import type { Issue } from '../shared/errors.ts'
 import {
-  BACKUPS_KEPT_DEFAULT,
   ELECTION_MS_DEFAULT,
   HEARTBEAT_MS_DEFAULT,
   OWN_HOSTS_MAX,
-  REMOVE_DEAD_MS_MAX,
-  REMOVE_DEAD_MS_MIN,
-  REMOVE_DEAD_VOTERS_DEFAULT,
   TICK_MS_DEFAULT,
-  TOKEN_CHARS_MAX,
-  TRUSTED_NETWORKS_MAX,
 } from '../shared/limits.ts'
-import { isDeniedNetwork } from '../shared/addresses/denied-targets.ts'
-import { isHostPattern } from '../shared/addresses/own-hosts.ts'
-import { nameSchema } from '../shared/definitions/common.ts'
-import type { SealKeys } from '../shared/definitions/secrets/seal.ts'
-import type { Issue } from '../shared/errors.ts'
 import type { Logger } from '../shared/logger.ts'
+import {
+  brokenRules,
+  hostPortText,
+  mustBe,
+  nameOfHost,
+  parseHostPort,
+  readOptions,
+  type OptionRule,
+  type OptionsOf,
+  type OptionTable,
+  type SettingsOf,
+} from '../shared/process/options.ts'
 import type { ApiBounds } from './api/bounds.ts'
+import { GATEWAY_FORGOTTEN_MS, MEMBERS_MAX } from './limits.ts'
+import type { OpenIdOptions } from './ports.ts'
 import { isS3Address, parseS3Address } from './storage/backup/s3-address.ts'
 import type { Retention } from './storage/history/retention.ts'
 
-/** Highest rate at which stored data is read to find damage. */
-const SCRUB_BYTES_PER_SECOND_DEFAULT = 2 * 1024 * 1024
-/** Pause between two passes. */
-const SCRUB_REST_MS_DEFAULT = 600_000
-/** Rules that give people roles in the console. */
-const OPENID_ROLES_MAX = 100
-/** How often a node with --backup-to makes a backup, and how many it keeps. */
-const BACKUP_EVERY_MS_DEFAULT = 3_600_000
-const BACKUP_EVERY_MS_MAX = 7 * 24 * 3_600_000
-const BACKUPS_KEPT_MAX = 10_000
-/** Free disk space that a node reserves. Below it, new writes are refused. Below half of it, nothing is written. */
-const DISK_RESERVE_BYTES_DEFAULT = 64 * 1024 * 1024
-const CERTIFICATE_LIFETIME_MS_DEFAULT = 30 * 24 * 3_600_000
-const GATEWAY_FORGOTTEN_MS_MIN = 1_000
-const GATEWAY_FORGOTTEN_MS_MAX = 30 * 86_400_000
-
-const endpointSchema = z.strictObject({ host: z.string().min(1), port: z.int().min(0).max(65_535) })
-const hostPortSchema = z
-  .string()
-  .regex(/^(\[[0-9a-fA-F:.]+\]|[^:\s]+):[0-9]{1,5}$/, 'must be HOST:PORT')
-
 /** A join list entry that is resolved through SRV records: `srv+NAME`, or a service name that starts with `_`. */
-const serviceSchema = z
-  .string()
-  .regex(/^(srv\+[^:\s/]+|_[^:\s/]+)$/, 'must be HOST:PORT, srv+NAME or _service._tcp.NAME')
-
-const openIdSchema = z.strictObject({
-  issuer: z
-    .url()
-    .refine(
-      (url) => isSecure(url) || isLoopbackHost(new URL(url).hostname),
-      'must begin with https://',
-    ),
-  clientId: z.string().min(1),
-  clientSecret: z.string().min(1).nullable(),
-  roles: z
-    .array(
-      z.strictObject({
-        claim: z.string().min(1).nullable(),
-        value: z.string(),
-        role: z.enum(['admin', 'editor', 'viewer']),
-      }),
-    )
-    .min(1)
-    .max(OPENID_ROLES_MAX),
-})
-
-export type OpenIdOptions = z.input<typeof openIdSchema>
-
-const S3_FORM =
-  'must be a folder or s3://BUCKET/PREFIX, with ?path-style=true if the server needs it. ' +
+const SERVICE = /^(srv\+[^:\s/]+|_[^:\s/]+)$/
+const ROLE_RULE = /^(?:\*|([^:=]+):(.+))=(admin|editor|viewer)$/
+const BACKUP_DESTINATION =
+  'a folder or s3://BUCKET/PREFIX, with ?path-style=true if the server needs it. ' +
   'The name of a bucket has 3 to 63 small letters, digits, "-" and "."'
-
-const EXTENSIONS: readonly {
-  readonly name: string
-  readonly nodeOptions?: () => Promise<{ readonly schema: z.ZodType }>
-}[] = Object.values(extensions)
-
-/** The options of each extension are under its name. */
-const extensionSchemas: object = Object.fromEntries(
-  await Promise.all(
-    EXTENSIONS.map(async ({ name, nodeOptions }) => [
-      name,
-      (await nodeOptions?.())?.schema ?? z.never().optional(),
-    ]),
-  ),
-)
-
-type ExtensionOptions = { readonly [Name in keyof typeof extensions]?: unknown }
-
-const optionsSchema = z
-  .strictObject({
-    ...extensionSchemas,
-    name: nameSchema,
-    dataDir: z.string().min(1),
-    api: endpointSchema,
-    peer: endpointSchema,
-    join: z.array(z.union([serviceSchema, hostPortSchema])).max(64),
-    expect: z.int().min(1).max(15).nullable(),
-    /** Whether a removed node sets its data aside at its next start, and joins as a new member. */
-    rejoin: z.boolean().default(false),
-    advertiseApi: z.url({ protocol: /^https?$/ }).nullable(),
-    advertisePeer: hostPortSchema.nullable(),
-    /** Null: off if only this machine can reach the node, otherwise on. */
-    auth: z.enum(['on', 'off']).nullable().default(null),
-    /** Allows settings that are unsafe if other machines can reach the node. */
-    insecure: z.boolean().default(false),
-    /** Additional host names that the API accepts without a token. */
-    apiHosts: z
-      .array(z.string().refine(isHostPattern, 'must be a host without a port, such as *.internal'))
-      .max(OWN_HOSTS_MAX)
-      .default([]),
-    /** Networks that this node must not call for any definition. */
-    denyTargets: z
-      .array(z.string().refine(isDeniedNetwork, 'must be a network, "default" or "none"'))
-      .max(TRUSTED_NETWORKS_MAX)
-      .default([]),
-    /** Serves metrics without a token. */
-    openMetrics: z.boolean().default(false),
-    /** Null: on if calls need tokens or another TLS option is given, otherwise off. */
-    tls: z.enum(['on', 'off']).nullable().default(null),
-    /** PEM files for the API; null for a certificate of the cluster authority. */
-    apiCert: z.string().min(1).nullable().default(null),
-    apiKey: z.string().min(1).nullable().default(null),
-    /** A founding token, or a token with the role node. */
-    joinToken: z.string().min(1).max(TOKEN_CHARS_MAX).nullable().default(null),
-    certLifetimeMs: z
-      .int()
-      .min(1_000)
-      .max(10 * 365 * 24 * 3_600_000)
-      .default(CERTIFICATE_LIFETIME_MS_DEFAULT),
-    /** DNS server that is asked for join list and peer names before the system's resolver. */
-    dnsServer: hostPortSchema.nullable().default(null),
-    removeDeadAfterMs: z
-      .int()
-      .min(REMOVE_DEAD_MS_MIN)
-      .max(REMOVE_DEAD_MS_MAX)
-      .nullable()
-      .default(null),
-    forgetGatewaysAfterMs: z
-      .int()
-      .min(GATEWAY_FORGOTTEN_MS_MIN)
-      .max(GATEWAY_FORGOTTEN_MS_MAX)
-      .default(GATEWAY_FORGOTTEN_MS),
-    /** A folder or an S3 address for backups; null for none. */
-    backupTo: z.string().min(1).refine(isBackupPlace, S3_FORM).nullable().default(null),
-    backupEveryMs: z.int().min(1_000).max(BACKUP_EVERY_MS_MAX).default(BACKUP_EVERY_MS_DEFAULT),
-    backupKeep: z.int().min(1).max(BACKUPS_KEPT_MAX).default(BACKUPS_KEPT_DEFAULT),
-    removeDeadMin: z.int().min(1).max(MEMBERS_MAX).default(REMOVE_DEAD_VOTERS_DEFAULT),
-    tickMs: z.int().min(1).max(1_000).default(TICK_MS_DEFAULT),
-    heartbeatMs: z.int().min(1).max(10_000).default(HEARTBEAT_MS_DEFAULT),
-    /** Whether a damaged store may be replaced by data of the other members. */
-    healCorrupt: z.boolean().default(true),
-    diskReserveBytes: z
-      .int()
-      .min(1024 * 1024)
-      .default(DISK_RESERVE_BYTES_DEFAULT),
-    /** 0 turns scrubbing off. */
-    scrubBytesPerSecond: z.int().min(0).default(SCRUB_BYTES_PER_SECOND_DEFAULT),
-    scrubRestMs: z.int().min(1).default(SCRUB_REST_MS_DEFAULT),
-    electionMs: z.int().min(10).max(60_000).default(ELECTION_MS_DEFAULT),
-    /** Where people log in to the console. Null: with tokens only. */
-    openId: openIdSchema.nullable().default(null),
-  })
-  .refine(({ tickMs, heartbeatMs }) => heartbeatMs >= tickMs, {
-    path: ['heartbeatMs'],
-    message: 'must be at least --tick-ms',
-  })
-  .refine(({ heartbeatMs, electionMs }) => electionMs >= 3 * heartbeatMs, {
-    path: ['electionMs'],
-    message: 'must be at least three heartbeats, or one late packet starts an election',
-  })
-  .refine(({ expect, join }) => expect === null || expect <= 1 || join.length > 0, {
-    path: ['join'],
-    message: 'must name the peers when --expect is above 1',
-  })
-  .refine(({ rejoin, join }) => !rejoin || join.length > 0, {
-    path: ['rejoin'],
-    message: 'requires --join, with the peer addresses of the cluster',
-  })
-  .refine(({ expect, join }) => expect === null || 2 * expect > new Set(join).size, {
-    path: ['expect'],
-    message: 'must be more than half of --join, or two clusters could come of one list',
-  })
-  .refine((options) => options.auth !== 'off' || mayBeOpen(options), {
-    path: ['auth'],
-    message: 'off makes everybody an admin who reaches the node: give --insecure if that is meant',
-  })
-  .refine(({ apiCert, apiKey }) => (apiCert === null) === (apiKey === null), {
-    path: ['apiKey'],
-    message: 'and --api-cert go together',
-  })
-  .refine(({ tls, apiCert }) => tls !== 'off' || apiCert === null, {
-    path: ['tls'],
-    message: 'off and --api-cert exclude each other',
-  })
-  .refine((options) => usesTls(options) || !needsTokens(options) || !mayBeOpen(options), {
-    path: ['tls'],
-    message:
-      'is off, but a node that asks for tokens needs TLS to recognize other nodes: remove --tls off, or give --auth off',
-  })
-  .refine((options) => options.joinToken === null || usesTls(options), {
-    path: ['joinToken'],
-    message: 'is for a cluster with TLS: remove it, or remove --tls off',
-  })
-  .refine((options) => usesTls(options) || mayBeOpen(options), {
-    path: ['tls'],
-    message:
-      'is off, and the node can be reached from other machines. Three ways out: --tls on (certificates of a cluster ' +
-      'authority, with --join-token where nodes join each other), addresses of this machine only (127.0.0.1), or ' +
-      '--insecure --auth off, if everybody in this network may read and change everything',
-  })
-  .refine(
-    (options) =>
-      options.advertiseApi === null || isSecure(options.advertiseApi) || servesPlainHttp(options),
-    { path: ['advertiseApi'], message: 'must begin with https://: this node speaks TLS' },
-  )
-  .refine(({ api, advertiseApi }) => advertiseApi !== null || !WILDCARDS.includes(api.host), {
-    path: ['advertiseApi'],
-    message: 'is needed because --api listens on every address. Give the URL that others use',
-  })
-  .refine(({ peer, advertisePeer }) => advertisePeer !== null || !WILDCARDS.includes(peer.host), {
-    path: ['advertisePeer'],
-    message:
-      'is needed because --peer listens on every address. Give the HOST:PORT that other nodes use',
-  })
-
-function isBackupPlace(text: string): boolean {
-  return !isS3Address(text) || parseS3Address(text) !== null
-}
 
 /** Addresses for all interfaces. A node can listen on them, but others cannot connect to them. */
 const WILDCARDS = ['0.0.0.0', '::', '[::]']
 
-/** Options of one node. Times are in milliseconds. Port 0 lets the system choose. */
-export type ServerOptions = z.input<typeof optionsSchema> &
-  ExtensionOptions & {
-    readonly logger: Logger
-    /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
-    readonly sealKeys?: SealKeys
-    /** Called once with the first admin's token, on the leader that creates it. Without it, nobody gets the token. */
-    readonly announceToken?: (token: string) => void
-    /** Overrides limits of the API. The command line has no such option. */
-    readonly bounds?: Partial<ApiBounds>
-    /** Overrides how much log and history the node keeps. The command line has no such option. */
-    readonly retention?: Partial<Retention>
-  }
+const parseAddressText = mustBe('HOST:PORT, such as 127.0.0.1:7401', (text) => {
+  const address = parseHostPort(text)
+  return address === null ? null : hostPortText(address)
+})
 
-export type CheckedServerOptions = z.output<typeof optionsSchema>
+const OWN_OPTIONS = {
+  name: {
+    type: 'text',
+    default: nameOfHost,
+    parse: mustBe(
+      '1 to 63 of a-z, 0-9, "." and "-", starting and ending with a letter or digit',
+      (name) => NAME_PATTERN.test(name),
+    ),
+    description: 'name of the node; default the host name',
+  },
+  dataDir: { type: 'text', default: './raftway-data', description: 'directory for its state' },
+  api: { type: 'address', default: '127.0.0.1:7400', description: 'HOST:PORT of the HTTP API' },
+  peer: { type: 'address', default: '127.0.0.1:7401', description: 'HOST:PORT for other nodes' },
+  join: {
+    type: 'list',
+    max: 64,
+    parse: mustBe(
+      'HOST:PORT, srv+NAME or _service._tcp.NAME',
+      (entry) => SERVICE.test(entry) || parseHostPort(entry) !== null,
+    ),
+    description:
+      'peer addresses of a cluster or of fresh nodes, separated by commas: HOST:PORT (every address of the name) or srv+NAME',
+  },
+  expect: {
+    type: 'integer',
+    min: 1,
+    max: 15,
+    description:
+      'form a cluster once this many fresh nodes see each other; more than half of the join list',
+  },
+  rejoin: {
+    type: 'boolean',
+    description:
+      'if the node was removed before this start: set its data aside, and join again as a new member; requires --join',
+  },
+  advertiseApi: {
+    type: 'text',
+    parse: mustBe(
+      'an http:// or https:// URL',
+      (url) => /^https?:\/\//.test(url) && URL.canParse(url),
+    ),
+    description: 'URL under which others reach the API',
+  },
+  advertisePeer: {
+    type: 'text',
+    parse: parseAddressText,
+    description: 'HOST:PORT under which other nodes reach the peer port',
+  },
+  auth: {
+    type: 'choice',
+    choices: ['on', 'off'],
+    description: 'whether calls need a token; default on, but off if only this machine can connect',
+  },
+  insecure: { type: 'boolean', description: 'allow options that are not safe in a network' },
+  apiHosts: {
+    type: 'list',
+    max: OWN_HOSTS_MAX,
+    parse: mustBe('a host without a port, such as *.internal', isHostPattern),
+    description:
+      'host names accepted from callers without a token, such as api.internal,*.test; default its addresses, localhost, the host name and the host of --advertise-api',
+  },
+  denyTargets: DENY_TARGETS_OPTION,
+  openMetrics: { type: 'boolean', description: '/metrics needs no token' },
+  tls: {
+    type: 'choice',
+    choices: ['on', 'off'],
+    description:
+      'mutual TLS between nodes, and https for the API; default on, but off if only this machine can connect. With --auth on, nodes always use TLS between each other',
+  },
+  joinToken: {
+    type: 'text',
+    description: 'token to join the cluster, or @FILE: a founding token, or a token of role node',
+  },
+  apiCert: {
+    type: 'text',
+    description:
+      'PEM file with a certificate for the API; default: one of the cluster authority, and a self-signed one for browsers',
+  },
+  apiKey: {
+    type: 'text',
+    description:
+      'PEM file with the key of that certificate; both are read again when they change, and on SIGHUP',
+  },
+  certLifetimeMs: {
+    flag: 'cert-lifetime',
+    type: 'duration',
+    default: '30d',
+    min: '1s',
+    max: '3650d',
+    description:
+      'lifetime of certificates that this node issues; they are renewed after two thirds of it',
+  },
+  dnsServer: {
+    type: 'text',
+    parse: parseAddressText,
+    description: 'HOST:PORT of the DNS server for --join and peer names',
+  },
+  // Below the minimum, a reboot would remove a member.
+  removeDeadAfterMs: {
+    flag: 'remove-dead-after',
+    type: 'duration',
+    min: '1m',
+    max: '30d',
+    description: 'remove members that were silent for this long, such as 24h; default never',
+  },
+  removeDeadMin: {
+    type: 'integer',
+    default: 3,
+    min: 1,
+    max: MEMBERS_MAX,
+    description: '--remove-dead-after leaves at least this many voters',
+  },
+  backupTo: {
+    type: 'text',
+    parse: mustBe(BACKUP_DESTINATION, (to) => !isS3Address(to) || parseS3Address(to) !== null),
+    description:
+      'make backups regularly: each node into this folder, or the leader to s3://BUCKET/PREFIX',
+  },
+  backupEveryMs: {
+    flag: 'backup-every',
+    needs: 'backup-to',
+    type: 'duration',
+    default: '1h',
+    min: '1s',
+    max: '7d',
+    description: 'time between two backups',
+  },
+  backupKeep: {
+    needs: 'backup-to',
+    type: 'integer',
+    default: 48,
+    min: 1,
+    max: 10_000,
+    description: 'how many backups to keep',
+  },
+  forgetGatewaysAfterMs: {
+    flag: 'forget-gateways-after',
+    type: 'duration',
+    default: `${GATEWAY_FORGOTTEN_MS / 3_600_000}h`,
+    min: '1s',
+    max: '30d',
+    description: 'how long --wait counts a gateway that disappeared without stopping',
+  },
+  tickMs: {
+    type: 'integer',
+    default: TICK_MS_DEFAULT,
+    min: 1,
+    max: 1_000,
+    description: 'time between two ticks of the consensus clock',
+  },
+  heartbeatMs: {
+    type: 'integer',
+    default: HEARTBEAT_MS_DEFAULT,
+    min: 1,
+    max: 10_000,
+    description: 'time between two heartbeats of the leader',
+  },
+  electionMs: {
+    type: 'integer',
+    default: ELECTION_MS_DEFAULT,
+    min: 10,
+    max: 60_000,
+    description: 'shortest time without a leader before an election; the longest is twice that',
+  },
+  healCorrupt: {
+    type: 'switch',
+    default: 'on',
+    description: 'if data is damaged: set it aside, and get a new copy from the cluster',
+  },
+  // Below half of it, nothing is written.
+  diskReserveBytes: {
+    flag: 'disk-reserve',
+    type: 'size',
+    default: '64MiB',
+    min: '1MiB',
+    description: 'free disk space to reserve; with less, the node refuses new writes',
+  },
+  scrubBytesPerSecond: {
+    flag: 'scrub-rate',
+    type: 'size',
+    default: '2MiB',
+    description: 'bytes per second that the node reads from its disk to find damage; 0: none',
+  },
+  scrubRestMs: {
+    flag: null,
+    type: 'duration',
+    default: '10m',
+    min: '1ms',
+    description: 'pause between two passes',
+  },
+  openId: {
+    issuer: {
+      flag: 'openid-issuer',
+      type: 'text',
+      parse: mustBe('a URL that begins with https://', isSafeIssuer),
+      description:
+        'URL of an OpenID provider where people log in to the console; register URL/v1/openid of each node there',
+    },
+    clientId: {
+      flag: 'openid-client-id',
+      type: 'text',
+      description: 'the client id of this cluster at the provider',
+    },
+    clientSecret: {
+      flag: 'openid-client-secret',
+      type: 'text',
+      description: '@FILE with the secret of that client; default: a public client',
+    },
+    roles: {
+      flag: 'openid-roles',
+      type: 'list',
+      max: 100,
+      parse: mustBe('CLAIM:VALUE=ROLE, such as groups:ops=admin, or *=viewer', roleRuleOf),
+      description:
+        'who may do what: CLAIM:VALUE=ROLE, separated by commas, such as groups:ops=admin,*=viewer; the first match counts',
+    },
+  },
+} as const satisfies OptionTable
+
+const EXTENSIONS: readonly {
+  readonly name: string
+  readonly nodeOptions?: () => Promise<OptionTable>
+}[] = Object.values(extensions)
+
+const extensionOptions: object = Object.fromEntries(
+  await Promise.all(
+    EXTENSIONS.map(async ({ name, nodeOptions }) => [name, (await nodeOptions?.()) ?? {}]),
+  ),
+)
+
+/** The options of a node. Those of an extension are nested under its name. */
+export const NODE_OPTIONS = { ...OWN_OPTIONS, ...extensionOptions }
+
+/** Options of one node, from the command line or a test. Times are in milliseconds. Port 0 lets the system choose. */
+export type ServerOptions = OptionsOf<typeof OWN_OPTIONS> & {
+  readonly [Name in keyof typeof extensions]?: unknown
+} & {
+  readonly logger: Logger
+  /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
+  readonly sealKeys?: SealKeys
+  /** Called once with the first admin's token, on the leader that creates it. Without it, nobody gets the token. */
+  readonly announceToken?: (token: string) => void
+  /** Overrides limits of the API. The command line has no such option. */
+  readonly bounds?: Partial<ApiBounds>
+  /** Overrides how much log and history the node keeps. The command line has no such option. */
+  readonly retention?: Partial<Retention>
+}
+
+/** The validated options, with defaults. `openId` is null if people log in with tokens only. */
+export type CheckedServerOptions = Omit<SettingsOf<typeof OWN_OPTIONS>, 'openId'> & {
+  readonly openId: OpenIdOptions | null
+}
+
+/** Validates the options. Returns the issues if there are any. */
+export function checkServerOptions(
+  given: ServerOptions,
+):
+  | { readonly ok: true; readonly options: CheckedServerOptions }
+  | { readonly ok: false; readonly issues: readonly Issue[] } {
+  const issues: Issue[] = []
+  const read = readOptions(NODE_OPTIONS, given, issues)
+  if (issues.length === 0)
+    issues.push(...brokenRules([...clusterRules(read), ...accessRules(read)]))
+  if (issues.length > 0) return { ok: false, issues }
+  const { issuer, clientId } = read.openId
+  const openId = issuer === null || clientId === null ? null : { ...read.openId, issuer, clientId }
+  return { ok: true, options: { ...read, openId } }
+}
+
+function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
+  const { tickMs, heartbeatMs, electionMs, expect, join, rejoin } = options
+  const { api, peer, advertiseApi, advertisePeer } = options
+  const listed = new Set(join).size
+  return [
+    ['heartbeatMs', heartbeatMs >= tickMs, 'must be at least --tick-ms'],
+    [
+      'electionMs',
+      electionMs >= 3 * heartbeatMs,
+      'must be at least three heartbeats, or one late packet starts an election',
+    ],
+    ['join', (expect ?? 0) <= 1 || listed > 0, 'must name the peers when --expect is above 1'],
+    ['rejoin', !rejoin || listed > 0, 'requires --join, with the peer addresses of the cluster'],
+    [
+      'expect',
+      expect === null || 2 * expect > listed,
+      `must be more than half of the ${listed} addresses of --join: two clusters could form by accident; expect ${Math.floor(listed / 2) + 1} or more`,
+    ],
+    [
+      'advertiseApi',
+      advertiseApi !== null || !WILDCARDS.includes(api.host),
+      'is needed because --api listens on every address. Give the URL that others use',
+    ],
+    [
+      'advertisePeer',
+      advertisePeer !== null || !WILDCARDS.includes(peer.host),
+      'is needed because --peer listens on every address. Give the HOST:PORT that other nodes use',
+    ],
+  ]
+}
+
+function accessRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
+  const { auth, tls, apiCert, apiKey, joinToken, advertiseApi, openId } = options
+  const hasTls = usesTls(options)
+  const isOpenAllowed = mayBeOpen(options)
+  return [
+    [
+      'auth',
+      auth !== 'off' || isOpenAllowed,
+      'off makes everybody an admin who reaches the node: give --insecure if that is meant',
+    ],
+    ['apiKey', (apiCert === null) === (apiKey === null), 'and --api-cert go together'],
+    ['tls', tls !== 'off' || apiCert === null, 'off and --api-cert exclude each other'],
+    [
+      'tls',
+      hasTls || !needsTokens(options) || !isOpenAllowed,
+      'is off, but a node that asks for tokens needs TLS to recognize other nodes: remove --tls off, or give --auth off',
+    ],
+    [
+      'joinToken',
+      joinToken === null || hasTls,
+      'is for a cluster with TLS: remove it, or remove --tls off',
+    ],
+    [
+      'tls',
+      hasTls || isOpenAllowed,
+      'is off, and the node can be reached from other machines. Three ways out: --tls on (certificates of a cluster ' +
+        'authority, with --join-token where nodes join each other), addresses of this machine only (127.0.0.1), or ' +
+        '--insecure --auth off, if everybody in this network may read and change everything',
+    ],
+    [
+      'advertiseApi',
+      advertiseApi === null || isSecure(advertiseApi) || servesPlainHttp(options),
+      'must begin with https://: this node speaks TLS',
+    ],
+    [
+      'openId.issuer',
+      openId.issuer === null || (openId.clientId !== null && openId.roles.length > 0),
+      'needs --openid-client-id and --openid-roles',
+    ],
+  ]
+}
+
+function isSafeIssuer(text: string): boolean {
+  const url = URL.parse(text)
+  return url !== null && (isSecure(text) || isLoopbackHost(url.hostname))
+}
+
+function roleRuleOf(text: string): OpenIdOptions['roles'][number] | null {
+  const [, claim = null, value = '', role] = ROLE_RULE.exec(text) ?? []
+  return role === 'admin' || role === 'editor' || role === 'viewer' ? { claim, value, role } : null
+}
 
 /** Whether calls need a token. Not if only this machine can reach the node and no TLS option is given. */
 export function needsTokens(options: TlsOptions): boolean {
@@ -323,30 +465,9 @@ function isLoopbackOnly({ api, peer }: Endpoints): boolean {
   return isLoopbackHost(api.host) && isLoopbackHost(peer.host)
 }
 
+/** Whether a host name or address refers to this machine. */
 export function isLoopbackHost(host: string): boolean {
   return (
     host === 'localhost' || host === '::1' || host === '[::1]' || /^127(\.\d{1,3}){3}$/.test(host)
   )
-}
-
-function issueOf(issue: z.core.$ZodIssue): Issue {
-  const isSize = issue.code === 'too_small' || issue.code === 'too_big'
-  const message = isSize ? wordsOf(issue, optionsSchema, undefined) : issue.message
-  return { path: issue.path.join('.'), message }
-}
-
-/** Validates the options. Returns all issues if there are any. */
-export function checkServerOptions(
-  options: ServerOptions,
-):
-  | { readonly ok: true; readonly options: CheckedServerOptions }
-  | { readonly ok: false; readonly issues: readonly Issue[] } {
-  const { logger: _logger, announceToken: _announce, sealKeys: _keys, ...rest } = options
-  const { bounds: _bounds, retention: _retention, ...plain } = rest
-  const parsed = optionsSchema.safeParse(plain)
-  if (parsed.success) return { ok: true, options: parsed.data }
-  return {
-    ok: false,
-    issues: parsed.error.issues.map(issueOf),
-  }
 }

@@ -1,4 +1,3 @@
-import { setFlagsFromString } from 'node:v8'
 import { pino } from 'pino'
 import { settleHeap } from '../shared/process/settle-heap.ts'
 import type { Logger } from '../shared/logger.ts'
@@ -21,8 +20,6 @@ export async function startGateway(
   options: GatewayOptions,
   logger: Logger = pino({ base: { gateway: options.name } }, pino.destination(2)),
 ): Promise<RunningGateway> {
-  // There is one worker per core. Parallel garbage collection would take time from the other workers' cores.
-  setFlagsFromString('--no-parallel-scavenge')
   const supervisor = new Supervisor(readGatewayOptions(options), logger)
   const ports = await supervisor.start()
   settleHeap()

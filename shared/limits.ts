@@ -71,8 +71,6 @@ export const SKEW_SECONDS_DEFAULT = 30
 /** Quotas in one usage report of a gateway. */
 export const USAGE_COUNTS_MAX = 5_000
 export const ALERT_TRIES_MAX = 4
-/** Rate-limit counters that the workers of a gateway share, at 41 bytes each. */
-export const LIMIT_COUNTERS_DEFAULT = 262_144
 /** How often gateways and nodes exchange the counts of shared limits. */
 export const COUNTS_MS = 100
 /** If a gateway does not ask for this long, it gets no more counts. */
@@ -120,7 +118,6 @@ export const AWAY_MS_MAX = 30_000
 export const CLIENT_ROUNDS_MAX = 3
 /** Delay between two rounds, and before a watch reconnects. */
 export const CLIENT_RETRY_MS = 500
-export const BACKUPS_KEPT_DEFAULT = 48
 /**
  * How far the revisions of a restored or recovered cluster begin above those of its source. The lost cluster cannot
  * have used more since, at 10,000 writes/s for a day.
@@ -130,13 +127,6 @@ export const REVISION_BUMP = 1_000_000_000
 export const CERTIFICATE_BACKDATE_MS = 3_600_000
 /** How often a certificate is checked for renewal. */
 export const CERTIFICATE_CHECK_MS = 1_000
-/**
- * Range of `--remove-dead-after`. Below it, a reboot would remove a member. Above it, nobody would remember the
- * setting.
- */
-export const REMOVE_DEAD_MS_MIN = 60_000
-export const REMOVE_DEAD_MS_MAX = 30 * 86_400_000
-export const REMOVE_DEAD_VOTERS_DEFAULT = 3
 /** The longest name of a model. */
 export const MODEL_NAME_CHARS_MAX = 256
 /** Longest line that a gateway writes on the connection of its watch. It posts longer reports. */
@@ -148,8 +138,6 @@ export const READ_BODY_BYTES_MAX = 4 * 1_024 * 1_024
 export const CORS_AGE_SECONDS_MAX = 86_400
 export const SIGNED_COMPONENTS_MAX = 64
 export const SIGNATURE_AGE_SECONDS_MAX = 86_400
-/** If Redis takes longer for a decision, we decide without it. */
-export const STORE_RESPONSE_MS_DEFAULT = 100
 export const EVENTS_WAITING_MAX = 1_000
 export const REPORT_MS = 5_000
 export const QUARANTINED_MAX = 1_000
@@ -179,44 +167,21 @@ export const METHOD_BYTES_MAX = 32
 /** A Content-Length with this many digits is still an exact number. */
 export const CONTENT_LENGTH_DIGITS_MAX = 15
 export const CONNECT_MS_DEFAULT = 3_000
-export const DRAIN_MS_DEFAULT = 30_000
 /** Length of a text field in an access record. Longer values are truncated. @limit Access records and metrics */
 export const RECORD_TEXT_CHARS_MAX = 2_048
-export const RECORD_FILES_KEPT_DEFAULT = 5
 export const RECORDS_PER_BATCH_MAX = 100_000
-/** Disk space for records that are not delivered, over all destinations. */
-export const RECORDS_DISK_MIB_DEFAULT = 1_024
-/** Default time that a client has to send a request head. @limit Clients */
-export const CLIENT_HEAD_MS_MAX = 30_000
-/** Default time that a client may stall while it sends or receives. @limit Clients */
-export const CLIENT_IDLE_MS_MAX = 60_000
-/** Default minimum rate of a request body, in bytes per second. A slower client counts as stalled. @limit Clients */
-export const CLIENT_BODY_RATE_MIN = 128
-export const CLIENT_KEEP_ALIVE_MS = 75_000
-/** Default limit on the requests of one connection. @limit Clients */
-export const CLIENT_REQUESTS_PER_CONNECTION_MAX = 100_000
-/** Default limit on the client connections of one gateway. Further connections are closed. @limit Clients */
-export const CLIENT_CONNECTIONS_MAX = 32_768
-/** Default limit on the connections from one address to one worker. Clients behind a NAT share it. @limit Clients */
-export const CLIENT_CONNECTIONS_PER_ADDRESS_MAX = 8_192
 /** Open Stream connections of one worker. @limit Clients */
 export const STREAM_CONNECTIONS_MAX = 16_384
 /** Trusted networks of one gateway. */
 export const TRUSTED_NETWORKS_MAX = 256
 /** Host names accepted on a port without credentials. */
 export const OWN_HOSTS_MAX = 256
-/** Default for how long a request may continue after its route is removed. */
-export const ROUTE_DRAIN_MS_DEFAULT = 30_000
 /** Largest value for the body limit of a route. */
 export const BODY_BYTES_BOUND_MAX = Number.MAX_SAFE_INTEGER
 /** All certificates in one definition, as PEM. */
 export const CERTIFICATES_CHARS_MAX = 256 * 1024
 /** Definitions that a gateway holds, including Consumers. @limit Definitions */
 export const DEFINITIONS_MAX = 2_000_000
-/** Memory of the HTTP cache, in MiB. `--cache-memory-mib` changes it. */
-export const CACHE_MEMORY_MIB_DEFAULT = 128
-/** Room on disk for larger responses, in MiB. `--cache-disk-mib` changes it. */
-export const CACHE_DISK_MIB_DEFAULT = 1_024
 /** Keys or key URLs in the options of one plugin. @limit Authentication */
 export const TOKEN_KEYS_MAX = 32
 /** Shortest key for the HS algorithms (RFC 7518 3.2) and for session encryption. @limit Authentication */

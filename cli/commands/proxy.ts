@@ -9,7 +9,7 @@ import { printJson } from '../output.ts'
 import { planProxy, portOf, type ProxyPlan } from '../proxy/definition.ts'
 import { colours } from '../render/colour.ts'
 import { processLogger } from '../start/log.ts'
-import { hostPortText } from '../start/option-values.ts'
+import { hostPortText } from '../../shared/process/options.ts'
 import { runUntilStopped } from '../start/run-until-stopped.ts'
 
 /** How long the command tries to connect to the target before it prints what it found. */

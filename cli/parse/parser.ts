@@ -3,6 +3,7 @@ import { suggest } from '../../shared/text/suggest.ts'
 import type { Command, OptionSpec, Terminal } from '../command.ts'
 import { UsageError } from '../failures.ts'
 import { findCommand, type CommandTree } from './command-tree.ts'
+import { parseBoolean } from './plain-line.ts'
 
 /** The result of parsing a command line. */
 export type ParsedLine =
@@ -217,8 +218,8 @@ function withBooleans(argv: readonly string[], command: Command | undefined): re
 }
 
 function readBoolean(name: string, text: string): boolean {
-  if (/^(true|yes|on|1)$/i.test(text)) return true
-  if (/^(false|no|off|0)$/i.test(text)) return false
+  const value = parseBoolean(text)
+  if (value !== null) return value
   throw new UsageError(`${name} must be true or false, not "${text}"`)
 }
 

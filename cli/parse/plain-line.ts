@@ -97,9 +97,10 @@ function fillIn(
   for (const [name, spec] of Object.entries(options)) {
     const fromEnv = env[`RAFTWAY_${name.replaceAll('-', '_').toUpperCase()}`] ?? ''
     const said = given.get(name)
+    const variable = fromEnv === '' ? undefined : readVariable(fromEnv, spec)
     // The parser checks a variable even if the command line overrides it.
-    if (fromEnv !== '' && !(spec.type === 'string' && PLAIN.test(fromEnv))) return null
-    const value = said ?? (fromEnv === '' ? undefined : fromEnv)
+    if (variable === null) return null
+    const value = said ?? variable
     if (value === undefined) {
       if (spec.required === true) return null
       if (spec.default !== undefined) args[name] = spec.default
@@ -109,6 +110,19 @@ function fillIn(
     args[name] = spec.type === 'number' || spec.type === 'share' ? Number(value) : value
   }
   return args
+}
+
+/** Returns null if the value is not simple. */
+function readVariable(text: string, spec: OptionSpec): string | boolean | string[] | null {
+  if (spec.type === 'boolean') return parseBoolean(text)
+  if (!PLAIN.test(text) || !isOfKind(text, spec)) return null
+  return spec.type === 'list' ? text.split(',') : text
+}
+
+/** Parses the value of a boolean option. Returns null if it is not one. */
+export function parseBoolean(text: string): boolean | null {
+  if (/^(true|yes|on|1)$/i.test(text)) return true
+  return /^(false|no|off|0)$/i.test(text) ? false : null
 }
 
 function isOfKind(value: string | boolean | string[], { type, choices }: OptionSpec): boolean {

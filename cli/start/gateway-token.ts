@@ -9,13 +9,14 @@ import { readToken, type TokenArguments } from '../token-option.ts'
  * null, so that the gateway still serves. Without a config, throws UsageError.
  */
 export async function readGatewayToken(
-  args: TokenArguments & { readonly 'data-dir': string },
+  args: TokenArguments,
+  dataDir: string,
   logger: Pick<Logger, 'error'>,
 ): Promise<string | null> {
   try {
     return await readToken(args)
   } catch (error) {
-    const hasConfig = await access(join(args['data-dir'], 'last-good.json')).then(
+    const hasConfig = await access(join(dataDir, 'last-good.json')).then(
       () => true,
       () => false,
     )

@@ -1,49 +1,101 @@
+import { isRaftwayError } from '../../shared/errors.ts'
+import {
+  parseByteSize,
+  parseDuration,
+  parseHostPort,
+  rowsOf,
+  type HostPort,
+  type OptionRow,
+  type OptionsOf,
+  type OptionTable,
+} from '../../shared/process/options.ts'
+import type { OptionSpec, OptionSpecs } from '../command.ts'
 import { UsageError } from '../failures.ts'
-import { hostname } from 'node:os'
 
-const UNIT_MS: Readonly<Record<string, number>> = {
-  ms: 1,
-  s: 1_000,
-  m: 60_000,
-  h: 3_600_000,
-  d: 24 * 3_600_000,
+/** Returns the command-line options for the table of a process. */
+export function flagsOf(table: OptionTable): OptionSpecs {
+  return Object.fromEntries(
+    rowsOf(table).flatMap(({ flag, row }) => (flag === null ? [] : [[flag, specOf(row)]])),
+  )
 }
 
-/** Parses `90s`, `15m`, `1h`, `30d` or `500ms` to milliseconds. Throws UsageError that names the option. */
+/** Converts parsed arguments to the options of a process, which validates them. Throws UsageError for a malformed value. */
+export function readFlags<Table extends OptionTable>(
+  table: Table,
+  args: Readonly<Record<string, unknown>>,
+): OptionsOf<Table> {
+  type Nested = { [name: string]: unknown }
+  const options: Nested = {}
+  for (const { path, flag, row } of rowsOf(table)) {
+    if (flag === null || args[flag] === undefined) continue
+    if (row.needs !== undefined && args[row.needs] === undefined) {
+      throw new UsageError(`--${flag} needs --${row.needs}`)
+    }
+    let parent = options
+    for (const name of path.slice(0, -1)) parent = (parent[name] ??= {}) as Nested
+    parent[path.at(-1) ?? ''] = valueOf(row, `--${flag}`, args[flag])
+  }
+  return options as OptionsOf<Table> // Each value has the type of its row.
+}
+
+/** Returns a handler for errors of `startServer` and `startGateway`. It reports invalid options as a usage error, by their flags. */
+export function refuseOptions(table: OptionTable): (error: unknown) => never {
+  return (error) => {
+    if (!isRaftwayError(error, 'INVALID_REQUEST') || error.issues.length === 0) throw error
+    const texts = error.issues.map(({ path, message }) => {
+      const found = rowsOf(table).find((row) => `${path}.`.startsWith(`${row.path.join('.')}.`))
+      return `--${found?.flag ?? path}: ${message}`
+    })
+    throw new UsageError(texts.join('\n'))
+  }
+}
+
+/** Parses a duration above 0 to milliseconds. Throws UsageError that names the option. */
 export function readDuration(option: string, text: string): number {
-  const [, count = '', unit = ''] = /^(\d{1,9})(ms|s|m|h|d)$/.exec(text.trim()) ?? []
-  const ms = Number(count) * (UNIT_MS[unit] ?? Number.NaN)
-  if (Number.isSafeInteger(ms) && ms > 0) return ms
-  throw new UsageError(`${option} must be a duration such as 90s, 15m, 1h or 30d, not "${text}"`)
+  const ms = parseDuration(text) ?? 0
+  return ms > 0 ? ms : malformed(option, 'a duration such as 90s, 15m, 1h or 30d', text)
 }
-
-const UNITS: Readonly<Record<string, number>> = { '': 1, KiB: 2 ** 10, MiB: 2 ** 20, GiB: 2 ** 30 }
-
-/** Parses `64MiB`, `1GiB` or plain bytes. Throws UsageError that names the option. */
-export function readByteSize(option: string, text: string): number {
-  const parts = /^(\d{1,12})(KiB|MiB|GiB)?$/.exec(text)
-  if (parts !== null) return Number(parts[1]) * (UNITS[parts[2] ?? ''] ?? 1)
-  throw new UsageError(`${option} must be a size such as 64MiB, not "${text}"`)
-}
-
-/** An address to listen on or connect to. `host` has no brackets. Port 0 means any free port. */
-export type HostPort = { readonly host: string; readonly port: number }
 
 /** Parses `HOST:PORT` or `[IPv6]:PORT`. Throws UsageError that names the option. */
 export function readHostPort(option: string, text: string): HostPort {
-  const parts = /^(?:\[([0-9a-fA-F:.]+)\]|([^:[\]\s/]+)):(\d{1,5})$/.exec(text)
-  const port = Number(parts?.[3] ?? Number.NaN)
-  if (parts !== null && port <= 65_535) return { host: parts[1] ?? parts[2] ?? '', port }
-  throw new UsageError(`${option} must be HOST:PORT, such as 127.0.0.1:7400, not "${text}"`)
+  return parseHostPort(text) ?? malformed(option, 'HOST:PORT, such as 127.0.0.1:7400', text)
 }
 
-/** Formats an address so that `readHostPort` can parse it. */
-export function hostPortText({ host, port }: HostPort): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
+const FLAG_TYPES: Partial<Record<OptionRow['type'], OptionSpec['type']>> = {
+  integer: 'number',
+  share: 'share',
+  boolean: 'boolean',
+  pairs: 'list',
 }
 
-/** Returns the host name of this machine, in a form valid for nodes and gateways. */
-export function nameOfHost(): string {
-  const label = (hostname().split('.')[0] ?? '').toLowerCase().replace(/[^a-z0-9-]/g, '-')
-  return label.slice(0, 63).replace(/^-+|-+$/g, '') || 'node'
+function specOf(row: OptionRow): OptionSpec {
+  const given = 'choices' in row ? row.choices : undefined
+  const choices = given ?? (row.type === 'switch' ? ['on', 'off'] : undefined)
+  const spec = { type: FLAG_TYPES[row.type] ?? 'string', ...(choices && { choices }) }
+  const usual = row.type === 'list' ? undefined : row.default
+  if (usual === undefined || typeof usual === 'function')
+    return { ...spec, describe: row.description }
+  // If the parser filled in the default, the flag would always count as given.
+  if (row.needs !== undefined) return { ...spec, describe: `${row.description}; default ${usual}` }
+  return { ...spec, describe: row.description, default: usual }
+}
+
+function valueOf(row: OptionRow, flag: string, given: unknown): unknown {
+  if (Array.isArray(given)) {
+    const pairOf = (text: string) =>
+      /^([^=]+)=(.*)$/.exec(text) ?? malformed(flag, 'KEY=VALUE', text)
+    return Object.fromEntries(given.map((text) => pairOf(text).slice(1)))
+  }
+  if (typeof given !== 'string') return given
+  if (row.type === 'list') return given.split(',').flatMap((item) => item.trim() || [])
+  if (row.type === 'switch') return given === (row.choices?.[0] ?? 'on')
+  if (row.type === 'address') return readHostPort(flag, given)
+  if (row.type === 'duration') return /^0[a-z]*$/.test(given) ? 0 : readDuration(flag, given)
+  if (row.type === 'size')
+    return parseByteSize(given) ?? malformed(flag, 'a size such as 64MiB', given)
+  return given
+}
+
+function malformed(option: string, form: string, text: string): never {
+  throw new UsageError(`${option} must be ${form}, not "${text}"`)
 }

@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs'
 import { stat, readFile } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
+import { parseToken } from '../../shared/callers/token-text.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { readSealKeys, type SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../shared/errors.ts'
@@ -14,12 +16,12 @@ const ENTER_BY_ALL = 0o001
  * option values, with or without `@`. Values that are no files are skipped.
  */
 export async function warnOfReaders(
-  files: readonly (string | undefined)[],
+  files: readonly (string | null | undefined)[],
   logger: Pick<Logger, 'warn'>,
 ): Promise<void> {
   for (const given of files) {
     const file = resolve(given?.replace(/^@/, '') ?? '')
-    if (given === undefined || !(await isOpenToAll(file))) continue
+    if (!given || !(await isOpenToAll(file))) continue
     logger.warn({ file, cure: `chmod 600 ${file}` }, 'OTHER USERS can read this file, a secret')
   }
 }
@@ -72,4 +74,29 @@ function parsed(text: string, place: string): SealKeys {
   const read = readSealKeys(text)
   if (read.ok) return read.keys
   throw new UsageError(`${place}: ${read.message}`)
+}
+
+/** Reads an option whose value is a secret or `@FILE`. Throws UsageError, which never quotes the secret. */
+export async function readSecret(option: string, given: string): Promise<string> {
+  if (!given.startsWith('@')) return given
+  try {
+    return (await readFile(given.slice(1), 'utf8')).trim()
+  } catch (error) {
+    throw new UsageError(`the file of ${option} cannot be read: ${describeError(error)}`)
+  }
+}
+
+/**
+ * Reads `--join-token` like `readSecret`. Returns null if the file is gone and the node already belongs to a cluster: founding
+ * tokens should be deleted after use, and the same command line must still start the node.
+ */
+export async function readJoinToken(given: string, dataDir: string): Promise<string | null> {
+  if (given.startsWith('@') && !existsSync(given.slice(1))) {
+    // Loaded on demand, because gateways use this module too.
+    const { readMemberCard } = await import('../../control-plane/cluster/member-card.ts')
+    if ((await readMemberCard(dataDir)) !== null) return null
+  }
+  const token = (await readSecret('--join-token', given)).trim()
+  if (parseToken(token) !== null) return token
+  throw new UsageError('--join-token holds no token: one comes from "raftway token create"')
 }

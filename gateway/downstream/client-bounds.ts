@@ -1,103 +1,108 @@
-import type { Issue } from '../../shared/errors.ts'
 import {
-  CLIENT_BODY_RATE_MIN,
-  CLIENT_CONNECTIONS_MAX,
-  CLIENT_CONNECTIONS_PER_ADDRESS_MAX,
-  CLIENT_HEAD_MS_MAX,
-  CLIENT_IDLE_MS_MAX,
-  CLIENT_KEEP_ALIVE_MS,
-  CLIENT_REQUESTS_PER_CONNECTION_MAX,
   HEAD_BYTES_MAX,
   HEAD_FIELDS_MAX,
   TARGET_LINE_BYTES_MAX,
   TIMEOUT_MS_MAX,
 } from '../../shared/limits.ts'
+import type { OptionTable, SettingsOf } from '../../shared/process/options.ts'
 
-const TARGET_LINE_BYTES_BOUND_MAX = 64 * 1024
-const HEAD_BYTES_BOUND_MAX = 256 * 1024
-const HEAD_FIELDS_BOUND_MAX = 1_000
-const CLIENT_BODY_RATE_BOUND_MAX = 1024 * 1024
-const CLIENT_REQUESTS_BOUND_MAX = 1_000_000_000
-const CLIENT_CONNECTIONS_BOUND_MAX = 1_000_000
+/** Default time that a client has to send a request head. @limit Clients */
+const CLIENT_HEAD_MS_MAX = 30_000
+/** Default time that a client may stall while it sends or receives. @limit Clients */
+const CLIENT_IDLE_MS_MAX = 60_000
+/** Default minimum rate of a request body, in bytes per second. A slower client counts as stalled. @limit Clients */
+const CLIENT_BODY_RATE_MIN = 128
+/** Default limit on the requests of one connection. @limit Clients */
+const CLIENT_REQUESTS_PER_CONNECTION_MAX = 100_000
+/** Default limit on the client connections of one gateway. Further connections are closed. @limit Clients */
+const CLIENT_CONNECTIONS_MAX = 32_768
+/** Default limit on the connections from one address to one worker. Clients behind a NAT share it. @limit Clients */
+const CLIENT_CONNECTIONS_PER_ADDRESS_MAX = 8_192
 
-/** Limits for each client. Sent from thread to thread, so plain data. */
-export type ClientBounds = {
-  /** Timeout for a complete request head, from its first byte. For the first request it starts with the connection. */
-  readonly headMs: number
-  /** Timeout while the gateway waits for a client that sends nothing or reads nothing. */
-  readonly idleMs: number
-  /**
-   * Minimum rate of a request body in bytes per second, averaged over `idleMs`. A slower client counts as idle. 0: any
-   * byte is enough.
-   */
-  readonly bodyRateMin: number
-  /** How long an idle connection stays open. */
-  readonly keepAliveMs: number
-  /** Requests per connection. The response to the last one closes it. */
-  readonly requestsMax: number
-  /** Concurrent connections of all clients to all workers. */
-  readonly connectionsMax: number
-  /** Concurrent connections of one client address to one worker. */
-  readonly connectionsPerAddressMax: number
-  readonly headBytesMax: number
-  readonly headFieldsMax: number
-  readonly targetBytesMax: number
-}
+/** The part of the gateway's options that limits each client. */
+export const CLIENT_OPTIONS = {
+  // From the first byte of the head. For the first request, from the start of the connection.
+  headMs: {
+    flag: 'client-head-ms',
+    type: 'integer',
+    default: CLIENT_HEAD_MS_MAX,
+    min: 1,
+    max: TIMEOUT_MS_MAX,
+    description: 'time to receive the head of a request; then 408',
+  },
+  idleMs: {
+    flag: 'client-idle-ms',
+    type: 'integer',
+    default: CLIENT_IDLE_MS_MAX,
+    min: 1,
+    max: TIMEOUT_MS_MAX,
+    description: 'how long a client may pause while it sends a body or receives a response',
+  },
+  // Averaged over `idleMs`.
+  bodyRateMin: {
+    flag: 'client-body-rate',
+    type: 'integer',
+    default: CLIENT_BODY_RATE_MIN,
+    max: 1024 * 1024,
+    description: 'minimum bytes per second of a body; slower clients count as idle; 0: any speed',
+  },
+  keepAliveMs: {
+    flag: 'client-keep-alive-ms',
+    type: 'integer',
+    default: 75_000,
+    min: 1,
+    max: TIMEOUT_MS_MAX,
+    description: 'how long an idle connection stays open',
+  },
+  requestsMax: {
+    flag: 'client-requests',
+    type: 'integer',
+    default: CLIENT_REQUESTS_PER_CONNECTION_MAX,
+    min: 1,
+    max: 1_000_000_000,
+    description: 'most requests on one connection',
+  },
+  connectionsMax: {
+    flag: 'client-connections',
+    type: 'integer',
+    default: CLIENT_CONNECTIONS_MAX,
+    min: 1,
+    max: 1_000_000,
+    description: 'most connections to the gateway',
+  },
+  connectionsPerAddressMax: {
+    flag: 'client-address-connections',
+    type: 'integer',
+    default: CLIENT_CONNECTIONS_PER_ADDRESS_MAX,
+    min: 1,
+    max: 1_000_000,
+    description: 'most connections from one address to one worker',
+  },
+  headBytesMax: {
+    flag: 'client-head-bytes',
+    type: 'integer',
+    default: HEAD_BYTES_MAX,
+    min: 1_024,
+    max: 256 * 1024,
+    description: 'largest head of a request; a larger one gets 431',
+  },
+  headFieldsMax: {
+    flag: 'client-head-fields',
+    type: 'integer',
+    default: HEAD_FIELDS_MAX,
+    min: 8,
+    max: 1_000,
+    description: 'most headers of a request; more get 431',
+  },
+  targetBytesMax: {
+    flag: 'client-target-bytes',
+    type: 'integer',
+    default: TARGET_LINE_BYTES_MAX,
+    min: 256,
+    max: 64 * 1024,
+    description: 'longest path with query; a longer one gets 414',
+  },
+} as const satisfies OptionTable
 
-/** Limits from a command line or a test. Missing ones are taken from `USUAL_CLIENTS`. */
-export type ClientOptions = { readonly [K in keyof ClientBounds]?: number | undefined }
-
-export const USUAL_CLIENTS: ClientBounds = {
-  headMs: CLIENT_HEAD_MS_MAX,
-  idleMs: CLIENT_IDLE_MS_MAX,
-  bodyRateMin: CLIENT_BODY_RATE_MIN,
-  keepAliveMs: CLIENT_KEEP_ALIVE_MS,
-  requestsMax: CLIENT_REQUESTS_PER_CONNECTION_MAX,
-  connectionsMax: CLIENT_CONNECTIONS_MAX,
-  connectionsPerAddressMax: CLIENT_CONNECTIONS_PER_ADDRESS_MAX,
-  headBytesMax: HEAD_BYTES_MAX,
-  headFieldsMax: HEAD_FIELDS_MAX,
-  targetBytesMax: TARGET_LINE_BYTES_MAX,
-}
-
-/** Minimum and maximum of each limit. */
-const RANGES: { readonly [K in keyof ClientBounds]: readonly [number, number] } = {
-  headMs: [1, TIMEOUT_MS_MAX],
-  idleMs: [1, TIMEOUT_MS_MAX],
-  bodyRateMin: [0, CLIENT_BODY_RATE_BOUND_MAX],
-  keepAliveMs: [1, TIMEOUT_MS_MAX],
-  requestsMax: [1, CLIENT_REQUESTS_BOUND_MAX],
-  connectionsMax: [1, CLIENT_CONNECTIONS_BOUND_MAX],
-  connectionsPerAddressMax: [1, CLIENT_CONNECTIONS_BOUND_MAX],
-  headBytesMax: [1_024, HEAD_BYTES_BOUND_MAX],
-  headFieldsMax: [8, HEAD_FIELDS_BOUND_MAX],
-  targetBytesMax: [256, TARGET_LINE_BYTES_BOUND_MAX],
-}
-
-/** Validates the limits and adds the defaults. Problems are added to `issues` under `clients`. */
-export function readClientOptions(options: ClientOptions, issues: Issue[]): ClientBounds {
-  const read = (name: keyof ClientBounds): number => {
-    const value = options[name] ?? USUAL_CLIENTS[name]
-    const [min, max] = RANGES[name]
-    if (Number.isInteger(value) && value >= min && value <= max) return value
-    issues.push({ path: `clients.${name}`, message: `must be ${min} to ${max}: ${value}` })
-    return USUAL_CLIENTS[name]
-  }
-  const bounds: ClientBounds = {
-    headMs: read('headMs'),
-    idleMs: read('idleMs'),
-    bodyRateMin: read('bodyRateMin'),
-    keepAliveMs: read('keepAliveMs'),
-    requestsMax: read('requestsMax'),
-    connectionsMax: read('connectionsMax'),
-    connectionsPerAddressMax: read('connectionsPerAddressMax'),
-    headBytesMax: read('headBytesMax'),
-    headFieldsMax: read('headFieldsMax'),
-    targetBytesMax: read('targetBytesMax'),
-  }
-  if (bounds.targetBytesMax >= bounds.headBytesMax) {
-    const message = `must be less than clients.headBytesMax, ${bounds.headBytesMax}, of which it is a part`
-    issues.push({ path: 'clients.targetBytesMax', message })
-  }
-  return bounds
-}
+/** The values of these options. */
+export type ClientBounds = SettingsOf<typeof CLIENT_OPTIONS>

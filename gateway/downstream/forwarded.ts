@@ -6,9 +6,7 @@ import type { Networks } from '../../shared/addresses/networks.ts'
 export const FORWARDED_HOPS_MAX = 32
 
 /** Header fields in which proxies name their client. */
-export const CLIENT_FIELDS = ['x-forwarded-for', 'forwarded'] as const
-
-export type ClientField = (typeof CLIENT_FIELDS)[number]
+export type ClientField = 'x-forwarded-for' | 'forwarded'
 
 /**
  * Finds the client behind a trusted peer, from the value of `field`. Goes from the last address to the first. The first

@@ -2,9 +2,7 @@ import type { Abuse } from '../http/http2/abuse-budget.ts'
 import type { Counter, CounterSink } from '../base/metrics/counters.ts'
 
 /** The values of `--http2`: the listeners that speak HTTP/2. */
-export const HTTP2_MODES = ['on', 'off', 'http-only', 'https-only'] as const
-
-export type Http2Mode = (typeof HTTP2_MODES)[number]
+export type Http2Mode = 'on' | 'off' | 'http-only' | 'https-only'
 
 /** What the HTTP/2 connections of a worker's clients share. */
 export type Http2Parts = {

@@ -10,9 +10,7 @@ export type TrustedProxies = { readonly networks: Networks; readonly field: Clie
  * Whether connections start with a PROXY header. `accept`: trusted proxies may send one. `require`: connections without
  * a header from a trusted proxy are closed.
  */
-export const PROXY_PROTOCOLS = ['off', 'accept', 'require'] as const
-
-export type ProxyProtocol = (typeof PROXY_PROTOCOLS)[number]
+export type ProxyProtocol = 'off' | 'accept' | 'require'
 
 /** The connection of a request. */
 type Peer = {

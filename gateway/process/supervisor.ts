@@ -139,7 +139,7 @@ export class Supervisor {
       sessions: this.#sessions,
       logger,
     })
-    const denied = { ...settings.network.denied, ownPorts: this.#ownPorts }
+    const denied = { ...settings.denied, ownPorts: this.#ownPorts }
     const onDenied = (denial: Denial): void =>
       logger.warn(denial, 'a definition names a target that it may not have')
     const guard = new TargetGuard(denied, onDenied)
@@ -161,8 +161,11 @@ export class Supervisor {
       logger,
       alarms: this.#alarms,
       metricsLevel: settings.metrics,
-      cacheBytes: settings.cache.memoryBytes,
-      cacheFiles: filePlaceOf(settings.dataDir, settings.cache.diskBytes),
+      cacheBytes: Number(settings.pluginOptions['cache-memory-mib']) * 2 ** 20,
+      cacheFiles: filePlaceOf(
+        settings.dataDir,
+        Number(settings.pluginOptions['cache-disk-mib']) * 2 ** 20,
+      ),
       consumerStore: this.#served.replica.consumerStore.memory,
       usage: this.#usage,
       counts: this.#counts,

@@ -1,6 +1,6 @@
 import type { PluginManifest } from '../../shared/plugins/manifest.ts'
 
-/** The errors, record fields and metrics of the plugin `cache`. */
+/** The errors, record fields, metrics and gateway options of the plugin `cache`. */
 export const manifest = {
   errors: {
     NOT_CACHED: {
@@ -59,6 +59,21 @@ export const manifest = {
           'signed',
         ],
       },
+    },
+  },
+  options: {
+    'cache-memory-mib': {
+      type: 'integer',
+      default: 128,
+      min: 1,
+      max: 32_768,
+      description: 'memory for responses that the plugin "cache" stores, for all workers together',
+    },
+    'cache-disk-mib': {
+      type: 'integer',
+      default: 1_024,
+      max: 16_777_216,
+      description: 'space in the data directory for stored responses above 64 KiB; 0: none is kept',
     },
   },
 } as const satisfies PluginManifest

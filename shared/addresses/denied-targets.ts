@@ -1,3 +1,5 @@
+import { TRUSTED_NETWORKS_MAX } from '../limits.ts'
+import { mustBe, type OptionRow } from '../process/options.ts'
 import { parseAddress } from './ip-address.ts'
 import { isNetwork, Networks } from './networks.ts'
 import { canonical, isOwnAddress, type Machine } from './own-hosts.ts'
@@ -84,3 +86,12 @@ export class DeniedTargets {
     return isOwnAddress(this.#machine, address)
   }
 }
+
+/** The option `--deny-targets` of gateways, and of nodes, which post quota alerts. */
+export const DENY_TARGETS_OPTION = {
+  type: 'list',
+  max: TRUSTED_NETWORKS_MAX,
+  parse: mustBe('an address, a network such as 10.0.0.0/8, "default" or "none"', isDeniedNetwork),
+  description:
+    'addresses and networks that definitions may not call: CIDR,…; "default" in the list stands for link-local and cloud metadata addresses, which are the default',
+} as const satisfies OptionRow

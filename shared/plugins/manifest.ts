@@ -9,6 +9,8 @@ export type PluginManifest = {
   readonly fields?: Readonly<Record<string, PluginField>>
   /** By the name of the handle that `services.metrics.of(manifest)` returns. */
   readonly metrics?: Readonly<Record<string, PluginMetric>>
+  /** Options of `raftway gateway start`, by flag: `cache-disk-mib`. */
+  readonly options?: Readonly<Record<string, PluginOption>>
 }
 
 /** An error that a plugin responds with. */
@@ -55,3 +57,15 @@ export type PluginMetric = {
    */
   readonly labels?: Readonly<Record<string, readonly string[] | 'text' | 'route'>>
 }
+
+/** An option of the gateway process. Without a default, its value is null or false. An integer's minimum defaults to 0. */
+export type PluginOption = { readonly description: string } & (
+  | { readonly type: 'text'; readonly default?: string }
+  | {
+      readonly type: 'integer'
+      readonly default?: number
+      readonly min?: number
+      readonly max?: number
+    }
+  | { readonly type: 'boolean' }
+)

@@ -117,7 +117,7 @@ describe('wrong command lines', () => {
     ['server start --api 7400', '--api must be HOST:PORT'],
     [
       'server start --join a:1,b:1,c:1,d:1 --expect 2',
-      '--expect 2 is at most half of the 4 addresses of --join: two clusters could form by accident; expect 3 or more',
+      '--expect: must be more than half of the 4 addresses of --join: two clusters could form by accident; expect 3 or more',
     ],
     ['server start --backup-to s3://Bad_Bucket', 'The name of a bucket has 3 to 63 small letters'],
     ['server start --backup-to /no/such --backup-keep 0', '--backup-keep: must be at least 1\n'],
@@ -220,7 +220,7 @@ describe('options', () => {
       'data-dir': './raftway-data',
       api: '127.0.0.1:7400',
       peer: '127.0.0.1:7401',
-      join: '',
+      'cert-lifetime': '30d',
       'tick-ms': 20,
       'heartbeat-ms': 60,
       'election-ms': 300,
@@ -232,7 +232,6 @@ describe('options', () => {
       analytics: 'off',
       'analytics-addresses': 'full',
       'analytics-keep': '30d',
-      'analytics-omit': '',
       'analytics-size': '10GiB',
       'log-level': 'info',
     })

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest'
 import { readControlUrls } from '../../cli/client-options.ts'
-import { nameOfHost, hostPortText, readHostPort } from '../../cli/start/option-values.ts'
+import { readHostPort } from '../../cli/start/option-values.ts'
+import { nameOfHost, hostPortText } from '../../shared/process/options.ts'
 import { shellWords } from '../../cli/dev/words.ts'
 import { nameSchema } from '../../shared/definitions/common.ts'
 

@@ -73,7 +73,7 @@ export class Cluster {
 
   /** Starts one more node. Does not wait until it has formed or joined a cluster. */
   async start(name: string, options: NodeOptions = {}): Promise<TestNode> {
-    const node = await this.prepare(name, options.dataDir)
+    const node = await this.prepare(name, options.dataDir ?? undefined)
     await node.start(options)
     return node
   }

@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
-import { NODE_OPTIONS } from '../options.ts'
+import type { AnalyticsOptions } from '../options.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
 import { exportCalls } from './export.ts'
 import { FORGET_CALLS } from './forget-call.ts'
@@ -21,10 +21,11 @@ export const NODE: NodeExtension = {
     addAnalyticsMetrics(registers, () => (traffic?.hasStore === true ? traffic.store : null))
   },
   async start(api, { options, alarms, tls }) {
-    const own = NODE_OPTIONS.schema.parse(options['analytics'])
+    // The node has validated them against the table.
+    const { isOn, ...own } = options['analytics'] as AnalyticsOptions
     const dir = join(options.dataDir, 'analytics')
     const freeBytesMin = RESERVES * options.diskReserveBytes
-    const analytics = own === null ? null : { ...own, dir, freeBytesMin }
+    const analytics = isOn ? { ...own, dir, freeBytesMin } : null
     const traffic = await startTraffic(api, { alarms, tls, analytics })
     return () => traffic.close()
   },

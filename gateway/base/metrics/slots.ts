@@ -115,9 +115,7 @@ export const STREAM_SERIES: SeriesShape = {
 export const SLOTS_PER_WORKER = COUNTERS_AT + COUNTER_NAMES.length
 
 /** What is counted: everything, everything but routes and upstreams by name, or nothing. */
-export const METRICS_LEVELS = ['full', 'totals', 'off'] as const
-
-export type MetricsLevel = (typeof METRICS_LEVELS)[number]
+export type MetricsLevel = 'full' | 'totals' | 'off'
 
 /** The counters of all workers. Goes to every worker; each writes its own part. */
 export type MetricsMemory = {

@@ -1,7 +1,5 @@
-import { STORE_RESPONSE_MS_DEFAULT, URL_CHARS_MAX } from '../../../shared/limits.ts'
-import type { Issue } from '../../../shared/errors.ts'
-
-const STORE_RESPONSE_MS_MAX = 10_000
+import { URL_CHARS_MAX } from '../../../shared/limits.ts'
+import { Invalid } from '../../../shared/process/options.ts'
 
 /** Address and credentials of a Redis. */
 export type RedisSettings = {
@@ -16,28 +14,10 @@ export type RedisSettings = {
   readonly answerMs: number
 }
 
-type RedisOptions = { readonly redis?: string | null; readonly redisAnswerMs?: number }
-
 const PORT_DEFAULT = 6379
 
-/**
- * Reads the Redis options of a gateway. Null if it has no Redis. Issues never repeat the URL, because it may contain a
- * password.
- */
-export function readRedisOptions(
-  { redis = null, redisAnswerMs: answerMs = STORE_RESPONSE_MS_DEFAULT }: RedisOptions,
-  issues: Issue[],
-): RedisSettings | null {
-  if (!Number.isInteger(answerMs) || answerMs < 1 || answerMs > STORE_RESPONSE_MS_MAX) {
-    const message = `must be 1 to ${STORE_RESPONSE_MS_MAX} milliseconds (STORE_RESPONSE_MS_MAX)`
-    issues.push({ path: 'redisAnswerMs', message })
-  }
-  const place = redis === null ? null : readRedisUrl(redis, issues)
-  return place === null ? null : { ...place, answerMs }
-}
-
-/** Parses `redis://[USER:PASSWORD@]HOST[:PORT][/DB]`, or `rediss://` for TLS. */
-function readRedisUrl(text: string, issues: Issue[]): Omit<RedisSettings, 'answerMs'> | null {
+/** Parses `redis://[USER:PASSWORD@]HOST[:PORT][/DB]`, or `rediss://` for TLS. The message omits the URL, which may contain a password. */
+export function parseRedisUrl(text: string): Omit<RedisSettings, 'answerMs'> | Invalid {
   const url = text.length > URL_CHARS_MAX ? null : URL.parse(text)
   const db = /^\/?([0-9]{0,4})$/.exec(url?.pathname ?? '-')?.[1]
   const isGood =
@@ -48,9 +28,7 @@ function readRedisUrl(text: string, issues: Issue[]): Omit<RedisSettings, 'answe
     url.hash === ''
   const [username, password] = [decoded(url?.username), decoded(url?.password)]
   if (!isGood || db === undefined || username === undefined || password === undefined) {
-    const message = 'must be redis://[USER:PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS'
-    issues.push({ path: 'redis', message })
-    return null
+    return new Invalid('must be redis://[USER:PASSWORD@]HOST[:PORT][/DB], or rediss:// for TLS')
   }
   return {
     host: url.hostname.replace(/^\[(.*)\]$/, '$1'),

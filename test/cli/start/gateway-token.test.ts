@@ -15,8 +15,8 @@ afterEach(() => rm(dataDir, { recursive: true }))
 
 async function read(token: string): Promise<{ token: string | null; log: LineLogger }> {
   const log = new LineLogger()
-  const args = { token, 'token-file': undefined, 'data-dir': dataDir }
-  return { token: await readGatewayToken(args, log), log }
+  const args = { token, 'token-file': undefined }
+  return { token: await readGatewayToken(args, dataDir, log), log }
 }
 
 test('a missing token stops only a gateway without a saved config', async () => {

@@ -8,7 +8,6 @@ import {
   startOpenIdProvider,
   type OpenIdProvider,
 } from '../../gateway/support/openid-provider.ts'
-import type { OpenIdOptions } from '../../../control-plane/options.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 import { sessionOfLogin, type SessionHeaders } from '../../nodes/sessions.ts'
 
@@ -17,15 +16,15 @@ let running: Cluster
 
 beforeAll(async () => {
   provider = await startOpenIdProvider()
-  const openId: OpenIdOptions = {
+  const openId = {
     issuer: provider.issuer,
     clientId: CLIENT_ID,
     clientSecret: CLIENT_SECRET,
     roles: [
-      { claim: 'groups', value: 'ops', role: 'admin' },
-      { claim: 'realm.roles', value: 'reader', role: 'viewer' },
-      { claim: 'email', value: 'boss@example.com', role: 'admin' },
-      { claim: 'phone_number', value: '+1555', role: 'admin' },
+      'groups:ops=admin',
+      'realm.roles:reader=viewer',
+      'email:boss@example.com=admin',
+      'phone_number:+1555=admin',
     ],
   }
   running = await startCluster(2, { auth: 'on', openId })

@@ -28,7 +28,7 @@ afterEach(async () => {
 })
 
 function withOpenId(): Partial<ServerOptions> {
-  const roles = [{ claim: 'groups', value: 'ops', role: 'admin' } as const]
+  const roles = ['groups:ops=admin']
   const client = { clientId: CLIENT_ID, clientSecret: CLIENT_SECRET }
   return { openId: { issuer: provider.issuer, ...client, roles } }
 }

@@ -3,17 +3,12 @@
 import { connect as connectHttp2Session } from 'node:http2'
 import { connect } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import {
-  readClientOptions,
-  USUAL_CLIENTS,
-  type ClientBounds,
-  type ClientOptions,
-} from '../../../gateway/downstream/client-bounds.ts'
+import type { ClientBounds } from '../../../gateway/downstream/client-bounds.ts'
 import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
 import { SLOT } from '../../../gateway/base/metrics/slots.ts'
 import { makeMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import type { Issue } from '../../../shared/errors.ts'
+import { invalidOptions, settingsWith, USUAL_CLIENTS } from '../support/settings.ts'
 import { api, targets } from '../support/definitions.ts'
 import { startHttp2Target } from '../support/http2-target.ts'
 import { responseOf, connectHttp2, fetchHttp2 } from '../support/http2-client.ts'
@@ -43,10 +38,8 @@ async function gatewayWith(bounds: Partial<ClientBounds>): Promise<OneWorker> {
   return gateway
 }
 
-function issuesOf(options: ClientOptions): readonly string[] {
-  const issues: Issue[] = []
-  readClientOptions(options, issues)
-  return issues.map(({ path }) => path)
+function issuesOf(clients: Partial<ClientBounds>): readonly string[] {
+  return invalidOptions({ clients })
 }
 
 /** Calls `send` every 5 ms until the condition holds, at most 2,000 times. */
@@ -58,7 +51,7 @@ async function drip(isOver: () => boolean, send: () => void): Promise<void> {
 }
 
 test('missing limits get their defaults, and each invalid one is named', () => {
-  expect(readClientOptions({}, [])).toEqual(USUAL_CLIENTS)
+  expect(settingsWith({ clients: { headMs: 5 } }).clients).toEqual({ ...USUAL_CLIENTS, headMs: 5 })
   expect(issuesOf({})).toEqual([])
   const zeros = Object.fromEntries(Object.keys(USUAL_CLIENTS).map((name) => [name, -1]))
   const names = Object.keys(USUAL_CLIENTS).map((name) => `clients.${name}`)

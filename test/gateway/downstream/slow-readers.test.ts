@@ -2,7 +2,8 @@
 // that exceed the system's buffers, and clients that start to read when they like.
 import { connect, type Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
-import { USUAL_CLIENTS, type ClientBounds } from '../../../gateway/downstream/client-bounds.ts'
+import type { ClientBounds } from '../../../gateway/downstream/client-bounds.ts'
+import { USUAL_CLIENTS } from '../support/settings.ts'
 import { Deadlines } from '../../../gateway/base/deadlines.ts'
 import type { Exchange } from '../../../gateway/http/exchange.ts'
 import { Http1Listener } from '../../../gateway/downstream/http1.ts'

@@ -1,19 +1,15 @@
 import { expect, test } from 'vitest'
-import {
-  readNetworkOptions,
-  trustedProxiesOf,
-} from '../../../gateway/downstream/network-options.ts'
-import type { Issue } from '../../../shared/errors.ts'
+import { trustedProxiesOf } from '../../../gateway/downstream/network-options.ts'
+import type { GatewayOptions } from '../../../gateway/process/options.ts'
 import { OWN_HOSTS_MAX, TRUSTED_NETWORKS_MAX } from '../../../shared/limits.ts'
+import { invalidOptions, settingsWith } from '../support/settings.ts'
 
-function issuesOf(options: Parameters<typeof readNetworkOptions>[0]): readonly string[] {
-  const issues: Issue[] = []
-  readNetworkOptions(options, issues)
-  return issues.map(({ path }) => path)
+function issuesOf(network: GatewayOptions['network']): readonly string[] {
+  return invalidOptions({ network }).map((path) => path.replace('network.', ''))
 }
 
 test('without options no proxy is trusted', () => {
-  const settings = readNetworkOptions({}, [])
+  const settings = settingsWith({}).network
   expect(settings).toMatchObject({ trustedProxies: [], proxyProtocol: 'off' })
   expect(trustedProxiesOf(settings)).toBeNull()
 })
@@ -28,7 +24,7 @@ test('every invalid network is named', () => {
 })
 
 test('Stream ports are ports and ranges', () => {
-  const { streamPorts } = readNetworkOptions({ streamPorts: ['8443', '5000-5999'] }, [])
+  const { streamPorts } = settingsWith({ network: { streamPorts: ['8443', '5000-5999'] } }).network
   expect(streamPorts).toEqual([
     { from: 8_443, to: 8_443 },
     { from: 5_000, to: 5_999 },

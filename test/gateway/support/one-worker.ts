@@ -7,7 +7,8 @@ import { Random } from '../../../shared/random.ts'
 import type { CounterName, Readings } from '../../../shared/protocols/reading-protocol.ts'
 import type { DefinitionInput, Kind } from '../../../shared/definitions/kinds.ts'
 import { withRevision } from '../../../shared/definitions/parse.ts'
-import { USUAL_CLIENTS, type ClientBounds } from '../../../gateway/downstream/client-bounds.ts'
+import type { ClientBounds } from '../../../gateway/downstream/client-bounds.ts'
+import { settingsWith, USUAL_CLIENTS } from './settings.ts'
 import { makeCacheMemory } from '../../../plugins/cache/store/cache-memory.ts'
 import { WorkerCache } from '../../../plugins/cache/store/worker-cache.ts'
 import { CurrentTable } from '../../../gateway/base/current-table.ts'
@@ -30,7 +31,6 @@ import {
   type ListenerParts,
 } from '../../../gateway/downstream/http1.ts'
 import { TICKET_KEY_MS } from '../../../gateway/process/worker-pool.ts'
-import { DRAIN_MS_DEFAULT } from '../../../shared/limits.ts'
 import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-parts.ts'
 import { slotsOf, type MetricsMemory } from '../../../gateway/base/metrics/slots.ts'
 import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
@@ -323,7 +323,7 @@ export async function startImpatientWorker(
       tls?.certificates.adopt([], [{ kind, name }])
       routeDrain.look()
     },
-    stop: async ({ quietMs = 0, drainMs = DRAIN_MS_DEFAULT } = {}) => {
+    stop: async ({ quietMs = 0, drainMs = settingsWith({}).drainMs } = {}) => {
       await drainTraffic({ http: listener, https, tunnels }, { quietMs, drainMs })
       await scripts.close()
       upstreams.close()

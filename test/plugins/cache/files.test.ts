@@ -103,7 +103,7 @@ test('a response is not stored while the disk is full', needs('root'), async () 
 })
 
 test('without room on disk large responses pass, and small ones are stored', async () => {
-  const bench = await cacheBench({ workers: 1, cache: { diskMib: 0 } })
+  const bench = await cacheBench({ workers: 1, pluginOptions: { 'cache-disk-mib': 0 } })
   bench.answer = ({ url }, response) => {
     response.writeHead(200, PUBLIC).end(url === '/large' ? BODY : 'small')
   }

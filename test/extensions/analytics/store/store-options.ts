@@ -3,6 +3,7 @@ import type { AnalyticsOptions } from '../../../../extensions/analytics/options.
 
 /** The usual options of a node that keeps access records. */
 export const ANALYTICS: AnalyticsOptions = {
+  isOn: true,
   keepMs: 100 * 365 * 24 * 3_600_000,
   bytesMax: 2 ** 40,
   shortensAddresses: false,

@@ -1,0 +1,50 @@
+// Goal: an idle gateway that follows a node loads none of the large libraries. Method: a real gateway, in which every thread
+// logs the modules that it loads.
+import { readFile, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { afterEach, beforeEach, expect, test } from 'vitest'
+import { call, Fleet } from './processes.ts'
+
+const HOOK = `import { appendFileSync } from 'node:fs'
+import { registerHooks } from 'node:module'
+registerHooks({
+  load(url, context, next) {
+    appendFileSync(new URL('modules.txt', import.meta.url), url + '\\n')
+    return next(url, context)
+  },
+})`
+
+/** The packages configure a gateway through variables. These cover every type of option. */
+const VARIABLES = {
+  RAFTWAY_STREAM_HOST: '127.0.0.1',
+  RAFTWAY_DRAIN_MS: '1000',
+  RAFTWAY_OTLP_SAMPLE: '0.5',
+  RAFTWAY_SHARE_PORT: 'true',
+  RAFTWAY_LABEL: 'zone=a,rack=7',
+  RAFTWAY_METRICS: 'totals',
+}
+
+let fleet: Fleet
+
+beforeEach(async () => {
+  fleet = await Fleet.open()
+})
+afterEach(() => fleet.close())
+
+test('an idle gateway that follows a node loads no yargs, zod or undici', async () => {
+  await fleet.form(1)
+  const node = fleet.nodes[0]?.url ?? ''
+  const spec = { routes: [{ path: '/' }], upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } }
+  await call(`${node}/v1/apis/a`, 'PUT', { spec })
+  const hook = join(fleet.dir, 'hook.mjs')
+  await writeFile(hook, HOOK)
+  const env = { ...VARIABLES, NODE_OPTIONS: `--import=${hook}` }
+  const gateway = await fleet.gateway(['--stop-delay=1s'], fleet.nodes, env)
+  await gateway.ready()
+  await fleet.connected(1)
+  const { body } = await call(`${node}/v1/gateways`)
+  expect(body['items']).toMatchObject([{ labels: { zone: 'a', rack: '7' } }])
+  const modules = (await readFile(join(fleet.dir, 'modules.txt'), 'utf8')).split('\n')
+  expect(modules.some((url) => url.endsWith('gateway/process/worker.ts'))).toBe(true)
+  expect(modules.filter((url) => /node_modules\/(yargs|zod|undici)\//.test(url))).toEqual([])
+})

@@ -23,8 +23,6 @@ export const FORWARD_MS_MAX = 30_000
 export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024
 /** Members of a cluster. @limit Cluster and admin API */
 export const MEMBERS_MAX = 15
-/** With this many Consumers, a node keeps an image of them for its next start. Fewer load quickly without one. */
-export const CONSUMERS_IN_IMAGE_MIN = 10_000
 /** How long a peer may take to connect and say hello, and how large the hello may be. */
 export const PEER_HELLO_MS_MAX = 3_000
 /** Incoming links of one node. Beyond this, the oldest link without proven membership is closed. */

@@ -3,7 +3,6 @@ import { basename, join } from 'node:path'
 import type { Logger } from '../shared/logger.ts'
 import { hasCode, syncDirectory } from '../shared/process/files.ts'
 import { CARD } from './cluster/member-card.ts'
-import { IMAGE } from './storage/open-store.ts'
 
 /** Copies of removed members that a data directory keeps. */
 const COPIES_MAX = 3
@@ -12,7 +11,7 @@ const COPIES_MAX = 3
  * The files that belong to a membership. The database comes last: it records the removal, so a start after a crash
  * completes the move. Without its certificate and the authority's seed, the node needs a valid join token again.
  */
-const MEMBER_FILES = [CARD, 'tls/node.pem', 'tls/authority.seed', IMAGE, 'db']
+const MEMBER_FILES = [CARD, 'tls/node.pem', 'tls/authority.seed', 'db']
 
 /**
  * Moves the data of a removed member to `<data-dir>/removed-<n>`, so that the node can join as a new member. Only the

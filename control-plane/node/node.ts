@@ -26,7 +26,6 @@ import { ConsensusLoop, type LoopHooks } from './consensus-loop.ts'
 import { coreOptions } from './core-options.ts'
 import { Healing } from './recovery/healing.ts'
 import { Housekeeping } from './housekeeping.ts'
-import { ImageKeeper } from './image-keeper.ts'
 import { lostEntries, noteLostEntries } from './recovery/lost-entries.ts'
 import { Leadership } from './leadership.ts'
 import { Members } from './membership/members.ts'
@@ -59,7 +58,6 @@ export class Node implements ControlPlane, PeerHandler {
   readonly #leadership: Leadership
   readonly #members: Members
   readonly #housekeeping: Housekeeping
-  readonly #images: ImageKeeper
   readonly #healing: Healing
   readonly #compiler: TableCompiler
   readonly #ticker: Ticker
@@ -134,7 +132,6 @@ export class Node implements ControlPlane, PeerHandler {
       adopt: (restored) => this.#adopt(restored),
     })
     this.#housekeeping = new Housekeeping({ ...shared, usage: this.usage })
-    this.#images = new ImageKeeper({ ...options, applier: this.#applier })
     this.#compiler = new TableCompiler(shared, onFatal)
     this.#begin()
   }
@@ -298,7 +295,6 @@ export class Node implements ControlPlane, PeerHandler {
     this.#isStopping = true
     this.#rejectAll(new RaftwayError('STOPPING', 'this node is stopping'))
     for (const stop of this.#stops) stop()
-    await this.#images.stop()
     await this.#housekeeping.stop()
     const stopped = this.#loop.stop()
     // Cancels the waits for disk space. The loop must know first that it is stopped.

@@ -39,21 +39,7 @@ export class Consumers implements RestoredConsumers {
    */
   restore(name: string, text: Buffer): void {
     this.#latest = null
-    this.#claim(this.definitions.put(name, text))
-  }
-
-  /**
-   * Adds Consumers from a segment of `definitions.view().segments()`. All segments must come in order, before any other
-   * Consumer.
-   */
-  adopt(segment: Buffer): void {
-    this.#latest = null
-    const { first, last } = this.definitions.adopt(segment)
-    for (let id = first; id <= last; id++) this.#claim(id)
-  }
-
-  /** Records the credentials of a Consumer. */
-  #claim(id: number): void {
+    const id = this.definitions.put(name, text)
     for (const digest of this.#digestsOf(id)) this.#setOwner(digest, id)
   }
 

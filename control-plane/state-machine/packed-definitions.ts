@@ -8,7 +8,7 @@ import {
 } from '../../shared/callers/consumer-text.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { NameTable } from '../../shared/name-table.ts'
-import { segmentsOf, TextStore, type TextView } from './text-store.ts'
+import { TextStore, type TextView } from './text-store.ts'
 
 /** Added or removed names before the order is rebuilt, which takes some milliseconds for a million. */
 const UNORDERED_MAX = 4_096
@@ -35,18 +35,6 @@ export class PackedDefinitions {
   #gone: number[] = []
   readonly #free: number[] = []
   #idsMade = 0
-
-  /**
-   * Adds a segment of a view's `segments`. All segments must come in order, before anything else. Returns the range of
-   * the new ids.
-   */
-  adopt(segment: Buffer): { readonly first: number; readonly last: number } {
-    const first = this.#idsMade + 1
-    this.#texts.adopt(segment)
-    while (this.#texts.has(this.#idsMade + 1))
-      this.#add(this.nameOf(++this.#idsMade), this.#idsMade)
-    return { first, last: this.#idsMade }
-  }
 
   get count(): number {
     return this.#names.count
@@ -185,15 +173,6 @@ export class PackedView {
 
   nameAt(place: number): string {
     return nameInPacked(this.#texts.get(this.#order[place] ?? 0))
-  }
-
-  /** The packed definitions, for `adopt`. Each buffer is valid until the next one. */
-  segments(): Generator<Buffer> {
-    return segmentsOf(this.#stored())
-  }
-
-  *#stored(): Generator<Buffer> {
-    for (const id of this.#order) yield this.#texts.get(id)
   }
 
   /** Position of the first definition whose name comes after `name`. */

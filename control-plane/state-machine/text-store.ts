@@ -79,16 +79,6 @@ export class TextStore {
     return textAt(this.#segments, this.#placeOf(id))
   }
 
-  /** Adds a segment from `segmentsOf`, and takes ownership of it. Its ids must be new. */
-  adopt(bytes: Buffer): void {
-    const number = this.#freeSegments.pop() ?? this.#segments.length
-    this.#segments[number] = { bytes, end: bytes.length, live: bytes.length }
-    for (let at = 0; at < bytes.length;) {
-      this.#place(bytes.readUInt32LE(at), number * UNITS + at / UNIT)
-      at += sizeOf(bytes.readUInt32LE(at + 4))
-    }
-  }
-
   /** A view of the current content. Later writes do not affect it. Costs some thousand pointers. */
   view(): TextView {
     this.#isOwn.fill(false)
@@ -188,27 +178,6 @@ export class TextView {
     const place = this.#places[Math.floor(id / PAGE_IDS)]?.[id % PAGE_IDS] ?? 0
     return textAt(this.#segments, place)
   }
-}
-
-/** Packs texts into full segments, with the ids 1, 2, 3 … in order. */
-export function* segmentsOf(texts: Iterable<Buffer>): Generator<Buffer> {
-  let segment = Buffer.allocUnsafeSlow(SEGMENT_BYTES)
-  let end = 0
-  let id = 0
-  for (const text of texts) {
-    const bytes = sizeOf(text.length)
-    // This also applies to a longer segment, which a large text has created: places in a segment must be below UNITS.
-    if (end > 0 && end + bytes > SEGMENT_BYTES) {
-      yield segment.subarray(0, end)
-      end = 0
-    }
-    if (bytes > segment.length) segment = Buffer.allocUnsafeSlow(bytes)
-    segment.writeUInt32LE(++id, end)
-    segment.writeUInt32LE(text.length, end + 4)
-    text.copy(segment, end + HEAD_BYTES)
-    end += bytes
-  }
-  if (end > 0) yield segment.subarray(0, end)
 }
 
 function textAt(segments: readonly (Segment | null)[], place: number): Buffer {

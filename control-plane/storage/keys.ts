@@ -96,21 +96,6 @@ export function keyedSuffix(key: string): Buffer {
   return inSection(SECTION.definitions, key, 0)
 }
 
-/** Key ranges of the definitions before a kind, of the kind, and after it. */
-export function definitionRanges(
-  generation: number,
-  kind: string,
-): { readonly before: KeyRange; readonly ofKind: KeyRange; readonly after: KeyRange } {
-  const { gte, lt } = sectionRange(generation, SECTION.definitions)
-  const begin = stateKey(generation, definitionSuffix(kind, ''))
-  const end = after(begin)
-  return {
-    before: { gte, lt: begin },
-    ofKind: { gte: begin, lt: end },
-    after: { gte: end, lt },
-  }
-}
-
 /** The kind in a `definitionSuffix`. */
 export function kindOf(suffix: Buffer): string {
   return suffix.toString('utf8', 1, suffix.indexOf('/'))

@@ -15,7 +15,6 @@ import type {
 } from '../ports.ts'
 import type { ConfState, Entry, HardState, NodeId, SnapshotMeta } from '../raft/messages.ts'
 import { asBackup, type BackupOrigin } from './backup/backup-out.ts'
-import type { ConsumerImage } from './consumer-image.ts'
 import type { Disk, Write } from './disk.ts'
 import { clearGeneration } from './log/generations.ts'
 import { HistoryReader } from './history/history-reader.ts'
@@ -57,8 +56,6 @@ export type StoreOptions = {
   readonly files: SegmentFiles
   /** Free space of the disk. Without it, space counts as unlimited. */
   readonly space?: Pick<DiskRoom, 'look'> | undefined
-  /** Speeds up the start. Omitted: every Consumer is read from the database. */
-  readonly image?: ConsumerImage
   /** Creates the id of a new node. Random, so that two nodes of a cluster never get the same one. */
   readonly makeNodeId: () => NodeId
   /** The running version. Tests may pretend another one. */
@@ -80,7 +77,6 @@ export class NodeStore {
   readonly past: HistoryReader
   /** Limits for the log and the history. */
   readonly retention: Retention
-  readonly image: ConsumerImage | null
   readonly #disk: Disk
   readonly #log: LogStore
   readonly #state: StateStore
@@ -101,7 +97,6 @@ export class NodeStore {
     readonly clock: StoreOptions['clock']
     readonly logger: Logger
     readonly retention: Retention
-    readonly image: ConsumerImage | null
     readonly nodeId: NodeId
     readonly identity: Identity | null
     readonly restored: RestoredState
@@ -111,7 +106,6 @@ export class NodeStore {
     this.#state = options.state
     this.#logger = options.logger
     this.retention = options.retention
-    this.image = options.image
     this.#identity = options.identity
     this.#restored = options.restored
     this.nodeId = options.nodeId
@@ -125,7 +119,7 @@ export class NodeStore {
    * VERSION_TOO_OLD, without any change, if this version cannot read the data.
    */
   static async open(disk: Disk, options: StoreOptions): Promise<NodeStore> {
-    const { logger, clock, retention, files, space, image = null } = options
+    const { logger, clock, retention, files, space } = options
     const { makeNodeId, release = OWN_RELEASE } = options
     const hasRoom = (): boolean => space === undefined || space.look() === 'plenty'
     const { logSegmentBytes: segmentBytes, logEntriesInMemory: recentMax } = retention
@@ -137,7 +131,7 @@ export class NodeStore {
       assertKnown(state.mark, `what is stored in ${disk.path}`, await writerOf(disk), release)
       log = await LogStore.open({ disk, files, options: logOptions, logger }, state.mark)
       const identity = (await getMeta(disk, IDENTITY)) as Identity | null
-      const restored = await loadState(disk, state.generation, image)
+      const restored = await loadState(disk, state.generation)
       await noteWriter(disk, release)
       return new NodeStore({
         disk,
@@ -146,7 +140,6 @@ export class NodeStore {
         clock,
         logger,
         retention,
-        image,
         identity,
         restored,
         nodeId: await ensureNodeId(disk, makeNodeId),
@@ -333,10 +326,10 @@ export class NodeStore {
   }
 
   /**
-   * Turns a received state into the start of a new cluster, in one synchronous batch. Returns the resulting state.
+   * Turns a received state into the start of a new cluster, in one synchronous batch.
    * Close the store afterwards: its identity has changed.
    */
-  async foundFrom(incoming: IncomingSnapshot, refounding: Refounding): Promise<RestoredState> {
+  async foundFrom(incoming: IncomingSnapshot, refounding: Refounding): Promise<void> {
     assert(incoming instanceof StagedSnapshot, 'a snapshot is installed where it was staged')
     const restored = incoming.takeRestored()
     const { appliedIndex, appliedTerm, confState, revision, hash } = restored
@@ -349,8 +342,7 @@ export class NodeStore {
       members: restored.members.map(({ id }) => id),
       removed: restored.removed ?? [],
     }
-    const mark = await this.#refound(base, refounding, () => this.#state.switchWrites(generation))
-    return { ...restored, ...mark, members: refounding.founders }
+    await this.#refound(base, refounding, () => this.#state.switchWrites(generation))
   }
 
   /**
@@ -377,7 +369,7 @@ export class NodeStore {
     base: Parameters<typeof refoundingWrites>[0],
     refounding: Refounding,
     first: () => readonly Write[],
-  ): Promise<AppliedMark> {
+  ): Promise<void> {
     const { mark, writes } = refoundingWrites(base, refounding)
     const { appliedIndex: index, appliedTerm, confState } = mark
     const { term } = this.log.initialState().hardState
@@ -395,7 +387,6 @@ export class NodeStore {
         done: () => log.done(),
       }),
     )
-    return mark
   }
 
   #stage(meta: SnapshotMeta, skipped: readonly Section[]): StagedSnapshot {

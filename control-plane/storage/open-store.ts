@@ -3,7 +3,6 @@ import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Logger } from '../../shared/logger.ts'
 import type { DiskRoom } from '../ports.ts'
-import { ConsumerImage } from './consumer-image.ts'
 import { LevelDisk } from './level-disk.ts'
 import { NodeStore, type StoreOptions } from './node-store.ts'
 import { DEFAULT_RETENTION, type Retention } from './history/retention.ts'
@@ -20,9 +19,6 @@ const CLOCK: StoreOptions['clock'] = {
 
 /** Inside the database's directory, so that both are moved together. LevelDB uses other file names. */
 const LOG_DIRECTORY = 'raft-log'
-
-/** The image of Consumers in a data directory. */
-export const IMAGE = 'consumers.image'
 
 /**
  * Opens the store of a data directory: a database and a log in `<data-dir>/db`. Creates them if necessary. Rejects with
@@ -41,7 +37,6 @@ export async function openStoreIn(
     space,
     logger,
     clock: CLOCK,
-    image: new ConsumerImage(join(dataDir, IMAGE)),
     retention: { ...DEFAULT_RETENTION, ...retention },
     // 48 random bits, so that two nodes of a cluster never get the same id.
     makeNodeId: () => Math.max(1, randomBytes(6).readUIntBE(0, 6)),

@@ -17,7 +17,6 @@ import type {
 import { NO_CONF_STATE } from '../raft/entry.ts'
 import type { ConfState, NodeId } from '../raft/messages.ts'
 import { unreachable } from '../../shared/assert.ts'
-import type { ConsumerImage } from './consumer-image.ts'
 import { loadDefinitions } from './definition-files/definition-records.ts'
 import type { Disk, DiskSnapshot, Write } from './disk.ts'
 import { historyTexts } from './history/history-values.ts'
@@ -203,13 +202,9 @@ export async function loadMark(
  * Reads a whole state. Rejects with STORAGE_CORRUPT if a record is damaged, or if the definitions do not match the
  * config hash, which also detects missing ones.
  */
-export async function loadState(
-  disk: Disk,
-  generation: number,
-  image: ConsumerImage | null = null,
-): Promise<RestoredState> {
+export async function loadState(disk: Disk, generation: number): Promise<RestoredState> {
   const mark = await loadMark(disk, generation)
-  const { definitions, consumers } = await loadDefinitions({ disk, generation, mark }, image)
+  const { definitions, consumers } = await loadDefinitions(disk, generation, mark)
   const idempotency: (IdempotencyRecord & { readonly index: number })[] = []
   for await (const page of recordPages(disk, sectionRange(generation, SECTION.idempotency))) {
     for (const { suffix, payload } of page) {

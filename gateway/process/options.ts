@@ -303,6 +303,7 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
   }
 }
 
+/** These run even if single options are invalid, so a setting may be an `Invalid`. */
 function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
   const { controlUrls, definitionsDir, labels, network, clients } = settings
   const texts = Object.entries(labels).flat()
@@ -332,10 +333,10 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
       network.proxyProtocol === 'off' || network.trustedProxies.length > 0,
       'needs --trusted-proxies: PROXY headers from other addresses are not trusted',
     ],
-    // An invalid bound has its own issue, and compares as false.
     [
       'clients.targetBytesMax',
-      !(clients.targetBytesMax >= clients.headBytesMax),
+      typeof clients.targetBytesMax !== 'number' ||
+        !(clients.targetBytesMax >= clients.headBytesMax),
       'must be less than --client-head-bytes, because the target is a part of the head',
     ],
   ]

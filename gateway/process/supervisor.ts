@@ -123,7 +123,7 @@ export class Supervisor {
     this.#alarms.onChange(() => this.#reportAgain())
     this.#served = new ServedConfig(settings.sealKeys)
     this.#source = settings.definitionsDir === null ? 'control-plane' : 'definitions'
-    const { name, records, sealKeys } = settings
+    const { name, records, sealKeys, dataDir, pluginOptions } = settings
     this.#records =
       records === null ? null : new RecordFile(records.destination, logger, this.#alarms)
     const file = new KeptList<UsageReport>(join(settings.dataDir, 'usage.pending'), 'usage', logger)
@@ -161,11 +161,8 @@ export class Supervisor {
       logger,
       alarms: this.#alarms,
       metricsLevel: settings.metrics,
-      cacheBytes: Number(settings.pluginOptions['cache-memory-mib']) * 2 ** 20,
-      cacheFiles: filePlaceOf(
-        settings.dataDir,
-        Number(settings.pluginOptions['cache-disk-mib']) * 2 ** 20,
-      ),
+      cacheBytes: Number(pluginOptions['cache-memory-mib']) * 2 ** 20,
+      cacheFiles: filePlaceOf(dataDir, Number(pluginOptions['cache-disk-mib']) * 2 ** 20),
       consumerStore: this.#served.replica.consumerStore.memory,
       usage: this.#usage,
       counts: this.#counts,

@@ -1,6 +1,6 @@
 // Goal: measure what a million Consumers cost a node. Method: create and restore a backup, and start real nodes on it,
 // once with few Consumers and once with many.
-// Measures the start with and without the image of Consumers, memory, and the cost of changing one key.
+// Measures the start, memory, and the cost of changing one key.
 // BENCH_CONSUMERS sets the larger number. With BENCH_DIR, the data is created there once and reused.
 import { execFile } from 'node:child_process'
 import { hash } from 'node:crypto'
@@ -18,15 +18,13 @@ const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
 const FEW = 1_000
 const MANY = Number(process.env['BENCH_CONSUMERS'] ?? 1_000_000)
 const KEPT = process.env['BENCH_DIR'] ?? null
-/** The first start after a restore, and a start that must read every Consumer. */
-const STARTS = ['first', 'without an image'] as const
 const CHANGES = 500
 const REST_MS = Number(process.env['BENCH_REST_MS'] ?? 10_000)
 const READY_MS_MAX = 120_000
 /** Processor time per second of an idle node. */
 const IDLE_US = 50_000
 
-/** Prints a line for each start, and one for the changes after it. */
+/** Prints a line for the start, and one for the changes after it. */
 export async function run(): Promise<void> {
   for (const consumers of [FEW, MANY]) {
     const fleet = await Fleet.open()
@@ -39,7 +37,7 @@ export async function run(): Promise<void> {
         dataDir: join(dir, 'n1'),
         options: ['--log-level', 'warn'],
       })
-      for (const start of STARTS) await measureStart(node, { start, consumers })
+      await measureStart(node, consumers)
       await untilIdle(node)
       await measureChanges(node, consumers)
     } finally {
@@ -60,13 +58,7 @@ async function fill(dir: string, consumers: number): Promise<void> {
   await rm(file)
 }
 
-async function measureStart(
-  node: Process,
-  about: { readonly start: (typeof STARTS)[number]; readonly consumers: number },
-): Promise<void> {
-  await node.kill('SIGTERM')
-  if (about.start === 'without an image')
-    await rm(join(node.dataDir, 'consumers.image'), { force: true })
+async function measureStart(node: Process, consumers: number): Promise<void> {
   const began = performance.now()
   node.start()
   await node.ready(READY_MS_MAX)
@@ -80,7 +72,7 @@ async function measureStart(
   }
   printFigure({
     bench: 'crowd',
-    ...about,
+    consumers,
     'start to ready, s': readyMs / 1_000,
     'processor time until then, s': readyCpuUs / 1e6,
     'processor time after a rest, s': cpuUsOf(node.pid) / 1e6,
@@ -90,7 +82,7 @@ async function measureStart(
   })
 }
 
-/** Waits until the node has compared its definition files and written its image. */
+/** Waits until the node has compared its definition files. */
 async function untilIdle({ pid }: Process): Promise<void> {
   for (let usedUs = Infinity; usedUs > IDLE_US;) {
     const beganUs = cpuUsOf(pid)

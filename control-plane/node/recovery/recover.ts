@@ -2,7 +2,6 @@ import type { Logger } from '../../../shared/logger.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { AppliedBatch, Identity, NodeAddress } from '../../ports.ts'
 import type { Entry } from '../../raft/messages.ts'
-import type { ReplicatedState } from '../../state-machine/state.ts'
 import type { NodeStore } from '../../storage/node-store.ts'
 import { openStoreIn } from '../../storage/open-store.ts'
 import type { Refounding } from '../../storage/backup/refounding.ts'
@@ -62,30 +61,10 @@ export async function refoundAlone(
       definitions: applier.state.count,
     }
     const refounding = await decide(survivor)
-    if (refounding !== null) {
-      await store.refound(batch, refounding)
-      await writeImage(store, applier.state, refounding.revision, shell.logger)
-    }
+    if (refounding !== null) await store.refound(batch, refounding)
     return { survivor, refounding }
   } finally {
     await store.close()
-  }
-}
-
-/** Writes the image of Consumers to speed up the first start. A failure does not affect the recovery. */
-async function writeImage(
-  { image }: NodeStore,
-  state: ReplicatedState,
-  revision: number,
-  logger: Logger,
-): Promise<void> {
-  try {
-    await image?.writeFirst(state, revision)
-  } catch (error) {
-    logger.warn(
-      { err: error },
-      'the image of Consumers was not written; the first start takes longer',
-    )
   }
 }
 

@@ -4,12 +4,11 @@ import { RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import { hasCode, syncDirectory } from '../../../shared/process/files.ts'
 import { makeOwnDirectory } from '../../../shared/process/own-directory.ts'
-import { ReplicatedState } from '../../state-machine/state.ts'
 import { BackupCheck, type BackupContents } from './backup-contents.ts'
 import { BackupDecoder } from './backup-format.ts'
 import { readBackup } from './read-backup.ts'
 import type { NodeStore } from '../node-store.ts'
-import { IMAGE, openStoreIn } from '../open-store.ts'
+import { openStoreIn } from '../open-store.ts'
 import { votersOnly, type Refounding } from './refounding.ts'
 
 /** Directory for an unfinished restore. */
@@ -47,25 +46,22 @@ export async function restoreBackup(options: {
   const partial = join(dataDir, PARTIAL)
   await mkdir(partial)
   const store = await openStoreIn(partial, logger)
-  let hasImage: boolean
   try {
-    hasImage = await fill(store, file, refounding)
+    await fill(store, file, refounding)
   } finally {
     await store.close()
   }
   await rename(join(partial, 'db'), join(dataDir, 'db'))
   for (const folder of [dataDir, dirname(dataDir)]) await syncDirectory(folder)
-  // Must come after the database. An image alone would count as data, and the next restore would be refused.
-  if (hasImage) await rename(join(partial, IMAGE), join(dataDir, IMAGE))
   await rm(partial, { recursive: true })
   return { contents, refounding }
 }
 
 /**
- * Loads the backup into the store. Returns whether an image was written too. Checksums of the file and of the state
+ * Loads the backup into the store. Checksums of the file and of the state
  * detect missing data.
  */
-async function fill(store: NodeStore, file: string, refounding: Refounding): Promise<boolean> {
+async function fill(store: NodeStore, file: string, refounding: Refounding): Promise<void> {
   const backup = new BackupDecoder()
   let incoming: Awaited<ReturnType<NodeStore['receiveState']>> | null = null
   for await (const piece of readBackup(file)) {
@@ -78,8 +74,7 @@ async function fill(store: NodeStore, file: string, refounding: Refounding): Pro
   backup.finish()
   if (incoming === null) throw new RaftwayError('BACKUP_DAMAGED', 'the backup is empty')
   await incoming.finish()
-  const state = ReplicatedState.restore(await store.foundFrom(incoming, refounding))
-  return (await store.image?.writeFirst(state, state.revision)) ?? false
+  await store.foundFrom(incoming, refounding)
 }
 
 /** Revisions must increase: clients of the old cluster must not mistake new revisions for ones that they have seen. */

@@ -3,7 +3,7 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PackedDefinitions } from '../../../control-plane/state-machine/packed-definitions.ts'
-import { segmentsOf, TextStore } from '../../../control-plane/state-machine/text-store.ts'
+import { TextStore } from '../../../control-plane/state-machine/text-store.ts'
 
 /** Sizes of texts that share a segment, nearly fill one, or need their own. */
 const SIZES = [0, 7, 900, 20_000, 32_760, 300_000]
@@ -38,15 +38,6 @@ test('a text is the last one that was written, and views do not change, under ra
     }),
     { numRuns: 60 },
   )
-})
-
-test('adopted segments keep their texts, also behind a text that is larger than a segment', () => {
-  const few = Array.from({ length: 400 }, (_, i) => Buffer.alloc(900, i % 250))
-  const texts = [Buffer.alloc(300_000, 1), ...few]
-  const store = new TextStore()
-  for (const segment of segmentsOf(texts)) store.adopt(Buffer.from(segment))
-  const differing = texts.findIndex((text, i) => !store.get(i + 1).equals(text))
-  expect(differing).toBe(-1)
 })
 
 test('texts that change repeatedly take at most a third more room than their content', () => {

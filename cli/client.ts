@@ -2,7 +2,14 @@ import { randomUUID } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import { hostname, userInfo } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
-import type { z } from 'zod'
+import { z } from 'zod'
+import { CONFIG } from '../shared/api/config.ts'
+import {
+  type Contract,
+  type InputOf,
+  type ResponseOf,
+  methodAndPath,
+} from '../shared/api/contract.ts'
 import { describeError, type Issue } from '../shared/errors.ts'
 import { tlsMismatch } from '../shared/net/tls-mismatch.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../shared/limits.ts'
@@ -18,21 +25,28 @@ const CLIENT_DOUBT_MS = 1_000
 const CLIENT_REQUEST_MS = 30_000
 const CLIENT_RESPONSE_BYTES_MAX = 1_024 * 1024 * 1024
 
-/** One call of the HTTP API. */
-export type Call = {
-  readonly method: 'GET' | 'PUT' | 'POST' | 'DELETE'
-  /** Already encoded, such as `/v1/apis/petstore`. */
-  readonly path: string
-  readonly query?: Readonly<
-    Record<string, string | number | boolean | readonly string[] | undefined>
-  >
-  readonly body?: unknown
-  readonly headers?: Readonly<Record<string, string>>
+/** What the client needs to know of a contract. */
+type Described = Pick<Contract, 'route' | 'response'>
+
+/** The input of a call, and how to wait for it. */
+export type CallInput<C extends Described> = InputOf<C> & Waiting
+
+type Waiting = {
   /** How long the call itself may wait, on top of the usual timeout. */
   readonly waitMs?: number
   /** Shown to people while the call runs. Default: the URL of the node. */
   readonly waitingFor?: string
 }
+
+type Input = Waiting & {
+  readonly params?: Readonly<Record<string, string>>
+  readonly query?: object
+  readonly headers?: object
+  readonly body?: unknown
+}
+
+/** A call as an HTTP request. `path` is encoded. */
+type Call = Input & { readonly method: string; readonly path: string }
 
 /** The progress of a call. */
 type Course = { last: ApiProblem | null }
@@ -95,17 +109,19 @@ export class ControlClient {
   }
 
   /**
-   * Makes a call. Throws ApiProblem: an error from the node, UNREACHABLE, or BAD_ANSWER if `schema` rejects the
-   * response.
+   * Makes a call. Throws ApiProblem: an error from the node, UNREACHABLE, or BAD_ANSWER if the response
+   * does not fit the contract.
    */
-  call<T>(call: Call, schema: z.ZodType<T>): Promise<T> {
+  call<C extends Described>(contract: C, input?: CallInput<C>): Promise<ResponseOf<C>> {
+    const call = callOf(contract, input)
     const course: Course = { last: null }
-    const work = (): Promise<T> => this.#callInTurn(call, schema, course)
+    // `checked` has compared it with the contract.
+    const work = () => this.#callInTurn(call, contract, course) as Promise<ResponseOf<C>>
     if (this.#progress === null) return work()
     return this.#progress.aside(() => courseText(course, call.waitingFor ?? this.url), work)
   }
 
-  async #callInTurn<T>(call: Call, schema: z.ZodType<T>, course: Course): Promise<T> {
+  async #callInTurn(call: Call, contract: Described, course: Course): Promise<unknown> {
     const isRead = call.method === 'GET'
     const key = isRead ? {} : { 'idempotency-key': randomUUID(), 'raftway-author': author() }
     const headers = { accept: 'application/json', ...key, ...call.headers }
@@ -114,7 +130,7 @@ export class ControlClient {
       let isWorthWaiting = false
       for (let tried = 0; tried < this.#urls.length; tried++) {
         try {
-          return parseResponse(await this.#send({ ...call, headers }), schema)
+          return checked(await this.#send({ ...call, headers }), contract)
         } catch (error) {
           const isLastUrl = tried === this.#urls.length - 1
           if (!(error instanceof ApiProblem) || !mayRetry(error, isLastUrl)) throw error
@@ -137,7 +153,7 @@ export class ControlClient {
    * revision.
    */
   async openWatch(from: number | null, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
-    const call: Call = { method: 'GET', path: '/v1/watch', query: { from: from ?? undefined } }
+    const call = callOf(CONFIG.watch, { query: { from: from ?? undefined } })
     const answer = await this.#request(call, CLIENT_REQUEST_MS, signal)
     if (answer.statusCode !== 200) throw problemOf(statusOf(answer), await this.#read(answer))
     const issue = watchFormatIssue(answer.headers[WATCH_FORMAT_HEADER])
@@ -148,22 +164,18 @@ export class ControlClient {
 
   /**
    * Opens a response that is too large for memory, on the first node that provides it. Throws like `call`. If the
-   * stream breaks later, the caller must start again. `waitMs`: how long the node may prepare the response, on top of the
-   * usual timeout.
+   * stream breaks later, the caller must start again.
    */
-  async openStream(
-    path: string,
-    query: NonNullable<Call['query']>,
-    waitMs = 0,
+  async openStream<C extends Described>(
+    contract: C,
+    input: CallInput<C>,
   ): Promise<IncomingMessage> {
+    const call = callOf(contract, input)
     let last: ApiProblem | null = null
     for (let tried = 0; tried < CLIENT_ROUNDS_MAX * this.#urls.length; tried++) {
       if (tried > 0 && tried % this.#urls.length === 0) await pause(CLIENT_RETRY_MS)
       try {
-        const answer = await this.#request(
-          { method: 'GET', path, query },
-          CLIENT_REQUEST_MS + waitMs,
-        )
+        const answer = await this.#request(call, CLIENT_REQUEST_MS + (call.waitMs ?? 0))
         if (answer.statusCode === 200) return answer
         throw problemOf(statusOf(answer), await this.#read(answer))
       } catch (error) {
@@ -337,7 +349,13 @@ function moreTelling(last: ApiProblem | null, error: ApiProblem): ApiProblem {
   return last !== null && error.status === 0 ? last : error
 }
 
-function queryText(query: NonNullable<Call['query']>): string {
+function callOf(contract: Described, { params = {}, ...input }: Input = {}): Call {
+  const { method, path } = methodAndPath(contract)
+  const encode = (_: string, name: string): string => encodeURIComponent(params[name] ?? '')
+  return { ...input, method, path: path.replace(/\{(\w+)\}/g, encode) }
+}
+
+function queryText(query: object): string {
   const params = new URLSearchParams()
   for (const [name, value] of Object.entries(query)) {
     for (const one of Array.isArray(value) ? value : [value]) {
@@ -361,12 +379,13 @@ function parseJson(text: string, status: number): unknown {
   }
 }
 
-function parseResponse<T>(body: unknown, schema: z.ZodType<T>): T {
-  const parsed = schema.safeParse(body)
-  if (parsed.success) return parsed.data
-  const issue = parsed.error.issues[0]
-  const detail = `the response is not understood: ${issue?.path.join('.') ?? ''} ${issue?.message ?? ''}`
-  throw new ApiProblem({ code: 'BAD_ANSWER', status: 200, detail, cause: parsed.error })
+/** Rejects only missing members and wrong types. A newer node may send more members and values, and `-o json` shows them. */
+function checked(body: unknown, { response }: Described): unknown {
+  const error = response instanceof z.ZodType ? response.safeParse(body).error : undefined
+  const issue = error?.issues.find(({ code }) => code === 'invalid_type')
+  if (issue === undefined) return body
+  const detail = `the response is not understood: ${issue.path.join('.')} ${issue.message}`
+  throw new ApiProblem({ code: 'BAD_ANSWER', status: 200, detail, cause: error })
 }
 
 /** Reads the error from a response: a problem document, or whatever a proxy sent. */

@@ -1,7 +1,8 @@
-import type { z } from 'zod'
+import { GATEWAYS } from '../shared/api/gateways.ts'
+import type { ResponseOf } from '../shared/api/contract.ts'
+import type { Rollout, WriteContract } from '../shared/api/common.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
-import { gatewaysResponse, type Rollout } from './responses.ts'
-import type { Call, ControlClient } from './client.ts'
+import type { ControlClient, CallInput } from './client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from './command.ts'
 import { EXIT, type ExitCode } from './exit-codes.ts'
 import { UsageError } from './failures.ts'
@@ -25,21 +26,21 @@ export type WaitArguments = ArgumentsOf<typeof WAIT_OPTIONS>
 type WriteContext = { readonly client: ControlClient; readonly terminal: Terminal }
 
 /** Makes a write. If requested, waits for gateways and shows their progress. Throws as the client does. */
-export async function writeAndWait<T>(
+export async function writeAndWait<C extends WriteContract>(
   context: WriteContext,
-  call: Call & { readonly schema: z.ZodType<T> },
+  contract: C,
+  input: CallInput<C>,
   args: WaitArguments,
-): Promise<T> {
+): Promise<ResponseOf<C>> {
   const timeoutMs = args['timeout-ms']
   if (timeoutMs < 0 || timeoutMs > WAIT_APPLIED_MS_MAX) {
     throw new UsageError(`--timeout-ms must be 0 to ${WAIT_APPLIED_MS_MAX} (WAIT_APPLIED_MS_MAX)`)
   }
-  const { schema, ...plain } = call
-  if (args.wait !== true) return context.client.call(plain, schema)
-  const query = { ...call.query, wait: 'applied', timeoutMs }
+  if (args.wait !== true) return context.client.call(contract, input)
+  const query = { ...input.query, wait: 'applied', timeoutMs }
   return context.terminal.progress.during(
     () => lookAtGateways(context.client),
-    () => context.client.call({ ...plain, query, waitMs: timeoutMs }, schema),
+    () => context.client.call(contract, { ...input, query, waitMs: timeoutMs }),
   )
 }
 
@@ -61,7 +62,7 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
 
 /** Describes how many gateways have the change, and which do not. */
 async function lookAtGateways(client: ControlClient): Promise<string> {
-  const { items } = await client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)
+  const { items } = await client.call(GATEWAYS.listGateways)
   const connected = items.filter((gateway) => gateway.connected)
   const behind = connected.filter(
     ({ behind: count, otherCluster }) => (count ?? 0) > 0 || typeof otherCluster === 'string',

@@ -1,18 +1,7 @@
 // Limits that several files in this part use.
 
-/** Default for how long a rotated key stays valid beside the new one. */
-export const KEY_OVERLAP_SECONDS_DEFAULT = 86_400
-/** Longest lifetime that a call can give a key, new or rotated. */
-export const KEY_SECONDS_MAX = 10 * 366 * 86_400
-/** Shortest password. @limit Authentication */
-export const PASSWORD_CHARS_MIN = 8
-export const MESSAGE_CHARS_MAX = 1_024
-export const IDEMPOTENCY_KEY_CHARS_MAX = 128
 /** Body size of any other admin call. @limit Cluster and admin API */
 export const API_CALL_BODY_BYTES_MAX = 3 * 1024 * 1024
-export const PAGE_ITEMS_DEFAULT = 100
-export const WAIT_APPLIED_MS_DEFAULT = 5_000
-export const AUTHOR_CHARS_MAX = 128
 export const API_HEADERS_MS_MAX = 10_000
 /** How long a client may receive nothing of its response before it is disconnected. */
 export const RESPONSE_STALL_MS_MAX = 60_000

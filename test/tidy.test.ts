@@ -79,8 +79,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/definitions/',
     'shared/net/',
     'control-plane/',
+    'shared/routing/',
+    'plugins/',
     'control-plane/access/',
-    'control-plane/api/',
   ],
   'extensions/': [
     'shared/net/',

@@ -1,4 +1,5 @@
-import { clusterResponse, type ClusterResponse, type GatewaysResponse } from '../responses.ts'
+import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
+import type { GatewayList } from '../../shared/api/gateways.ts'
 import type { ControlClient } from '../client.ts'
 import { alarmsOf, type SourcedAlarm } from '../render/alarms.ts'
 
@@ -10,7 +11,7 @@ const SILENT_MS = 3_000
 
 /** The control plane from every node's view: `GET /v1/cluster` of one node, and details from each member. */
 export type InspectedCluster = {
-  readonly cluster: ClusterResponse
+  readonly cluster: Cluster
   readonly members: readonly InspectedMember[]
   /** Null if unknown. */
   readonly gateways: GatewaySummary | null
@@ -25,7 +26,7 @@ type GatewaySummary = {
   readonly alarms: readonly SourcedAlarm[]
 }
 
-export type InspectedMember = ClusterResponse['members'][number] & {
+export type InspectedMember = Cluster['members'][number] & {
   /** up: the member responds. unreachable: the leader hears it, but it does not respond to us. down: neither. */
   readonly condition: 'up' | 'unreachable' | 'down'
   /** Committed entries that the member has not applied. Null if unknown. */
@@ -41,8 +42,8 @@ export type InspectedMember = ClusterResponse['members'][number] & {
  */
 export async function inspectCluster(
   client: ControlClient,
-  cluster: ClusterResponse,
-  gateways: GatewaysResponse | null,
+  cluster: Cluster,
+  gateways: GatewayList | null,
 ): Promise<InspectedCluster> {
   const answers = await Promise.all(
     cluster.members.map(({ api }) => askMember(client.another(api))),
@@ -75,7 +76,7 @@ export async function inspectCluster(
  * single broken link does no harm.
  */
 function cutOff(
-  own: ClusterResponse,
+  own: Cluster,
   around: {
     readonly name: string
     readonly leader: string | null
@@ -96,10 +97,8 @@ function cutOff(
   return isFine ? [] : silent.map((one) => one.name).filter(isThere)
 }
 
-async function askMember(client: ControlClient): Promise<ClusterResponse | null> {
-  const answer = client
-    .call({ method: 'GET', path: '/v1/cluster' }, clusterResponse)
-    .catch(() => null)
+async function askMember(client: ControlClient): Promise<Cluster | null> {
+  const answer = client.call(CLUSTER.getCluster).catch(() => null)
   const silence = Promise.withResolvers<null>()
   const timer = setTimeout(() => silence.resolve(null), ASK_MS)
   try {
@@ -110,7 +109,7 @@ async function askMember(client: ControlClient): Promise<ClusterResponse | null>
   }
 }
 
-function countGateways({ items }: GatewaysResponse): GatewaySummary {
+function countGateways({ items }: GatewayList): GatewaySummary {
   const connected = items.filter((gateway) => gateway.connected)
   return {
     connected: connected.length,

@@ -1,4 +1,4 @@
-import type { ClusterResponse } from '../responses.ts'
+import type { Cluster } from '../../shared/api/cluster.ts'
 import { alarmsOf, renderAlarms } from '../render/alarms.ts'
 import type { Colours } from '../render/colour.ts'
 import { renderTable } from '../render/table.ts'
@@ -42,7 +42,7 @@ export function renderStatus(inspected: InspectedCluster, colours: Colours): str
 }
 
 /** Prints names, roles and addresses. */
-export function renderMembers(members: ClusterResponse['members']): string {
+export function renderMembers(members: Cluster['members']): string {
   const isMixed = versionsText(members) !== null
   const head = ['NAME', 'ROLE', 'STATE', 'API', 'PEER']
   return renderTable(
@@ -56,7 +56,7 @@ export function renderMembers(members: ClusterResponse['members']): string {
 
 /** Reports different versions, as during an upgrade. Null if all members run the same. */
 function versionsText(
-  members: readonly Pick<ClusterResponse['members'][number], 'name' | 'version'>[],
+  members: readonly Pick<Cluster['members'][number], 'name' | 'version'>[],
 ): string | null {
   const named = new Map<string, string[]>()
   for (const { name, version } of members) {
@@ -70,7 +70,7 @@ function versionsText(
 
 /** Warns if only some members require tokens. Null if all do the same. */
 function openText(
-  members: readonly Pick<ClusterResponse['members'][number], 'name' | 'auth'>[],
+  members: readonly Pick<Cluster['members'][number], 'name' | 'auth'>[],
 ): string | null {
   const open = members.filter(({ auth }) => auth === 'off').map(({ name }) => name)
   if (open.length === 0 || !members.some(({ auth }) => auth === 'on')) return null

@@ -1,8 +1,9 @@
+import { CONFIG } from '../../shared/api/config.ts'
+import type { WrittenMany } from '../../shared/api/common.ts'
 import type { PlacedDefinition, PlacedIssue } from '../../shared/documents/placed-definitions.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import { isAccessKind, type DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { configResponse, writeResponse, type WriteResponse } from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { APPLY_CHECKS, type Verify } from '../apply-checks.ts'
 import { batchesOf, checkTogether, type WrittenOperation } from '../batches.ts'
@@ -113,7 +114,7 @@ type Context = {
 
 type Applied = {
   readonly plan: readonly PlannedChange[]
-  readonly answer: WriteResponse | { readonly revision: number; readonly rollout?: undefined }
+  readonly answer: WrittenMany | { readonly revision: number; readonly rollout?: undefined }
   /** The definitions before. */
   readonly standing: readonly Comparable[]
 }
@@ -144,7 +145,7 @@ async function applyOnce(
   loaded: readonly PlacedDefinition[],
   args: ApplyArguments,
 ): Promise<Applied> {
-  const standing = await context.client.call({ method: 'GET', path: '/v1/config' }, configResponse)
+  const standing = await context.client.call(CONFIG.getConfig)
   const given = loaded.map(({ definition }) => definition)
   const { definitions: wanted, unsure } = withoutSecrets(given, standing.definitions)
   const prune = args.prune === true ? prunable(args, given) : null
@@ -226,12 +227,12 @@ async function write(
     readonly plan: readonly PlannedChange[]
     readonly standing: { readonly definitions: readonly Comparable[] }
   },
-): Promise<WriteResponse> {
+): Promise<WrittenMany> {
   const { args, loaded, standing } = how
   const batches = batchesOf(operations, standing.definitions)
   if (batches.length > 1) {
     checkTogether(loaded, standing.definitions, operations)
-    if (args['dry-run'] === true) return { revision: 0, results: [] }
+    if (args['dry-run'] === true) return { revision: 0, results: [], unchanged: false }
     const count = `${operations.length} definitions`
     context.terminal.say(`${count} are checked, and written in ${batches.length} transactions`)
   }
@@ -244,21 +245,15 @@ async function write(
       ...(args.message === undefined ? {} : { message: args.message }),
       ...(guard === undefined ? {} : { ifConfigRevision: guard }),
     }
-    const query = args['dry-run'] === true ? { dryRun: true } : {}
-    const call = { method: 'POST', path: '/v1/transactions', query, body } as const
+    const input = { query: { dryRun: args['dry-run'] }, body }
     const isLast = at === batches.length - 1
     const answer = await context.terminal.progress.aside(
       () => `writing: ${at} of ${batches.length} transactions`,
-      () =>
-        writeAndWait(
-          context,
-          { ...call, schema: writeResponse },
-          { ...args, wait: isLast && args.wait },
-        ),
+      () => writeAndWait(context, CONFIG.transact, input, { ...args, wait: isLast && args.wait }),
     )
-    if (args['dry-run'] !== true && (answer.results ?? []).length > 0)
+    if (args['dry-run'] !== true && answer.results.length > 0)
       context.revisions.push(answer.revision)
-    for (const { kind, name } of answer.results ?? []) {
+    for (const { kind, name } of answer.results) {
       const key = definitionKey(kind, name)
       const each = planned.get(key)
       // If only a node can compare a secret, the plan says unchanged.

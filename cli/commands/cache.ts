@@ -1,12 +1,9 @@
-import { z } from 'zod'
-import { rolloutResponse } from '../responses.ts'
+import { CONFIG } from '../../shared/api/config.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { UsageError } from '../failures.ts'
 import { printJson } from '../output.ts'
 import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../rollout.ts'
-
-const purgeResponse = z.looseObject({ revision: z.number(), rollout: rolloutResponse.optional() })
 
 /** `raftway cache purge`. */
 export const CACHE_COMMANDS = [
@@ -40,9 +37,8 @@ export const CACHE_COMMANDS = [
       if (isNamed === (args.all === true)) {
         throw new UsageError('say what to purge: --api, --prefix and --tag, or --all')
       }
-      const call = { method: 'POST', path: '/v1/cache/purge', body: { api, prefix, tag } } as const
       const done = await withClient(args, terminal, (client) =>
-        writeAndWait({ client, terminal }, { ...call, schema: purgeResponse }, args),
+        writeAndWait({ client, terminal }, CONFIG.purgeCache, { body: { api, prefix, tag } }, args),
       )
       if (args.output === 'json') printJson(terminal, done)
       else terminal.say(`purged at revision ${done.revision}`)

@@ -1,13 +1,7 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
+import { GATEWAYS } from '../../shared/api/gateways.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
-import {
-  anyResponse,
-  clusterResponse,
-  gatewaysResponse,
-  leaderResponse,
-  memberResponse,
-  type ClusterResponse,
-} from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { inspectCluster } from '../cluster/inspect.ts'
@@ -36,9 +30,7 @@ const STATUS = defineCommand({
   run: async (args, terminal) => {
     const inspected = await withClient(args, terminal, async (client) => {
       const cluster = await askWithLeader(client)
-      const gateways = await client
-        .call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)
-        .catch(() => null)
+      const gateways = await client.call(GATEWAYS.listGateways).catch(() => null)
       return inspectCluster(client, cluster, gateways)
     })
     const { cluster, members, gateways } = inspected
@@ -49,9 +41,9 @@ const STATUS = defineCommand({
 })
 
 /** Asks again if there is no leader, because an election takes only a moment. */
-async function askWithLeader(client: ControlClient): Promise<ClusterResponse> {
+async function askWithLeader(client: ControlClient): Promise<Cluster> {
   for (let round = 1; ; round++) {
-    const cluster = await client.call({ method: 'GET', path: '/v1/cluster' }, clusterResponse)
+    const cluster = await client.call(CLUSTER.getCluster)
     if (cluster.leader !== null || round >= CLIENT_ROUNDS_MAX) return cluster
     client.moveOn()
     await pause(CLIENT_RETRY_MS)
@@ -66,7 +58,7 @@ const MEMBERS = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     const { members } = await withClient(args, terminal, (client) =>
-      client.call({ method: 'GET', path: '/v1/cluster' }, clusterResponse),
+      client.call(CLUSTER.getCluster),
     )
     if (args.output === 'json') printJson(terminal, { members })
     else terminal.out(renderMembers(members))
@@ -82,7 +74,7 @@ const LEADER = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     const { leader, members, term } = await withClient(args, terminal, (client) =>
-      client.call({ method: 'GET', path: '/v1/cluster' }, clusterResponse),
+      client.call(CLUSTER.getCluster),
     )
     if (leader === null) throw new CommandFailure(EXIT.unavailable, 'NO_LEADER: nobody leads now')
     const api = members.find(({ name }) => name === leader)?.api ?? null
@@ -101,15 +93,10 @@ const ADD = defineCommand({
   run: async (args, terminal) => {
     readHostPort('PEER', args.peer)
     const answer = await withClient(args, terminal, (client) =>
-      client.call(
-        {
-          method: 'POST',
-          path: '/v1/cluster/members',
-          body: { peer: args.peer },
-          waitingFor: `${args.peer} to join`,
-        },
-        memberResponse,
-      ),
+      client.call(CLUSTER.addMember, {
+        body: { peer: args.peer },
+        waitingFor: `${args.peer} to join`,
+      }),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${answer.member.name} added\n`)
@@ -126,9 +113,8 @@ const REMOVE = defineCommand({
   positionals: { name: { describe: 'the member', required: true } },
   options: OPTIONS,
   run: async (args, terminal) => {
-    const path = `/v1/cluster/members/${encodeURIComponent(args.name)}`
     const answer = await withClient(args, terminal, (client) =>
-      client.call({ method: 'DELETE', path }, anyResponse),
+      client.call(CLUSTER.removeMember, { params: { name: args.name } }),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${args.name} removed\n`)
@@ -145,9 +131,8 @@ const PROMOTE = defineCommand({
   positionals: { name: { describe: 'the learner', required: true } },
   options: OPTIONS,
   run: async (args, terminal) => {
-    const path = `/v1/cluster/members/${encodeURIComponent(args.name)}/promote`
     const answer = await withClient(args, terminal, (client) =>
-      client.call({ method: 'POST', path }, anyResponse),
+      client.call(CLUSTER.promoteMember, { params: { name: args.name } }),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${args.name} promoted\n`)
@@ -169,15 +154,10 @@ const TRANSFER = defineCommand({
   run: async (args, terminal) => {
     if (args.name === '') throw new UsageError('name a voter, or leave the name out')
     const answer = await withClient(args, terminal, (client) =>
-      client.call(
-        {
-          method: 'POST',
-          path: '/v1/cluster/leader',
-          body: { name: args.name },
-          waitingFor: `${args.name ?? 'another voter'} to lead`,
-        },
-        leaderResponse,
-      ),
+      client.call(CLUSTER.transferLeadership, {
+        body: { name: args.name },
+        waitingFor: `${args.name ?? 'another voter'} to lead`,
+      }),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${answer.leader} leads\n`)

@@ -1,12 +1,9 @@
+import { CONFIG } from '../../shared/api/config.ts'
+import { type DefinitionContracts, definitionContracts } from '../../shared/api/definitions.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import type { InputOf } from '../../shared/api/contract.ts'
 import { isAccessKind, KIND_NAMES, writerOf, type Kind } from '../../shared/definitions/kinds.ts'
 import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
-import {
-  configResponse,
-  definitionResponse,
-  deleteResponse,
-  listResponse,
-  type DefinitionResponse,
-} from '../responses.ts'
 import {
   CONTROL_OPTION,
   OUTPUT_OPTION,
@@ -16,7 +13,7 @@ import {
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type OptionSpecs, type Terminal } from '../command.ts'
 import { EXIT, type ExitCode } from '../exit-codes.ts'
-import { definitionPath, readKind } from '../parse/kind-argument.ts'
+import { readKind } from '../parse/kind-argument.ts'
 import { printJson, printYaml } from '../output.ts'
 import { definitionTable } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
@@ -123,10 +120,7 @@ export const EXPORT_COMMANDS = [
     },
     run: async (args, terminal) => {
       const config = await withClient(args, terminal, (client) =>
-        client.call(
-          { method: 'GET', path: '/v1/config', query: { revision: args.revision } },
-          configResponse,
-        ),
+        client.call(CONFIG.getConfig, { query: { revision: args.revision } }),
       )
       const writable = config.definitions.filter(({ kind }) => !UNWRITABLE.has(kind))
       const selected = writable.filter(selectionOf(args))
@@ -160,17 +154,14 @@ export async function showDefinitions(
   terminal: Terminal,
 ): Promise<ExitCode> {
   const { name } = args
-  const consistency = args.stale === true ? 'stale' : undefined
+  const consistency = args.stale === true ? ('stale' as const) : undefined
   const query = { label: args.label, consistency }
   const found = await withClient(args, terminal, async (client) =>
     name === undefined
       ? listAll(client, kind, query)
-      : client.call(
-          { method: 'GET', path: definitionPath(kind, name), query: { consistency } },
-          definitionResponse,
-        ),
+      : client.call(definitionContracts(kind).get, { params: { name }, query: { consistency } }),
   )
-  const items = 'items' in found ? (found.items as readonly DefinitionResponse[]) : [found]
+  const items = 'items' in found ? found.items : [found]
   if (args.output === 'json') printJson(terminal, found)
   else if (args.output === 'yaml') await printYaml(terminal, items)
   else if (items.length > 0) terminal.out(definitionTable(kind, items))
@@ -195,45 +186,29 @@ export async function deleteByName(
   const guard = args['if-revision']
   const isDry = args['dry-run'] === true
   const call = {
-    method: 'DELETE',
-    path: definitionPath(kind, args.name),
-    query: isDry ? { dryRun: true } : {},
-    headers: guard === undefined ? {} : { 'if-match': `"${guard}"` },
-    schema: deleteResponse,
+    params: { name: args.name },
+    query: { dryRun: isDry },
+    headers: guard === undefined ? {} : { 'If-Match': `"${guard}"` },
   } as const
   const answer = await withClient(args, terminal, (client) =>
-    writeAndWait({ client, terminal }, call, args),
+    writeAndWait({ client, terminal }, definitionContracts(kind).delete, call, args),
   )
   if (args.output === 'json') printJson(terminal, answer)
   else terminal.out(`${kind}/${args.name} deleted${isDry ? ' (dry run)' : ''}\n`)
   return reportRollout(answer.rollout, terminal)
 }
 
-type ListQuery = {
-  readonly label?: readonly string[] | undefined
-  readonly consistency?: string | undefined
-  /** Only for Consumers. */
-  readonly plan?: string | undefined
-  readonly enabled?: string | undefined
-}
-
 /** Lists every definition of a kind, page by page. */
 export async function listAll(
   client: ControlClient,
   kind: Kind,
-  query: ListQuery,
+  query: InputOf<DefinitionContracts['list']>['query'],
 ): Promise<{ readonly items: readonly DefinitionResponse[] }> {
   const items: DefinitionResponse[] = []
+  const { list } = definitionContracts(kind)
   let cursor: string | undefined
   do {
-    const page = await client.call(
-      {
-        method: 'GET',
-        path: definitionPath(kind),
-        query: { ...query, limit: PAGE_ITEMS_MAX, cursor },
-      },
-      listResponse,
-    )
+    const page = await client.call(list, { query: { ...query, limit: PAGE_ITEMS_MAX, cursor } })
     items.push(...page.items)
     cursor = page.cursor ?? undefined
   } while (cursor !== undefined)

@@ -1,4 +1,4 @@
-import { configResponse, diffResponse } from '../responses.ts'
+import { CONFIG } from '../../shared/api/config.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '../command.ts'
@@ -91,7 +91,7 @@ async function againstFiles(
   terminal: Terminal,
 ): Promise<Differences> {
   const loaded = await loadDefinitions(input.file, terminal, input)
-  const standing = await client.call({ method: 'GET', path: '/v1/config' }, configResponse)
+  const standing = await client.call(CONFIG.getConfig)
   const given = loaded.map(({ definition }) => definition)
   const wanted = withoutSecrets(given, standing.definitions)
   if (wanted.unsure.size > 0)
@@ -115,7 +115,7 @@ async function betweenRevisions(
   to: number | null,
 ): Promise<Differences> {
   const query = { from, to: to ?? undefined }
-  const answer = await client.call({ method: 'GET', path: '/v1/diff', query }, diffResponse)
+  const answer = await client.call(CONFIG.getDiff, { query })
   const changes = answer.changes.map(({ op, kind, name, before, after }): DefinitionDifference => ({
     op,
     kind,

@@ -1,16 +1,20 @@
 import {
+  CONFIG,
+  type RouteExplanation,
+  routeExplanationSchema,
+  streamExplanationSchema,
+} from '../../shared/api/config.ts'
+import type { ResponseOf } from '../../shared/api/contract.ts'
+import {
   explainStream,
   readStreamUrl,
-  type StreamExplanation,
   type StreamView,
 } from '../../shared/routing/match/explain-stream.ts'
 import { fieldSeparator } from '../../shared/text/cookies.ts'
 import { isInternalHost } from '../../shared/routing/match/hosts.ts'
 import { explain } from '../../shared/routing/table.ts'
-import type { ExplainedMcpCall, ExplainedRequest } from '../../shared/routing/types.ts'
-import { explainResponse, explainStreamResponse } from '../responses.ts'
+import type { ExplainedRequest } from '../../shared/routing/types.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
-import type { Call } from '../client.ts'
 import { defineCommand, type Terminal } from '../command.ts'
 import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '../exit-codes.ts'
@@ -19,6 +23,10 @@ import { printJson } from '../output.ts'
 import { readHeader } from '../parse/header.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { printable } from '../render/table.ts'
+
+// The URL decides which of its two responses the call has.
+const EXPLAIN_REQUEST = { ...CONFIG.explain, response: routeExplanationSchema }
+const EXPLAIN_STREAM = { ...CONFIG.explain, response: streamExplanationSchema }
 
 /** `raftway explain`: shows the routing decision for a request. */
 export const EXPLAIN_COMMANDS = [
@@ -55,7 +63,7 @@ export const EXPLAIN_COMMANDS = [
       const explanation =
         args.file === undefined
           ? await withClient(args, terminal, (client) =>
-              client.call(explainCall(request), explainResponse),
+              client.call(EXPLAIN_REQUEST, { query: queryOf(request) }),
             )
           : explain(
               compileLoaded(await loadDefinitions(args.file, terminal, args)),
@@ -84,10 +92,7 @@ async function explainConnection(
   const explanation =
     args.file === undefined
       ? await withClient(args, terminal, (client) =>
-          client.call(
-            { method: 'GET', path: '/v1/explain', query: { url } },
-            explainStreamResponse,
-          ),
+          client.call(EXPLAIN_STREAM, { query: { url } }),
         )
       : explainStream(compileLoaded(await loadDefinitions(args.file, terminal, args)), question)
   if (args.output === 'json') printJson(terminal, explanation)
@@ -97,7 +102,7 @@ async function explainConnection(
 
 function renderStream(
   url: string,
-  { matched, hidden, candidates }: StreamExplanation & Hidden,
+  { matched, hidden, candidates }: ResponseOf<typeof EXPLAIN_STREAM>,
   { bold, green, red, dim }: Colours,
 ): string {
   const lines = [bold(printable(url))]
@@ -158,9 +163,9 @@ function readRequest(method: string, url: string, headers: readonly string[]): A
   }
 }
 
-function explainCall({ method, url, headers }: AskedRequest): Call {
+function queryOf({ method, url, headers }: AskedRequest) {
   const header = [...headers].map(([name, value]) => `${name}: ${value}`)
-  return { method: 'GET', path: '/v1/explain', query: { method, url, header } }
+  return { method, url, header }
 }
 
 /** Returns the host of a Host header in lower case, without port. */
@@ -172,60 +177,22 @@ function viewOf({ headers, ...request }: AskedRequest): ExplainedRequest {
   return { ...request, atMs: Date.now(), header: (name) => headers.get(name) }
 }
 
-/** True if the caller may not see the matching definition. */
-type Hidden = { readonly hidden?: boolean | undefined }
+type Matched = NonNullable<RouteExplanation['matched']>
 
-type ShownRoute = {
-  readonly api: string
-  readonly route: number
-  readonly host: string
-  readonly match: string
-  readonly path: string
-}
-
-type ShownSetting = {
-  readonly name: string
-  readonly from: readonly string[]
-  readonly off?: boolean | undefined
-}
-
-type Loose<T> = { readonly [K in keyof T]?: T[K] | undefined }
-
-type ShownMcpCall = Loose<ExplainedMcpCall> & Pick<ExplainedMcpCall, 'method'>
-
-type Shown = Hidden & {
-  readonly matched:
-    | (ShownRoute & {
-        readonly upstream: string
-        readonly targetPath: string
-        readonly settings: readonly ShownSetting[]
-        readonly targetQuery?: string | undefined
-        readonly targetMethod?: string | undefined
-        readonly response?:
-          | { readonly plugin: string; readonly status?: number | undefined }
-          | undefined
-        readonly stricter?:
-          | (Loose<Pick<ShownRoute, 'api' | 'route' | 'path'>> & {
-              readonly ambiguousPaths: string
-            })
-          | undefined
-        readonly mcp?: ShownMcpCall | undefined
-        readonly next?: Shown | undefined
-      })
-    | null
-  readonly candidates: readonly (ShownRoute & { readonly reason: string })[]
-}
-
-function render(request: AskedRequest, explanation: Shown, colours: Colours): string {
+function render(request: AskedRequest, explanation: RouteExplanation, colours: Colours): string {
   const lines = [colours.bold(printable(`${request.method} ${request.url}`))]
-  for (let at: Shown | undefined = explanation; at !== undefined; at = at.matched?.next) {
+  for (
+    let at: RouteExplanation | undefined = explanation;
+    at !== undefined;
+    at = at.matched?.next
+  ) {
     lines.push(...decision(at, colours))
   }
   return `${lines.join('\n')}\n`
 }
 
 /** The lines for one Api on the way of a request. */
-function decision(explanation: Shown, colours: Colours): readonly string[] {
+function decision(explanation: RouteExplanation, colours: Colours): readonly string[] {
   const { matched, hidden, candidates } = explanation
   const { green, red, dim } = colours
   const lines: string[] = []
@@ -266,21 +233,21 @@ function decision(explanation: Shown, colours: Colours): readonly string[] {
   return lines
 }
 
-function destination(matched: NonNullable<Shown['matched']>): string {
+function destination(matched: Matched): string {
   const { upstream, response } = matched
   if (response === undefined) return `goes to ${upstream} as ${addressText(matched)}`
   const { plugin, status } = response
   return `the gateway responds itself${status === undefined ? '' : ` with ${status}`}, by plugins.${plugin}`
 }
 
-function mcpText({ method, name, repeatable, allowed }: ShownMcpCall): string {
+function mcpText({ method, name, repeatable, allowed }: NonNullable<Matched['mcp']>): string {
   const call = name === undefined ? method : `${method} ${name}`
   const retries = repeatable === true ? 'sent again after a failure' : 'never sent twice'
   if (allowed === undefined) return `MCP ${call}: ${retries}`
   return `MCP ${call}: ${retries}, allowed for ${allowed.join(', ') || 'nobody'}`
 }
 
-function settingText({ name, from, off }: ShownSetting): string {
+function settingText({ name, from, off }: Matched['settings'][number]): string {
   if (name === 'https')
     return 'https: requests without TLS are redirected or refused, as the Api says'
   const places = from.map((place) => (place === 'Defaults' ? place : `the ${place}`)).join(' and ')
@@ -288,16 +255,12 @@ function settingText({ name, from, off }: ShownSetting): string {
 }
 
 /** `POST /v2/orders?full=1`, with the method only if it is another one. */
-function addressText({
-  targetMethod,
-  targetPath,
-  targetQuery,
-}: NonNullable<Shown['matched']>): string {
+function addressText({ targetMethod, targetPath, targetQuery }: Matched): string {
   const method = targetMethod === undefined ? '' : `${targetMethod} `
   return `${method}${targetPath}${targetQuery === undefined ? '' : `?${targetQuery}`}`
 }
 
-function routeText({ match, path, host }: ShownRoute): string {
+function routeText({ match, path, host }: RouteExplanation['candidates'][number]): string {
   if (isInternalHost(host)) return `${match} ${path}`
   return `${match} ${path} on ${host === '*' ? 'any host' : host}`
 }

@@ -1,15 +1,13 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { UsageError } from '../failures.ts'
 import { printJson } from '../output.ts'
-import { anyResponse, gatewaysResponse, type GatewaysResponse } from '../responses.ts'
 
 const POLL_MS = 200
-
-type Gateways = GatewaysResponse['items']
 
 /** `raftway gateways confirm`: lets gateways switch to a cluster that they have refused. */
 export const GATEWAYS_CONFIRM = defineCommand({
@@ -63,8 +61,7 @@ async function confirm(
   timeoutMs: number,
 ): Promise<readonly string[]> {
   for (const name of names) {
-    const path = `/v1/gateways/${encodeURIComponent(name)}/confirm`
-    await client.call({ method: 'POST', path }, anyResponse)
+    await client.call(GATEWAYS.confirmGateway, { params: { name } })
   }
   const deadlineMs = performance.now() + timeoutMs
   for (;;) {
@@ -79,10 +76,10 @@ async function confirm(
   }
 }
 
-async function listGateways(client: ControlClient): Promise<Gateways> {
-  return (await client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)).items
+async function listGateways(client: ControlClient): Promise<readonly Gateway[]> {
+  return (await client.call(GATEWAYS.listGateways)).items
 }
 
-function isUnconfirmed({ otherCluster, status }: Gateways[number]): boolean {
+function isUnconfirmed({ otherCluster, status }: Gateway): boolean {
   return typeof otherCluster === 'string' && status !== 'stopped'
 }

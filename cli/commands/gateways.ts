@@ -1,4 +1,4 @@
-import { anyResponse, gatewaysResponse, type GatewaysResponse } from '../responses.ts'
+import { GATEWAYS, type GatewayList } from '../../shared/api/gateways.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
@@ -22,9 +22,8 @@ export const GATEWAYS_COMMANDS = [
     positionals: { name: { describe: 'the gateway', required: true } },
     options: OPTIONS,
     run: async (args, terminal) => {
-      const path = `/v1/gateways/${encodeURIComponent(args.name)}`
       const answer = await withClient(args, terminal, (client) =>
-        client.call({ method: 'DELETE', path }, anyResponse),
+        client.call(GATEWAYS.forgetGateway, { params: { name: args.name } }),
       )
       if (args.output === 'json') printJson(terminal, answer)
       else terminal.out(`${args.name} forgotten\n`)
@@ -41,7 +40,7 @@ export const GATEWAYS_COMMANDS = [
     options: OPTIONS,
     run: async (args, terminal) => {
       const gateways = await withClient(args, terminal, (client) =>
-        client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse),
+        client.call(GATEWAYS.listGateways),
       )
       if (args.output === 'json') printJson(terminal, gateways)
       else if (gateways.items.length === 0) terminal.say('no gateway has connected yet')
@@ -51,7 +50,7 @@ export const GATEWAYS_COMMANDS = [
   }),
 ]
 
-function render({ items }: GatewaysResponse, colours: Colours): string {
+function render({ items }: GatewayList, colours: Colours): string {
   const { green, red, yellow } = colours
   const rows = items.map((gateway) => {
     const behind = gateway.behind ?? null

@@ -1,10 +1,5 @@
+import { CONFIG, type History, type Regained } from '../../shared/api/config.ts'
 import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
-import {
-  historyResponse,
-  rollbackResponse,
-  type HistoryResponse,
-  type Regained,
-} from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand, type Terminal } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
@@ -45,10 +40,7 @@ export const HISTORY_COMMANDS = [
       }
       const kind = args.kind === undefined ? undefined : readKind(args.kind)
       const history = await withClient(args, terminal, (client) =>
-        client.call(
-          { method: 'GET', path: '/v1/history', query: { kind, name, limit, before } },
-          historyResponse,
-        ),
+        client.call(CONFIG.getHistory, { query: { kind, name, limit, before } }),
       )
       if (args.output === 'json') printJson(terminal, history)
       else if (history.items.length === 0) terminal.say('nothing has changed yet')
@@ -97,17 +89,15 @@ export const ROLLBACK_COMMANDS = [
       const answer = await withClient(args, terminal, (client) =>
         writeAndWait(
           { client, terminal },
+          CONFIG.rollBack,
           {
-            method: 'POST',
-            path: '/v1/rollback',
-            query: isDry ? { dryRun: true } : {},
+            query: { dryRun: isDry },
             body: {
               revision,
               access: args.access,
               message: args.message,
               ifConfigRevision: args['if-revision'],
             },
-            schema: rollbackResponse,
           },
           args,
         ),
@@ -115,14 +105,14 @@ export const ROLLBACK_COMMANDS = [
       if (args.output === 'json') {
         printJson(terminal, answer)
       } else {
-        for (const { op, kind, name } of answer.results ?? []) {
+        for (const { op, kind, name } of answer.results) {
           terminal.out(`${printable(`${kind}/${name}`)} ${op === 'put' ? 'restored' : 'deleted'}\n`)
         }
         for (const each of answer.access ?? []) terminal.out(`${regainedText(each)} works again\n`)
         for (const each of answer.shutOut ?? [])
           terminal.out(`${regainedText(each)} no longer works\n`)
         sayWithheld(answer.withheld ?? [], terminal)
-        const nothing = (answer.results ?? []).length === 0
+        const nothing = answer.results.length === 0
         if (nothing)
           terminal.say(`nothing to do: the config is what it was at revision ${revision}`)
         else if (isDry) terminal.say('dry run: nothing was changed')
@@ -151,7 +141,7 @@ function sayWithheld(withheld: readonly Regained[], terminal: Terminal): void {
 
 const CHANGES_SHOWN = 3
 
-function historyTable({ items }: HistoryResponse): string {
+function historyTable({ items }: History): string {
   return renderTable(
     ['REVISION', 'AT', 'AUTHOR', 'CHANGES', 'MESSAGE'],
     items.map(({ revision, at, author, message, changes }) => {

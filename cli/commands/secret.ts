@@ -1,11 +1,8 @@
-import { z } from 'zod'
-import { writeResponse } from '../responses.ts'
+import { CONFIG } from '../../shared/api/config.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { printJson } from '../output.ts'
-
-const resealResponse = writeResponse.extend({ keyId: z.string() })
 
 /** `raftway secret …`: manages secrets stored in the cluster. */
 export const SECRET_COMMANDS = [
@@ -24,12 +21,9 @@ export const SECRET_COMMANDS = [
     run: async (args, terminal) => {
       const isDry = args['dry-run'] === true
       const answer = await withClient(args, terminal, (client) =>
-        client.call(
-          { method: 'POST', path: '/v1/reseal', query: isDry ? { dryRun: true } : {}, body: {} },
-          resealResponse,
-        ),
+        client.call(CONFIG.reseal, { query: { dryRun: isDry }, body: {} }),
       )
-      const count = answer.results?.length ?? 0
+      const count = answer.results.length
       if (args.output === 'json') printJson(terminal, answer)
       else if (count === 0) terminal.out(`nothing to do: all is sealed with key ${answer.keyId}\n`)
       else {

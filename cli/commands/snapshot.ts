@@ -1,3 +1,4 @@
+import { CLUSTER } from '../../shared/api/cluster.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { REVISION_BUMP } from '../../shared/limits.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
@@ -38,11 +39,11 @@ const SAVE = defineCommand({
     const { BackupCheck, saveBackup } = await import('../../control-plane/offline.ts')
     const contents = await withClient(args, terminal, (client) =>
       offline(async () => {
-        const query = { consistency: args.stale ? 'stale' : undefined }
+        const query = { consistency: args.stale ? 'stale' : undefined } as const
         return terminal.progress.aside(
           () => `saving ${args.file}`,
           async () => {
-            const pieces = await client.openStream('/v1/snapshot', query)
+            const pieces = await client.openStream(CLUSTER.getSnapshot, { query })
             return saveBackup(args.file, pieces, new BackupCheck())
           },
         )

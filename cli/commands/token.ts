@@ -1,5 +1,8 @@
 import { randomBytes } from 'node:crypto'
-import { z } from 'zod'
+import { CLUSTER } from '../../shared/api/cluster.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
+import { definitionContracts } from '../../shared/api/definitions.ts'
 import {
   ROLES,
   tokenSpecSchema,
@@ -14,18 +17,12 @@ import {
   type TokenLetter,
 } from '../../shared/callers/token-text.ts'
 import { namesOfToken } from '../../shared/callers/token-uses.ts'
-import {
-  definitionResponse,
-  gatewaysResponse,
-  type DefinitionResponse,
-  type GatewaysResponse,
-} from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '../command.ts'
 import { EXIT, type ExitCode } from '../exit-codes.ts'
 import { ApiProblem, CommandFailure, UsageError } from '../failures.ts'
-import { definitionPath, readKind } from '../parse/kind-argument.ts'
+import { readKind } from '../parse/kind-argument.ts'
 import { printJson } from '../output.ts'
 import { renderTable } from '../render/table.ts'
 import { listAll } from './definitions.ts'
@@ -143,7 +140,7 @@ function tell(
 /** Returns the fingerprint by which the bearer recognizes the cluster. Empty without TLS. */
 async function authorityOf(client: ControlClient): Promise<string> {
   try {
-    const answer = await client.call({ method: 'GET', path: '/v1/authority' }, authorityResponse)
+    const answer = await client.call(CLUSTER.getAuthority)
     return answer.fingerprint
   } catch (error) {
     if (error instanceof ApiProblem && NO_AUTHORITY.has(error.code)) return ''
@@ -151,7 +148,6 @@ async function authorityOf(client: ControlClient): Promise<string> {
   }
 }
 
-const authorityResponse = z.looseObject({ fingerprint: z.string() })
 /** Errors of nodes that have no cluster authority. */
 const NO_AUTHORITY: ReadonlySet<string> = new Set(['CERTIFICATE_MISSING', 'UNKNOWN_CALL'])
 
@@ -163,15 +159,11 @@ async function create(client: ControlClient, name: string, spec: TokenSpec): Pro
     throw new CommandFailure(EXIT.conflict, detail)
   }
   try {
-    await client.call(
-      {
-        method: 'PUT',
-        path: definitionPath('Token', name),
-        body: { spec },
-        headers: { 'if-none-match': '*' },
-      },
-      definitionResponse,
-    )
+    await client.call(definitionContracts('Token').put, {
+      params: { name },
+      body: { spec },
+      headers: { 'If-None-Match': '*' },
+    })
   } catch (error) {
     if (!(error instanceof ApiProblem) || error.code !== 'REVISION_CONFLICT') throw error
     throw new CommandFailure(EXIT.conflict, `there is a token ${name} already`, error)
@@ -245,14 +237,13 @@ const REVOKE = defineCommand({
       if (args.token !== undefined || args['token-file'] !== undefined)
         await assertOtherAdmin(client, name)
       // Asked first, because these gateways disconnect a moment later.
-      const { items } = await client.call({ method: 'GET', path: '/v1/gateways' }, gatewaysResponse)
+      const { items } = await client.call(GATEWAYS.listGateways)
       const gateways = gatewaysWith(items, name, token)
-      const path = definitionPath('Revocation', name)
-      const query = isDry ? { dryRun: true } : {}
-      const answer = await client.call(
-        { method: 'PUT', path, query, body: { spec } },
-        definitionResponse,
-      )
+      const answer = await client.call(definitionContracts('Revocation').put, {
+        params: { name },
+        query: { dryRun: isDry },
+        body: { spec },
+      })
       return { answer, gateways }
     })
     if (args.output === 'json') {
@@ -286,7 +277,7 @@ async function assertOtherAdmin(client: ControlClient, name: string): Promise<vo
   throw new CommandFailure(EXIT.conflict, text)
 }
 
-type Gateways = GatewaysResponse['items']
+type Gateways = readonly Gateway[]
 
 /**
  * Returns the gateways that joined with a token and have not used another one since: connected ones, and those listed
@@ -307,10 +298,7 @@ function gatewaysWith(
 
 async function find(client: ControlClient, name: string): Promise<DefinitionResponse> {
   try {
-    return await client.call(
-      { method: 'GET', path: definitionPath('Token', name) },
-      definitionResponse,
-    )
+    return await client.call(definitionContracts('Token').get, { params: { name } })
   } catch (error) {
     if (!(error instanceof ApiProblem) || error.code !== 'DEFINITION_NOT_FOUND') throw error
     throw new CommandFailure(EXIT.notFound, `there is no token ${name}`, error)

@@ -1,5 +1,5 @@
+import { NODE } from '../../shared/api/cluster.ts'
 import { VERSION } from '../../shared/version.ts'
-import { healthResponse } from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
@@ -17,7 +17,7 @@ export const VERSION_COMMANDS = [
     run: async (args, terminal) => {
       const node = await withClient(args, { say: () => {} }, async (client) => {
         try {
-          const health = await client.call({ method: 'GET', path: '/healthz' }, healthResponse)
+          const health = await client.call(NODE.getHealth)
           return { url: client.url, version: health.version ?? null }
         } catch (error) {
           if (error instanceof ApiProblem) return null

@@ -1,6 +1,8 @@
 import { setTimeout as pause } from 'node:timers/promises'
+import type { z } from 'zod'
+import { CONFIG } from '../../shared/api/config.ts'
+import type { Frozen } from '../../shared/api/contract.ts'
 import { CLIENT_RETRY_MS, WATCH_LINE_BYTES_MAX } from '../../shared/limits.ts'
-import { watchLineResponse, type WatchLineResponse } from '../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { defineCommand, type Terminal } from '../command.ts'
@@ -9,6 +11,8 @@ import { ApiProblem, CommandFailure } from '../failures.ts'
 import { splitLines } from '../render/split-lines.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { printable } from '../render/table.ts'
+
+type WatchLine = Frozen<z.output<typeof CONFIG.watch.response.schema>>
 
 /** `raftway watch`: prints committed changes as they happen. */
 export const WATCH_COMMANDS = [
@@ -83,17 +87,15 @@ class Follower {
   #show(text: string): void {
     this.#isAway = false
     if (this.#isRaw) this.#terminal.out(`${text}\n`)
-    const parsed = watchLineResponse.safeParse(JSON.parse(text))
-    // A newer node may send lines of unknown types.
-    if (!parsed.success) return
-    const line = parsed.data
+    // A newer node may send lines of other types, which are ignored.
+    const line: WatchLine = JSON.parse(text)
     if (!this.#isRaw) this.#explain(line)
     if (line.type === 'change' || line.type === 'snapshot-end' || line.type === 'bookmark') {
       this.#revision = line.revision
     }
   }
 
-  #explain(line: WatchLineResponse): void {
+  #explain(line: WatchLine): void {
     const { bold, dim, green, yellow, red } = this.#colours
     switch (line.type) {
       case 'snapshot':

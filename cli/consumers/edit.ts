@@ -1,20 +1,11 @@
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import { definitionContracts } from '../../shared/api/definitions.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import { CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
-import {
-  definitionResponse,
-  rolloutResponse,
-  type DefinitionResponse,
-  type Rollout,
-} from '../responses.ts'
 import type { ControlClient } from '../client.ts'
 import type { Terminal } from '../command.ts'
 import { ApiProblem } from '../failures.ts'
-import { definitionPath } from '../parse/kind-argument.ts'
 import { writeAndWait, type WaitArguments } from '../rollout.ts'
-
-/** A written definition with its rollout. */
-const writtenResponse = definitionResponse.extend({ rollout: rolloutResponse.optional() })
-type Written = DefinitionResponse & { readonly rollout?: Rollout | undefined }
 
 type Context = { readonly client: ControlClient; readonly terminal: Terminal }
 
@@ -28,20 +19,21 @@ export function createDefinition(
     readonly spec: unknown
   },
   args: WaitArguments,
-): Promise<Written> {
+): Promise<DefinitionResponse> {
   const { kind, name, labels, spec } = made
   const body = labels === undefined ? { spec } : { labels, spec }
-  const headers = { 'if-none-match': '*' }
+  const headers = { 'If-None-Match': '*' }
   return writeAndWait(
     context,
-    { method: 'PUT', path: definitionPath(kind, name), body, headers, schema: writtenResponse },
+    definitionContracts(kind).put,
+    { params: { name }, body, headers },
     args,
   )
 }
 
 /** Reads a Consumer. */
 export function readConsumer(client: ControlClient, name: string): Promise<DefinitionResponse> {
-  return client.call({ method: 'GET', path: definitionPath('Consumer', name) }, definitionResponse)
+  return client.call(definitionContracts('Consumer').get, { params: { name } })
 }
 
 /** Returns the spec of a Consumer. The node has checked it with the same schema. */
@@ -57,7 +49,7 @@ export async function editConsumer(
   context: Context,
   name: string,
   edit: { readonly change: (spec: ConsumerSpec) => ConsumerSpec; readonly args: WaitArguments },
-): Promise<Written> {
+): Promise<DefinitionResponse> {
   for (let round = 1; ; round++) {
     const standing = await readConsumer(context.client, name)
     const { labels, revision } = standing
@@ -65,12 +57,11 @@ export async function editConsumer(
     try {
       return await writeAndWait(
         context,
+        definitionContracts('Consumer').put,
         {
-          method: 'PUT',
-          path: definitionPath('Consumer', name),
+          params: { name },
           body: labels === undefined ? { spec } : { labels, spec },
-          headers: { 'if-match': `"${revision}"` },
-          schema: writtenResponse,
+          headers: { 'If-Match': `"${revision}"` },
         },
         edit.args,
       )

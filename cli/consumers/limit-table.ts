@@ -1,40 +1,9 @@
-import { z } from 'zod'
+import type { ConsumerUsage } from '../../shared/api/consumers.ts'
 import { renderTable } from '../render/table.ts'
-import { onlyText, ruleResponse, sourceResponse, sourceText, timeText } from './words.ts'
+import { onlyText, sourceText, timeText } from './words.ts'
 
-const usageResponse = z.looseObject({
-  key: z.string().optional(),
-  gateway: z.string().optional(),
-  worker: z.number().optional(),
-  used: z.number(),
-  left: z.number(),
-  resetSeconds: z.number(),
-})
-
-/** A rate limit with its usage, from a node. */
-export const limitResponse = z.looseObject({
-  name: z.string(),
-  limit: z.number().optional(),
-  count: z.string().optional(),
-  windowMs: z.number().optional(),
-  /** Default: consumer. */
-  by: z.unknown().optional(),
-  bucket: z.string().optional(),
-  only: z.array(ruleResponse).optional(),
-  from: sourceResponse.transform(sourceText),
-  /** Null: the counter depends on the request. */
-  usage: z.array(usageResponse).nullable(),
-})
-
-/** A gateway that did not report its counts. */
-export const silentResponse = z.looseObject({
-  gateway: z.string(),
-  connected: z.boolean(),
-  version: z.string().nullable(),
-})
-
-type Limit = z.infer<typeof limitResponse>
-type Usage = z.infer<typeof usageResponse>
+type Limit = ConsumerUsage['limits'][number]
+type Usage = NonNullable<Limit['usage']>[number]
 
 /** Prints rate limits with their usage, one line for each separate counter. */
 export function limitTable(limits: readonly Limit[]): string {
@@ -50,7 +19,7 @@ export function limitTable(limits: readonly Limit[]): string {
         limit.bucket ?? '',
         ...cells,
         onlyText(limit.only),
-        limit.from,
+        sourceText(limit.from),
       ]),
     ),
   )
@@ -100,10 +69,7 @@ function byText(by: unknown): string {
 }
 
 /** Explains what is missing in a table of limits. Empty if nothing is. */
-export function silenceText(
-  limits: readonly Limit[],
-  silent: readonly z.infer<typeof silentResponse>[],
-): string {
+export function silenceText(limits: readonly Limit[], silent: ConsumerUsage['silent']): string {
   if (silent.length === 0) {
     const isUntold = limits.some(({ usage }) => usage?.length === 0)
     return isUntold ? 'no gateway is there to say what is left\n' : ''

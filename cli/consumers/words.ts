@@ -1,21 +1,14 @@
-import { z } from 'zod'
+import type { ConsumerUsage } from '../../shared/api/consumers.ts'
 
-export const ruleResponse = z.looseObject({
-  api: z.string(),
-  routes: z.array(z.string()).optional(),
-  methods: z.array(z.string()).optional(),
-})
-
-/** The source of an entitlement. */
-export const sourceResponse = z.looseObject({ type: z.string(), name: z.string().optional() })
+type Quota = ConsumerUsage['quotas'][number]
 
 /** Formats a source: `consumer`, `plan gold` or `api petstore`. */
-export function sourceText({ type, name }: z.infer<typeof sourceResponse>): string {
-  return name === undefined ? type : `${type} ${name}`
+export function sourceText(from: Quota['from']): string {
+  return 'name' in from ? `${from.type} ${from.name}` : from.type
 }
 
 /** Formats the requests that rules cover: `POST petstore /pets/`. Empty for all. */
-export function onlyText(only: readonly z.infer<typeof ruleResponse>[] = []): string {
+export function onlyText(only: Quota['only'] = []): string {
   return only
     .map(({ api, routes = [], methods = [] }) =>
       [methods.join(','), api, ...routes].filter((word) => word !== '').join(' '),

@@ -2,8 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join, resolve } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'
+import { CLUSTER } from '../../shared/api/cluster.ts'
+import { CONFIG } from '../../shared/api/config.ts'
 import { httpRequest } from '../../shared/net/http-client.ts'
-import { anyResponse, clusterResponse, configResponse } from '../responses.ts'
 import * as extensions from '../../extensions/list.ts'
 import { ControlClient } from '../client.ts'
 import type { Terminal } from '../command.ts'
@@ -84,7 +85,7 @@ export class DevSession {
           answersOk(`http://127.0.0.1:${status}/readyz`),
         )
       }
-      const { leader } = await client.call({ method: 'GET', path: '/v1/cluster' }, clusterResponse)
+      const { leader } = await client.call(CLUSTER.getCluster)
       return {
         plan: this.#plan,
         children: this.#children,
@@ -154,14 +155,14 @@ export class DevSession {
 
   /** Applies the sample to an empty config. Returns whether the config was empty. */
   async #applySample(client: ControlClient, samples: string): Promise<boolean> {
-    const config = await client.call({ method: 'GET', path: '/v1/config' }, configResponse)
+    const config = await client.call(CONFIG.getConfig)
     if (config.revision > 0) return false
     const file = resolve(this.#terminal.cwd, samples, 'petstore.yaml')
     const loaded = await loadDefinitions([file], this.#terminal)
     const operations = loaded.map(({ definition }) => ({ op: 'put', ...definition }))
     const body = { operations, message: 'the sample of raftway dev', ifConfigRevision: 0 }
     try {
-      await client.call({ method: 'POST', path: '/v1/transactions', body }, anyResponse)
+      await client.call(CONFIG.transact, { body })
       return true
     } catch (error) {
       // Somebody else wrote first, so there is a config to serve.

@@ -14,9 +14,3 @@ export function readKind(text: string, others: readonly string[] = []): Kind {
   const hint = meant === null ? `one of ${KIND_NAMES.join(', ')} is` : `did you mean "${meant}"?`
   throw new UsageError(`unknown kind "${text}", ${meant === null ? `${hint} wanted` : hint}`)
 }
-
-/** Returns the API path of a kind, or of one definition. */
-export function definitionPath(kind: Kind, name?: string): string {
-  const collection = `/v1/${KINDS[kind].plural}`
-  return name === undefined ? collection : `${collection}/${encodeURIComponent(name)}`
-}

@@ -1,5 +1,5 @@
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { Kind } from '../../shared/definitions/kinds.ts'
-import type { DefinitionResponse } from '../responses.ts'
 import { renderTable } from './table.ts'
 
 type Column = { readonly head: string; readonly cell: (definition: DefinitionResponse) => string }

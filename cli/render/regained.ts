@@ -1,6 +1,6 @@
+import type { Regained } from '../../shared/api/config.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import { getsInAgain, getsInNoMore } from '../../shared/definitions/consumers/consumer-access.ts'
-import type { Regained } from '../responses.ts'
 import type { PlannedChange } from '../plan.ts'
 import { printable } from './table.ts'
 

@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import type { WrittenMany } from '../../shared/api/common.ts'
 import { SelectField, TextField } from '../components/field.tsx'
 import { Problem } from '../components/notice.tsx'
 import { ApiError } from '../shell/api.ts'
@@ -7,7 +8,7 @@ import { toast } from '../components/toast.tsx'
 import { go, href } from '../shell/router.ts'
 import { savedText } from '../editor/save/rollout-notice.tsx'
 import { ReviewDialog } from '../editor/save/review-dialog.tsx'
-import { issuesOf, tryWrite, type Written } from '../editor/save/write.ts'
+import { issuesOf, tryWrite } from '../editor/save/write.ts'
 import { draftApi, exampleOf, nameFrom, type NewApi } from './new-api.ts'
 
 const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
@@ -41,7 +42,7 @@ export function AddApi() {
     await tryWrite(draftApi(api), { ifRevision: 0 }).then(() => setReviewed(true), setError)
     setBusy(false)
   }
-  const onSaved = (written: Written): void => {
+  const onSaved = (written: WrittenMany): void => {
     toast(savedText(written))
     go(['apis', draftApi(api).name])
   }

@@ -1,9 +1,10 @@
 import { useMemo } from 'preact/hooks'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import { Notice, Problem } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { formatCount, formatFound } from '../components/format.ts'
-import { useDefinitions, type StoredDefinition } from '../shell/definitions.ts'
+import { useDefinitions } from '../shell/definitions.ts'
 import { href, setQuery } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { accessOf, addressText, searchText, targetText, type Access } from './api-summary.ts'
@@ -116,7 +117,7 @@ function countText(shown: number, all: number, isComplete: boolean): string {
 }
 
 function describe(
-  { name, labels = {}, spec }: StoredDefinition<ApiSpec>,
+  { name, labels = {}, spec }: DefinitionResponse<ApiSpec>,
   defaults: Readonly<Record<string, unknown>> | undefined,
 ): Omit<Row, 'traffic'> {
   return {

@@ -1,5 +1,7 @@
 import type { ComponentChildren } from 'preact'
-import type { RouteSpec } from '../../shared/definitions/api.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import type { History } from '../../shared/api/config.ts'
+import type { RouteSpec, ApiSpec } from '../../shared/definitions/api.ts'
 import { formatShare, formatShort } from '../components/format.ts'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
@@ -9,7 +11,6 @@ import { Panels, useTraffic } from '../shell/extensions.tsx'
 import { href } from '../shell/router.ts'
 import { AccessBadge } from './api-list.tsx'
 import { accessOf, addressText, otherTargetText, upstreamText } from './api-summary.ts'
-import type { StoredApi } from './stored-api.ts'
 import { CurlLine } from './curl-line.tsx'
 import { ApiProblems } from './api-problems.tsx'
 import { ProtectButton } from './protect.tsx'
@@ -17,7 +18,7 @@ import { ProtectButton } from './protect.tsx'
 type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 
 /** Routes, traffic, callers, targets and history of an Api. */
-export function ApiOverview({ api }: { readonly api: StoredApi }) {
+export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const defaults = useDefinitions<DefaultsSpec>('Defaults').items[0]?.spec.plugins
   const access = accessOf(api.spec, defaults)
   const isInternal = api.spec.internal === true
@@ -96,7 +97,7 @@ type RouteRow = {
   readonly errors: number
 }
 
-function Routes({ api }: { readonly api: StoredApi }) {
+function Routes({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const { byName, isOff } = useTraffic('route', `api:${api.name}`)
   const { spec, name } = api
   const rows = spec.routes.map((route, at): RouteRow => {
@@ -147,17 +148,10 @@ const ROUTE_TRAFFIC: readonly Column<RouteRow>[] = [
   },
 ]
 
-type HistoryItem = {
-  readonly revision: number
-  readonly at: string
-  readonly author: string
-  readonly message: string | null
-}
-
 const CHANGES_SHOWN = 5
 
 function Changes({ name }: { readonly name: string }) {
-  const { data } = useApi<{ readonly items: readonly HistoryItem[] }>(
+  const { data } = useApi<History>(
     `v1/history?kind=Api&name=${encodeURIComponent(name)}&limit=${CHANGES_SHOWN}`,
     { on: ['Api'] },
   )

@@ -1,23 +1,12 @@
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import type { Gateway, GatewayList } from '../../shared/api/gateways.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import { Notice } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
-import type { Gateway } from '../shell/types.ts'
-import type { StoredApi } from './stored-api.ts'
-
-type Gateways = {
-  readonly items: readonly {
-    readonly name: string
-    readonly connected: boolean
-    readonly failing: readonly FailingTarget[]
-    readonly quarantined: Gateway['quarantined']
-  }[]
-}
-
-type FailingTarget = { readonly upstream: string; readonly url: string; readonly reason: string }
 
 /** Warns if gateways refuse an Api, or send no requests to some of its targets. */
-export function ApiProblems({ api }: { readonly api: StoredApi }) {
-  const { data } = useApi<Gateways>('v1/gateways', { everyMs: 5_000 })
+export function ApiProblems({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
+  const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
   const gateways = data?.items.filter(({ connected }) => connected) ?? []
   const refused = gateways
     .flatMap(({ quarantined }) => quarantined)
@@ -32,7 +21,10 @@ export function ApiProblems({ api }: { readonly api: StoredApi }) {
   )
 }
 
-type TargetsProps = { readonly api: StoredApi; readonly gateways: Gateways['items'] }
+type TargetsProps = {
+  readonly api: DefinitionResponse<ApiSpec>
+  readonly gateways: readonly Gateway[]
+}
 
 function FailingTargets({ api, gateways }: TargetsProps) {
   const failing = Map.groupBy(
@@ -59,7 +51,7 @@ function FailingTargets({ api, gateways }: TargetsProps) {
 }
 
 /** `upstream` is `Upstream/pets`, or `Api/petstore` and `Api/petstore/1` for targets that the Api itself names. */
-function isOf({ name, spec }: StoredApi, upstream: string): boolean {
+function isOf({ name, spec }: DefinitionResponse<ApiSpec>, upstream: string): boolean {
   const [kind, owner] = upstream.split('/')
   return kind === 'Api' ? owner === name : kind === 'Upstream' && namesOf(spec).has(owner ?? '')
 }

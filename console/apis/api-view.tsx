@@ -1,3 +1,4 @@
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Tabs } from '../components/tabs.tsx'
@@ -8,7 +9,6 @@ import { useApi } from '../shell/api.ts'
 import { go, href } from '../shell/router.ts'
 import { ApiOverview } from './api-overview.tsx'
 import { ExplainForm } from './explain-form.tsx'
-import type { StoredApi } from './stored-api.ts'
 
 export type ApiViewProps = {
   readonly name: string
@@ -24,7 +24,10 @@ const PARTS = [
 
 /** Everything about one Api. */
 export function ApiView({ name, part, query }: ApiViewProps) {
-  const { data, error } = useApi<StoredApi>(`v1/apis/${encodeURIComponent(name)}`, { on: ['Api'] })
+  const { data, error } = useApi<DefinitionResponse<ApiSpec>>(
+    `v1/apis/${encodeURIComponent(name)}`,
+    { on: ['Api'] },
+  )
   const isGone = error?.status === 404
   return (
     <>
@@ -59,7 +62,7 @@ export function ApiView({ name, part, query }: ApiViewProps) {
 }
 
 type PartProps = {
-  readonly api: StoredApi
+  readonly api: DefinitionResponse<ApiSpec>
   readonly part: string
   readonly query: Readonly<Record<string, string>>
 }

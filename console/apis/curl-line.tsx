@@ -1,15 +1,12 @@
+import type { GatewayList } from '../../shared/api/gateways.ts'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 import { Copy } from '../components/copy.tsx'
 import { useApi } from '../shell/api.ts'
 import { curlText } from './curl-text.ts'
 
-type Gateways = {
-  readonly items: readonly { readonly connected: boolean; readonly http: string | null }[]
-}
-
 /** A command that calls an Api through a gateway, ready to copy. */
 export function CurlLine({ spec }: { readonly spec: ApiSpec }) {
-  const { data, error } = useApi<Gateways>('v1/gateways')
+  const { data, error } = useApi<GatewayList>('v1/gateways')
   if (data === null && error === null) return null
   const gateway = data?.items.find(({ connected, http }) => connected && http !== null)
   return (

@@ -1,49 +1,12 @@
+import type { RouteExplanation } from '../../shared/api/config.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'
 
-/** What `GET /v1/explain` answers for a request. */
-export type Explained = {
-  readonly matched: Matched | null
-  /** An Api matched that this user may not see. */
-  readonly hidden?: true
-  readonly candidates: readonly Candidate[]
-}
-
-type Candidate = {
-  readonly api: string
-  readonly route: number
-  readonly host: string
-  readonly match: string
-  readonly path: string
-  /** Why it lost. */
-  readonly reason: string
-}
-
-type Matched = Candidate & {
-  readonly upstream: string
-  readonly targetPath: string
-  readonly targetQuery?: string
-  readonly targetMethod?: string
-  readonly settings: readonly Setting[]
-  readonly mcp?: {
-    readonly method: string
-    readonly name?: string
-    readonly repeatable: boolean
-    readonly allowed?: readonly string[]
-  }
-  readonly stricter?: {
-    readonly api?: string
-    readonly path?: string
-    readonly ambiguousPaths: string
-  }
-  /** The decision in the internal Api that gets the request next. */
-  readonly next?: Explained
-}
-
-type Setting = { readonly name: string; readonly from: readonly string[]; readonly off?: true }
+type Matched = NonNullable<RouteExplanation['matched']>
+type Candidate = RouteExplanation['candidates'][number]
 
 /** Tells a routing decision as a person would: what matched, what happens to the request, where it goes, who lost. */
-export function Decision({ explained }: { readonly explained: Explained }) {
+export function Decision({ explained }: { readonly explained: RouteExplanation }) {
   const { matched, hidden, candidates } = explained
   return (
     <section class="decision" aria-label="Decision">

@@ -1,9 +1,10 @@
 import { useState } from 'preact/hooks'
+import type { RouteExplanation } from '../../shared/api/config.ts'
 import { Field, SelectField, TextField } from '../components/field.tsx'
 import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 import { setQuery } from '../shell/router.ts'
-import { Decision, type Explained } from './decision.tsx'
+import { Decision } from './decision.tsx'
 
 const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD', 'OPTIONS']
 
@@ -28,7 +29,7 @@ export function ExplainForm({ query, example }: ExplainFormProps) {
     if (line.trim() !== '') parameters.append('header', line)
   }
   const path = asked.url === '' ? null : `v1/explain?${parameters.toString()}`
-  const { data, error } = useApi<Explained>(path, { on: ['*'] })
+  const { data, error } = useApi<RouteExplanation>(path, { on: ['*'] })
   const ask = (event: Event): void => {
     event.preventDefault()
     setQuery({ method, url, header })

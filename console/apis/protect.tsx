@@ -1,16 +1,17 @@
 import { useState } from 'preact/hooks'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import { userPart } from '../../shared/text/comparable.ts'
 import { toast } from '../components/toast.tsx'
 import { ReviewDialog } from '../editor/save/review-dialog.tsx'
 import { savedText } from '../editor/save/rollout-notice.tsx'
 import { useMay } from '../shell/session.tsx'
-import type { StoredApi } from './stored-api.ts'
+import type { ApiSpec } from '../../shared/definitions/api.ts'
 
 /** A button that makes an Api ask its callers for a key. */
-export function ProtectButton({ api }: { readonly api: StoredApi }) {
+export function ProtectButton({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const mayWrite = useMay('write')
   /** The Api as it was when the dialog opened. */
-  const [stored, setStored] = useState<StoredApi | null>(null)
+  const [stored, setStored] = useState<DefinitionResponse<ApiSpec> | null>(null)
   if (!mayWrite) return null
   const end = (text: string): void => {
     setStored(null)
@@ -40,6 +41,6 @@ export function ProtectButton({ api }: { readonly api: StoredApi }) {
   )
 }
 
-function withKeys(spec: StoredApi['spec']): StoredApi['spec'] {
+function withKeys(spec: DefinitionResponse<ApiSpec>['spec']): DefinitionResponse<ApiSpec>['spec'] {
   return { ...spec, plugins: { ...spec.plugins, 'key-auth': {} } }
 }

@@ -1,5 +1,6 @@
+import type { Gateway } from '../../shared/api/gateways.ts'
+import type { Member } from '../../shared/api/cluster.ts'
 import { Notice } from '../components/notice.tsx'
-import type { Gateway, Member } from '../shell/types.ts'
 
 /** Lists the alarms of nodes or gateways. Shows nothing if there are none. */
 export function Alarms({ sources }: { readonly sources: readonly (Member | Gateway)[] }) {

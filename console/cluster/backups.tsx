@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks'
+import type { Cluster, Member } from '../../shared/api/cluster.ts'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'
 import { Ago } from '../components/time.tsx'
 import { send, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Cluster, Member } from '../shell/types.ts'
 
 /** What each node backs up by itself, and a backup to take along. */
 export function Backups() {

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { Gateway, GatewayList } from '../../shared/api/gateways.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { formatAgo } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
@@ -7,12 +8,11 @@ import { toast } from '../components/toast.tsx'
 import { GatewayState } from '../overview/fleet.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Gateway, Page } from '../shell/types.ts'
 import { Alarms } from './alarms.tsx'
 
 /** The gateways, and what each serves. */
 export function Gateways() {
-  const { data, error, reload } = useApi<Page<Gateway>>('v1/gateways', { on: ['gateways', '*'] })
+  const { data, error, reload } = useApi<GatewayList>('v1/gateways', { on: ['gateways', '*'] })
   const [forgotten, setForgotten] = useState<string | null>(null)
   const mayOperate = useMay('operate')
   if (data === null) return <Waiting error={error} />

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { Cluster, Member } from '../../shared/api/cluster.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { formatCount } from '../components/format.ts'
@@ -8,7 +9,6 @@ import { toast } from '../components/toast.tsx'
 import { MemberState } from '../overview/fleet.tsx'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Cluster, Member } from '../shell/types.ts'
 import { Alarms } from './alarms.tsx'
 
 type Asked = { readonly what: 'lead' | 'remove'; readonly name: string } | { readonly what: 'add' }

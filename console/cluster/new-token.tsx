@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks'
+import type { ResponseOf } from '../../shared/api/contract.ts'
+import type { CLUSTER } from '../../shared/api/cluster.ts'
 import { Copy } from '../components/copy.tsx'
 import { Dialog } from '../components/dialog.tsx'
 import { SelectField, TextField } from '../components/field.tsx'
@@ -41,8 +43,10 @@ export function NewToken({ onClose }: { readonly onClose: () => void }) {
     setError(null)
     try {
       const line = `POST v1/tokens/${encodeURIComponent(form.name)}/issue`
-      const made = await call<{ readonly token: string }>(line, { json: { spec: specOf(form) } })
-      setToken(made.token)
+      const made = await call<ResponseOf<typeof CLUSTER.issueToken>>(line, {
+        json: { spec: specOf(form) },
+      })
+      setToken(made.token ?? '')
     } catch (reason) {
       setError(reason)
     }

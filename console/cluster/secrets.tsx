@@ -1,18 +1,16 @@
 import { useState } from 'preact/hooks'
+import type { DefinitionPage } from '../../shared/api/definitions.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { toast } from '../components/toast.tsx'
+import type { SecretSpec } from '../../shared/definitions/secrets/secret.ts'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Definition, Page } from '../shell/types.ts'
 
-type Secret = Definition<{
-  readonly value: unknown
-  readonly hosts?: readonly string[]
-  readonly description?: string
-}>
+type Secret = DefinitionResponse<SecretSpec>
 
 type Asked =
   | { readonly what: 'write'; readonly secret: Secret | null }
@@ -20,7 +18,9 @@ type Asked =
 
 /** Values that definitions use by name. They can be replaced, but nobody can read them. */
 export function Secrets() {
-  const { data, error } = useApi<Page<Secret>>('v1/secrets?limit=1000', { on: ['Secret'] })
+  const { data, error } = useApi<DefinitionPage<SecretSpec>>('v1/secrets?limit=1000', {
+    on: ['Secret'],
+  })
   const [asked, setAsked] = useState<Asked | null>(null)
   const mayWrite = useMay('write')
   if (data === null) return <Waiting error={error} />

@@ -1,33 +1,24 @@
 import { useState } from 'preact/hooks'
+import type { DefinitionPage } from '../../shared/api/definitions.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { formatTime } from '../components/format.ts'
 import { Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { toast } from '../components/toast.tsx'
+import type { RevocationSpec, TokenSpec } from '../../shared/definitions/consumers/access.ts'
 import { call, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Definition, Page } from '../shell/types.ts'
 import { NewToken } from './new-token.tsx'
 
-type TokenSpec = {
-  readonly role: string
-  readonly lastFour?: string
-  readonly expiresAt?: string
-  readonly kinds?: readonly string[]
-  readonly scope?: { readonly labels?: Readonly<Record<string, string>> }
-  readonly description?: string
-}
-
-type Row = TokenSpec & { readonly name: string; readonly isRevoked: boolean }
+type Row = Omit<TokenSpec, 'hash'> & { readonly name: string; readonly isRevoked: boolean }
 
 /** Who may use the API: make tokens, and revoke them. A token itself is shown only once. */
 export function Tokens() {
-  const tokens = useApi<Page<Definition<TokenSpec>>>('v1/tokens?limit=1000', { on: ['Token'] })
-  const revocations = useApi<Page<Definition<{ readonly token?: string }>>>(
-    'v1/revocations?limit=1000',
-    { on: ['Revocation'] },
-  )
+  const tokens = useApi<DefinitionPage<TokenSpec>>('v1/tokens?limit=1000', { on: ['Token'] })
+  const revocations = useApi<DefinitionPage<RevocationSpec>>('v1/revocations?limit=1000', {
+    on: ['Revocation'],
+  })
   const [asked, setAsked] = useState<string | null>(null)
   const [isMaking, setMaking] = useState(false)
   const mayOperate = useMay('operate')
@@ -35,7 +26,7 @@ export function Tokens() {
     return <Waiting error={tokens.error ?? revocations.error} />
   const revoked = new Set(revocations.data.items.map(({ spec }) => spec.token))
   const rows: readonly Row[] = [
-    { name: 'bootstrap', role: 'admin', description: 'The first token of the cluster' },
+    { name: 'bootstrap', role: 'admin' as const, description: 'The first token of the cluster' },
     ...tokens.data.items.map(({ name, spec }) => ({ name, ...spec })),
   ].map((row) => ({ ...row, isRevoked: revoked.has(row.name) }))
   const action: Column<Row> = {

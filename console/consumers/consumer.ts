@@ -1,11 +1,11 @@
+import type { ApiKey, CONSUMERS } from '../../shared/api/consumers.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
+import type { ResponseOf } from '../../shared/api/contract.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
-import type { StoredDefinition } from '../shell/definitions.ts'
 import { call } from '../shell/api.ts'
 import { announce } from '../shell/live.ts'
 
-export type StoredConsumer = StoredDefinition<ConsumerSpec | undefined>
-
-export type Key = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
+export type StoredConsumer = DefinitionResponse<ConsumerSpec | undefined>
 
 /** Stands where the name of a Consumer would. No name begins with `+`. */
 export const ADD = '+new'
@@ -22,7 +22,7 @@ export function stateOf({ enabled, expiresAt }: Limited, nowMs: number): State {
 }
 
 /** Shows a key as people recognise it: `rwk_AbCd…wxyz`. */
-export function keyText({ prefix = '', lastFour = '' }: Key): string {
+export function keyText({ prefix = '', lastFour = '' }: ApiKey): string {
   return `${prefix}…${lastFour}`
 }
 
@@ -39,7 +39,8 @@ export function searchWords({ name, labels = {}, spec }: StoredConsumer): string
 /** How long a change of a key waits for gateways, in milliseconds. */
 const WAIT_MS = 15_000
 
-export type MadeKey = { readonly key: Key | null; readonly secret?: string }
+/** A key that was just created, with its secret. */
+export type MadeKey = ResponseOf<typeof CONSUMERS.createKey>
 
 /** Changes a credential, and waits until gateways know. `line` is method and path below the Consumer. Throws ApiError. */
 export async function changeCredential<T>(

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { ApiKey } from '../../shared/api/consumers.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { SelectField, TextField } from '../components/field.tsx'
 import { formatAgo } from '../components/format.ts'
@@ -7,7 +8,7 @@ import { Ago } from '../components/time.tsx'
 import { toast } from '../components/toast.tsx'
 import { useMay } from '../shell/session.tsx'
 import { StateBadge } from './consumer-list.tsx'
-import { changeCredential, keyText, stateOf, type Key, type MadeKey } from './consumer.ts'
+import { changeCredential, keyText, stateOf, type MadeKey } from './consumer.ts'
 import { NewSecret } from './new-secret.tsx'
 
 type Asked = { readonly action: 'make' | 'rotate' | 'revoke'; readonly key: string }
@@ -18,7 +19,7 @@ export function Keys({
   keys,
 }: {
   readonly consumer: string
-  readonly keys: readonly Key[]
+  readonly keys: readonly ApiKey[]
 }) {
   const mayWrite = useMay('write')
   const [asked, setAsked] = useState<Asked | null>(null)
@@ -69,7 +70,7 @@ export function Keys({
   )
 }
 
-function columns(ask: (asked: Asked) => void): readonly Column<Key>[] {
+function columns(ask: (asked: Asked) => void): readonly Column<ApiKey>[] {
   return [
     { id: 'name', title: 'Name', cell: ({ name }) => name, sort: ({ name }) => name },
     { id: 'key', title: 'Key', cell: (key) => <code>{keyText(key)}</code>, isWide: true },

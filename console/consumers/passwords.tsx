@@ -1,4 +1,6 @@
 import { useState } from 'preact/hooks'
+import type { ResponseOf } from '../../shared/api/contract.ts'
+import type { CONSUMERS } from '../../shared/api/consumers.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { toast } from '../components/toast.tsx'
@@ -6,7 +8,7 @@ import { useMay } from '../shell/session.tsx'
 import { changeCredential } from './consumer.ts'
 import { NewSecret } from './new-secret.tsx'
 
-type Made = { readonly basic: { readonly username: string }; readonly password?: string }
+type Made = ResponseOf<typeof CONSUMERS.setPassword>
 
 type PasswordsProps = { readonly consumer: string; readonly names: readonly string[] }
 

@@ -1,34 +1,15 @@
+import type { ConsumerUsage } from '../../shared/api/consumers.ts'
 import { formatAgo, formatCount } from '../components/format.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 
-type Source = { readonly type: string; readonly name?: string }
-type Count = { readonly key?: string; readonly used: number; readonly left: number }
-
-type UsageResponse = {
-  readonly quotas: readonly {
-    readonly name: string
-    readonly limit: number
-    readonly period?: string
-    readonly from: Source
-    readonly usage: readonly (Count & { readonly endsAt: string | null })[]
-  }[]
-  readonly limits: readonly {
-    readonly name: string
-    readonly limit?: number
-    readonly count?: string
-    readonly windowMs?: number
-    readonly from: Source
-    /** Null: only a request can tell. */
-    readonly usage: readonly (Count & { readonly gateway?: string })[] | null
-  }[]
-  readonly silent: readonly { readonly gateway: string }[]
-}
+type Source = ConsumerUsage['quotas'][number]['from']
+type Count = Pick<ConsumerUsage['quotas'][number]['usage'][number], 'key' | 'used' | 'left'>
 
 /** Limits and quotas of a Consumer, and what is left of them. */
 export function Usage({ consumer }: { readonly consumer: string }) {
   const path = `v1/consumers/${encodeURIComponent(consumer)}/usage`
-  const { data, error } = useApi<UsageResponse>(path, {
+  const { data, error } = useApi<ConsumerUsage>(path, {
     on: ['Consumer', 'Plan', 'Api'],
     everyMs: 5_000,
   })
@@ -40,7 +21,7 @@ export function Usage({ consumer }: { readonly consumer: string }) {
   )
 }
 
-function Meters({ quotas, limits, silent }: UsageResponse) {
+function Meters({ quotas, limits, silent }: ConsumerUsage) {
   if (quotas.length + limits.length === 0) {
     return <p class="muted">Neither the Consumer, nor its Plans, nor its Apis limit it.</p>
   }
@@ -122,6 +103,8 @@ function highest(usage: readonly Count[]): number {
   return usage.reduce((most, { used }) => Math.max(most, used), 0)
 }
 
-function sourceText({ type, name }: Source): string {
-  return name === undefined ? 'its own' : `from ${type === 'plan' ? 'Plan' : 'Api'} ${name}`
+function sourceText(from: Source): string {
+  return from.type === 'consumer'
+    ? 'its own'
+    : `from ${from.type === 'plan' ? 'Plan' : 'Api'} ${from.name}`
 }

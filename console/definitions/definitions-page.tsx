@@ -1,3 +1,4 @@
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import { KIND_NAMES, KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { Problem } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
@@ -5,7 +6,7 @@ import { Tabs } from '../components/tabs.tsx'
 import { LazyEditor } from '../editor/lazy-editor.tsx'
 import type { PageProps } from '../shell/extensions.tsx'
 import { useApi } from '../shell/api.ts'
-import { useDefinitions, type StoredDefinition } from '../shell/definitions.ts'
+import { useDefinitions } from '../shell/definitions.ts'
 import { go, href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
 import { DeleteButton } from './delete-button.tsx'
@@ -61,7 +62,7 @@ function KindList({ kind }: { readonly kind: Kind }) {
   )
 }
 
-const COLUMNS: readonly Column<StoredDefinition>[] = [
+const COLUMNS: readonly Column<DefinitionResponse>[] = [
   {
     id: 'name',
     title: 'Name',
@@ -89,7 +90,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   const { plural } = KINDS[kind]
   const isNew = name === ADD
   const path = isNew ? null : `v1/${plural}/${encodeURIComponent(name)}`
-  const { data, error } = useApi<StoredDefinition>(path, { on: [kind] })
+  const { data, error } = useApi<DefinitionResponse>(path, { on: [kind] })
   const isGone = error?.status === 404
   const leave = (): void => go(['definitions', plural])
   return (

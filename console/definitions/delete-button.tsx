@@ -1,5 +1,7 @@
 import type { ComponentChildren } from 'preact'
 import { useState } from 'preact/hooks'
+import type { ResponseOf } from '../../shared/api/contract.ts'
+import type { DefinitionContracts } from '../../shared/api/definitions.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { Confirm } from '../components/dialog.tsx'
 import { toast } from '../components/toast.tsx'
@@ -22,7 +24,7 @@ export function DeleteButton({ kind, name, children, onDeleted }: DeleteButtonPr
   if (!mayWrite) return null
   const remove = async (): Promise<void> => {
     const path = `v1/${KINDS[kind].plural}/${encodeURIComponent(name)}`
-    const { revision } = await call<{ readonly revision: number }>(`DELETE ${path}`)
+    const { revision } = await call<ResponseOf<DefinitionContracts['delete']>>(`DELETE ${path}`)
     announce({ revision, changes: [{ kind, name }] })
     toast(`${name} was deleted. The history can bring it back.`)
     onDeleted()

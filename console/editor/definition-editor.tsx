@@ -1,4 +1,5 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { WrittenMany } from '../../shared/api/common.ts'
 import type { Comparable } from '../../shared/text/comparable.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'
@@ -14,7 +15,7 @@ import { ConflictDialog } from './save/conflict-dialog.tsx'
 import { ReviewDialog } from './save/review-dialog.tsx'
 import { savedText } from './save/rollout-notice.tsx'
 import { useIssues } from './save/use-issues.ts'
-import type { Stored, Written } from './save/write.ts'
+import type { Stored } from './save/write.ts'
 import { useDraft } from './use-draft.ts'
 
 export type DefinitionEditorProps = {
@@ -24,7 +25,7 @@ export type DefinitionEditorProps = {
   /** What a new definition begins with. */
   readonly template?: Comparable
   /** Called when the definition is saved, and gateways serve it or were named. */
-  readonly onSaved: (name: string, written: Written) => void
+  readonly onSaved: (name: string, written: WrittenMany) => void
 }
 
 /** Edits a definition of any kind, as a form or as YAML. */
@@ -56,7 +57,7 @@ function Editor({ kind, name, template, schemas, current, onSaved }: EditorProps
   const [dialog, setDialog] = useState<'review' | 'conflict' | null>(null)
   const checked = mayWrite && draft.faults.length === 0 && isTyped ? draft.value : null
   const { issues, error } = useIssues(checked, { kind, name })
-  const finish = (written: Written): void => {
+  const finish = (written: WrittenMany): void => {
     edited.forget()
     toast(savedText(written))
     onSaved(value.name, written)

@@ -1,3 +1,4 @@
+import type { DefinitionPage } from '../../shared/api/definitions.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { call } from '../shell/api.ts'
 
@@ -14,9 +15,7 @@ const loaded = new Map<Kind, Loaded>()
 export function loadNames(kind: Kind): Promise<readonly string[]> {
   const known = loaded.get(kind)
   if (known !== undefined && performance.now() - known.atMs < FRESH_MS) return known.names
-  const names = call<{ readonly items: readonly { readonly name: string }[] }>(
-    `GET v1/${KINDS[kind].plural}?limit=${NAMES_MAX}`,
-  ).then(
+  const names = call<DefinitionPage>(`GET v1/${KINDS[kind].plural}?limit=${NAMES_MAX}`).then(
     ({ items }) => items.map(({ name }) => name),
     () => [],
   )

@@ -1,21 +1,11 @@
+import type { ResponseOf } from '../../shared/api/contract.ts'
+import type { CONFIG } from '../../shared/api/config.ts'
 import { DefinitionDiff } from '../components/diff.tsx'
 import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
-import type { Definition } from '../shell/types.ts'
 
 /** More would take the browser long, and nobody reads them. */
 const SHOWN_MAX = 50
-
-/** An element of `GET /v1/diff`. */
-type Difference = {
-  readonly op: 'added' | 'changed' | 'removed'
-  readonly kind: string
-  readonly name: string
-  readonly before?: Definition
-  readonly after?: Definition
-}
-
-type Differences = { readonly changes: readonly Difference[] }
 
 export type DifferencesProps = {
   readonly from: number
@@ -27,7 +17,7 @@ export type DifferencesProps = {
 
 /** What differs between two revisions, definition by definition. */
 export function DifferenceList({ from, to, only, empty }: DifferencesProps) {
-  const { data, error } = useApi<Differences>(`v1/diff?from=${from}&to=${to}`)
+  const { data, error } = useApi<ResponseOf<typeof CONFIG.getDiff>>(`v1/diff?from=${from}&to=${to}`)
   if (data === null) return <Waiting error={error} />
   const changes = data.changes.filter(
     ({ kind, name }) => only === undefined || only.has(`${kind}/${name}`),

@@ -1,11 +1,11 @@
+import type { History, Revision } from '../../shared/api/config.ts'
 import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import { Table, type Column } from '../components/table.tsx'
 import { Ago } from '../components/time.tsx'
 import { useApi } from '../shell/api.ts'
 import { href, setQuery } from '../shell/router.ts'
-import type { Page } from '../shell/types.ts'
-import { changesText, type Revision } from './types.ts'
+import { changesText } from './changes-text.ts'
 
 const PAGE_ITEMS = 100
 
@@ -28,7 +28,7 @@ export function RevisionList({ query }: { readonly query: Readonly<Record<string
   if (kind !== '') parameters.set('kind', kind)
   if (kind !== '' && name !== '') parameters.set('name', name)
   if (before !== '') parameters.set('before', before)
-  const { data, error } = useApi<Page<Revision>>(`v1/history?${parameters.toString()}`, {
+  const { data, error } = useApi<History>(`v1/history?${parameters.toString()}`, {
     on: ['*'],
   })
   return (

@@ -1,17 +1,17 @@
 import { useState } from 'preact/hooks'
+import type { Cluster } from '../../shared/api/cluster.ts'
+import type { History, Revision } from '../../shared/api/config.ts'
 import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Cluster, Page } from '../shell/types.ts'
 import { formatTime } from '../components/format.ts'
 import { DifferenceList } from './differences.tsx'
 import { RollbackDialog } from './rollback-dialog.tsx'
-import type { Revision } from './types.ts'
 
 /** One revision: who, why, the differences, and the buttons to go back. */
 export function RevisionView({ revision }: { readonly revision: number }) {
-  const { data, error } = useApi<Page<Revision>>(`v1/history?limit=1&before=${revision + 1}`)
+  const { data, error } = useApi<History>(`v1/history?limit=1&before=${revision + 1}`)
   const { data: cluster } = useApi<Cluster>('v1/cluster', { on: ['*'] })
   const [target, setTarget] = useState<number | null>(null)
   const mayRollBack = useMay('rollback')

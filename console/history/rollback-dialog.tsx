@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { WrittenMany } from '../../shared/api/common.ts'
 import { Dialog } from '../components/dialog.tsx'
 import { TextField } from '../components/field.tsx'
 import { Notice, Problem, Waiting } from '../components/notice.tsx'
@@ -6,21 +7,10 @@ import { toast } from '../components/toast.tsx'
 import { call } from '../shell/api.ts'
 import { go } from '../shell/router.ts'
 import { DifferenceList } from './differences.tsx'
-import type { RevisionChange } from './types.ts'
 import { useDryRun } from './use-dry-run.ts'
 
 /** How long the dialog waits for gateways, in milliseconds. */
 const WAIT_MS = 15_000
-
-type RolledBack = {
-  readonly revision: number
-  readonly results: readonly RevisionChange[]
-  readonly rollout?: {
-    readonly gateways: number
-    readonly applied: number
-    readonly behind: readonly { readonly name: string; readonly reason: string | null }[]
-  }
-}
 
 export type RollbackProps = {
   /** The revision whose config comes back. */
@@ -33,7 +23,7 @@ export type RollbackProps = {
 /** Shows what a rollback would change, carries it out, and waits until the gateways serve it. */
 export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
   const [message, setMessage] = useState('')
-  const [step, setStep] = useState<'ask' | 'busy' | RolledBack>('ask')
+  const [step, setStep] = useState<'ask' | 'busy' | WrittenMany>('ask')
   const [error, setError] = useState<unknown>(null)
   const preview = useDryRun(revision)
   const rollBack = async (): Promise<void> => {
@@ -42,7 +32,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
     try {
       const json = { revision, ifConfigRevision: current, ...(message === '' ? {} : { message }) }
       const line = `POST v1/rollback?wait=applied&timeoutMs=${WAIT_MS}`
-      const done = await call<RolledBack>(line, { json })
+      const done = await call<WrittenMany>(line, { json })
       if (done.rollout !== undefined && done.rollout.behind.length > 0) {
         setStep(done)
         return
@@ -101,7 +91,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
   )
 }
 
-function Behind({ done }: { readonly done: RolledBack }) {
+function Behind({ done }: { readonly done: WrittenMany }) {
   const { revision, rollout } = done
   return (
     <Notice type="warning">

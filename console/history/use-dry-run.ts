@@ -1,15 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { WrittenMany } from '../../shared/api/common.ts'
 import { call } from '../shell/api.ts'
-import type { RevisionChange } from './types.ts'
-
-type Preview = { readonly results: readonly RevisionChange[] }
 
 /** Asks what a rollback would change, without doing it. */
 export function useDryRun(revision: number): {
-  readonly data: Preview | null
+  readonly data: WrittenMany | null
   readonly error: unknown
 } {
-  const [state, setState] = useState<{ data: Preview | null; error: unknown }>({
+  const [state, setState] = useState<{ data: WrittenMany | null; error: unknown }>({
     data: null,
     error: null,
   })
@@ -18,7 +16,7 @@ export function useDryRun(revision: number): {
     const ask = async (): Promise<void> => {
       try {
         const options = { json: { revision }, signal: abort.signal }
-        const data = await call<Preview>('POST v1/rollback?dryRun=true', options)
+        const data = await call<WrittenMany>('POST v1/rollback?dryRun=true', options)
         setState({ data, error: null })
       } catch (error) {
         if (!abort.signal.aborted) setState({ data: null, error })

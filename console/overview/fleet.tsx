@@ -1,13 +1,14 @@
+import type { Cluster, Member } from '../../shared/api/cluster.ts'
+import type { Gateway, GatewayList } from '../../shared/api/gateways.ts'
 import { formatCounted } from '../components/format.ts'
 import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
-import type { Cluster, Gateway, Member, Page } from '../shell/types.ts'
 
 /** Nodes and gateways: who leads, and which revision each gateway serves. */
 export function Fleet() {
   const cluster = useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] })
-  const gateways = useApi<Page<Gateway>>('v1/gateways', { on: ['gateways', '*'] })
+  const gateways = useApi<GatewayList>('v1/gateways', { on: ['gateways', '*'] })
   return (
     <div class="panels">
       <section class="panel">

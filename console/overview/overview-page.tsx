@@ -1,16 +1,17 @@
+import type { DefinitionPage } from '../../shared/api/definitions.ts'
+import type { History } from '../../shared/api/config.ts'
 import { Ago } from '../components/time.tsx'
-import { changesText, type Revision } from '../history/types.ts'
+import { changesText } from '../history/changes-text.ts'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
 import { useMay } from '../shell/session.tsx'
-import type { Page } from '../shell/types.ts'
 import { Fleet } from './fleet.tsx'
 import './overview.css'
 import { Panels } from '../shell/extensions.tsx'
 
 /** `#/`: traffic now, the fleet, and what changed last. */
 export function OverviewPage() {
-  const { data: apis } = useApi<Page<unknown>>('v1/apis?limit=1', { on: ['Api'] })
+  const { data: apis } = useApi<DefinitionPage>('v1/apis?limit=1', { on: ['Api'] })
   return (
     <>
       <h1 tabIndex={-1}>Overview</h1>
@@ -45,7 +46,7 @@ function FirstSteps() {
 }
 
 function LatestChanges() {
-  const { data } = useApi<Page<Revision>>('v1/history?limit=5', { on: ['*'] })
+  const { data } = useApi<History>('v1/history?limit=5', { on: ['*'] })
   if (data === null || data.items.length === 0) return null
   return (
     <section class="panel">

@@ -1,11 +1,12 @@
 import { useCallback, useEffect, useRef, useState } from 'preact/hooks'
+import type { Issue } from '../../shared/errors.ts'
 import { onChange } from './live.ts'
 import { sessionHeaders } from './session-key.ts'
 
 /** Address of the API: the folder above the console's own. So it works behind a prefix. */
 export const API_BASE = new URL('../', document.baseURI)
 
-export type Issue = { readonly path: string; readonly message: string }
+export type { Issue }
 
 /** The body of a refusal, as docs/reference/errors describes it. */
 export type ProblemDocument = {

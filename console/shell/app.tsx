@@ -1,12 +1,13 @@
 import type { FunctionComponent } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Session } from '../../shared/api/cluster.ts'
 import { Notice, Waiting } from '../components/notice.tsx'
 import { Toasts } from '../components/toast.tsx'
 import { PAGES } from '../pages.ts'
-import { type Page, type PageProps } from './extensions.tsx'
+import type { Page, PageProps } from './extensions.tsx'
 import { ConnectionNotice } from './connection.tsx'
 import { href, useRoute, type Route } from './router.ts'
-import { SessionProvider, SignIn, useSignedIn, Who, type Session } from './session.tsx'
+import { SessionProvider, SignIn, useSignedIn, Who } from './session.tsx'
 
 /** The whole console: signing in, menu, current page, messages. */
 export function App() {

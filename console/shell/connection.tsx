@@ -1,11 +1,11 @@
 import { Fragment } from 'preact'
 import { useEffect, useRef, useState } from 'preact/hooks'
+import type { Cluster } from '../../shared/api/cluster.ts'
 import { Notice } from '../components/notice.tsx'
 import { useApi } from './api.ts'
 import { useConnection } from './live.ts'
 import { setQuery, useRoute } from './router.ts'
 import { useSession } from './session.tsx'
-import type { Cluster } from './types.ts'
 import { hasUnsaved } from './unsaved.ts'
 
 /** A node that restarts is back by then. */

@@ -1,20 +1,12 @@
 import { useEffect, useState } from 'preact/hooks'
+import type { DefinitionPage } from '../../shared/api/definitions.ts'
+import type { DefinitionResponse } from '../../shared/api/common.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { ApiError, call } from './api.ts'
 import { onChange } from './live.ts'
 
-/** A definition as nodes answer it. */
-export type StoredDefinition<Spec = unknown> = {
-  readonly kind: Kind
-  readonly name: string
-  readonly labels?: Readonly<Record<string, string>>
-  readonly spec: Spec
-  readonly revision: number
-  readonly createdRevision: number
-}
-
 export type DefinitionList<Spec> = {
-  readonly items: readonly StoredDefinition<Spec>[]
+  readonly items: readonly DefinitionResponse<Spec>[]
   /** False while further pages are loading. */
   readonly isComplete: boolean
   readonly error: ApiError | null
@@ -48,16 +40,11 @@ export function useDefinitions<Spec>(kind: Kind): DefinitionList<Spec> {
 
 const EMPTY = { items: [], isComplete: false, error: null }
 
-type Page<Spec> = {
-  readonly items: readonly StoredDefinition<Spec>[]
-  readonly cursor: string | null
-}
-
 class Collection<Spec> {
   readonly #path: string
   readonly #show: (list: DefinitionList<Spec>) => void
   readonly #abort = new AbortController()
-  #byName = new Map<string, StoredDefinition<Spec>>()
+  #byName = new Map<string, DefinitionResponse<Spec>>()
   /** Counts loads of the whole list: an older one ends when a newer begins. */
   #load = 0
 
@@ -72,11 +59,13 @@ class Collection<Spec> {
 
   async load(): Promise<void> {
     const load = ++this.#load
-    const found = new Map<string, StoredDefinition<Spec>>()
+    const found = new Map<string, DefinitionResponse<Spec>>()
     let cursor: string | null = ''
     while (cursor !== null) {
       const after: string = cursor === '' ? '' : `&cursor=${encodeURIComponent(cursor)}`
-      const page = await this.#get<Page<Spec>>(`${this.#path}?limit=${PAGE_ITEMS}${after}`)
+      const page = await this.#get<DefinitionPage<Spec>>(
+        `${this.#path}?limit=${PAGE_ITEMS}${after}`,
+      )
       if (page === null || load !== this.#load) return
       for (const item of page.items) found.set(item.name, item)
       cursor = page.cursor
@@ -100,14 +89,14 @@ class Collection<Spec> {
   }
 
   /** Null: it was deleted. Undefined: it could not be loaded. */
-  #loadOne(name: string): Promise<StoredDefinition<Spec> | null | undefined> {
+  #loadOne(name: string): Promise<DefinitionResponse<Spec> | null | undefined> {
     const path = `GET ${this.#path}/${encodeURIComponent(name)}`
-    return call<StoredDefinition<Spec>>(path, { signal: this.#abort.signal }).catch(
+    return call<DefinitionResponse<Spec>>(path, { signal: this.#abort.signal }).catch(
       (error: unknown) => (error instanceof ApiError && error.status === 404 ? null : undefined),
     )
   }
 
-  #become(found: ReadonlyMap<string, StoredDefinition<Spec>>, isComplete: boolean): void {
+  #become(found: ReadonlyMap<string, DefinitionResponse<Spec>>, isComplete: boolean): void {
     if (this.#abort.signal.aborted) return
     this.#byName = new Map(found)
     const items = [...found.values()].toSorted((a, b) => (a.name < b.name ? -1 : 1))

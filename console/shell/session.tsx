@@ -1,27 +1,13 @@
 import { createContext } from 'preact'
 import { useCallback, useContext, useEffect, useState } from 'preact/hooks'
+import type { Session } from '../../shared/api/cluster.ts'
 import { TextField } from '../components/field.tsx'
 import { Notice, Problem } from '../components/notice.tsx'
 import { API_BASE, ApiError, call, onRefused } from './api.ts'
 import { openLive, useConnection } from './live.ts'
 import { expectSessionKey, keepSessionKey } from './session-key.ts'
 
-type Right = 'read' | 'write' | 'replace' | 'rollback' | 'operate'
-
-/** `GET /v1/session` */
-export type Session = {
-  readonly node: string
-  readonly version: string
-  readonly caller: {
-    readonly name: string
-    readonly via: 'local' | 'token' | 'certificate'
-    readonly role: string
-    readonly rights: readonly Right[]
-  } | null
-  readonly reason: string | null
-  /** The host where people can log in by OpenID. */
-  readonly openId: string | null
-}
+type Right = NonNullable<Session['caller']>['rights'][number]
 
 const SessionContext = createContext<Session | null>(null)
 export const SessionProvider = SessionContext.Provider
@@ -84,7 +70,7 @@ export function SignIn({ session, onDone }: SignInProps) {
     setBusy(true)
     setError(null)
     try {
-      const { key } = await call<{ readonly key?: string }>('POST v1/session', { json: { token } })
+      const { key } = await call<Session>('POST v1/session', { json: { token } })
       keepSessionKey(key ?? null)
       const found = await call<Session>('GET v1/session')
       if (found.caller === null) throw new ApiError(0, { detail: NO_COOKIE })

@@ -1,7 +1,7 @@
 import { z } from 'zod'
+import { AUTHOR_CHARS_MAX } from '../../shared/api/common.ts'
 import { ROLES, sessionMarkSchema } from '../../shared/definitions/consumers/access.ts'
 import { tokenScopeSchema } from '../../shared/definitions/token-scope.ts'
-import { AUTHOR_CHARS_MAX } from '../limits.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
 
 /** Header with the caller of a forwarded call. Only nodes of this cluster may send it. */

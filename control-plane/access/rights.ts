@@ -1,51 +1,7 @@
+import type { Need, Right } from '../../shared/api/contract.ts'
 import type { Role } from '../../shared/definitions/consumers/access.ts'
 import { isAccessKind, writerOf, type Kind } from '../../shared/definitions/kinds.ts'
 import { labelsText, type TokenScope } from '../../shared/definitions/token-scope.ts'
-
-/**
- * What a call needs permission for:
- *
- * - discover: see the members
- * - metrics: read a node's metrics
- * - read: read definitions and their history
- * - observe: see which requests gateways have served
- * - watch: receive changes
- * - follow: watch as a gateway, with sealed secrets
- * - report: report what a gateway serves
- * - relay: report usage for many gateways, as nodes do
- * - enrol: get a certificate
- * - write: write definitions
- * - replace: replace all definitions at once
- * - rollback: return to an earlier config
- * - operate: manage members, leadership and keys
- */
-export type Right =
-  | 'discover'
-  | 'metrics'
-  | 'read'
-  | 'observe'
-  | 'watch'
-  | 'follow'
-  | 'report'
-  | 'relay'
-  | 'enrol'
-  | 'write'
-  | 'replace'
-  | 'rollback'
-  | 'operate'
-
-/** Rights to act as a gateway. A call that needs one names the gateway. */
-type GatewayRight = 'follow' | 'report'
-
-/** The right that a call needs, limited to a kind or a gateway if the call concerns only one. `open` needs no right. */
-export type Need =
-  | 'open'
-  | {
-      readonly right: Exclude<Right, GatewayRight>
-      readonly kind?: Kind
-      readonly gateway?: undefined
-    }
-  | { readonly right: GatewayRight; readonly gateway: string; readonly kind?: undefined }
 
 const ROLE_RIGHTS: Readonly<Record<Role, readonly Right[]>> = {
   admin: [

@@ -1,42 +1,20 @@
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
 import express, { type Express, type NextFunction, type Request, type Response } from 'express'
+import { methodAndPath } from '../../shared/api/contract.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { suggest } from '../../shared/text/suggest.ts'
 import { takeTurn } from '../../shared/process/turns.ts'
 import { lingerAfterRefusal } from './bodies/body.ts'
-import { guarded, mountCalls, type Call, type FastCall } from './calls.ts'
-import { CLUSTER_CALLS } from './cluster/cluster.ts'
-import { CONFIG_CALLS } from './definitions/config.ts'
-import { CREDENTIAL_CALLS } from './definitions/consumer-credentials.ts'
+import { type Call, runCall } from './calls.ts'
 import { createConsoleServer } from './console/console-files.ts'
-import { liveCalls } from './console/live.ts'
-import { OPENID_CALLS } from './console/openid.ts'
-import { SESSION_CALLS } from './console/session.ts'
 import type { ApiContext } from './context.ts'
-import { COLLECTION_CALLS, DEFINITION_CALLS } from './definitions/definitions.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
-import { NODE_EXTENSIONS } from './extensions.ts'
-import { ENROLMENT_CALLS } from './cluster/enrolment.ts'
-import { EXPLAIN_CALLS } from './definitions/explain.ts'
-import { GATEWAY_ENROLMENT_CALLS } from './gateways/gateway-enrolment.ts'
-import { GATEWAY_CALLS, REPORT_CALL } from './gateways/gateways.ts'
-import { HEALTH_CALLS } from './health.ts'
-import { HISTORY_CALLS } from './definitions/history.ts'
 import { FastCalls, type CallFrame } from './fast-path/calls.ts'
 import { FastRequest } from './fast-path/request.ts'
 import { FastResponse } from './fast-path/response.ts'
-import { openApiCalls } from './openapi/openapi.ts'
 import { asApiError, logFailure, problemOf, sendProblem } from './problem.ts'
-import { snapshotCalls } from './cluster/snapshot.ts'
-import { PURGE_CALLS } from './definitions/purge.ts'
-import { RESEAL_CALLS } from './definitions/reseal.ts'
-import { TOKEN_CALLS } from './definitions/token-issue.ts'
-import { TRANSACTION_CALLS } from './definitions/transactions.ts'
-import { RENEWAL_CALLS } from './gateways/renewals.ts'
-import { ADOPTION_CALLS } from './gateways/adoptions.ts'
-import { COUNTER_CALLS } from './gateways/counter-calls.ts'
-import { USAGE_CALLS, USAGE_REPORT_CALLS } from './gateways/usage.ts'
-import { linkCall, WATCH_CALLS } from './watch/watch.ts'
+import { linkCall } from './watch/watch.ts'
 
 /** Paths that a node serves before it belongs to a cluster. */
 const ALWAYS_ANSWERED = new Set([
@@ -49,48 +27,11 @@ const ALWAYS_ANSWERED = new Set([
   '/v1/authority',
 ])
 
-/** The most frequent calls of a busy cluster: on single definitions, transactions, and reports of gateways. */
-const FAST_CALLS: readonly FastCall[] = [
-  ...DEFINITION_CALLS,
-  ...TRANSACTION_CALLS,
-  REPORT_CALL,
-  ...USAGE_REPORT_CALLS,
-  ...COUNTER_CALLS,
-]
-
-/** All calls of the API, the most frequent first. */
-export function apiCalls(api: ApiContext): Call[] {
-  const calls: Call[] = [
-    ...FAST_CALLS,
-    ...COLLECTION_CALLS,
-    ...CREDENTIAL_CALLS,
-    ...TOKEN_CALLS,
-    ...GATEWAY_CALLS,
-    ...GATEWAY_ENROLMENT_CALLS,
-    ...USAGE_CALLS,
-    ...ADOPTION_CALLS,
-    ...RENEWAL_CALLS,
-    ...NODE_EXTENSIONS.flatMap((extension) => extension.calls ?? []),
-    ...WATCH_CALLS,
-    ...CONFIG_CALLS,
-    ...HISTORY_CALLS,
-    ...CLUSTER_CALLS,
-    ...EXPLAIN_CALLS,
-    ...ENROLMENT_CALLS,
-    ...snapshotCalls(api),
-    ...RESEAL_CALLS,
-    ...PURGE_CALLS,
-    ...SESSION_CALLS,
-    ...OPENID_CALLS,
-    ...liveCalls(),
-    ...HEALTH_CALLS,
-    ...openApiCalls(() => calls),
-  ]
-  return calls
-}
+/** Number of characters of an unknown path that the error message repeats. */
+const PATH_CHARS_TOLD = 256
 
 /** Creates the API as a request listener. */
-export function createApp(api: ApiContext): Express {
+export function createApp(api: ApiContext, calls: readonly Call[]): Express {
   const app = express()
   app.disable('x-powered-by')
   app.disable('etag')
@@ -106,11 +47,38 @@ export function createApp(api: ApiContext): Express {
     beginCall(api, request, response)
     next()
   })
-  mountCalls(app, api, apiCalls(api))
+  mountCalls(app, api, calls)
   app.use((error: unknown, request: Request, response: Response, _next: NextFunction) => {
     sendFailure(api, asApiError(error), { request, response })
   })
   return app
+}
+
+/** Adds calls to the app. Unknown methods get 405 with Allow, unknown paths get 404. */
+function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void {
+  const byPath = Map.groupBy(calls, ({ contract }) => methodAndPath(contract).path)
+  for (const [path, same] of byPath) {
+    const byMethod = new Map<string, Call>()
+    for (const call of same) {
+      const { method } = methodAndPath(call.contract)
+      byMethod.set(method, call)
+      if (method === 'GET') byMethod.set('HEAD', call)
+    }
+    app.all(path.replace(/\{(\w+)\}/g, ':$1'), (request: Request, response: Response) => {
+      const call = byMethod.get(request.method)
+      if (call !== undefined) return runCall(api, call, request, response)
+      const allow = [...byMethod.keys()].join(', ')
+      response.setHeader('Allow', allow)
+      const detail = `${path} does not take ${request.method}; it takes ${allow}.`
+      throw new RaftwayError('METHOD_NOT_ALLOWED', detail)
+    })
+  }
+  app.use((request: Request) => {
+    const meant = suggest(request.path, byPath.keys())
+    const hint = meant === null ? '' : `; did you mean ${meant}?`
+    const path = request.path.slice(0, PATH_CHARS_TOLD)
+    throw new RaftwayError('UNKNOWN_CALL', `There is no call ${path}${hint}`)
+  })
 }
 
 /** Origins of the APIs of the other members. */
@@ -120,8 +88,8 @@ function otherNodes({ plane }: ApiContext): readonly string[] {
 }
 
 /** Creates the handler for frequent calls, which bypass the web framework. */
-export function createFastCalls(api: ApiContext): FastCalls {
-  return new FastCalls(api, FAST_CALLS, frameOf(api))
+export function createFastCalls(api: ApiContext, calls: readonly Call[]): FastCalls {
+  return new FastCalls(api, calls, frameOf(api))
 }
 
 /** Creates the handler for watches of gateways that ask for a link. It gets their connections from node:http. */
@@ -135,7 +103,7 @@ export function createUpgradeListener(
     const refusal = new FastResponse((bytes) => void socket.end(bytes, () => socket.destroy()), 0)
     const serve = async (): Promise<void> => {
       frame.begin(request, refusal)
-      await guarded(api, 'GET /v1/watch', linkCall(socket, first))(request, refusal)
+      await runCall(api, linkCall(socket, first), request, refusal)
     }
     // `fail` sends the error as a response, and does not throw.
     takeTurn(() => void serve().catch((error: unknown) => frame.fail(error, request, refusal)))

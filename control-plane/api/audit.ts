@@ -1,6 +1,6 @@
+import type { Contract, Need } from '../../shared/api/contract.ts'
 import { isRaftwayError } from '../../shared/errors.ts'
 import { callerName } from '../access/caller.ts'
-import type { Need } from '../access/rights.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiRequest, ApiResponse, RequestHead } from './exchange.ts'
 import { addressOf, type Admitted } from './authenticator.ts'
@@ -9,22 +9,15 @@ import { FastResponse } from './fast-path/response.ts'
 /** Definitions named in one audit line. */
 const AUDIT_NAMES_MAX = 20
 
-/** The definitions that a call has written, for the audit log. */
-type Notes = { names: readonly string[]; count: number }
-
-/** Properties of a request: the definitions that it has written, and the one in its path. */
-const NOTES = Symbol('notes')
-const SUBJECT = Symbol('subject')
-type Noted = RequestHead & { [NOTES]?: Notes; [SUBJECT]?: string }
+/** A property of a request: the definitions that it has written. */
+const WRITTEN = Symbol('written')
+type Noted = RequestHead & { [WRITTEN]?: readonly string[] }
 
 /** Rights whose use is logged. */
 const AUDITED = ['write', 'replace', 'rollback', 'operate']
 
 /** Rights of calls that come too often for the log. */
 const FREQUENT = ['report', 'relay', 'observe']
-
-/** Larger responses are not searched for the written definitions. */
-const RESPONSE_BYTES_MAX = 64 * 1024
 
 type Exchange = { readonly request: ApiRequest; readonly response: ApiResponse }
 
@@ -35,57 +28,39 @@ type Exchange = { readonly request: ApiRequest; readonly response: ApiResponse }
  */
 export function audited(
   api: ApiContext,
-  call: Exchange & { readonly handle: () => void | Promise<void> },
-  { action, need }: { readonly action: string; readonly need: Need },
-): void | Promise<void> {
-  const { request, response, handle } = call
+  exchange: Exchange,
+  call: {
+    readonly contract: Contract
+    handle(api: ApiContext, request: ApiRequest, response: ApiResponse): Promise<void>
+  },
+  need: Need,
+): Promise<void> {
+  const { request, response } = exchange
+  const action = call.contract.route
   const right = need === 'open' ? need : need.right
   if (!AUDITED.includes(right)) {
     const admitted = api.authenticator.admitted(request)
     if (admitted.vouchedBy !== null && !FREQUENT.includes(right))
       api.logger.info(auditFields(request, admitted, action), 'a call is carried out')
-    return handle()
+    return call.handle(api, request, response)
   }
-  const write = () => auditCall(api, call, action)
+  const write = () => auditCall(api, exchange, action)
   response.once('finish', write)
-  const handled = handle()
+  const handled = call.handle(api, request, response)
   if (response instanceof FastResponse) return handled
   response.once('close', () => {
     if (response.writableFinished) return
     // If the call failed, its status is set a moment later.
     const writeSoon = () => void setImmediate(write)
-    Promise.resolve(handled).then(writeSoon, writeSoon)
+    handled.then(writeSoon, writeSoon)
   })
   return handled
 }
 
-/** Records the definition in the path of a write. */
-export function noteSubject(request: RequestHead, key: string): void {
+/** Records the definitions that a write has changed, by `definitionKey`. */
+export function noteWritten(request: RequestHead, keys: readonly string[]): void {
   const noted: Noted = request
-  noted[SUBJECT] = key
-}
-
-/** Records the definitions that a write has changed: the one in its path, or those in its response. */
-export function noteWritten(
-  request: RequestHead,
-  body: Readonly<Record<string, unknown>> | Buffer,
-): void {
-  const noted: Noted = request
-  const subject = noted[SUBJECT]
-  if (subject !== undefined) {
-    noted[NOTES] = { names: [subject], count: 1 }
-    return
-  }
-  const members = Buffer.isBuffer(body) ? parsed(body) : body
-  const results = Array.isArray(members['results']) ? (members['results'] as unknown[]) : [members]
-  const names: string[] = []
-  for (const result of results.slice(0, AUDIT_NAMES_MAX)) {
-    if (result === null || typeof result !== 'object') continue
-    if ('kind' in result && 'name' in result) {
-      names.push(`${String(result.kind)}/${String(result.name)}`)
-    }
-  }
-  noted[NOTES] = { names, count: results.length }
+  noted[WRITTEN] = keys
 }
 
 /**
@@ -98,13 +73,14 @@ function auditCall(api: ApiContext, { request, response }: Exchange, action: str
   const isMistake = status >= 400 && status < 500 && status !== 403
   if (isMistake && admitted.vouchedBy === null) return
   const noted: Noted = request
-  const { names = [], count = 0 } = noted[NOTES] ?? {}
+  const written = noted[WRITTEN] ?? []
+  const names = written.slice(0, AUDIT_NAMES_MAX)
   const fields = {
     ...auditFields(request, admitted, action),
     status,
     revision: response.getHeader('Raftway-Revision'),
     ...(names.length === 0 ? {} : { definitions: names }),
-    ...(count > names.length ? { definitionCount: count } : {}),
+    ...(written.length > names.length ? { definitionCount: written.length } : {}),
   }
   if (status === 403) api.logger.warn(fields, 'a call was refused')
   else api.logger.info(fields, 'a call was carried out')
@@ -114,9 +90,10 @@ function auditCall(api: ApiContext, { request, response }: Exchange, action: str
 export function auditRefusal(
   api: ApiContext,
   request: RequestHead,
-  refused: { readonly action: string; readonly error: unknown; readonly admitted: Admitted | null },
+  refused: { readonly action: string; readonly error: unknown },
 ): void {
-  const { action, error, admitted } = refused
+  const { action, error } = refused
+  const admitted = api.authenticator.admittedOrNull(request)
   if (!isRaftwayError(error, 'UNAUTHENTICATED', 'FORBIDDEN', 'TOO_MANY_ATTEMPTS')) return
   const fields = { ...auditFields(request, admitted, action), code: error.code }
   api.logger.warn({ ...fields, reason: error.message }, 'a call was refused')
@@ -136,10 +113,4 @@ function auditFields(request: RequestHead, admitted: Admitted | null, action: st
     // The forwarding node has logged the call too, unless the sender only pretends to be a node.
     ...(node === null ? {} : { vouchedBy: node.name, vouchedFrom: node.address }),
   }
-}
-
-function parsed(body: Buffer): Readonly<Record<string, unknown>> {
-  if (body.length > RESPONSE_BYTES_MAX) return { results: [] }
-  // The leader's response, which the same code has produced.
-  return JSON.parse(body.toString()) as Readonly<Record<string, unknown>>
 }

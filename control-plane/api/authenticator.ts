@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
+import type { Need } from '../../shared/api/contract.ts'
 import type { TokenMark } from '../../shared/callers/certificate.ts'
-import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { isRaftwayError, RaftwayError, type ErrorCode } from '../../shared/errors.ts'
 import { HOST_CHARS_MAX } from '../../shared/limits.ts'
-import type { ErrorCode } from '../../shared/errors.ts'
 import { Attempts } from '../access/attempts.ts'
 import {
   CALLER_HEADER,
@@ -12,7 +12,7 @@ import {
   type Caller,
 } from '../access/caller.ts'
 import { claimOf, enrolledNames, nameTaken, type GatewayClaim } from '../access/gateway-names.ts'
-import { missingRight, type Need } from '../access/rights.ts'
+import { missingRight } from '../access/rights.ts'
 import {
   callerNameOf,
   isEnded,
@@ -35,7 +35,7 @@ import {
   type TokenRefusal,
 } from '../access/verify-token.ts'
 import type { Clock } from '../clock.ts'
-import type { AppliedChange, ControlPlane } from '../ports.ts'
+import type { ControlPlane, AppliedChange } from '../ports.ts'
 import { sessionOf } from './console/session-cookie.ts'
 import type { RequestHead } from './exchange.ts'
 import { PageGuard, type PageGuardOptions } from './page-guard.ts'

@@ -1,135 +1,186 @@
-import type { Express, NextFunction, Request, Response } from 'express'
-import { RaftwayError } from '../../shared/errors.ts'
-import { suggest } from '../../shared/text/suggest.ts'
-import type { Need } from '../access/rights.ts'
-import { audited, auditRefusal } from './audit.ts'
+import type { Request, Response } from 'express'
+import {
+  type BodyOf,
+  type Contract,
+  type ResponseOf,
+  successStatus,
+} from '../../shared/api/contract.ts'
+import { parseBody } from './bodies/body-syntax.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiRequest, ApiResponse } from './exchange.ts'
-import { isIdentified, type Admitted } from './authenticator.ts'
+import { type Head, parametersOf, parseBodyOf, parseHead } from './input.ts'
+import { type LeaderCall, isForwarded } from './cluster/forward.ts'
+import { type ResponseContent, sendResponse, streamResponse } from './response.ts'
+import { auditRefusal, audited } from './audit.ts'
+import { isIdentified } from './authenticator.ts'
+import { readBody } from './bodies/body.ts'
+import { readPoint } from './definitions/reads.ts'
 
-/** Number of characters of an unknown path that the error message repeats. */
-const PATH_CHARS_TOLD = 256
-
-export type Method = 'get' | 'put' | 'post' | 'delete'
-
-/** What a need may depend on: the path and the query. */
-export type RequestLine = Pick<ApiRequest, 'url' | 'params'>
-
-/** One method of a call: the right that it needs, and its handler. */
-type EntryOf<Q, R> = {
-  /** The right that the caller needs. Known from the request line. */
-  readonly need: Need | ((request: RequestLine) => Need)
-  readonly handle: (api: ApiContext, request: Q, response: R) => void | Promise<void>
-}
-
-type Entry = EntryOf<Request, Response>
-export type FastEntry = EntryOf<ApiRequest, ApiResponse>
-
-/** A path of the API with its methods. `{name}` matches one segment. */
+/** A contract with its handler. Create one with `localCall`, `leaderCall`, `writeCall` or `rawCall`. */
 export type Call = {
-  readonly path: string
-  readonly methods: Readonly<Partial<Record<Method, Entry>>>
-  /** The call stays open, so its duration is not measured. */
-  readonly isOpenEnded?: boolean
+  readonly contract: Contract
+  handle(api: ApiContext, request: ApiRequest, response: ApiResponse): Promise<void>
 }
 
-/** A frequent call. If the request is simple, it bypasses the web framework. */
-export type FastCall = Omit<Call, 'methods' | 'isOpenEnded'> & {
-  readonly methods: Readonly<Partial<Record<Method, FastEntry>>>
+/** An authorized request with its validated head. Frequent calls may arrive without the web framework. */
+export type Incoming<C extends Contract = Contract> = Head<C> & {
+  readonly api: ApiContext
+  readonly contract: C
+  readonly request: Contract extends C
+    ? ApiRequest
+    : C extends { isFrequent: true }
+      ? ApiRequest
+      : Request
+  readonly response: Contract extends C
+    ? ApiResponse
+    : C extends { isFrequent: true }
+      ? ApiResponse
+      : Response
 }
 
-/** Adds calls to the app. Unknown methods get 405 with Allow, unknown paths get 404. */
-export function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void {
-  for (const call of calls) mountCall(app, api, call)
-  const paths = calls.map((call) => call.path)
-  app.use((request: Request) => {
-    const meant = suggest(request.path, paths)
-    const hint = meant === null ? '' : `; did you mean ${meant}?`
-    const path = request.path.slice(0, PATH_CHARS_TOLD)
-    throw new RaftwayError('UNKNOWN_CALL', `There is no call ${path}${hint}`)
-  })
-}
+/** Returns the body of the response, or throws a RaftwayError. */
+export type Handler<C extends Contract> = (
+  call: Incoming<C>,
+  body: BodyOf<C>,
+) => ResponseOf<C> | Promise<ResponseOf<C>>
 
-/** The value of `{name}`, or of another placeholder, in the path. */
-export function pathName(request: Pick<RequestLine, 'params'>, segment = 'name'): string {
-  const value = request.params[segment]
-  return typeof value === 'string' ? value : ''
-}
+/** Client headers that are forwarded to the leader. */
+const FORWARDED_HEADERS = [
+  'content-type',
+  'content-encoding',
+  'if-match',
+  'if-none-match',
+  'raftway-author',
+]
 
-function mountCall(app: Express, api: ApiContext, call: Call): void {
-  const route = app.route(call.path.replace(/\{(\w+)\}/g, ':$1'))
-  const allowed: string[] = []
-  for (const [method, entry] of Object.entries(call.methods) as [Method, Entry][]) {
-    allowed.push(...(method === 'get' ? ['GET', 'HEAD'] : [method.toUpperCase()]))
-    const name = callName(method, call)
-    const handler = guarded<Request, Response>(api, name, entry)
-    route[method](call.isOpenEnded === true ? handler : measured(api, name, handler))
-  }
-  const allow = allowed.join(', ')
-  route.all((request: Request, response: Response, _next: NextFunction) => {
-    response.setHeader('Allow', allow)
-    const detail = `${call.path} does not take ${request.method}; it takes ${allow}.`
-    throw new RaftwayError('METHOD_NOT_ALLOWED', detail)
-  })
-}
-
-/** Wraps a handler so that it runs only for admitted callers. */
-export function guarded<Q extends ApiRequest, R extends ApiResponse>(
+/** Serves a request: measures it, authenticates and authorizes the caller, and runs the handler under the audit log. */
+export async function runCall(
   api: ApiContext,
-  name: string,
-  entry: EntryOf<Q, R>,
-): (request: Q, response: R) => void | Promise<void> {
-  return (request, response) => {
-    const need = typeof entry.need === 'function' ? entry.need(request) : entry.need
-    const carryOut = (): void | Promise<void> => {
-      if (isIdentified(api.authenticator.admitted(request))) api.strangers.letIn(request.socket)
-      const handle = () => entry.handle(api, request, response)
-      return audited(api, { request, response, handle }, { action: name, need })
-    }
-    let admitted: Admitted | Promise<Admitted>
-    try {
-      admitted = api.authenticator.admit(request, need)
-    } catch (error) {
-      throw refused(api, request, { name, error })
-    }
-    if (!(admitted instanceof Promise)) return carryOut()
-    return admitted.then(carryOut, (error: unknown) => {
-      throw refused(api, request, { name, error })
-    })
+  call: Call,
+  request: ApiRequest,
+  response: ApiResponse,
+): Promise<void> {
+  const { route, need: needOf, isOpenEnded } = call.contract
+  if (isOpenEnded !== true) {
+    const start = performance.now()
+    const finished: { once(event: 'finish', listener: () => void): unknown } = response
+    finished.once('finish', () =>
+      api.metrics.observe(route, response.statusCode, performance.now() - start),
+    )
+  }
+  const need =
+    typeof needOf === 'function'
+      ? needOf({ params: request.params, query: parametersOf(request.url) })
+      : needOf
+  try {
+    const admitted = api.authenticator.admit(request, need)
+    if (admitted instanceof Promise) await admitted
+  } catch (error) {
+    auditRefusal(api, request, { action: route, error })
+    throw error
+  }
+  if (isIdentified(api.authenticator.admitted(request))) api.strangers.letIn(request.socket)
+  await audited(api, { request, response }, call, need)
+}
+
+/** A call whose handler reads the body and sends the response itself, for example as a stream. */
+export function rawCall<C extends Contract>(
+  contract: C,
+  handler: (call: Incoming<C>) => void | Promise<void>,
+): Call {
+  const isRead = contract.query?.['consistency'] !== undefined
+  return {
+    contract,
+    async handle(api, request, response) {
+      const head = parseHead(contract, request)
+      if (isRead) await readPoint(api, parametersOf(request.url).get('consistency') === 'stale')
+      // Only frequent calls are served without the web framework.
+      await handler({ ...head, api, contract, request, response } as Incoming<C>)
+    },
   }
 }
 
-function refused(
+/** A call that each node answers itself. */
+export function localCall<C extends Contract>(contract: C, handler: Handler<C>): Call {
+  return rawCall(contract, async (call) => {
+    const body = contract.body === undefined ? parseBodyOf(contract, {}) : await readInput(call)
+    const { revision } = call.api.plane.state
+    sendResponse(call.response, contentOf(contract, revision, await handler(call, body)))
+  })
+}
+
+/** A call that is forwarded to the leader, and writes no definitions. */
+export function leaderCall<C extends Contract>(contract: C, handler: Handler<C>): Call {
+  return rawCall(contract, async (call) =>
+    sendResponse(call.response, await runOnLeader(call, handler)),
+  )
+}
+
+/** Runs a handler on the leader, and returns its response. The call is not repeated if its outcome is unknown. */
+export async function runOnLeader<C extends Contract>(
+  call: Incoming<C>,
+  handler: Handler<C>,
+): Promise<ResponseContent> {
+  const { api, contract, request } = call
+  using body = await readBody(api, request)
+  return await api.forwarder.carryOut({
+    ...forwarded(api, request, body.bytes),
+    isRepeatable: false,
+    async local() {
+      const result = await handler(
+        call,
+        parseBodyOf(contract, await parseBody(body.bytes, body.syntax)),
+      )
+      return contentOf(contract, api.plane.state.revision, result)
+    },
+  })
+}
+
+/** Reads and validates the body of a call. */
+export async function readInput<C extends Contract>({
+  api,
+  contract,
+  request,
+}: Incoming<C>): Promise<BodyOf<C>> {
+  using body = await readBody(api, request)
+  return parseBodyOf(contract, await parseBody(body.bytes, body.syntax))
+}
+
+/** Sends a response whose last member is a long array, which is encoded while it is sent. */
+export function sendLong<C extends Contract, Member extends keyof ResponseOf<C> & string>(
+  call: { readonly api: ApiContext; readonly contract: C; readonly response: Response },
+  member: Member,
+  body: Omit<ResponseOf<C>, Member> & {
+    readonly [K in Member]: ResponseOf<C>[K] extends Iterable<infer Item> ? Iterable<Item> : never
+  },
+  revision = call.api.plane.state.revision,
+): Promise<void> {
+  const { [member]: items, ...head } = body
+  return streamResponse(call.response, { revision, head, member, items })
+}
+
+/** The request in the form in which the leader receives it. */
+export function forwarded(
   api: ApiContext,
   request: ApiRequest,
-  { name, error }: { readonly name: string; readonly error: unknown },
-): unknown {
-  auditRefusal(api, request, {
-    action: name,
-    error,
-    admitted: api.authenticator.admittedOrNull(request),
-  })
-  return error
-}
-
-/** The name of a call in metrics. */
-export function callName(method: Method, { path }: Pick<Call, 'path'>): string {
-  return `${method.toUpperCase()} ${path}`
-}
-
-/** Wraps a handler so that its duration is measured. */
-export function measured<Q, R extends { readonly statusCode: number } & Finishing>(
-  api: ApiContext,
-  name: string,
-  handler: (request: Q, response: R) => void | Promise<void>,
-): (request: Q, response: R) => void | Promise<void> {
-  return (request, response) => {
-    const start = performance.now()
-    response.once('finish', () => {
-      api.metrics.observe(name, response.statusCode, performance.now() - start)
-    })
-    return handler(request, response)
+  body: Buffer,
+): Omit<LeaderCall, 'isRepeatable' | 'local'> {
+  const { method, url } = request
+  const headers: Record<string, string> = {}
+  for (const name of FORWARDED_HEADERS) {
+    const value = request.headers[name]
+    if (typeof value === 'string') headers[name] = value
+  }
+  return {
+    method: method === 'PUT' || method === 'DELETE' ? method : 'POST',
+    target: url,
+    headers,
+    body,
+    isForwarded: isForwarded(request),
+    caller: api.authenticator.admitted(request).caller,
   }
 }
 
-type Finishing = { once(event: 'finish', listener: () => void): unknown }
+function contentOf(contract: Contract, revision: number, body: unknown): ResponseContent {
+  return { status: successStatus(contract), revision, body: Object(body) }
+}

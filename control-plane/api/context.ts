@@ -73,5 +73,5 @@ export type CertificateService = {
   enrol(
     body: unknown,
     by: Pick<Admitted, 'caller' | 'enrolledWith'>,
-  ): Promise<Readonly<Record<string, unknown>>>
+  ): Promise<{ readonly certificate: string; readonly authority: string }>
 }

@@ -5,7 +5,6 @@ import { describeError } from '../../shared/errors.ts'
 import type { CheckedServerOptions } from '../options.ts'
 import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
-import type { Operations } from './openapi/operation.ts'
 import type { ApiTls } from './tls.ts'
 
 /** What an extension may use besides the API's context. */
@@ -22,7 +21,6 @@ type LeaderTask = { readonly everyMs: number; run(api: ApiContext): Promise<void
 /** The part of an extension that runs in nodes. */
 export type NodeExtension = {
   readonly calls?: readonly Call[]
-  readonly operations?: Operations
   readonly leaderTasks?: readonly LeaderTask[]
   /** Registers metrics. `api` is null when the reference page is generated. */
   addMetrics?(registers: Registry[], api: ApiContext | null): void

@@ -1,16 +1,24 @@
-import type { Request, Response } from 'express'
+import { NODE } from '../../shared/api/cluster.ts'
 import { CLUSTER_ID_HEADER, GATEWAY_ROOM_HEADER } from '../../shared/protocols/watch-format.ts'
 import { hasApplied } from '../../shared/protocols/link-protocol.ts'
 import { sendResponse } from './response.ts'
-import type { Call } from './calls.ts'
+import { type Call, type Incoming, localCall, rawCall } from './calls.ts'
 import type { ApiContext } from './context.ts'
 import type { MetricsSource } from './metrics.ts'
 
 /** Calls for health, readiness and metrics. */
 export const HEALTH_CALLS: readonly Call[] = [
-  { path: '/healthz', methods: { get: { need: 'open', handle: health } } },
-  { path: '/readyz', methods: { get: { need: 'open', handle: ready } } },
-  { path: '/metrics', methods: { get: { need: { right: 'metrics' }, handle: metrics } } },
+  localCall(NODE.getHealth, ({ api, response }) => {
+    // The console of another node may find out that this one responds, but cannot read what.
+    response.setHeader('Cross-Origin-Resource-Policy', 'cross-origin')
+    return { status: 'up', version: api.version } as const
+  }),
+  rawCall(NODE.getReadiness, ready),
+  rawCall(NODE.getMetrics, async ({ api, response }) => {
+    const { contentType, text } = await api.metrics.text()
+    const { revision } = api.plane.state
+    sendResponse(response, { status: 200, revision, contentType, body: Buffer.from(text) })
+  }),
 ]
 
 /** The current values for the metrics. */
@@ -43,15 +51,7 @@ export function metricsSource(api: Omit<ApiContext, 'metrics' | 'forwarder'>): M
   }
 }
 
-function health(api: ApiContext, _request: Request, response: Response): void {
-  const { revision } = api.plane.state
-  // The console of another node may find out that this one responds, but cannot read what.
-  const headers = { 'Cross-Origin-Resource-Policy': 'cross-origin' }
-  const body = { status: 'up', version: api.version }
-  sendResponse(response, { status: 200, revision, body, headers })
-}
-
-function ready(api: ApiContext, _request: Request, response: Response): void {
+function ready({ api, response }: Incoming): void {
   const { revision } = api.plane.state
   const reason = reasonNotReady(api)
   if (reason === null) {
@@ -72,10 +72,4 @@ function reasonNotReady(api: ApiContext): string | null {
   if (plane.identity === null) return 'the node belongs to no cluster yet'
   const fault = api.certificateService?.fault() ?? null
   return fault === null ? plane.notReadyReason() : `the node is unreachable: ${fault}`
-}
-
-async function metrics(api: ApiContext, _request: Request, response: Response): Promise<void> {
-  const { contentType, text } = await api.metrics.text()
-  const { revision } = api.plane.state
-  sendResponse(response, { status: 200, revision, contentType, body: Buffer.from(text) })
 }

@@ -6,12 +6,12 @@ import { otherWork } from '../../shared/process/turns.ts'
 const JSON_TYPE = 'application/json; charset=utf-8'
 
 /** The response of a call before it is sent. */
-export type ResponseContent = {
+export type ResponseContent<Body = Readonly<Record<string, unknown>>> = {
   readonly status: number
   /** Value of `Raftway-Revision`: the revision that the write created or the read saw. */
   readonly revision: number
   /** Sent as JSON. Bytes are sent unchanged, as `contentType`. */
-  readonly body: Readonly<Record<string, unknown>> | Buffer
+  readonly body: Body | Buffer
   readonly contentType?: string
   readonly headers?: Readonly<Record<string, string>>
 }
@@ -22,12 +22,13 @@ export function sendResponse(
   answer: ResponseContent,
 ): void {
   const { body } = answer
-  const content = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body))
   response.statusCode = answer.status
   response.setHeader('Raftway-Revision', answer.revision)
+  for (const [name, value] of Object.entries(answer.headers ?? {})) response.setHeader(name, value)
+  if (answer.status === 204 || answer.status === 304) return void response.end()
+  const content = Buffer.isBuffer(body) ? body : Buffer.from(JSON.stringify(body))
   response.setHeader('Content-Type', answer.contentType ?? JSON_TYPE)
   response.setHeader('Content-Length', content.length)
-  for (const [name, value] of Object.entries(answer.headers ?? {})) response.setHeader(name, value)
   response.end(content)
 }
 
@@ -38,7 +39,7 @@ const STREAM_CHUNK_CHARS = 64 * 1024
 export type LongResponse = {
   readonly revision: number
   /** The members before the array. */
-  readonly head: Readonly<Record<string, unknown>>
+  readonly head: object
   readonly member: string
   readonly items: Iterable<unknown>
 }
@@ -73,13 +74,13 @@ export async function streamResponse(
  * Resolves when the client has read the pending data or has disconnected. Disconnects a client that reads nothing for
  * too long.
  */
-function drained(response: ServerResponse): Promise<void> {
+export function drained(response: ServerResponse, stallMs = RESPONSE_STALL_MS_MAX): Promise<void> {
   return new Promise((resolve) => {
     if (response.destroyed || response.closed || !response.writableNeedDrain) {
       resolve()
       return
     }
-    const timer = setTimeout(() => response.destroy(), RESPONSE_STALL_MS_MAX)
+    const timer = setTimeout(() => response.destroy(), stallMs)
     const done = (): void => {
       clearTimeout(timer)
       response.off('drain', done)

@@ -20,7 +20,6 @@ import { Forwarder, isForwarded } from './cluster/forward.ts'
 import { startExtensions, type ExtensionHost } from './extensions.ts'
 import { FastPath } from './fast-path/fast-path.ts'
 import { Authenticator, OPEN_ACCESS, type AccessOptions } from './authenticator.ts'
-import { enrolBearer } from './gateways/gateway-enrolment.ts'
 import { GatewayBalance } from '../fleet/gateway-balance.ts'
 import { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import { metricsSource } from './health.ts'
@@ -40,6 +39,8 @@ import { ClientCertificates, createTlsServer, type ApiTls } from './tls.ts'
 import { UsageRelay } from './gateways/usage-relay.ts'
 import { asksForLink } from './watch/watch.ts'
 import { WatchHub } from './watch/watch-hub.ts'
+import { apiCalls } from './call-table.ts'
+import { enrolBearer } from './gateways/reports.ts'
 
 const API_HEAD_BYTES_MAX = 32 * 1024
 /** Open connections to the admin API of one node. Further connections are closed. @limit Cluster and admin API */
@@ -112,7 +113,8 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
   const ownPorts = [...(options.denied?.ownPorts ?? [])]
   const room = createRoom(options, guardOf(options, ownPorts))
   const { api } = room
-  const app = createApp(api)
+  const allCalls = apiCalls()
+  const app = createApp(api, allCalls)
   const server = listenerFor(options.tls ?? null, {
     maxHeaderSize: API_HEAD_BYTES_MAX,
     headersTimeout: API_HEADERS_MS_MAX,
@@ -129,7 +131,7 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
   // The code that reads the body sends `100 Continue`.
   server.on('checkContinue', (...exchange) => void server.emit('request', ...exchange))
   const allowsPlainHttp = options.tls?.allowsPlainHttp ?? true
-  const calls = createFastCalls(api)
+  const calls = createFastCalls(api, allCalls)
   const fastPath = new FastPath({
     server,
     allowsPlainHttp,

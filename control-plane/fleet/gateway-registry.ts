@@ -1,13 +1,11 @@
+import { encodeLine, type GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import { GATEWAY_FORGOTTEN_MS } from '../limits.ts'
 import { GATEWAYS_MAX, REPORT_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { isSameButProgress } from '../../shared/protocols/link-protocol.ts'
-import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { ControlPlane, GatewayNews, GatewayStatus } from '../ports.ts'
 import { AbsentGateways } from './absent-gateways.ts'
 import { GatewayGossip } from './gateway-gossip.ts'
-import { encodeLine } from '../api/watch/recent-changes.ts'
-import type { Watcher } from '../api/watch/watcher.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
 const GATEWAYS_NODE_SILENT_MS = 15_000
@@ -39,7 +37,7 @@ type OwnGateway = {
 }
 
 /** An open watch of a gateway. It can be restarted with a snapshot, and can send lines that are not changes. */
-type GatewayWatcher = Pick<Watcher, 'reset' | 'mark'>
+type GatewayWatcher = { reset(): void; mark(line: Buffer): void }
 
 type RemoteGateway = { readonly status: GatewayStatus; readonly heardAt: number }
 

@@ -3,7 +3,6 @@ import type { TargetGuard } from '../../shared/net/target-guard.ts'
 import { EVENTS_WAITING_MAX } from '../../shared/limits.ts'
 import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import { entitledOf } from '../../shared/callers/entitlements.ts'
 import { describeError } from '../../shared/errors.ts'
 import { QUOTA_EVENT } from '../../shared/events.ts'
 import type { Logger } from '../../shared/logger.ts'
@@ -11,8 +10,8 @@ import { readCounted } from '../../shared/callers/quota-count.ts'
 import { periodEnd } from '../../shared/callers/quota-period.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
-import { planSpec } from '../api/gateways/usage.ts'
 import { authorizationOf } from './webhook-secret.ts'
+import { entitlementsOf } from './consumer-usage.ts'
 
 /** Unsent alerts of one node. Beyond this, alerts are dropped, and a log line says so. */
 const ALERTS_WAITING_MAX = 1_000
@@ -120,10 +119,7 @@ export class QuotaAlerts {
     const { state } = this.#options.plane
     const found = state.get('Consumer', consumer)
     if (found?.kind !== 'Consumer') return undefined
-    const plans = new Map(
-      (found.spec.plans ?? []).flatMap((plan) => planSpec(state.get('Plan', plan))),
-    )
-    return entitledOf(found.spec, plans).quotas.find(({ quota }) => quota.name === name)?.quota
+    return entitlementsOf(state, found).quotas.find(({ quota }) => quota.name === name)?.quota
   }
 
   /** Requests to the Webhooks for quota alerts, in the same format as the events of gateways. */

@@ -1,11 +1,11 @@
+import { encodeLine } from '../../shared/protocols/watch-protocol.ts'
 import { randomUUID } from 'node:crypto'
 import { RaftwayError } from '../../shared/errors.ts'
 import { READINGS_MS_MAX } from '../../shared/limits.ts'
-import { type CounterName, type GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
+import type { CounterName, GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
 import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
-import { encodeLine } from '../api/watch/recent-changes.ts'
 
 const READINGS_NODE_MS_MAX = 1_250
 /** Unanswered questions of one node. */

@@ -16,11 +16,18 @@ import {
 } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import type { Lookup, NodeCredentials, Proof, Revocations } from '../ports.ts'
 import { Strangers } from '../../shared/process/strangers.ts'
 import { takeTurn } from '../../shared/process/turns.ts'
-import { ignoreHere, listenOn, openSocket, remoteOf } from './links.ts'
-import type { Link, LinkListener, LinkPort } from './links.ts'
+import {
+  ignoreHere,
+  listenOn,
+  openSocket,
+  remoteOf,
+  type Link,
+  type LinkListener,
+  type LinkPort,
+} from './links.ts'
+import type { Lookup, NodeCredentials, Proof, Revocations } from '../ports.ts'
 
 /** ALPN name of the peer protocol. It lets an API port refuse a connection that is meant for a peer port. */
 const PROTOCOL_NAME = 'raftway-peer'

@@ -1,3 +1,4 @@
+import { definitionContracts } from '../../shared/api/definitions.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { replaceFile } from '../../shared/process/files.ts'
 import {
@@ -32,8 +33,6 @@ import { importWithDocuments } from './with-documents.ts'
 import { importedYaml } from './yaml.ts'
 import { checkAgainst, oldGateway } from './check/report.ts'
 import { counted, printJson } from '../../cli/output.ts'
-import { definitionPath } from '../../cli/parse/kind-argument.ts'
-import { definitionResponse } from '../../cli/responses.ts'
 
 /** `raftway import`: turns the configuration of another gateway into definitions. */
 export const IMPORT_COMMANDS = [
@@ -178,10 +177,7 @@ export function checkImported(definitions: readonly ImportedDefinition[]): reado
 async function refuseSecond(args: ClientArguments, terminal: Terminal): Promise<void> {
   try {
     await withClient(args, terminal, (client) =>
-      client.call(
-        { method: 'GET', path: definitionPath('Defaults', 'default') },
-        definitionResponse,
-      ),
+      client.call(definitionContracts('Defaults').get, { params: { name: 'default' } }),
     )
   } catch (error) {
     if (!(error instanceof ApiProblem)) throw error

@@ -88,3 +88,8 @@ export const gatewayReportSchema = z.strictObject({
 })
 
 export type GatewayReport = z.infer<typeof gatewayReportSchema>
+
+/** Encodes one line of a watch. */
+export function encodeLine(line: WatchLine): Buffer {
+  return Buffer.from(`${JSON.stringify(line)}\n`)
+}

@@ -5,7 +5,7 @@
 // between two acknowledgements to any client, from the signal until the node is ready.
 // For comparison, it also prints the same over an equal time without a restart, and the longest wait of a single
 // client. Nodes and clients share two cores, and a starting node uses one of them for half a second.
-import { z } from 'zod'
+import { definitionContracts } from '../../shared/api/definitions.ts'
 import { ControlClient } from '../../cli/client.ts'
 import { Fleet, type Process } from '../processes/processes.ts'
 import { percentile, printFigure } from './figures.ts'
@@ -107,7 +107,10 @@ function startWriters(fleet: Fleet): Writers {
       const from = performance.now()
       const body = { spec: specOf(at, i) }
       try {
-        await client.call({ method: 'PUT', path: `/v1/apis/client-${at}`, body }, z.unknown())
+        await client.call(definitionContracts('Api').put, {
+          params: { name: `client-${at}` },
+          body,
+        })
         acknowledged.push(performance.now())
       } catch (error) {
         failures.push(String(error))

@@ -2,8 +2,9 @@ import { createServer, type IncomingMessage, type ServerResponse } from 'node:ht
 import { createServer as createSecureServer } from 'node:https'
 import { createServer as createTcpServer, type AddressInfo } from 'node:net'
 import { afterAll, describe, expect, test } from 'vitest'
-import { anyResponse, configResponse } from '../../cli/responses.ts'
-import { ControlClient, type Call } from '../../cli/client.ts'
+import { z } from 'zod'
+import { CONFIG } from '../../shared/api/config.ts'
+import { ControlClient } from '../../cli/client.ts'
 import { ApiProblem, CommandFailure } from '../../cli/failures.ts'
 import { anAuthority, aPair } from '../control-plane/tls/certificates.ts'
 import { freePort } from '../free-port.ts'
@@ -70,15 +71,16 @@ function problem(response: ServerResponse, status: number, code: string, more: o
   )
 }
 
-const READ: Call = { method: 'GET', path: '/v1/cluster' }
-const WRITE: Call = { method: 'POST', path: '/v1/transactions', body: { operations: [] } }
+const READ = { route: 'GET /v1/cluster', response: z.unknown() } as const
+const WRITE = { ...CONFIG.transact, response: z.unknown() }
+const INPUT = { body: { operations: [] } }
 
 describe.concurrent('several nodes', () => {
   test('the client skips a node that is down, and reports it', async () => {
     const dead = await deadUrl()
     const alive = await serve((_, response) => response.end('{"ok":true}'))
     const { client: tried, said } = client(dead, alive.url)
-    expect(await tried.call(READ, anyResponse)).toEqual({ ok: true })
+    expect(await tried.call(READ)).toEqual({ ok: true })
     expect(said).toEqual([`${dead}: UNREACHABLE; trying ${alive.url}`])
   })
 
@@ -86,7 +88,7 @@ describe.concurrent('several nodes', () => {
     const dead = await deadUrl()
     const node = await serve((_, response) => problem(response, 503, 'NO_LEADER'))
     const { client: tried, said } = client(dead, node.url)
-    await expect(tried.call(READ, anyResponse)).rejects.toMatchObject({ code: 'NO_LEADER' })
+    await expect(tried.call(READ)).rejects.toMatchObject({ code: 'NO_LEADER' })
     expect(node.seen.length).toBeGreaterThan(1)
     expect(said).toEqual([
       `${dead}: UNREACHABLE; trying ${node.url}`,
@@ -97,18 +99,18 @@ describe.concurrent('several nodes', () => {
   test('if a port closes plain HTTP connections, the error suggests https', async () => {
     const node = await serve((_, response) => response.destroy())
     const { client: tried } = client(node.url)
-    await expect(tried.call(READ, anyResponse)).rejects.toThrow(/give its address with https:/)
+    await expect(tried.call(READ)).rejects.toThrow(/give its address with https:/)
   })
 
   test('if a port responds to TLS in plain HTTP, the error suggests http', async () => {
     const { url } = await serve((_, response) => response.end('{}'))
     const { client: tried } = client(url.replace('http:', 'https:'))
-    await expect(tried.call(READ, anyResponse)).rejects.toThrow(/does not speak TLS: .*http:/)
+    await expect(tried.call(READ)).rejects.toThrow(/does not speak TLS: .*http:/)
   })
 
   test('errors for an unreachable node and an untrusted certificate name the cure', async () => {
     const away = client(await deadUrl()).client
-    await expect(away.call(READ, anyResponse)).rejects.toThrow(
+    await expect(away.call(READ)).rejects.toThrow(
       /: no node listens there\. Start one, or name another with --control$/,
     )
     const [authority, other] = await Promise.all([anAuthority(), anAuthority()])
@@ -125,7 +127,7 @@ describe.concurrent('several nodes', () => {
     ] as const) {
       const doubting = new ControlClient({ urls: [url], token: null, ca, say: () => {} })
       closers.push(async () => doubting.close())
-      await expect(doubting.call(READ, anyResponse)).rejects.toThrow(reason)
+      await expect(doubting.call(READ)).rejects.toThrow(reason)
     }
   })
 
@@ -133,8 +135,8 @@ describe.concurrent('several nodes', () => {
     const dead = await deadUrl()
     const alive = await serve((_, response) => response.end('{}'))
     const { client: tried, said } = client(dead, alive.url)
-    await tried.call(READ, anyResponse)
-    await tried.call(READ, anyResponse)
+    await tried.call(READ)
+    await tried.call(READ)
     expect(said).toHaveLength(1)
     expect(tried.url).toBe(alive.url)
   })
@@ -142,11 +144,11 @@ describe.concurrent('several nodes', () => {
   test('if no node is reachable, the client fails without a second round', async () => {
     const broken = await serve((_, response) => response.destroy())
     const { client: tried } = client(await deadUrl(), broken.url)
-    await expect(tried.call(READ, anyResponse)).rejects.toMatchObject({
+    await expect(tried.call(READ)).rejects.toMatchObject({
       code: 'UNREACHABLE',
       status: 0,
     })
-    expect(broken.seen.filter(({ url }) => url === READ.path)).toHaveLength(1)
+    expect(broken.seen.filter(({ url }) => url === '/v1/cluster')).toHaveLength(1)
   })
 
   test('without a leader, the client repeats a write with the same idempotency key until there is one', async () => {
@@ -155,7 +157,7 @@ describe.concurrent('several nodes', () => {
       else response.end('{"revision":7}')
     })
     const { client: tried } = client(node.url)
-    expect(await tried.call(WRITE, anyResponse)).toEqual({ revision: 7 })
+    expect(await tried.call(WRITE, INPUT)).toEqual({ revision: 7 })
     const keys = node.seen.map(({ headers }) => headers['idempotency-key'])
     expect(keys).toHaveLength(3)
     expect(new Set(keys).size).toBe(1)
@@ -165,8 +167,8 @@ describe.concurrent('several nodes', () => {
   test('two writes have two idempotency keys, and both name the author', async () => {
     const node = await serve((_, response) => response.end('{}'))
     const { client: tried } = client(node.url)
-    await tried.call(WRITE, anyResponse)
-    await tried.call(WRITE, anyResponse)
+    await tried.call(WRITE, INPUT)
+    await tried.call(WRITE, INPUT)
     const [first, second] = node.seen
     expect(first?.headers['idempotency-key']).not.toBe(second?.headers['idempotency-key'])
     expect(first?.headers['raftway-author']).toMatch(/^.+@.+$/)
@@ -179,7 +181,7 @@ describe.concurrent('several nodes', () => {
     })
     const whole = await serve((_, response) => response.end('{"revision":8}'))
     const { client: tried } = client(breaking.url, whole.url)
-    expect(await tried.call(WRITE, anyResponse)).toEqual({ revision: 8 })
+    expect(await tried.call(WRITE, INPUT)).toEqual({ revision: 8 })
     expect(whole.seen[0]?.headers['idempotency-key']).toBe(
       breaking.seen[0]?.headers['idempotency-key'],
     )
@@ -189,7 +191,7 @@ describe.concurrent('several nodes', () => {
     const proxy = await serve((_, response) => response.writeHead(502).end('<h1>Bad Gateway</h1>'))
     const node = await serve((_, response) => response.end('{"revision":9}'))
     const { client: tried, said } = client(proxy.url, node.url)
-    expect(await tried.call(WRITE, anyResponse)).toEqual({ revision: 9 })
+    expect(await tried.call(WRITE, INPUT)).toEqual({ revision: 9 })
     expect(said).toEqual([`${proxy.url}: HTTP_502; trying ${node.url}`])
     expect(node.seen[0]?.headers['idempotency-key']).toBe(proxy.seen[0]?.headers['idempotency-key'])
   })
@@ -198,10 +200,10 @@ describe.concurrent('several nodes', () => {
     const other = await serve((_, response) => response.writeHead(404).end('404 page not found'))
     const node = await serve((_, response) => response.end('{"revision":9}'))
     const { client: tried, said } = client(other.url, node.url)
-    expect(await tried.call(WRITE, anyResponse)).toEqual({ revision: 9 })
+    expect(await tried.call(WRITE, INPUT)).toEqual({ revision: 9 })
     expect(said).toEqual([`${other.url}: HTTP_404; trying ${node.url}`])
     const { client: alone } = client(await deadUrl(), other.url)
-    await expect(alone.call(WRITE, anyResponse)).rejects.toMatchObject({ code: 'HTTP_404' })
+    await expect(alone.call(WRITE, INPUT)).rejects.toMatchObject({ code: 'HTTP_404' })
     expect(other.seen).toHaveLength(2)
   })
 
@@ -209,8 +211,8 @@ describe.concurrent('several nodes', () => {
     const frozen = await serve(() => {})
     const node = await serve((_, response) => response.end('{"revision":10}'))
     const { client: tried } = client(frozen.url, node.url)
-    expect(await tried.call(WRITE, anyResponse)).toEqual({ revision: 10 })
-    expect(frozen.seen.map(({ url }) => url)).toEqual([WRITE.path, '/healthz'])
+    expect(await tried.call(WRITE, INPUT)).toEqual({ revision: 10 })
+    expect(frozen.seen.map(({ url }) => url)).toEqual(['/v1/transactions', '/healthz'])
     expect(node.seen[0]?.headers['idempotency-key']).toBe(
       frozen.seen[0]?.headers['idempotency-key'],
     )
@@ -224,7 +226,7 @@ describe.concurrent('several nodes', () => {
     })
     const other = await serve((_, response) => response.end('{}'))
     const { client: tried } = client(slow.url, other.url)
-    expect(await tried.call(READ, anyResponse)).toEqual({ slow: true })
+    expect(await tried.call(READ)).toEqual({ slow: true })
     expect(other.seen).toEqual([])
   })
 
@@ -236,14 +238,14 @@ describe.concurrent('several nodes', () => {
     const muteUrl = `https://127.0.0.1:${(mute.address() as AddressInfo).port}`
     const node = await serve((_, response) => response.end('{}'))
     const { client: tried, said } = client(muteUrl, node.url)
-    await tried.call(READ, anyResponse)
+    await tried.call(READ)
     expect(said).toEqual([`${muteUrl}: UNREACHABLE; trying ${node.url}`])
   })
 
   test('without a leader, the error names that and not the node that is down', async () => {
     const node = await serve((_, response) => problem(response, 503, 'NO_LEADER'))
     const { client: tried } = client(node.url, await deadUrl())
-    await expect(tried.call(WRITE, anyResponse)).rejects.toMatchObject({
+    await expect(tried.call(WRITE, INPUT)).rejects.toMatchObject({
       code: 'NO_LEADER',
       status: 503,
     })
@@ -259,7 +261,7 @@ describe.concurrent('errors', () => {
     )
     const other = await serve((_, response) => response.end('{}'))
     const { client: tried } = client(node.url, other.url)
-    const error = await tried.call(WRITE, anyResponse).catch((reason: unknown) => reason)
+    const error = await tried.call(WRITE, INPUT).catch((reason: unknown) => reason)
     expect(error).toBeInstanceOf(ApiProblem)
     expect(error).toMatchObject({
       code: 'INVALID_DEFINITION',
@@ -274,7 +276,7 @@ describe.concurrent('errors', () => {
   test('an error that every node would give is reported once', async () => {
     const node = await serve((_, response) => problem(response, 502, 'PEER_UNREACHABLE'))
     const { client: tried, said } = client(node.url, node.url)
-    await expect(tried.call(WRITE, anyResponse)).rejects.toMatchObject({ code: 'PEER_UNREACHABLE' })
+    await expect(tried.call(WRITE, INPUT)).rejects.toMatchObject({ code: 'PEER_UNREACHABLE' })
     expect([node.seen.length, said]).toEqual([1, []])
   })
 
@@ -284,7 +286,7 @@ describe.concurrent('errors', () => {
       response.end('<h1>no</h1>')
     })
     const { client: tried } = client(node.url)
-    await expect(tried.call(READ, anyResponse)).rejects.toMatchObject({
+    await expect(tried.call(READ)).rejects.toMatchObject({
       code: 'HTTP_403',
       status: 403,
     })
@@ -295,9 +297,8 @@ describe.concurrent('errors', () => {
       response.end(count === 1 ? '{"revision":"x"}' : 'hello'),
     )
     const { client: tried } = client(node.url)
-    const call: Call = { method: 'GET', path: '/v1/config' }
-    await expect(tried.call(call, configResponse)).rejects.toMatchObject({ code: 'BAD_ANSWER' })
-    await expect(tried.call(call, configResponse)).rejects.toThrow(/not JSON: hello/)
+    await expect(tried.call(CONFIG.getConfig)).rejects.toMatchObject({ code: 'BAD_ANSWER' })
+    await expect(tried.call(CONFIG.getConfig)).rejects.toThrow(/not JSON: hello/)
   })
 })
 
@@ -305,7 +306,10 @@ test('queries are encoded, lists repeat, and missing values are omitted', async 
   const node = await serve((_, response) => response.end('{}'))
   const { client: tried } = client(node.url)
   const query = { url: 'http://a/b?c=d&e', header: ['x: 1', 'y: 2'], limit: 5, name: undefined }
-  await tried.call({ method: 'GET', path: '/v1/explain', query }, anyResponse)
+  await tried.call(
+    { ...CONFIG.explain, query: { url: z.unknown(), header: z.unknown() }, response: z.unknown() },
+    { query },
+  )
   expect(node.seen[0]?.url).toBe(
     '/v1/explain?url=http%3A%2F%2Fa%2Fb%3Fc%3Dd%26e&header=x%3A+1&header=y%3A+2&limit=5',
   )

@@ -1,5 +1,8 @@
 import { expect, test } from 'vitest'
-import { limitResponse, limitTable, silenceText } from '../../cli/consumers/limit-table.ts'
+import { limitTable, silenceText } from '../../cli/consumers/limit-table.ts'
+import { CONSUMERS } from '../../shared/api/consumers.ts'
+
+const limitResponse = CONSUMERS.getUsage.response.shape.limits.element
 
 const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000, from: { type: 'plan', name: 'gold' } }
 const idle = { used: 0, left: 60, resetSeconds: 60 }
@@ -48,8 +51,8 @@ test('unknown counts are omitted, with the reason', () => {
   const limits = [limitResponse.parse({ ...MINUTE, usage: [] })]
   expect(silenceText(limits, [])).toBe('no gateway is there to say what is left\n')
   const silent = [
-    { gateway: 'gw1', connected: true, version: '0.1.0' },
-    { gateway: 'gw2', connected: false, version: null },
+    { gateway: 'gw1', node: 'n1', connected: true, version: '0.1.0' },
+    { gateway: 'gw2', node: 'n1', connected: false, version: null },
   ]
   expect(silenceText(limits, silent)).toBe(
     'no response from gw1 (release 0.1.0), gw2 (not connected): what was counted there is not in here\n',

@@ -106,6 +106,25 @@ describe('commands that wait', () => {
     }
   })
 
+  /** The other members of a gateway in the list. */
+  const UNREPORTED = {
+    token: null,
+    revision: null,
+    hash: null,
+    otherCluster: null,
+    version: null,
+    workers: null,
+    routes: null,
+    source: null,
+    status: null,
+    http: null,
+    lastReportMs: 0,
+    quarantined: [],
+    failing: [],
+    alarms: [],
+    labels: {},
+  }
+
   /** A server that behaves like a node in trouble. Returns its URL. */
   async function node(answer: (call: string, response: ServerResponse) => void): Promise<string> {
     const server = createServer((request, response) => {
@@ -125,17 +144,23 @@ describe('commands that wait', () => {
           write = response
           return
         }
-        const gateway = { node: 'n1', connected: true }
+        const gateway = { node: 'n1', connected: true, ...UNREPORTED }
         const items = [
           { ...gateway, name: 'gw1', behind: 0 },
           { ...gateway, name: 'gw2', behind: 3 },
         ]
         response.end(JSON.stringify({ items }))
       })
-      const rollout = { revision: 7, gateways: 2, applied: 1, behind: [{ name: 'gw2' }] }
+      const rollout = {
+        revision: 7,
+        gateways: 2,
+        applied: 1,
+        behind: [{ name: 'gw2', revision: 4, reason: 'slow' }],
+      }
       const waiting = 'waiting: 1 of 2 gateways; behind: gw2'
       const onSaid = (text: string): void => {
-        if (text.includes(waiting)) write?.end(JSON.stringify({ revision: 7, rollout }))
+        if (text.includes(waiting))
+          write?.end(JSON.stringify({ revision: 7, results: [], unchanged: false, rollout }))
       }
       const line = `rollback 3 --wait --control ${url} -o ${output}`
       const { said, out, exit } = await raftway(line.split(' '), {

@@ -83,7 +83,16 @@ describe('the status of a cluster', () => {
   const member = (name: string, more: Partial<InspectedCluster['members'][number]> = {}) => ({
     name,
     role: 'voter' as const,
-    state: 'follower',
+    state: 'follower' as const,
+    id: 1,
+    lastHeardMs: null,
+    auth: null,
+    disk: null,
+    sameConfig: null,
+    backup: null,
+    alarms: [],
+    version: null,
+    featureLevel: 1,
     api: `http://${name}:7400`,
     peer: `${name}:7401`,
     matchIndex: 90,
@@ -106,6 +115,8 @@ describe('the status of a cluster', () => {
       commitIndex: 100,
       appliedIndex: 100,
       revision: 42,
+      hash: '',
+      featureLevel: 1,
       members: [...members],
     },
     members,
@@ -187,7 +198,7 @@ describe('the status of a cluster', () => {
   })
 
   test('names members without authentication while others require it', () => {
-    const textOf = (...auths: string[]): string => {
+    const textOf = (...auths: readonly ('on' | 'off' | null)[]): string => {
       const members = auths.map((auth, at) => member(`n${at + 1}`, { auth }))
       return renderStatus(cluster(members, 'n1'), PLAIN)
     }

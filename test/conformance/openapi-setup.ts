@@ -1,8 +1,6 @@
 import type { TestProject } from 'vitest/node'
-import { apiCalls } from '../../control-plane/api/app.ts'
-import type { ApiContext } from '../../control-plane/api/context.ts'
+import { apiCalls } from '../../control-plane/api/call-table.ts'
 import { openApi, type OpenApi } from '../../control-plane/api/openapi/document.ts'
-import { describedCalls } from '../../control-plane/api/openapi/openapi.ts'
 
 declare module 'vitest' {
   export interface ProvidedContext {
@@ -12,6 +10,6 @@ declare module 'vitest' {
 
 /** Makes the document once for all test files: it takes half a second. */
 export function setup({ provide }: TestProject): void {
-  // Building the list of calls touches nothing of what they work with.
-  provide('openApi', openApi(describedCalls(apiCalls({} as ApiContext))))
+  // With the internal calls, so that their responses are checked too.
+  provide('openApi', openApi(apiCalls().map(({ contract }) => contract)))
 }

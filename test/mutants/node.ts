@@ -130,7 +130,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
     name: 'everybody-watches-as-a-gateway',
     fatal:
       'whoever may watch is sent every secret in its sealed form, and is waited for like a gateway',
-    file: 'control-plane/api/watch/watch.ts',
+    file: 'shared/api/config.ts',
     text: `{ right: 'follow', gateway }`,
     replacement: `{ right: 'watch' }`,
     suites: ['test/control-plane/api/access.test.ts'],
@@ -173,7 +173,7 @@ export const NODE_MUTANTS: readonly Mutant[] = [
   {
     name: 'answer-before-applied-here',
     fatal: 'a client that reads through the node it wrote to does not see its own write',
-    file: 'control-plane/api/definitions/carry-out-write.ts',
+    file: 'control-plane/api/write.ts',
     text: `if (!options.dryRun && answer.status < 300) await catchUp(api, answer)`,
     replacement: `if (options.dryRun && answer.status < 0) await catchUp(api, answer)`,
     suites: ['test/control-plane/api/cluster/forward.test.ts'],

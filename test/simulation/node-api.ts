@@ -1,5 +1,5 @@
 import type { ResponseContent } from '../../control-plane/api/response.ts'
-import { carryOutWrite } from '../../control-plane/api/definitions/carry-out-write.ts'
+import { carryOutWrite, manyWritten } from '../../control-plane/api/write.ts'
 import { DEFAULT_BOUNDS, type ApiBounds } from '../../control-plane/api/bounds.ts'
 import {
   FORWARDED_HEADER,
@@ -10,7 +10,6 @@ import {
 import { Authenticator, OPEN_ACCESS } from '../../control-plane/api/authenticator.ts'
 import { problemOf } from '../../control-plane/api/problem.ts'
 import { readPoint, watchStart } from '../../control-plane/api/definitions/reads.ts'
-import { manyWritten } from '../../control-plane/api/definitions/transactions.ts'
 import { WatchHub } from '../../control-plane/api/watch/watch-hub.ts'
 import type { WatcherNeeds, WatchSink } from '../../control-plane/api/watch/watcher.ts'
 import { nextTurn } from '../../control-plane/clock.ts'

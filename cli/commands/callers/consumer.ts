@@ -1,13 +1,13 @@
+import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand, type Command } from '../../command.ts'
 import { consumerSpec, createDefinition, editConsumer, readConsumer } from '../../consumers/edit.ts'
-import { keysPath, makeKey } from '../../consumers/keys.ts'
 import { readEnd, readPairs, tellSecret } from '../../consumers/options.ts'
 import { EXIT } from '../../exit-codes.ts'
 import { printJson, printYaml } from '../../output.ts'
 import { definitionTable } from '../../render/definition-table.ts'
-import { reportRollout, WAIT_OPTIONS } from '../../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
 import { deleteByName, listAll, SHOW_OPTIONS } from '../definitions.ts'
 import { IMPORT } from './consumer-import.ts'
 import { keyTable } from './key.ts'
@@ -65,9 +65,9 @@ const CREATE = defineCommand({
         return reportRollout(consumer.rollout, terminal)
       }
       terminal.say(created)
-      const made = await makeKey(context, keysPath(name), { body: {}, args })
+      const made = await writeAndWait(context, CONSUMERS.createKey, { params: { name } }, args)
       if (args.output === 'json') printJson(terminal, { consumer, ...made })
-      else tellSecret(terminal, made.secret ?? '', `key ${made.key.name} of ${name}`)
+      else tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${name}`)
       return reportRollout(made.rollout, terminal)
     })
   },

@@ -1,9 +1,9 @@
+import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand } from '../../command.ts'
-import { changeCredential, credentialPath } from '../../consumers/credentials.ts'
 import { tellSecret } from '../../consumers/options.ts'
 import { printJson } from '../../output.ts'
-import { reportRollout, WAIT_OPTIONS } from '../../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const
 
@@ -25,17 +25,12 @@ const CREATE = defineCommand({
     ...OUTPUT_OPTION,
   },
   run: async (args, terminal) => {
-    const keyId = args['key-id']
-    const call = {
-      method: 'POST',
-      path: credentialPath(args.consumer, 'hmac'),
-      body: keyId === undefined ? {} : { keyId },
-    } as const
+    const input = { params: { name: args.consumer }, body: { keyId: args['key-id'] } }
     const made = await withClient(args, terminal, (client) =>
-      changeCredential({ client, terminal }, call, args),
+      writeAndWait({ client, terminal }, CONSUMERS.createHmacSecret, input, args),
     )
     if (args.output === 'json') printJson(terminal, made)
-    else tellSecret(terminal, made.secret ?? '', `secret for keyId ${made.hmac?.keyId ?? ''}`)
+    else tellSecret(terminal, made.secret ?? '', `secret for keyId ${made.hmac.keyId}`)
     return reportRollout(made.rollout, terminal)
   },
 })
@@ -47,9 +42,9 @@ const REVOKE = defineCommand({
   positionals: { ...CONSUMER, 'key-id': { describe: 'id of the secret', required: true } },
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const path = credentialPath(args.consumer, 'hmac', args['key-id'])
+    const params = { name: args.consumer, keyId: args['key-id'] }
     const answer = await withClient(args, terminal, (client) =>
-      changeCredential({ client, terminal }, { method: 'DELETE', path }, args),
+      writeAndWait({ client, terminal }, CONSUMERS.revokeHmacSecret, { params }, args),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`secret ${args['key-id']} of ${args.consumer} revoked\n`)

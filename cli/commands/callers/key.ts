@@ -1,14 +1,7 @@
-import { deleteResponse } from '../../responses.ts'
+import { type ApiKey, CONSUMERS } from '../../../shared/api/consumers.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand } from '../../command.ts'
-import {
-  keysResponse,
-  keysPath,
-  keyState,
-  keyText,
-  makeKey,
-  type KeyResponse,
-} from '../../consumers/keys.ts'
+import { keyState, keyText } from '../../consumers/keys.ts'
 import { readEnd, readSeconds, tellSecret } from '../../consumers/options.ts'
 import { EXIT } from '../../exit-codes.ts'
 import { printJson } from '../../output.ts'
@@ -40,10 +33,15 @@ const CREATE = defineCommand({
   run: async (args, terminal) => {
     const body = { name: args.name, ...endOf(args) }
     const made = await withClient(args, terminal, (client) =>
-      makeKey({ client, terminal }, keysPath(args.consumer), { body, args }),
+      writeAndWait(
+        { client, terminal },
+        CONSUMERS.createKey,
+        { params: { name: args.consumer }, body },
+        args,
+      ),
     )
     if (args.output === 'json') printJson(terminal, made)
-    else tellSecret(terminal, made.secret ?? '', `key ${made.key.name} of ${args.consumer}`)
+    else tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
     return reportRollout(made.rollout, terminal)
   },
 })
@@ -71,13 +69,17 @@ const ROTATE = defineCommand({
   run: async (args, terminal) => {
     const overlapSeconds = readSeconds('--overlap', args.overlap)
     const body = { name: args.name, overlapSeconds, ...endOf(args) }
-    const path = keysPath(args.consumer, args.key, 'rotate')
     const made = await withClient(args, terminal, (client) =>
-      makeKey({ client, terminal }, path, { body, args }),
+      writeAndWait(
+        { client, terminal },
+        CONSUMERS.rotateKey,
+        { params: { name: args.consumer, key: args.key }, body },
+        args,
+      ),
     )
     if (args.output === 'json') printJson(terminal, made)
     else {
-      tellSecret(terminal, made.secret ?? '', `key ${made.key.name} of ${args.consumer}`)
+      tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
       terminal.say(`key ${args.key} ends ${made.previous?.expiresAt ?? 'by itself'}`)
     }
     return reportRollout(made.rollout, terminal)
@@ -91,10 +93,13 @@ const REVOKE = defineCommand({
   positionals: KEY,
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const path = keysPath(args.consumer, args.key)
-    const call = { method: 'DELETE', path, schema: deleteResponse } as const
     const answer = await withClient(args, terminal, (client) =>
-      writeAndWait({ client, terminal }, call, args),
+      writeAndWait(
+        { client, terminal },
+        CONSUMERS.revokeKey,
+        { params: { name: args.consumer, key: args.key } },
+        args,
+      ),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`key ${args.key} of ${args.consumer} revoked\n`)
@@ -109,9 +114,8 @@ const LIST = defineCommand({
   positionals: CONSUMER,
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const path = keysPath(args.consumer)
     const found = await withClient(args, terminal, (client) =>
-      client.call({ method: 'GET', path }, keysResponse),
+      client.call(CONSUMERS.listKeys, { params: { name: args.consumer } }),
     )
     if (args.output === 'json') printJson(terminal, found)
     else if (found.items.length > 0) terminal.out(keyTable(found.items, Date.now()))
@@ -124,7 +128,7 @@ const LIST = defineCommand({
 export const KEY_COMMANDS = [CREATE, ROTATE, REVOKE, LIST]
 
 /** Prints keys for people, without hashes. */
-export function keyTable(keys: readonly KeyResponse[], nowMs: number): string {
+export function keyTable(keys: readonly ApiKey[], nowMs: number): string {
   return renderTable(
     ['NAME', 'KEY', 'STATE', 'CREATED', 'EXPIRES'],
     keys.map((key) => [

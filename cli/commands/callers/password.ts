@@ -1,11 +1,11 @@
+import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import { PASSWORD_CHARS_MAX } from '../../../shared/limits.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import { defineCommand, type Terminal } from '../../command.ts'
-import { changeCredential, credentialPath } from '../../consumers/credentials.ts'
 import { tellSecret } from '../../consumers/options.ts'
 import { UsageError } from '../../failures.ts'
 import { printJson } from '../../output.ts'
-import { reportRollout, WAIT_OPTIONS } from '../../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const
 
@@ -28,13 +28,9 @@ const SET = defineCommand({
   run: async (args, terminal) => {
     const { consumer, username = consumer } = args
     const given = args.generate === true ? {} : { password: await readPassword(terminal) }
-    const call = {
-      method: 'POST',
-      path: credentialPath(consumer, 'passwords'),
-      body: { username, ...given },
-    } as const
+    const input = { params: { name: consumer }, body: { username, ...given } }
     const made = await withClient(args, terminal, (client) =>
-      changeCredential({ client, terminal }, call, args),
+      writeAndWait({ client, terminal }, CONSUMERS.setPassword, input, args),
     )
     if (args.output === 'json') printJson(terminal, made)
     else if (made.password === undefined) terminal.say(`password of ${username} set`)
@@ -50,9 +46,9 @@ const REVOKE = defineCommand({
   positionals: { ...CONSUMER, username: { describe: 'of basic-auth', required: true } },
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const path = credentialPath(args.consumer, 'passwords', args.username)
+    const params = { name: args.consumer, username: args.username }
     const answer = await withClient(args, terminal, (client) =>
-      changeCredential({ client, terminal }, { method: 'DELETE', path }, args),
+      writeAndWait({ client, terminal }, CONSUMERS.revokePassword, { params }, args),
     )
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`password of ${args.username} revoked\n`)

@@ -1,50 +1,19 @@
-import { z } from 'zod'
+import { CONSUMERS, type ConsumerUsage } from '../../../shared/api/consumers.ts'
+import { definitionContracts } from '../../../shared/api/definitions.ts'
 import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
-import { definitionResponse } from '../../responses.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
 import { defineCommand } from '../../command.ts'
 import { consumerSpec, readConsumer } from '../../consumers/edit.ts'
 import { EXIT } from '../../exit-codes.ts'
 import { ApiProblem } from '../../failures.ts'
-import { definitionPath } from '../../parse/kind-argument.ts'
 import { printJson } from '../../output.ts'
-import {
-  limitResponse,
-  limitTable,
-  silenceText,
-  silentResponse,
-} from '../../consumers/limit-table.ts'
-import { onlyText, ruleResponse, sourceResponse, sourceText } from '../../consumers/words.ts'
+import { limitTable, silenceText } from '../../consumers/limit-table.ts'
+import { onlyText, sourceText } from '../../consumers/words.ts'
 import { renderTable } from '../../render/table.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import type { AccessRule } from '../../../shared/definitions/consumers/access-rule.ts'
 import { entitledOf, type Source } from '../../../shared/callers/entitlements.ts'
-
-/** Quotas and limits of a Consumer, and their usage. */
-const usageResponse = z.looseObject({
-  limits: z.array(limitResponse),
-  silent: z.array(silentResponse),
-  quotas: z.array(
-    z.looseObject({
-      name: z.string(),
-      limit: z.number(),
-      period: z.string().optional(),
-      only: z.array(ruleResponse).optional(),
-      from: sourceResponse,
-      usage: z.array(
-        z.looseObject({
-          key: z.string().optional(),
-          group: z.string().optional(),
-          used: z.number(),
-          left: z.number(),
-          endsAt: z.string().nullish(),
-        }),
-      ),
-    }),
-  ),
-})
-type Used = z.infer<typeof usageResponse>
 
 /** `raftway usage`. */
 export const USAGE_COMMANDS = [
@@ -64,15 +33,15 @@ export const USAGE_COMMANDS = [
         const consumer = await readConsumer(client, args.consumer)
         const spec = consumerSpec(consumer)
         const plans = await readPlans(client, spec.plans ?? [])
-        const path = `${definitionPath('Consumer', args.consumer)}/usage`
-        const used = await client.call({ method: 'GET', path }, usageResponse)
+        const used = await client.call(CONSUMERS.getUsage, { params: { name: args.consumer } })
         return { found: spec, entitled: tellEntitled(spec, plans), used }
       })
       const enabled = found.enabled ?? true
       const expiresAt = found.expiresAt ?? null
       const { limits, silent, quotas } = used
       if (args.output === 'json') {
-        const told = { ...entitled, limits, silent, quotas }
+        const sourced = limits.map((limit) => ({ ...limit, from: sourceText(limit.from) }))
+        const told = { ...entitled, limits: sourced, silent, quotas }
         printJson(terminal, { consumer: args.consumer, enabled, expiresAt, ...told })
       } else {
         const state = enabled ? '' : ' (disabled)'
@@ -87,7 +56,7 @@ export const USAGE_COMMANDS = [
   }),
 ]
 
-function quotasText(quotas: Used['quotas']): string {
+function quotasText(quotas: ConsumerUsage['quotas']): string {
   if (quotas.length === 0) return 'no quota of its own or of a plan; routes may have some\n'
   return renderTable(
     ['QUOTA', 'REQUESTS', 'USED', 'LEFT', 'ENDS', 'ONLY', 'FROM'],
@@ -115,8 +84,7 @@ async function readPlans(
   const plans = new Map<string, PlanSpec>()
   for (const name of names) {
     try {
-      const path = definitionPath('Plan', name)
-      const { spec } = await client.call({ method: 'GET', path }, definitionResponse)
+      const { spec } = await client.call(definitionContracts('Plan').get, { params: { name } })
       // From a node, which has checked it with the same schema.
       plans.set(name, spec as PlanSpec)
     } catch (error) {

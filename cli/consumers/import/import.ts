@@ -1,9 +1,9 @@
 import { randomBytes } from 'node:crypto'
+import type { DefinitionResponse } from '../../../shared/api/common.ts'
+import { definitionContracts } from '../../../shared/api/definitions.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
-import { listResponse, type DefinitionResponse, definitionResponse } from '../../responses.ts'
 import type { ControlClient } from '../../client.ts'
 import { consumerSpec } from '../edit.ts'
-import { definitionPath } from '../../parse/kind-argument.ts'
 import type { KeyFile, MadeKey } from './key-file.ts'
 import { mergeRow, type Merged } from './merge.ts'
 import type { Row, RowKey } from './rows.ts'
@@ -29,10 +29,7 @@ export async function planImport(
   options: { readonly keyFile: KeyFile | null; readonly nowMs: number },
 ): Promise<ImportPlan> {
   // A linearizable read. From now on the node has every earlier write.
-  await client.call(
-    { method: 'GET', path: definitionPath('Consumer'), query: { limit: 1 } },
-    listResponse,
-  )
+  await client.call(definitionContracts('Consumer').list, { query: { limit: 1 } })
   const standing = await standingConsumers(client, new Set(rows.map(({ name }) => name)))
   const createdAt = new Date(options.nowMs).toISOString()
   const made: MadeKey[] = []
@@ -94,8 +91,8 @@ async function standingConsumers(
       if (!line.startsWith(CONSUMER)) continue
       const name = line.slice(CONSUMER.length, line.indexOf('"', CONSUMER.length))
       if (!names.has(name)) continue
-      const { definition } = JSON.parse(line) as { readonly definition: unknown }
-      standing.set(name, definitionResponse.parse(definition))
+      const { definition } = JSON.parse(line) as { readonly definition: DefinitionResponse }
+      standing.set(name, definition)
     }
   } finally {
     stop.abort()

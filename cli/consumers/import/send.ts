@@ -1,4 +1,5 @@
-import { writeResponse, type WriteResponse } from '../../responses.ts'
+import { CONFIG } from '../../../shared/api/config.ts'
+import type { WrittenMany } from '../../../shared/api/common.ts'
 import type { ControlClient } from '../../client.ts'
 import type { Terminal } from '../../command.ts'
 import { ApiProblem } from '../../failures.ts'
@@ -22,7 +23,7 @@ export type Sent = {
   readonly issues: readonly RowIssue[]
   readonly written: readonly Write[]
   /** From the last transaction. */
-  readonly answer: WriteResponse | null
+  readonly answer: WrittenMany | null
 }
 
 /** `onDone` reports how many more rows are done. */
@@ -47,7 +48,7 @@ export async function sendRows(
   const last = batches.pop()
   const issues: RowIssue[] = []
   const written: Write[] = []
-  const carryOut = async (batch: Batch, args: WaitArguments): Promise<WriteResponse | null> => {
+  const carryOut = async (batch: Batch, args: WaitArguments): Promise<WrittenMany | null> => {
     const sent = await sendBatch(context, batch, { ...options, args })
     issues.push(...sent.issues)
     for (const each of sent.written) written.push(each)
@@ -112,12 +113,10 @@ async function sendBatch(
     try {
       const answer = await writeAndWait(
         context,
+        CONFIG.transact,
         {
-          method: 'POST',
-          path: '/v1/transactions',
-          query: options.isDry ? { dryRun: true } : {},
+          query: { dryRun: options.isDry },
           body: { operations, message: options.message, refuseRevoked: options.refuseRevoked },
-          schema: writeResponse,
         },
         options.args,
       )

@@ -1,4 +1,5 @@
 import { useState } from 'preact/hooks'
+import type { History } from '../../../shared/api/config.ts'
 import { userPart, type Comparable } from '../../../shared/text/comparable.ts'
 import { KINDS, type Kind } from '../../../shared/definitions/kinds.ts'
 import { DefinitionDiff } from '../../components/diff.tsx'
@@ -15,10 +16,6 @@ export type ConflictDialogProps = {
   /** `value` joins the changes of both; `stored` is the new base. */
   readonly onMerged: (value: unknown, stored: Stored | null) => void
   readonly onClose: () => void
-}
-
-type History = {
-  readonly items: readonly { readonly author: string; readonly message: string | null }[]
 }
 
 /** Shows what somebody else changed meanwhile beside your changes, and joins both. */

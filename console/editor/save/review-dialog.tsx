@@ -1,5 +1,6 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
+import type { WrittenMany } from '../../../shared/api/common.ts'
 import type { Comparable } from '../../../shared/text/comparable.ts'
 import { DefinitionDiff } from '../../components/diff.tsx'
 import { Dialog } from '../../components/dialog.tsx'
@@ -7,14 +8,14 @@ import { TextField } from '../../components/field.tsx'
 import { Problem } from '../../components/notice.tsx'
 import { ApiError } from '../../shell/api.ts'
 import { RolloutNotice } from './rollout-notice.tsx'
-import { saveDefinition, tryWrite, type Stored, type Written } from './write.ts'
+import { saveDefinition, tryWrite, type Stored } from './write.ts'
 
 export type ReviewDialogProps = {
   readonly stored: Stored | null
   readonly value: Comparable
   /** Somebody else changed the definition first. */
   readonly onConflict: () => void
-  readonly onSaved: (written: Written) => void
+  readonly onSaved: (written: WrittenMany) => void
   readonly onClose: () => void
   /** Suggested text for the history. */
   readonly why?: string
@@ -27,7 +28,7 @@ type Step =
   | { readonly type: 'ready' }
   | { readonly type: 'saving' }
   | { readonly type: 'refused'; readonly error: unknown }
-  | { readonly type: 'behind'; readonly written: Written }
+  | { readonly type: 'behind'; readonly written: WrittenMany }
 
 /** Shows what a save changes, after the node has tried it. Then saves, and waits until gateways serve it. */
 export function ReviewDialog(props: ReviewDialogProps) {

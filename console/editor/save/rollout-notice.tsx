@@ -1,8 +1,8 @@
+import type { WrittenMany } from '../../../shared/api/common.ts'
 import { Notice } from '../../components/notice.tsx'
-import type { Written } from './write.ts'
 
 /** Says which gateways serve a write, and why others do not. */
-export function RolloutNotice({ written }: { readonly written: Written }) {
+export function RolloutNotice({ written }: { readonly written: WrittenMany }) {
   const { revision, rollout } = written
   if (rollout === undefined) return <Notice type="good">Saved as revision {revision}.</Notice>
   const { gateways, applied, behind } = rollout
@@ -25,7 +25,7 @@ export function RolloutNotice({ written }: { readonly written: Written }) {
 }
 
 /** One or two sentences about a save. */
-export function savedText({ revision, rollout }: Written): string {
+export function savedText({ revision, rollout }: WrittenMany): string {
   const saved = `Saved as revision ${revision}.`
   const { gateways: count = 0, applied = 0, behind = [] } = rollout ?? {}
   if (behind.length > 0) return `${saved} ${applied} of ${count} gateways serve it so far.`

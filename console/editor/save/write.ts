@@ -1,3 +1,4 @@
+import type { WrittenMany } from '../../../shared/api/common.ts'
 import type { Kind } from '../../../shared/definitions/kinds.ts'
 import type { Comparable } from '../../../shared/text/comparable.ts'
 import { call, type ApiError, type Issue } from '../../shell/api.ts'
@@ -6,23 +7,6 @@ import { isMembers } from '../schema/schema.ts'
 
 /** A definition as the node has it. */
 export type Stored = Comparable & { readonly revision: number }
-
-/** What a write answers. `rollout` says which gateways serve it. */
-export type Written = {
-  readonly revision: number
-  readonly unchanged: boolean
-  readonly rollout?: Rollout
-}
-
-type Rollout = {
-  readonly gateways: number
-  readonly applied: number
-  readonly behind: readonly {
-    readonly name: string
-    readonly revision: number
-    readonly reason: string
-  }[]
-}
 
 export type WriteOptions = {
   /** Revision of the definition that was edited; 0 if it is new. Undefined: whatever is there is replaced. */
@@ -35,12 +19,15 @@ export type WriteOptions = {
 const WAIT_MS = 15_000
 
 /** Checks everything that a save checks, and changes nothing. Throws ApiError. */
-export function tryWrite(value: unknown, options: WriteOptions = {}): Promise<Written> {
+export function tryWrite(value: unknown, options: WriteOptions = {}): Promise<WrittenMany> {
   return write('dryRun=true', value, options)
 }
 
 /** Saves a definition, and waits until gateways serve it. All pages show it at once. Throws ApiError. */
-export async function saveDefinition(value: Comparable, options: WriteOptions): Promise<Written> {
+export async function saveDefinition(
+  value: Comparable,
+  options: WriteOptions,
+): Promise<WrittenMany> {
   const written = await write(`wait=applied&timeoutMs=${WAIT_MS}`, value, options)
   const { kind, name } = value
   announce({ revision: written.revision, changes: [{ kind, name }] })
@@ -51,14 +38,14 @@ async function write(
   query: string,
   value: unknown,
   { ifRevision, message = '' }: WriteOptions,
-): Promise<Written> {
+): Promise<WrittenMany> {
   const operation = {
     ...(isMembers(value) ? value : {}),
     op: 'put',
     ...(ifRevision === undefined ? {} : { ifRevision }),
   }
   const json = { operations: [operation], ...(message === '' ? {} : { message }) }
-  return call<Written>(`POST v1/transactions?${query}`, { json })
+  return call<WrittenMany>(`POST v1/transactions?${query}`, { json })
 }
 
 /** The call writes a list of one. Its issues are about the definition. */

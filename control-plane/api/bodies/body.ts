@@ -10,18 +10,18 @@ import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../exchange.ts'
 import { FastRequest } from '../fast-path/request.ts'
 
-const NOTHING = Buffer.alloc(0)
+const NOTHING: RawBody = { bytes: Buffer.alloc(0), syntax: 'json', [Symbol.dispose]() {} }
 /** Calls that write many definitions at once. */
 const CALLS_WITH_LONG_BODIES = new Set(['/v1/config', '/v1/transactions'])
 
 /** Callers that are not authenticated may send this much, and only JSON. */
 const ANONYMOUS_BODY_BYTES_MAX = 1024
 
-/** The body of a request before parsing. */
-export type RawBody = { readonly bytes: Buffer; readonly syntax: BodySyntax }
+/** The body of a request before parsing. It counts against the memory for bodies until it is disposed. */
+type RawBody = Disposable & { readonly bytes: Buffer; readonly syntax: BodySyntax }
 
 /**
- * Reads the body of an admitted request, and keeps it in memory until `use` has ended. Rejects with:
+ * Reads the body of an admitted request. Rejects with:
  *
  * - UNSUPPORTED_MEDIA_TYPE
  * - BODY_TOO_LARGE: before reading if Content-Length is too large, otherwise as soon as the limit is exceeded
@@ -29,40 +29,27 @@ export type RawBody = { readonly bytes: Buffer; readonly syntax: BodySyntax }
  * - OVERLOADED: there is no memory left
  * - REQUEST_TIMEOUT: the body arrives too slowly
  */
-export async function withBody<T>(
-  api: ApiContext,
-  request: ApiRequest,
-  use: (body: RawBody) => Promise<T>,
-): Promise<T> {
+export async function readBody(api: ApiContext, request: ApiRequest): Promise<RawBody> {
   const isAnonymous = !isIdentified(api.authenticator.admitted(request))
   const bytesMax = isAnonymous ? ANONYMOUS_BODY_BYTES_MAX : bodyBytesMax(api, request.path)
   const length = request.headers['content-length']
   if (Number(length ?? 0) > bytesMax) throw tooLarge(bytesMax)
-  if (!hasBody(request)) return use({ bytes: NOTHING, syntax: 'json' })
+  if (!hasBody(request)) return NOTHING
   const syntax = syntaxOf(request)
   if (isAnonymous && syntax !== 'json')
     throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This call accepts only application/json.')
-  if (request instanceof FastRequest) return use({ bytes: request.body, syntax })
-  return collected(api, request, bytesMax, (bytes) => use({ bytes, syntax }))
+  if (request instanceof FastRequest) return { ...NOTHING, bytes: request.body, syntax }
+  return { ...(await readBytes(api, request, bytesMax)), syntax }
 }
 
-/** Like `withBody`, for a body that is neither JSON nor YAML. */
-export async function withBytes<T>(
+/** Like `readBody`, for a body that is neither JSON nor YAML. */
+export async function readBytes(
   api: ApiContext,
   request: Request,
   bytesMax: number,
-  use: (bytes: Buffer) => Promise<T>,
-): Promise<T> {
+): Promise<Omit<RawBody, 'syntax'>> {
   if (Number(request.headers['content-length'] ?? 0) > bytesMax) throw tooLarge(bytesMax)
-  return hasBody(request) ? collected(api, request, bytesMax, use) : use(NOTHING)
-}
-
-async function collected<T>(
-  api: ApiContext,
-  request: Request,
-  bytesMax: number,
-  use: (bytes: Buffer) => Promise<T>,
-): Promise<T> {
+  if (!hasBody(request)) return NOTHING
   const length = request.headers['content-length']
   const isLocal = api.authenticator.admitted(request).caller.via === 'local'
   const room = isLocal ? api.bodies.local : api.bodies.known
@@ -72,9 +59,10 @@ async function collected<T>(
     const bytes = await body.whole
     // Bodies that end at the same moment are handled one after another.
     await otherWork()
-    return await use(bytes)
-  } finally {
+    return { bytes, [Symbol.dispose]: () => body.release() }
+  } catch (error) {
     body.release()
+    throw error
   }
 }
 

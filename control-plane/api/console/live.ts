@@ -1,7 +1,7 @@
 import type { Request, Response } from 'express'
+import { NODE } from '../../../shared/api/cluster.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { Query } from '../bodies/query.ts'
-import type { Call } from '../calls.ts'
+import { type Call, rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 
 /** Open live streams of the console on one node. A browser has one for all its tabs. */
@@ -20,10 +20,9 @@ const CHANGES_TOLD_MAX = 200
  * `gateways`, without a name. The console then reads what it shows again. A caller who may see only some definitions is
  * told no names.
  */
-export function liveCalls(): readonly Call[] {
+export function liveCall(): Call {
   let open = 0
-  const live = (api: ApiContext, request: Request, response: Response): void => {
-    new Query(request.url, []).finish()
+  return rawCall(NODE.followChanges, ({ api, request, response }) => {
     if (api.isStopping()) throw new RaftwayError('STOPPING', 'This node is stopping.')
     if (open >= LIVE_STREAMS_MAX) {
       const detail = `This node already serves ${LIVE_STREAMS_MAX} consoles (LIVE_STREAMS_MAX).`
@@ -37,9 +36,7 @@ export function liveCalls(): readonly Call[] {
     response.setHeader('X-Accel-Buffering', 'no')
     if (request.method === 'HEAD') response.end()
     else tellChanges(api, request, response)
-  }
-  const get = { need: { right: 'read' }, handle: live } as const
-  return [{ path: '/v1/live', isOpenEnded: true, methods: { get } }]
+  })
 }
 
 function tellChanges(api: ApiContext, request: Request, response: Response): void {

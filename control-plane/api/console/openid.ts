@@ -1,11 +1,11 @@
-import type { Request, Response } from 'express'
+import type { Response } from 'express'
+import { NODE } from '../../../shared/api/cluster.ts'
 import { ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import { URL_CHARS_MAX } from '../../../shared/limits.ts'
-import { parametersOf, Query } from '../bodies/query.ts'
-import type { Call } from '../calls.ts'
+import { type Call, type Incoming, rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import { readLogin, writeLogin, type OpenIdClient } from './openid-client.ts'
 import { deliverSession, readCookie } from './session-cookie.ts'
+import { invalidParameter, parametersOf } from '../input.ts'
 
 const LOGIN_COOKIE = 'raftway-login'
 const LOGIN_SECONDS_MAX = 600
@@ -15,26 +15,27 @@ const LOGIN_SECONDS_MAX = 600
  * limit each cookie to the right folder by themselves, behind every prefix.
  */
 export const OPENID_CALLS: readonly Call[] = [
-  { path: '/v1/openid/start', methods: { get: { need: 'open', handle: start } } },
-  { path: '/v1/openid', methods: { get: { need: 'open', handle: finish } } },
+  rawCall(NODE.startLogin, start),
+  rawCall(NODE.finishLogin, finish),
 ]
 
 /** `base`: the address of the API, as the browser sees it. `view`: where in the console people were. */
-async function start(api: ApiContext, request: Request, response: Response): Promise<void> {
+async function start({ api, response, query }: Incoming<typeof NODE.startLogin>): Promise<void> {
   const client = clientOf(api)
-  const query = new Query(request.url, ['base', 'view'])
-  const base = URL.parse(query.text('base', URL_CHARS_MAX) ?? '')
-  const view = query.text('view', URL_CHARS_MAX) ?? ''
-  if (base === null || !/^https?:$/.test(base.protocol)) query.issue('base', 'must be a URL')
-  query.finish()
-  if (base === null) return
-  const { url, login } = await client.start(new URL('v1/openid', base).href, view)
+  const base = URL.parse(query.base)
+  if (base === null || !/^https?:$/.test(base.protocol))
+    throw invalidParameter('base', 'must be a URL')
+  const { url, login } = await client.start(new URL('v1/openid', base).href, query.view)
   const cookie = `${LOGIN_COOKIE}=${writeLogin(login)}; HttpOnly; SameSite=Lax; Max-Age=${LOGIN_SECONDS_MAX}`
   response.setHeader('Set-Cookie', base.protocol === 'https:' ? `${cookie}; Secure` : cookie)
   redirect(response, url)
 }
 
-async function finish(api: ApiContext, request: Request, response: Response): Promise<void> {
+async function finish({
+  api,
+  request,
+  response,
+}: Incoming<typeof NODE.finishLogin>): Promise<void> {
   const client = clientOf(api)
   const login = readLogin(readCookie(request.headers.cookie, LOGIN_COOKIE) ?? '')
   try {

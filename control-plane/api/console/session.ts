@@ -1,97 +1,62 @@
-import type { Request, Response } from 'express'
+import type { Request } from 'express'
+import { NODE, SHOWN_RIGHTS, type Session } from '../../../shared/api/cluster.ts'
 import { isRaftwayError } from '../../../shared/errors.ts'
-import { TOKEN_CHARS_MAX } from '../../../shared/limits.ts'
 import type { Caller } from '../../access/caller.ts'
-import { missingRight, type Right } from '../../access/rights.ts'
+import { missingRight } from '../../access/rights.ts'
 import { signOutWrite } from '../../access/signed-session.ts'
-import { withBody } from '../bodies/body.ts'
-import { parseBody } from '../bodies/body-syntax.ts'
-import { Query } from '../bodies/query.ts'
-import type { Call } from '../calls.ts'
+import { type Call, type Incoming, localCall, rawCall, readInput, runOnLeader } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { Envelope } from '../definitions/envelope.ts'
-import { runOnLeader } from '../definitions/writes.ts'
 import { sendResponse } from '../response.ts'
 import { assertOwnPage, deliverSession, sessionCookies, sessionOf } from './session-cookie.ts'
 
 /** Calls with which the console signs in and out. */
 export const SESSION_CALLS: readonly Call[] = [
-  {
-    path: '/v1/session',
-    methods: {
-      get: { need: 'open', handle: getSession },
-      post: { need: 'open', handle: signIn },
-      delete: { need: 'open', handle: signOut },
-    },
-  },
+  localCall(NODE.getSession, async ({ api, request }) =>
+    shownSession(api, await whoCalls(api, request)),
+  ),
+  rawCall(NODE.signIn, signIn),
+  rawCall(NODE.signOut, signOut),
 ]
 
-/** The rights that decide what the console offers. */
-const SHOWN_RIGHTS: readonly Exclude<Right, 'follow' | 'report'>[] = [
-  'read',
-  'write',
-  'replace',
-  'rollback',
-  'operate',
-]
-
-async function getSession(api: ApiContext, request: Request, response: Response): Promise<void> {
-  new Query(request.url, []).finish()
-  const { caller, reason } = await whoCalls(api, request)
-  send(api, response, { caller, reason })
-}
-
-async function signIn(api: ApiContext, request: Request, response: Response): Promise<void> {
-  new Query(request.url, []).finish()
+async function signIn(call: Incoming<typeof NODE.signIn>): Promise<void> {
+  const { api, request, response } = call
   assertOwnPage(request)
-  const body = await withBody(api, request, ({ bytes, syntax }) => parseBody(bytes, syntax))
-  const envelope = new Envelope(body, ['token'])
-  const token = envelope.requiredText('token', TOKEN_CHARS_MAX)
-  envelope.finish('INVALID_REQUEST')
+  const { token } = await readInput(call)
   const { caller } = await api.authenticator.admitToken(request, token.trim())
   const session = api.authenticator.beginTokenSession(caller.name)
   const to = { request, response, identity: api.plane.identity, isSecure: isSecure(request) }
-  send(api, response, {
-    caller,
-    reason: null,
-    ...(session && { key: deliverSession(session, to) }),
-  })
+  const key = session === null ? undefined : deliverSession(session, to)
+  const body = { ...shownSession(api, { caller, reason: null }), key }
+  sendResponse(response, { status: 200, revision: api.plane.state.revision, body })
 }
 
-async function signOut(api: ApiContext, request: Request, response: Response): Promise<void> {
-  new Query(request.url, []).finish()
+async function signOut(call: Incoming<typeof NODE.signOut>): Promise<void> {
+  const { api, request, response } = call
   assertOwnPage(request)
   const { plane } = api
   const { caller } = await whoCalls(api, request)
   if (caller?.session !== undefined) {
     const write = signOutWrite(caller.name, caller.session)
-    const answer = await runOnLeader(api, request, async () => {
-      await plane.write(write)
-      return { status: 200, revision: plane.state.revision, body: {} }
-    })
+    const answer = await runOnLeader(call, async () => void (await plane.write(write)))
     if (answer.status >= 300) return sendResponse(response, answer)
     await plane.waitForRevision(answer.revision, api.bounds.catchUpMs)
   }
-  response.setHeader('Raftway-Revision', plane.state.revision)
   response.setHeader('Set-Cookie', sessionCookies(plane.identity, null, isSecure(request)))
-  response.statusCode = 204
-  response.end()
+  sendResponse(response, { status: 204, revision: plane.state.revision, body: {} })
 }
 
 function isSecure({ headers }: Request): boolean {
   return headers.origin?.startsWith('https:') === true
 }
 
-type Session = {
+type Visitor = {
   /** Null if the caller has to sign in. */
   readonly caller: Caller | null
   /** Why an earlier session ended, or why there can be none. */
   readonly reason: string | null
-  /** The key of a session that has just begun. */
-  readonly key?: string
 }
 
-async function whoCalls(api: ApiContext, request: Request): Promise<Session> {
+async function whoCalls(api: ApiContext, request: Request): Promise<Visitor> {
   try {
     const { caller } = await api.authenticator.admit(request, { right: 'discover' })
     return { caller, reason: null }
@@ -110,9 +75,9 @@ function hasSession(api: ApiContext, request: Request): boolean {
   }
 }
 
-function send(api: ApiContext, response: Response, { caller, reason, key }: Session): void {
+function shownSession(api: ApiContext, { caller, reason }: Visitor): Session {
   const { plane, version, openId } = api
-  const body = {
+  return {
     node: plane.self.name,
     version,
     caller:
@@ -125,8 +90,6 @@ function send(api: ApiContext, response: Response, { caller, reason, key }: Sess
             rights: SHOWN_RIGHTS.filter((right) => missingRight(caller, { right }) === null),
           },
     reason,
-    key,
     openId: openId?.host ?? null,
   }
-  sendResponse(response, { status: 200, revision: plane.state.revision, body })
 }

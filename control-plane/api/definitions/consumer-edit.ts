@@ -4,13 +4,9 @@ import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { sealDefinition } from '../../access/seal-definition.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
-import type { ResponseContent } from '../response.ts'
-import type { WritePlan } from './carry-out-write.ts'
-import { pathName } from '../calls.ts'
+import type { WritePlan } from '../write.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
 import { placed, sealingFailed } from './sealing.ts'
-import { readWriteOptions } from './write-options.ts'
 
 /** Reasons that the history shows, by call. */
 const MESSAGES = {
@@ -24,7 +20,7 @@ const MESSAGES = {
 } as const
 
 /** A change to the credentials of one Consumer. */
-export type ConsumerEdit = {
+type ConsumerEdit<Told> = {
   /** Identifies a repeated call. Must not contain secrets: see `WriteRequest`. */
   readonly asked: Readonly<Record<string, unknown>> & { readonly call: keyof typeof MESSAGES }
   readonly change: (spec: ConsumerSpec) => ConsumerSpec
@@ -32,7 +28,7 @@ export type ConsumerEdit = {
   readonly stands?: (spec: ConsumerSpec) => boolean
   /** Additional members of the response. `secret` is included only if it was stored. */
   readonly tell: () => {
-    readonly told: Readonly<Record<string, unknown>>
+    readonly told: Told
     readonly secret?: Readonly<Record<string, string>>
   }
 }
@@ -42,9 +38,21 @@ export type ConsumerEdit = {
  * Idempotency-Key created a different secret, that one is lost. Then the call fails with SECRET_SHOWN_ONCE, instead of
  * returning a secret that was never stored.
  */
-export function planEdit(api: ApiContext, request: ApiRequest, edit: ConsumerEdit): WritePlan {
+export function planEdit<Told>(
+  {
+    api,
+    params: { name },
+    query,
+  }: {
+    readonly api: ApiContext
+    readonly params: { readonly name: string }
+    readonly query: { readonly dryRun: boolean }
+  },
+  edit: ConsumerEdit<Told>,
+): WritePlan<
+  { readonly kind: 'Consumer'; readonly name: string; readonly revision: number } & Told
+> {
   const { asked } = edit
-  const name = pathName(request)
   const status = edit.stands === undefined ? 200 : 201
   return {
     action: {
@@ -55,13 +63,12 @@ export function planEdit(api: ApiContext, request: ApiRequest, edit: ConsumerEdi
       change: (current) => changed(api, { name, current }, edit),
     },
     message: MESSAGES[asked.call],
-    ifConfigRevision: null,
     hiddenPath: 'operations.0',
-    answer({ revision }): ResponseContent {
+    answer({ revision }) {
       const { told, secret } = edit.tell()
-      const about = { kind: 'Consumer', name, revision, ...told }
+      const about = { kind: 'Consumer' as const, name, revision, ...told }
       // A dry run stores nothing, so it returns no secret.
-      if (readWriteOptions(request).dryRun) return { status, revision, body: about }
+      if (query.dryRun) return { status, revision, body: about }
       const current = api.plane.state.get('Consumer', name)
       const spec = current?.kind === 'Consumer' ? current.spec : {}
       if (edit.stands?.(spec) === false) {
@@ -76,7 +83,7 @@ export function planEdit(api: ApiContext, request: ApiRequest, edit: ConsumerEdi
 function changed(
   api: ApiContext,
   { name, current }: { readonly name: string; readonly current: Definition | undefined },
-  edit: ConsumerEdit,
+  edit: ConsumerEdit<unknown>,
 ): DefinitionInput {
   if (current?.kind !== 'Consumer')
     throw new RaftwayError('DEFINITION_NOT_FOUND', `There is no Consumer named ${name}.`)

@@ -1,8 +1,8 @@
-import type { Request, Response } from 'express'
+import { type DefinitionContracts, definitionContracts } from '../../../shared/api/definitions.ts'
+import type { DefinitionResponse } from '../../../shared/api/common.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import {
   KIND_NAMES,
-  KINDS,
   writerOf,
   type Definition,
   type DefinitionInput,
@@ -11,204 +11,164 @@ import {
 import { parseDefinitionInSteps } from '../../../shared/definitions/parse.ts'
 import { StoredDefinition } from '../../../shared/definitions/stored.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { PAGE_ITEMS_DEFAULT } from '../../limits.ts'
-import { NAME_CHARS_MAX, PAGE_ITEMS_MAX } from '../../../shared/limits.ts'
-import type { OperationResult } from '../../ports.ts'
-import { sendResponse, streamResponse, type ResponseContent } from '../response.ts'
-import { noteSubject } from '../audit.ts'
-import { pathName, type Call, type FastCall } from '../calls.ts'
+import { sendResponse } from '../response.ts'
+import { type Call, type Incoming, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest, ApiResponse } from '../exchange.ts'
-import { Query } from '../bodies/query.ts'
-import { CONSISTENCY, finishRead } from './reads.ts'
-import { readGuard, type Guard } from './write-options.ts'
-import type { WritePlan } from './carry-out-write.ts'
+import { type WritePlan, type Planner, runWrite } from '../write.ts'
 import { sealAll } from './sealing.ts'
 import { findShown, redactorFor, seenBy } from './shown.ts'
 import { runInSlices, sliced } from '../../../shared/process/slices.ts'
-import { runWrite } from './writes.ts'
+import { invalidParameter } from '../input.ts'
+import type { OperationResult } from '../../ports.ts'
 
-const LABEL_FILTERS_MAX = 16
+/** The calls for the definitions of every kind, such as `/v1/apis` and `/v1/apis/{name}`. */
+export const DEFINITION_CALLS: readonly Call[] = KIND_NAMES.flatMap((kind) => {
+  const contracts = definitionContracts(kind)
+  const writes = [
+    rawCall(contracts.put, (call) => putDefinition(kind, call)),
+    rawCall(contracts.delete, (call) => deleteDefinition(kind, call)),
+  ]
+  return [
+    rawCall(contracts.get, (call) => getDefinition(kind, call)),
+    ...(writerOf(kind) === null ? writes : []),
+    rawCall(contracts.list, (call) => listDefinitions(kind, call)),
+  ]
+})
 
-/** Calls for single definitions: `/v1/apis/{name}`, and the same for every other kind. */
-export const DEFINITION_CALLS: readonly FastCall[] = KIND_NAMES.map((kind) => ({
-  path: `/v1/${KINDS[kind].plural}/{name}`,
-  methods: {
-    get: {
-      need: { right: 'read', kind },
-      handle: (api, request, response) => getDefinition(api, kind, request, response),
-    },
-    ...(writerOf(kind) === null && writeMethods(kind)),
-  },
-}))
+type CallOf<Name extends keyof DefinitionContracts> = Incoming<DefinitionContracts[Name]>
 
-function writeMethods(kind: Kind): Pick<FastCall['methods'], 'put' | 'delete'> {
-  return {
-    put: {
-      need: { right: 'write', kind },
-      handle: (api, request, response) => putDefinition(api, kind, request, response),
-    },
-    delete: {
-      need: { right: 'write', kind },
-      handle: (api, request, response) => deleteDefinition(api, kind, request, response),
-    },
-  }
-}
-
-/** Calls for lists of definitions: `/v1/apis`, and the same for every other kind. */
-export const COLLECTION_CALLS: readonly Call[] = KIND_NAMES.map((kind) => ({
-  path: `/v1/${KINDS[kind].plural}`,
-  methods: {
-    get: {
-      need: { right: 'read', kind },
-      handle: (api, request, response) => listDefinitions(api, kind, request, response),
-    },
-  },
-}))
+/** A precondition for one definition (RFC 9110 13.1). Null: none. A number: its revision, or 0 if it must not exist. */
+type Guard = null | 'present' | number
 
 /** The strong validator of a definition is its revision. */
 function entityTag(definition: Definition): string {
   return `"${definition.revision}"`
 }
 
-function putDefinition(
-  api: ApiContext,
-  kind: Kind,
-  request: ApiRequest,
-  response: ApiResponse,
-): Promise<void> {
-  const name = pathName(request)
-  const guard = readGuard(request)
-  noteSubject(request, definitionKey(kind, name))
-  return runWrite(api, request, response, async (_api, body): Promise<WritePlan> => {
-    const parsed = await runInSlices(parseDefinitionInSteps(namedBody(body, kind, name)))
-    if (!parsed.ok) {
-      const detail = `${kind} ${name} is not valid; nothing was changed.`
-      throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
-    }
-    const [definition = parsed.value] = await sealAll(api, [parsed.value], () => '')
-    const ifRevision = await revisionOf(api, guard, kind, name)
-    return {
-      action: { type: 'operations', operations: [{ op: 'put', definition, ifRevision }] },
-      message: null,
-      ifConfigRevision: null,
-      hiddenPath: 'operations.0',
-      async answer({ results }): Promise<ResponseContent> {
-        const [result] = results
-        if (result === undefined)
-          throw new RaftwayError('INTERNAL', 'The write returned no result.')
-        const written = await writtenAs(api, definition, result)
-        const shown = redactorFor(api, request)(written.value)
-        return {
-          status: result.created ? 201 : 200,
-          revision: result.revision,
-          // An unchanged definition already has its JSON text.
-          body: shown === written.value ? Buffer.from(written.text) : shown,
-          headers: { ETag: entityTag(written.value) },
-        }
-      },
-    }
-  })
+function putDefinition(kind: Kind, call: CallOf<'put'>): Promise<void> {
+  const { 'If-Match': ifMatch, 'If-None-Match': ifNoneMatch } = call.headers
+  if (ifMatch !== undefined && ifNoneMatch !== undefined)
+    throw invalidParameter('If-Match', 'cannot be combined with If-None-Match')
+  return runWrite(
+    call,
+    (_call, body) => planPut(kind, call, body),
+    definitionKey(kind, call.params.name),
+  )
 }
 
-function deleteDefinition(
-  api: ApiContext,
+async function planPut(
   kind: Kind,
-  request: ApiRequest,
-  response: ApiResponse,
-): Promise<void> {
-  const name = pathName(request)
-  const guard = readGuard(request)
-  if (guard === 'absent') {
-    const issues = [{ path: 'If-None-Match', message: 'has no meaning on a delete' }]
-    throw new RaftwayError('INVALID_REQUEST', 'If-None-Match has no meaning on a delete.', {
-      issues,
-    })
+  { api, request, params: { name }, headers }: CallOf<'put'>,
+  body: unknown,
+): Promise<WritePlan<DefinitionResponse>> {
+  const parsed = await runInSlices(parseDefinitionInSteps(namedBody(body, kind, name)))
+  if (!parsed.ok) {
+    const detail = `${kind} ${name} is not valid; nothing was changed.`
+    throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
   }
-  noteSubject(request, definitionKey(kind, name))
-  return runWrite(api, request, response, async (_api, body): Promise<WritePlan> => {
+  const [definition = parsed.value] = await sealAll(api, [parsed.value], () => '')
+  const guard = headers['If-None-Match'] === undefined ? guardOf(headers['If-Match']) : 0
+  const ifRevision = await revisionOf(api, guard, kind, name)
+  return {
+    action: { type: 'operations', operations: [{ op: 'put', definition, ifRevision }] },
+    hiddenPath: 'operations.0',
+    async answer({ results: [result] }) {
+      if (result === undefined) throw new RaftwayError('INTERNAL', 'The write returned no result.')
+      const written = await writtenAs(api, definition, result)
+      const shown = redactorFor(api, request)(written.value)
+      return {
+        status: result.created ? 201 : 200,
+        revision: result.revision,
+        // An unchanged definition already has its JSON text.
+        body: shown === written.value ? Buffer.from(written.text) : shown,
+        headers: { ETag: entityTag(written.value) },
+      }
+    },
+  }
+}
+
+function deleteDefinition(kind: Kind, call: CallOf<'delete'>): Promise<void> {
+  const {
+    api,
+    request,
+    params: { name },
+    headers,
+  } = call
+  if (request.headers['if-none-match'] !== undefined)
+    throw invalidParameter('If-None-Match', 'has no meaning on a delete')
+  const plan: Planner<typeof call.contract, unknown> = async (_call, body) => {
     if (body !== undefined) {
       throw new RaftwayError('INVALID_REQUEST', 'A delete takes no body.', {
         issues: [{ path: '', message: 'a delete takes no body' }],
       })
     }
-    const ifRevision = await revisionOf(api, guard, kind, name)
+    const ifRevision = await revisionOf(api, guardOf(headers['If-Match']), kind, name)
     return {
       action: { type: 'operations', operations: [{ op: 'delete', kind, name, ifRevision }] },
-      message: null,
-      ifConfigRevision: null,
       hiddenPath: 'operations.0',
       answer: ({ revision }) => ({ status: 200, revision, body: { kind, name, revision } }),
     }
-  })
+  }
+  return runWrite(call, plan, definitionKey(kind, name))
 }
 
-async function getDefinition(
-  api: ApiContext,
+function guardOf(ifMatch: string | undefined): Guard {
+  if (ifMatch === undefined) return null
+  return ifMatch === '*' ? 'present' : Number(ifMatch.slice(1, -1))
+}
+
+function getDefinition(
   kind: Kind,
-  request: ApiRequest,
-  response: ApiResponse,
-): Promise<void> {
-  const name = pathName(request)
-  const query = new Query(request.url, [CONSISTENCY])
-  await finishRead(api, query)
-  const { revision } = api.plane.state
-  const definition: Definition = findShown(api, request, { kind, name })
+  { api, request, response, params, headers }: CallOf<'get'>,
+): void {
+  const definition: Definition = findShown(api, request, { kind, name: params.name })
   const tag = entityTag(definition)
-  if (matchesTag(request.headers['if-none-match'], tag)) {
-    response.setHeader('Raftway-Revision', revision)
-    response.setHeader('ETag', tag)
-    response.statusCode = 304
-    response.end()
-    return
-  }
   sendResponse(response, {
-    status: 200,
-    revision,
+    status: matchesTag(headers['If-None-Match'], tag) ? 304 : 200,
+    revision: api.plane.state.revision,
     body: redactorFor(api, request)(definition),
     headers: { ETag: tag },
   })
 }
 
-async function listDefinitions(
-  api: ApiContext,
-  kind: Kind,
-  request: Request,
-  response: Response,
-): Promise<void> {
-  const filters = kind === 'Consumer' ? ['plan', 'enabled'] : []
-  const query = new Query(request.url, ['limit', 'cursor', 'label', CONSISTENCY, ...filters])
-  const limit = query.integer('limit', { min: 1, max: PAGE_ITEMS_MAX }) ?? PAGE_ITEMS_DEFAULT
-  const after = readCursor(query)
-  const labels = query.all('label', LABEL_FILTERS_MAX).map(parseLabel)
-  const fits = consumerFilter(query)
-  await finishRead(api, query)
+async function listDefinitions(kind: Kind, call: CallOf<'list'>): Promise<void> {
+  const { api, request, query } = call
+  const { limit } = query
+  const labels = query.label.map(parseLabel)
   const { revision } = api.plane.state
   const sees = seenBy(api, request)
   const found: Definition[] = []
   const view = api.plane.state.view(kind)
-  for await (const definition of sliced(after === null ? view : view.after(after))) {
-    if (!sees(definition) || !hasLabels(definition, labels) || !fits(definition)) continue
-    found.push(definition)
+  for await (const each of sliced(
+    query.cursor === undefined ? view : view.after(readCursor(query.cursor)),
+  )) {
+    if (!sees(each) || !hasLabels(each, labels) || !fitsConsumerFilter(each, query)) continue
+    found.push(each)
     if (found.length > limit) break
   }
   const items = found.slice(0, limit)
   const last = items.at(-1)
   const cursor = found.length > limit && last !== undefined ? cursorAfter(last.name) : null
   // A page may have up to a gigabyte, so it is streamed.
-  const shown = items.values().map(redactorFor(api, request))
-  await streamResponse(response, { revision, head: { cursor }, member: 'items', items: shown })
+  await sendLong(
+    call,
+    'items',
+    { cursor, items: items.values().map(redactorFor(api, request)) },
+    revision,
+  )
 }
 
-/** Filter for Consumers by plan and by enabled state. A missing parameter matches everything. */
-function consumerFilter(query: Query): (definition: Definition) => boolean {
-  const plan = query.text('plan', NAME_CHARS_MAX)
-  const enabled = query.oneOf('enabled', ['true', 'false'])
-  if (plan === undefined && enabled === undefined) return () => true
-  return (definition) =>
+/** A missing parameter matches everything. */
+function fitsConsumerFilter(
+  definition: Definition,
+  { plan, enabled }: CallOf<'list'>['query'],
+): boolean {
+  if (plan === undefined && enabled === undefined) return true
+  return (
     definition.kind === 'Consumer' &&
     (plan === undefined || definition.spec.plans?.includes(plan) === true) &&
     (enabled === undefined || String(definition.spec.enabled ?? true) === enabled)
+  )
 }
 
 /** Turns the body into a whole definition. Kind and name come from the path; the body may repeat them. */
@@ -242,7 +202,6 @@ async function revisionOf(
   kind: Kind,
   name: string,
 ): Promise<number | null> {
-  if (guard === 'absent') return 0
   if (guard !== 'present') return guard
   if (api.plane.state.get(kind, name) !== undefined) return null
   // An earlier leader may have created it, and this one may not have applied that yet.
@@ -306,11 +265,8 @@ function cursorAfter(name: string): string {
   return Buffer.from(`after:${name}`).toString('base64url')
 }
 
-function readCursor(query: Query): string | null {
-  const text = query.text('cursor')
-  if (text === undefined) return null
+function readCursor(text: string): string {
   const plain = Buffer.from(text, 'base64url').toString()
   if (plain.startsWith('after:') && cursorAfter(plain.slice(6)) === text) return plain.slice(6)
-  query.issue('cursor', 'must be the cursor of an earlier answer')
-  return null
+  throw invalidParameter('cursor', 'must be the cursor of an earlier answer')
 }

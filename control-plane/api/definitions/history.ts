@@ -1,70 +1,43 @@
-import type { Request, Response } from 'express'
+import { CONFIG, type Revision } from '../../../shared/api/config.ts'
+import type { ResponseOf } from '../../../shared/api/contract.ts'
 import { definitionKey } from '../../../shared/changes.ts'
-import {
-  KIND_NAMES,
-  kindOf,
-  type Definition,
-  type Kind,
-} from '../../../shared/definitions/kinds.ts'
-import { PAGE_ITEMS_DEFAULT } from '../../limits.ts'
-import { NAME_CHARS_MAX, PAGE_ITEMS_MAX } from '../../../shared/limits.ts'
-import type { Need } from '../../access/rights.ts'
-import type { HistoryRecord, Origin } from '../../ports.ts'
-import { streamResponse } from '../response.ts'
-import type { Call, RequestLine } from '../calls.ts'
+import { kindOf, type Definition, type Kind } from '../../../shared/definitions/kinds.ts'
+import { type Call, type Incoming, rawCall, sendLong } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import { parametersOf, Query, type IntegerRange } from '../bodies/query.ts'
-import { CONSISTENCY, finishRead } from './reads.ts'
 import { seenBy, shownTo, type Sees } from './shown.ts'
 import { planRevert } from './revert.ts'
 import { planRollback } from './rollback.ts'
 import { sliced } from '../../../shared/process/slices.ts'
-import { writing } from './writes.ts'
+import { invalidParameter } from '../input.ts'
+import { writeCall } from '../write.ts'
+import type { HistoryRecord, Origin } from '../../ports.ts'
 
 /** Calls for the history, for differences between two revisions, and for going back. */
 export const HISTORY_CALLS: readonly Call[] = [
-  { path: '/v1/history', methods: { get: { need: needOfHistory, handle: getHistory } } },
-  { path: '/v1/diff', methods: { get: { need: { right: 'read' }, handle: getDiff } } },
-  {
-    path: '/v1/rollback',
-    methods: { post: { need: { right: 'rollback' }, handle: writing(planRollback) } },
-  },
-  {
-    path: '/v1/revert',
-    methods: { post: { need: { right: 'write' }, handle: writing(planRevert) } },
-  },
+  rawCall(CONFIG.getHistory, getHistory),
+  rawCall(CONFIG.getDiff, getDiff),
+  writeCall(CONFIG.rollBack, planRollback),
+  writeCall(CONFIG.revert, planRevert),
 ]
-
-const REVISION: IntegerRange = { min: 0, max: Number.MAX_SAFE_INTEGER }
 
 /** On a node that only this machine can reach, the origin says nothing. */
 function isThisMachine({ caller, address }: Origin): boolean {
   return caller === 'local' && (address.startsWith('127.') || address === '::1')
 }
 
-/** With a kind in the query, the right to read that kind is enough. */
-function needOfHistory(request: RequestLine): Need {
-  const text = parametersOf(request.url).get('kind')
-  const kind = text === null ? null : kindOf(text)
-  return kind === null ? { right: 'read' } : { right: 'read', kind }
-}
-
-async function getHistory(api: ApiContext, request: Request, response: Response): Promise<void> {
-  const query = new Query(request.url, ['kind', 'name', 'limit', 'before', CONSISTENCY])
-  const kind = readKind(query)
-  const name = query.text('name', NAME_CHARS_MAX)
-  if (name !== undefined && kind === undefined) query.issue('name', 'needs kind beside it')
-  const limit = query.integer('limit', { min: 1, max: PAGE_ITEMS_MAX }) ?? PAGE_ITEMS_DEFAULT
-  const before = query.integer('before', REVISION)
-  await finishRead(api, query)
+async function getHistory(call: Incoming<typeof CONFIG.getHistory>): Promise<void> {
+  const { api, request, query } = call
+  const { name, limit, before } = query
+  const kind = kindOf(query.kind ?? '') ?? undefined
+  if (name !== undefined && kind === undefined)
+    throw invalidParameter('name', 'needs kind beside it')
   const { revision } = api.plane.state
   const about = {
     ...(kind === undefined ? {} : { kind }),
     ...(name === undefined ? {} : { name }),
   }
   const page = await historyPage(api, { about, before, limit, sees: seenBy(api, request) })
-  const { items, cursor } = page
-  await streamResponse(response, { revision, head: { cursor }, member: 'items', items })
+  await sendLong(call, 'items', page, revision)
 }
 
 /** Limits for further reads when the caller may see only few of the revisions. */
@@ -85,8 +58,8 @@ type HistoryQuery = {
 async function historyPage(
   api: ApiContext,
   { about, before, limit, sees }: HistoryQuery,
-): Promise<{ readonly items: readonly object[]; readonly cursor: number | null }> {
-  const items: object[] = []
+): Promise<{ readonly items: readonly Revision[]; readonly cursor: number | null }> {
+  const items: Revision[] = []
   let at = before
   for (let read = 0; read < READS_PER_PAGE_MAX; read++) {
     const range = { ...about, ...(at === undefined ? {} : { before: at }) }
@@ -103,34 +76,17 @@ async function historyPage(
   return { items, cursor: at ?? null }
 }
 
-async function getDiff(api: ApiContext, request: Request, response: Response): Promise<void> {
-  const query = new Query(request.url, ['from', 'to', CONSISTENCY])
-  const from = query.integer('from', REVISION)
-  if (from === undefined && query.text('from') === undefined) query.issue('from', 'is required')
-  const wantedTo = query.integer('to', REVISION)
-  await finishRead(api, query)
+async function getDiff(call: Incoming<typeof CONFIG.getDiff>): Promise<void> {
+  const { api, request, query } = call
   const { revision } = api.plane.state
-  const to = wantedTo ?? revision
-  const before = shownTo(api, request, await configAt(api, from ?? 0))
+  const { from, to = revision } = query
+  const before = shownTo(api, request, await configAt(api, from))
   const after = shownTo(api, request, await configAt(api, to))
-  await streamResponse(response, {
-    revision,
-    head: { from, to },
-    member: 'changes',
-    items: await differences(before, after),
-  })
-}
-
-function readKind(query: Query): Kind | undefined {
-  const text = query.text('kind')
-  if (text === undefined) return undefined
-  const kind = kindOf(text)
-  if (kind === null) query.issue('kind', `must be one of ${KIND_NAMES.join(', ')}`)
-  return kind ?? undefined
+  await sendLong(call, 'changes', { from, to, changes: await differences(before, after) }, revision)
 }
 
 /** Omits revisions that only changed definitions the caller may not see, because their message could reveal them. */
-function historyItem(record: HistoryRecord, sees: Sees): readonly object[] {
+function historyItem(record: HistoryRecord, sees: Sees): readonly Revision[] {
   const { revision, atMs, author, origin, message, changes } = record
   const seen = changes.filter(
     ({ before, after }) => (before !== null && sees(before)) || (after !== null && sees(after)),
@@ -152,13 +108,7 @@ async function configAt(api: ApiContext, revision: number): Promise<Iterable<Def
   return revision === state.revision ? state.view() : state.configAt(revision)
 }
 
-type Difference = {
-  readonly op: 'added' | 'changed' | 'removed'
-  readonly kind: Kind
-  readonly name: string
-  readonly before?: Definition
-  readonly after?: Definition
-}
+type Difference = ResponseOf<typeof CONFIG.getDiff>['changes'][number]
 
 /** The definitions whose content differs. Rewriting a definition without a change is no difference. */
 async function differences(

@@ -1,39 +1,25 @@
+import { CONFIG } from '../../../shared/api/config.ts'
 import { definitionKey } from '../../../shared/changes.ts'
-import {
-  PURGE_NAME,
-  purgeSelectionSchema,
-  withPurge,
-  type PurgeSelection,
-} from '../../../shared/definitions/purge.ts'
+import { PURGE_NAME, withPurge, type PurgeSelection } from '../../../shared/definitions/purge.ts'
 import { isInScope, labelsText } from '../../../shared/definitions/token-scope.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import { noteSubject } from '../audit.ts'
-import type { Call } from '../calls.ts'
+import { rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../exchange.ts'
-import { parseReport } from '../gateways/gateway-report.ts'
-import type { WritePlan } from './carry-out-write.ts'
+import { type Planner, runWrite } from '../write.ts'
 import { findShown } from './shown.ts'
-import { runWrite } from './writes.ts'
+import { parseBodyOf } from '../input.ts'
 
 /** `POST /v1/cache/purge`. Who may write an Api may purge it. */
-export const PURGE_CALLS: readonly Call[] = [
-  {
-    path: '/v1/cache/purge',
-    methods: {
-      post: {
-        need: { right: 'write', kind: 'Api' },
-        handle(api, request, response) {
-          noteSubject(request, definitionKey('Purge', PURGE_NAME))
-          return runWrite(api, request, response, planPurge)
-        },
-      },
-    },
-  },
-]
+export const PURGE_CALL = rawCall(CONFIG.purgeCache, (call) =>
+  runWrite(call, planPurge, definitionKey('Purge', PURGE_NAME)),
+)
 
-async function planPurge(api: ApiContext, body: unknown, request: ApiRequest): Promise<WritePlan> {
-  const selection = parseReport(purgeSelectionSchema, body ?? {})
+const planPurge: Planner<typeof CONFIG.purgeCache, unknown> = async (
+  { api, contract, request },
+  body,
+) => {
+  const selection = parseBodyOf(contract, body ?? {})
   await assertMayPurge(api, request, selection)
   const nowMs = api.clock.now()
   return {
@@ -49,7 +35,6 @@ async function planPurge(api: ApiContext, body: unknown, request: ApiRequest): P
       },
     },
     message: `purge ${wordsFor(selection)}`,
-    ifConfigRevision: null,
     isAllowed: true,
     answer: ({ revision }) => ({ status: 200, revision, body: { revision } }),
   }

@@ -1,22 +1,8 @@
 import type { ApiContext } from '../context.ts'
-import type { Query } from '../bodies/query.ts'
 import type { WatchStart } from '../watch/watcher.ts'
-
-/** Query parameter of all reads of the replicated state. */
-export const CONSISTENCY = 'consistency'
 
 /** The parts of the API that a read uses. */
 export type ReadContext = Pick<ApiContext, 'plane' | 'leaderWaitMs' | 'bounds'>
-
-/**
- * Finishes the query, which may contain CONSISTENCY, and waits until this node is recent enough. Throws INVALID_REQUEST
- * and the errors of `readPoint`.
- */
-export async function finishRead(api: ReadContext, query: Query): Promise<void> {
-  const isStale = query.oneOf(CONSISTENCY, ['linearizable', 'stale']) === 'stale'
-  query.finish()
-  await readPoint(api, isStale)
-}
 
 /**
  * Waits until this node's state is at least as new as the call, unless the client accepts older data. Rejects with

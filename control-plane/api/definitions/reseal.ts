@@ -1,26 +1,13 @@
+import { CONFIG } from '../../../shared/api/config.ts'
 import { RaftwayError, type Issue } from '../../../shared/errors.ts'
 import { mayHoldSecrets, resealDefinition } from '../../access/seal-definition.ts'
-import type { Operation } from '../../ports.ts'
-import type { Call } from '../calls.ts'
-import type { WritePlan } from './carry-out-write.ts'
-import type { ApiContext } from '../context.ts'
-import { Envelope } from './envelope.ts'
+import { writeCall } from '../write.ts'
 import { placed, sealingFailed } from './sealing.ts'
 import { sliced } from '../../../shared/process/slices.ts'
-import { writing } from './writes.ts'
+import type { Operation } from '../../ports.ts'
 
 /** `POST /v1/reseal`: encrypts all secrets with the newest key, in one revision. */
-export const RESEAL_CALLS: readonly Call[] = [
-  {
-    path: '/v1/reseal',
-    methods: { post: { need: { right: 'operate' }, handle: writing(planReseal) } },
-  },
-]
-
-async function planReseal(api: ApiContext, body: unknown): Promise<WritePlan> {
-  const envelope = new Envelope(body, ['message'])
-  const message = envelope.message()
-  envelope.finish('INVALID_REQUEST')
+export const RESEAL_CALL = writeCall(CONFIG.reseal, async ({ api }, { message }) => {
   const [newest] = api.sealKeys
   if (newest === undefined) {
     throw new RaftwayError('SEAL_KEY_MISSING', 'This node was started without --seal-key.')
@@ -44,12 +31,11 @@ async function planReseal(api: ApiContext, body: unknown): Promise<WritePlan> {
   if (issues.length > 0) throw sealingFailed(issues, isKeyMissing)
   return {
     action: { type: 'operations', operations },
-    message: message ?? `secrets sealed with key ${newest.id}`,
-    ifConfigRevision: null,
+    message: (message ?? '') || `secrets sealed with key ${newest.id}`,
     answer(written) {
       const { revision, results, unchanged } = written
       const body = { revision, results, unchanged, keyId: newest.id }
       return { status: 200, revision, body }
     },
   }
-}
+})

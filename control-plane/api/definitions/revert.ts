@@ -1,3 +1,4 @@
+import { CONFIG } from '../../../shared/api/config.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import { withAccessOf } from '../../../shared/definitions/consumers/consumer-access.ts'
 import {
@@ -7,16 +8,10 @@ import {
   type DefinitionInput,
 } from '../../../shared/definitions/kinds.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import type { HistoryChange, Operation } from '../../ports.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
-import type { WritePlan } from './carry-out-write.ts'
-import { Envelope, isRevision } from './envelope.ts'
+import { type Planner, manyWritten } from '../write.ts'
 import { seenBy, type Sees } from './shown.ts'
-import { manyWritten } from './transactions.ts'
-
-/** Revisions in one call. */
-const REVISIONS_MAX = 1_000
+import type { HistoryChange, Operation } from '../../ports.ts'
 
 /**
  * `POST /v1/revert`: undoes the changes of some revisions, and leaves later ones alone. Refused with REVISION_CONFLICT
@@ -24,17 +19,8 @@ const REVISIONS_MAX = 1_000
  *
  * Like a rollback, it lets nobody in again: revoked keys stay revoked, and deleted Consumers stay deleted.
  */
-export async function planRevert(
-  api: ApiContext,
-  body: unknown,
-  request: ApiRequest,
-): Promise<WritePlan> {
-  const envelope = new Envelope(body, ['revisions', 'message'])
-  const given = envelope.array('revisions', { min: 1, max: REVISIONS_MAX })
-  const revisions = given.filter(isRevision).toSorted((a, b) => a - b)
-  if (revisions.length < given.length) envelope.issue('revisions', 'must be a list of revisions')
-  const message = envelope.message()
-  envelope.finish('INVALID_REQUEST')
+export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }, body) => {
+  const revisions = body.revisions.toSorted((a, b) => a - b)
   // A new leader may not have applied them yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const changes = new Map<string, HistoryChange>()
@@ -49,7 +35,7 @@ export async function planRevert(
   }
   const operations = [...changes.values()].flatMap((change) => undoing(change))
   const action = { type: 'operations', operations } as const
-  return { action, message, ifConfigRevision: null, answer: manyWritten }
+  return { action, message: body.message, answer: manyWritten }
 }
 
 async function changesOf(

@@ -1,24 +1,15 @@
 import { isDeepStrictEqual } from 'node:util'
-import {
-  getsInAgain,
-  getsInNoMore,
-  type CredentialName,
-} from '../../../shared/definitions/consumers/consumer-access.ts'
+import { CONFIG, type Regained } from '../../../shared/api/config.ts'
+import { getsInAgain, getsInNoMore } from '../../../shared/definitions/consumers/consumer-access.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { withOpenSecrets } from '../../access/seal-definition.ts'
 import type { WriteResponse } from '../../ports.ts'
-import type { WritePlan } from './carry-out-write.ts'
+import type { Planner } from '../write.ts'
 import type { ApiContext } from '../context.ts'
-import { Envelope } from './envelope.ts'
-import type { ApiRequest } from '../exchange.ts'
 import { sliced } from '../../../shared/process/slices.ts'
-import { readWriteOptions } from './write-options.ts'
 
 /** The response names at most this many withheld credentials. */
 const WITHHELD_NAMED_MAX = 1_000
-
-/** A credential of a Consumer, the Consumer itself, or the value of a Secret. */
-type Regained = ({ readonly consumer: string } & CredentialName) | { readonly secret: string }
 
 /** Credentials that a rollback makes valid again, and credentials of Consumers that it removes. */
 type AccessChange = { readonly access: Regained[]; readonly shutOut: Regained[] }
@@ -30,18 +21,12 @@ type Pair = { readonly before: Definition | null; readonly after: Definition | n
  * `POST /v1/rollback`. With `access: true`, the response lists credentials that are valid again in `access`, and
  * removed ones in `shutOut`. Without it, no credential changes, and `withheld` lists those that would be valid again.
  */
-export async function planRollback(
-  api: ApiContext,
-  body: unknown,
-  request: ApiRequest,
-): Promise<WritePlan> {
-  const envelope = new Envelope(body, ['revision', 'access', 'message', 'ifConfigRevision'])
-  const revision = envelope.requiredRevision('revision')
-  const hasAccess = envelope.flag('access')
-  const message = envelope.message()
-  const ifConfigRevision = envelope.revision('ifConfigRevision')
-  envelope.finish('INVALID_REQUEST')
-  const { dryRun } = readWriteOptions(request)
+export const planRollback: Planner<typeof CONFIG.rollBack> = async (
+  { api, query: { dryRun } },
+  body,
+) => {
+  const { revision, message, ifConfigRevision } = body
+  const hasAccess = body.access === true
   // Computed before the write: afterwards, no error may hide that the write succeeded.
   const expected = hasAccess && !dryRun ? null : await expectedBy(api, revision)
   return {

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { CLUSTER } from '../../../shared/api/cluster.ts'
 import { fingerprintOf } from '../../../shared/callers/certificate.ts'
 import {
   formatToken,
@@ -9,77 +10,52 @@ import {
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { revocationSpecOf } from '../../access/verify-token.ts'
-import { pathName, type Call } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
-import type { WritePlan } from './carry-out-write.ts'
-import { Envelope } from './envelope.ts'
-import { readWriteOptions } from './write-options.ts'
-import { writing } from './writes.ts'
+import { writeCall } from '../write.ts'
 
 /**
  * `POST /v1/tokens/{name}/issue`: creates a token and returns it, once. For clients that cannot hash, such as browsers
  * on pages without TLS; `raftway token create` sends only the hash.
  */
-export const TOKEN_CALLS: readonly Call[] = [
-  {
-    path: '/v1/tokens/{name}/issue',
-    methods: { post: { need: { right: 'write', kind: 'Token' }, handle: writing(planToken) } },
-  },
-]
-
-function planToken(api: ApiContext, body: unknown, request: ApiRequest): WritePlan {
-  const name = pathName(request)
-  const asked = specOf(body)
-  const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')
-  const hash = hashOfSecret(secret)
-  const spec = { ...asked, hash, lastFour: secret.slice(-4) }
-  const parsed = parseDefinition({ kind: 'Token', name, spec })
-  if (!parsed.ok) {
-    const detail = `Token ${name} would not be valid; nothing was changed.`
-    throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
-  }
-  const { value } = parsed
-  return {
-    action: {
-      type: 'edit',
-      kind: 'Token',
-      name,
-      asked: { call: 'token-issue', spec: asked },
-      change(current) {
-        if (current !== undefined || wasRevoked(api, name)) throw taken(name)
-        return value
+export const TOKEN_CALL = writeCall(
+  CLUSTER.issueToken,
+  ({ api, params: { name }, query }, { spec: asked }) => {
+    const secret = randomBytes(TOKEN_SECRET_BYTES).toString('base64url')
+    const hash = hashOfSecret(secret)
+    const spec = { ...asked, hash, lastFour: secret.slice(-4) }
+    const parsed = parseDefinition({ kind: 'Token', name, spec })
+    if (!parsed.ok) {
+      const detail = `Token ${name} would not be valid; nothing was changed.`
+      throw new RaftwayError('INVALID_DEFINITION', detail, { issues: parsed.issues })
+    }
+    const { value } = parsed
+    return {
+      action: {
+        type: 'edit',
+        kind: 'Token',
+        name,
+        asked: { call: 'token-issue', spec: asked },
+        change(current) {
+          if (current !== undefined || wasRevoked(api, name)) throw taken(name)
+          return value
+        },
       },
-    },
-    message: 'new token',
-    ifConfigRevision: null,
-    hiddenPath: 'operations.0',
-    answer({ revision }) {
-      const about = { kind: 'Token', name, revision }
-      if (readWriteOptions(request).dryRun) return { status: 201, revision, body: about }
-      const stored = api.plane.state.get('Token', name)
-      if (stored?.kind !== 'Token' || stored.spec.hash !== hash) {
-        const detail = `An earlier attempt of this request has created ${name}. The token was shown only once.`
-        throw new RaftwayError('SECRET_SHOWN_ONCE', detail, { extra: { revision } })
-      }
-      const token = textOf(api, { name, secret, role: stored.spec.role })
-      return { status: 201, revision, body: { ...about, token } }
-    },
-  }
-}
-
-/** The spec without the members that the node adds. */
-function specOf(body: unknown): Readonly<Record<string, unknown>> {
-  const envelope = new Envelope(body, ['spec'])
-  const { spec } = (body ?? {}) as { readonly spec?: unknown } // The envelope has checked that it is an object.
-  if (typeof spec !== 'object' || spec === null) envelope.issue('spec', 'must be an object')
-  const given = (spec ?? {}) as Readonly<Record<string, unknown>>
-  for (const member of ['hash', 'lastFour', 'enrolled']) {
-    if (member in given) envelope.issue(`spec.${member}`, 'is set by the node')
-  }
-  envelope.finish('INVALID_REQUEST')
-  return given
-}
+      message: 'new token',
+      hiddenPath: 'operations.0',
+      answer({ revision }) {
+        const about = { kind: 'Token', name, revision } as const
+        if (query.dryRun) return { status: 201, revision, body: about }
+        const stored = api.plane.state.get('Token', name)
+        if (stored?.kind !== 'Token' || stored.spec.hash !== hash) {
+          const detail = `An earlier attempt of this request has created ${name}. The token was shown only once.`
+          throw new RaftwayError('SECRET_SHOWN_ONCE', detail, { extra: { revision } })
+        }
+        const token = textOf(api, { name, secret, role: stored.spec.role })
+        return { status: 201, revision, body: { ...about, token } }
+      },
+    }
+  },
+)
 
 /** Revocations outlive their token. A new token of the same name would be refused without a visible reason. */
 function wasRevoked({ plane }: ApiContext, name: string): boolean {

@@ -1,82 +1,142 @@
-import { KIND_NAMES, type DefinitionInput, type Kind } from '../../../shared/definitions/kinds.ts'
-import { nameSchema } from '../../../shared/definitions/common.ts'
+import type { z } from 'zod'
+import { CONFIG, deletedSchema, operationSchema } from '../../../shared/api/config.ts'
+import type { WrittenMany } from '../../../shared/api/common.ts'
+import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import { parseDefinitionInSteps } from '../../../shared/definitions/parse.ts'
-import { OPERATIONS_PER_TRANSACTION_MAX } from '../../../shared/limits.ts'
-import { suggest } from '../../../shared/text/suggest.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX, ISSUES_MAX } from '../../../shared/limits.ts'
 import { mayHoldSecrets } from '../../access/seal-definition.ts'
-import type { AskedOperation, Operation, WriteResponse } from '../../ports.ts'
-import type { ResponseContent } from '../response.ts'
 import { runInSlices, sliced } from '../../../shared/process/slices.ts'
-import type { FastCall } from '../calls.ts'
+import { type Call, type Incoming, sendLong, rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
-import type { ApiRequest } from '../exchange.ts'
-import { Envelope, isRevision } from './envelope.ts'
-import type { WritePlan } from './carry-out-write.ts'
+import { type WritePlan, runWrite, manyWritten } from '../write.ts'
 import { findRevoked } from './revoked-credentials.ts'
 import { sealAll } from './sealing.ts'
-import { seenBy } from './shown.ts'
-import { writing } from './writes.ts'
+import { seenBy, shownTo } from './shown.ts'
+import { Issues, invalidParameter } from '../input.ts'
+import type { AskedOperation } from '../../ports.ts'
 
-/** `POST /v1/transactions`: several writes in one revision, all or nothing. */
-export const TRANSACTION_CALLS: readonly FastCall[] = [
-  {
-    path: '/v1/transactions',
-    methods: { post: { need: { right: 'write' }, handle: writing(planTransaction) } },
-  },
+/** Calls that read or write many definitions at once. A write is one revision: all or nothing. */
+export const TRANSACTION_CALLS: readonly Call[] = [
+  rawCall(CONFIG.transact, (call) => runWrite(call, planTransaction)),
+  rawCall(CONFIG.getConfig, async (call) => {
+    const { api, request, query } = call
+    const { state } = api.plane
+    const { revision = state.revision } = query
+    const isCurrent = revision === state.revision
+    const head = isCurrent ? { revision, hash: state.hash } : { revision }
+    const definitions = shownTo(
+      api,
+      request,
+      isCurrent ? state.view() : await state.configAt(revision),
+    )
+    await sendLong(call, 'definitions', { ...head, definitions }, revision)
+  }),
+  rawCall(CONFIG.replaceConfig, (call) => runWrite(call, planReplacement)),
 ]
 
-/** The response for a write of many definitions. */
-export function manyWritten(written: WriteResponse): ResponseContent {
-  const { revision, results, unchanged } = written
-  return { status: 200, revision, body: { revision, results, unchanged } }
+async function planTransaction(
+  { api, request }: Incoming,
+  body: unknown = {},
+): Promise<WritePlan<WrittenMany>> {
+  const { head, items } = await parseBatch(CONFIG.transact.body, body, 'operations', parseOperation)
+  // Sealing also restores redacted hashes, so it comes first.
+  const operations = await withSealed(api, items)
+  if (head.refuseRevoked === true) {
+    const issues = new Issues()
+    for (const { path, message } of await findRevoked(api, operations, seenBy(api, request)))
+      issues.add(path, message)
+    issues.finishBody('INVALID_DEFINITION')
+  }
+  const { message, ifConfigRevision } = head
+  return {
+    action: { type: 'operations', operations },
+    message,
+    ifConfigRevision,
+    answer: manyWritten,
+  }
 }
 
-/** Parses a definition from a body. Adds issues to the envelope, and returns null if there are any. */
-export async function takeDefinition(
-  envelope: Envelope,
+async function planReplacement(
+  { api }: Incoming,
+  body: unknown = {},
+): Promise<WritePlan<WrittenMany>> {
+  const { head, items } = await parseBatch(CONFIG.replaceConfig.body, body, 'definitions', parseOne)
+  const definitions = await sealAll(api, items, (at) => `definitions.${at}`)
+  const { message, ifConfigRevision } = head
+  return {
+    action: { type: 'replace', definitions },
+    message,
+    ifConfigRevision,
+    answer: manyWritten,
+  }
+}
+
+/**
+ * Validates a body with a long list in `member`. The body may have 64 MiB, so the schema sees only its top level, and
+ * the items are parsed in slices. Throws INVALID_DEFINITION with all issues.
+ */
+async function parseBatch<Head, Item>(
+  schema: z.ZodType<Head>,
+  body: unknown,
+  member: string,
+  parseItem: (issues: Issues, input: unknown, at: string) => Promise<Item | null>,
+): Promise<{ readonly head: Head; readonly items: readonly Item[] }> {
+  if (!isObject(body)) throw invalidParameter('', `must be an object with ${member}`)
+  const list: readonly unknown[] = Array.isArray(body[member]) ? body[member] : []
+  const top = new Map<string, unknown>()
+  for (const name in body) {
+    if (top.size > 2 * ISSUES_MAX) break
+    const value = body[name]
+    top.set(name, typeof value === 'object' && value !== null ? {} : value)
+  }
+  const isTooLong = list.length > OPERATIONS_PER_TRANSACTION_MAX
+  const length = isTooLong ? OPERATIONS_PER_TRANSACTION_MAX + 1 : Math.min(list.length, 1)
+  if (Array.isArray(body[member])) top.set(member, Array.from({ length }))
+  const issues = new Issues()
+  const head = issues.check(schema, Object.fromEntries(top))
+  const items: Item[] = []
+  for await (const [at, input] of sliced((isTooLong ? [] : list).entries())) {
+    if (issues.isFull) break
+    const item = await parseItem(issues, input, `${member}.${at}`)
+    if (item !== null) items.push(item)
+  }
+  issues.finishBody('INVALID_DEFINITION')
+  return { head: head as Head, items } // There were no issues.
+}
+
+async function parseOne(
+  issues: Issues,
   input: unknown,
   at: string,
 ): Promise<DefinitionInput | null> {
   const parsed = await runInSlices(parseDefinitionInSteps(input, at))
   if (parsed.ok) return parsed.value
-  for (const { path, message } of parsed.issues) envelope.issue(path, message)
+  for (const { path, message } of parsed.issues) issues.add(path, message)
   return null
 }
 
-async function planTransaction(
-  api: ApiContext,
-  body: unknown,
-  request: ApiRequest,
-): Promise<WritePlan> {
-  const envelope = new Envelope(body, [
-    'operations',
-    'message',
-    'ifConfigRevision',
-    'refuseRevoked',
-  ])
-  const range = { min: 1, max: OPERATIONS_PER_TRANSACTION_MAX }
-  const given = envelope.array('operations', range)
-  const message = envelope.message()
-  const ifConfigRevision = envelope.revision('ifConfigRevision')
-  const refusesRevoked = envelope.flag('refuseRevoked')
-  const operations: AskedOperation[] = []
-  for await (const [at, input] of sliced(given.entries())) {
-    const operation = await takeOperation(envelope, input, `operations.${at}`)
-    if (operation !== null) operations.push(operation)
-    if (envelope.isFull) break
+async function parseOperation(
+  issues: Issues,
+  input: unknown,
+  at: string,
+): Promise<AskedOperation | null> {
+  if (!isObject(input)) {
+    issues.add(at, 'must be an object with op, kind and name')
+    return null
   }
-  envelope.finish('INVALID_DEFINITION')
-  // Sealing also restores redacted hashes, so it comes first.
-  const sealed = await withSealed(api, operations)
-  const revoked = refusesRevoked ? await findRevoked(api, sealed, seenBy(api, request)) : []
-  for (const issue of revoked) envelope.issue(issue.path, issue.message)
-  envelope.finish('INVALID_DEFINITION')
-  return {
-    action: { type: 'operations', operations: sealed },
-    message,
-    ifConfigRevision,
-    answer: manyWritten,
+  const { op, ifRevision: guard, ifChanged, ...rest } = input
+  const head = issues.check(operationSchema, { op, ifRevision: guard, ifChanged }, at)
+  if (head === null) return null
+  const { ifRevision = null } = head
+  if (head.op === 'put') {
+    const definition = await parseOne(issues, rest, at)
+    return (
+      definition && { op: 'put', definition, ifRevision, ...(ifChanged === true && { ifChanged }) }
+    )
   }
+  if (ifChanged === true) issues.add(`${at}.ifChanged`, 'must be true or false, and is for puts')
+  const deleted = issues.check(deletedSchema, rest, at)
+  return deleted && { op: 'delete', ...deleted, ifRevision }
 }
 
 /** Returns the operations with sealed secrets. */
@@ -102,68 +162,6 @@ async function withSealed(
   })
 }
 
-async function takeOperation(
-  envelope: Envelope,
-  input: unknown,
-  at: string,
-): Promise<AskedOperation | null> {
-  if (input === null || typeof input !== 'object' || Array.isArray(input)) {
-    envelope.issue(at, 'must be an object with op, kind and name')
-    return null
-  }
-  const {
-    op,
-    ifRevision = null,
-    ifChanged = false,
-    ...rest
-  } = input as Readonly<Record<string, unknown>>
-  if (ifRevision !== null && !isRevision(ifRevision)) {
-    envelope.issue(`${at}.ifRevision`, 'must be a revision: an integer from 0')
-    return null
-  }
-  if (typeof ifChanged !== 'boolean' || (ifChanged && op !== 'put')) {
-    envelope.issue(`${at}.ifChanged`, 'must be true or false, and is for puts')
-    return null
-  }
-  if (op === 'put') {
-    const definition = await takeDefinition(envelope, rest, at)
-    const asked = ifChanged ? { ifChanged } : {}
-    return definition === null ? null : { op, definition, ifRevision, ...asked }
-  }
-  if (op === 'delete') return takeDelete(envelope, { rest, ifRevision, at })
-  envelope.issue(`${at}.op`, op === undefined ? 'is required' : 'must be put or delete')
-  return null
-}
-
-const DELETE_MEMBERS = ['op', 'kind', 'name', 'ifRevision']
-
-function takeDelete(
-  envelope: Envelope,
-  input: {
-    readonly rest: Readonly<Record<string, unknown>>
-    readonly ifRevision: number | null
-    readonly at: string
-  },
-): Operation | null {
-  const { rest, ifRevision, at } = input
-  const { name } = rest
-  const isMore = envelope.refuseUnknown(rest, DELETE_MEMBERS, `${at}.`)
-  const kind = takeKind(envelope, rest['kind'], `${at}.kind`)
-  const parsed = nameSchema.safeParse(name)
-  if (!parsed.success) {
-    const message = name === undefined ? 'is required' : parsed.error.issues[0]?.message
-    envelope.issue(`${at}.name`, message ?? 'is not a name')
-    return null
-  }
-  if (kind === null || isMore) return null
-  return { op: 'delete', kind, name: parsed.data, ifRevision }
-}
-
-function takeKind(envelope: Envelope, given: unknown, at: string): Kind | null {
-  const kind = KIND_NAMES.find((known) => known === given)
-  if (kind !== undefined) return kind
-  const meant = typeof given === 'string' ? suggest(given, KIND_NAMES) : null
-  const hint = meant === null ? '' : `; did you mean "${meant}"?`
-  envelope.issue(at, `must be one of ${KIND_NAMES.join(', ')}${hint}`)
-  return null
+function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -15,7 +15,8 @@ import { logFailure, problemOf } from '../problem.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Watcher } from '../watch/watcher.ts'
 import type { CountSubscription } from '../../fleet/count-exchange.ts'
-import { parseReport, reachable } from './gateway-report.ts'
+import { parseInput } from '../input.ts'
+import { reachable } from './reports.ts'
 
 /** Calls on the connection of one watch that wait for their response. */
 const LINK_CALLS_MAX = 4
@@ -110,7 +111,7 @@ export class GatewayLink {
     if (typeof id === 'number') void this.#respond(id, () => this.#call(link, body))
     else if (link === 'counts') this.#counts.add(countsOf(body))
     else if (link === 'applied') {
-      lastApplied = { line: Buffer.from(line), progress: parseReport(progressSchema, body) }
+      lastApplied = { line: Buffer.from(line), progress: parseInput(progressSchema, body ?? null) }
       this.#applied(lastApplied.progress)
     }
   }
@@ -125,14 +126,14 @@ export class GatewayLink {
     const { gateways, balance, usage } = this.#api
     const { name, socket } = this.#gateway
     if (link === 'report') {
-      this.#report = reachable(parseReport(gatewayReportSchema, body), socket.remoteAddress)
+      this.#report = reachable(parseInput(gatewayReportSchema, body ?? null), socket.remoteAddress)
       gateways.report(name, this.#report)
       return { status: 200, body: { gateways: balance.fleetSize } }
     }
     if (link !== 'usage') throw new RaftwayError('UNKNOWN_CALL', 'A link has no such call.')
     if (this.#calls > LINK_CALLS_MAX)
       throw new RaftwayError('OVERLOADED', `${LINK_CALLS_MAX} calls wait already (LINK_CALLS_MAX).`)
-    return usage.count(parseReport(usageReportSchema, body))
+    return usage.count(parseInput(usageReportSchema, body ?? null))
   }
 
   async #respond(id: number, call: () => Outcome | Promise<Outcome>): Promise<void> {

@@ -1,11 +1,8 @@
-import { z } from 'zod'
+import { GATEWAYS } from '../../../shared/api/gateways.ts'
+import { methodAndPath } from '../../../shared/api/contract.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { GATEWAYS_MAX, USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
-import {
-  usageReportSchema,
-  type UsageReport,
-  type UsageResponse,
-} from '../../../shared/protocols/usage-protocol.ts'
+import type { UsageReport, UsageResponse } from '../../../shared/protocols/usage-protocol.ts'
 import { localCaller } from '../../access/caller.ts'
 import type { Clock } from '../../clock.ts'
 import type { ControlPlane } from '../../ports.ts'
@@ -16,14 +13,6 @@ import type { ResponseContent } from '../response.ts'
 export const USAGE_REPORTS_PER_SECOND_MAX = 1_000
 /** Counts of usage reports that wait in a node for their turn. */
 const USAGE_COUNTS_WAITING_MAX = 500_000
-
-/** The call with which a node passes the reports of many gateways to the leader. */
-export const USAGE_BATCH_PATH = '/v1/usage-reports'
-
-/** The body of that call. Its response is `{ responses }`, in the same order. */
-export const usageBatchSchema = z.strictObject({
-  reports: z.array(usageReportSchema).max(GATEWAYS_MAX),
-})
 
 /** The pause after a batch grows with its reports, up to a bound. So a lone report hardly waits. */
 const PAUSE_MS_EACH = 10
@@ -116,7 +105,7 @@ export class UsageRelay {
   #countOnLeader(reports: readonly UsageReport[]): Promise<ResponseContent> {
     const { forwarder, plane } = this.#options
     return forwarder.carryOut({
-      target: USAGE_BATCH_PATH,
+      target: methodAndPath(GATEWAYS.relayUsage).path,
       caller: localCaller(''),
       method: 'POST',
       headers: { 'content-type': 'application/json' },
@@ -124,7 +113,10 @@ export class UsageRelay {
       isForwarded: false,
       // Repeatable calls share a connection with writes, which must not wait for usage. Gateways repeat by themselves.
       isRepeatable: false,
-      local: () => countBatch(plane, reports),
+      async local() {
+        const body = await countBatch(plane, reports)
+        return { status: 200, revision: plane.state.revision, body }
+      },
     })
   }
 }
@@ -133,9 +125,8 @@ export class UsageRelay {
 export async function countBatch(
   plane: UsageRelayOptions['plane'],
   reports: readonly UsageReport[],
-): Promise<ResponseContent> {
-  const responses = await Promise.all(reports.map((report) => plane.usage.count(report)))
-  return { status: 200, revision: plane.state.revision, body: { responses } }
+): Promise<{ readonly responses: readonly UsageResponse[] }> {
+  return { responses: await Promise.all(reports.map((report) => plane.usage.count(report))) }
 }
 
 function responsesOf({ body }: ResponseContent): readonly UsageResponse[] {

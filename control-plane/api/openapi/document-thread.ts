@@ -1,7 +1,8 @@
-// A thread that writes the document. `openapi.ts` has begun it.
-import { parentPort, workerData } from 'node:worker_threads'
-import { openApi, type DescribedCall } from './document.ts'
+// Generates the public OpenAPI document. That takes 0.4 s, for which consensus must not wait.
+import { parentPort } from 'node:worker_threads'
+import { apiCalls } from '../call-table.ts'
+import { openApi } from './document.ts'
 
-// What `openapi.ts` gives it.
-const calls: readonly DescribedCall[] = workerData
-parentPort?.postMessage(JSON.stringify(openApi(calls)), [])
+const contracts = apiCalls().map(({ contract }) => contract)
+const document = openApi(contracts.filter(({ isInternal }) => isInternal !== true))
+parentPort?.postMessage(JSON.stringify(document), [])

@@ -1,29 +1,25 @@
 import { z } from 'zod'
-import { ROLES } from '../../../shared/definitions/consumers/access.ts'
+import {
+  type Content,
+  type Contract,
+  type Need,
+  methodAndPath,
+  successStatus,
+} from '../../../shared/api/contract.ts'
+import { definitionSchema } from '../../../shared/api/common.ts'
+import {
+  deletedSchema,
+  operationSchema,
+  routeExplanationSchema,
+} from '../../../shared/api/config.ts'
+import { ROLES, tokenSpecSchema } from '../../../shared/definitions/consumers/access.ts'
 import { defaultsSpecSchema } from '../../../shared/definitions/defaults.ts'
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
 import { SPEC_SCHEMAS } from '../../../shared/definitions/spec-schemas.ts'
 import { ERROR_CODES, type ErrorCode } from '../../../shared/errors.ts'
 import { VERSION } from '../../../shared/version.ts'
-import { missingRight, type Need } from '../../access/rights.ts'
-import { NODE_EXTENSIONS } from '../extensions.ts'
-import { CONSUMER_OPERATIONS } from './consumer-operations.ts'
-import { DEFINITION_OPERATIONS } from './definition-operations.ts'
-import { GATEWAY_OPERATIONS } from './gateway-operations.ts'
-import { NODE_OPERATIONS } from './node-operations.ts'
-import type { Content, Operation, Operations } from './operation.ts'
-import { DEFINITION_INPUTS, DEFINITIONS, problemSchema } from './schemas.ts'
-
-/** Every call that is described. */
-const OPERATIONS: Operations = {
-  ...DEFINITION_OPERATIONS,
-  ...CONSUMER_OPERATIONS,
-  ...GATEWAY_OPERATIONS,
-  ...Object.fromEntries(
-    NODE_EXTENSIONS.flatMap(({ operations = {} }) => Object.entries(operations)),
-  ),
-  ...NODE_OPERATIONS,
-}
+import { missingRight } from '../../access/rights.ts'
+import { labelsSchema, nameSchema } from '../../../shared/definitions/common.ts'
 
 /** What OpenAPI calls a schema object. */
 type JsonSchema = Readonly<Record<string, unknown>>
@@ -35,24 +31,13 @@ export type OpenApi = {
   readonly components: { readonly schemas: Readonly<Record<string, JsonSchema>> }
 }
 
-/** One method of a call, and what it needs. */
-export type DescribedCall = {
-  readonly path: string
-  /** In lower case. */
-  readonly method: string
-  /** As `callName` has it. */
-  readonly name: string
-  readonly need: Need
-}
-
-/** The API of a node as OpenAPI 3.1, made from the schemas that check what comes in. Calls that nobody has described are left out. */
-export function openApi(calls: readonly DescribedCall[]): OpenApi {
+/** Describes calls as OpenAPI 3.1. */
+export function openApi(contracts: readonly Contract[]): OpenApi {
   const components = new Components()
   const paths: Record<string, Record<string, object>> = {}
-  for (const { path, method, name, need } of calls) {
-    const operation = OPERATIONS[name]
-    if (operation === undefined) continue
-    paths[path] = { ...paths[path], [method]: operationObject(components, path, operation, need) }
+  for (const contract of contracts) {
+    const { method, path } = methodAndPath(contract)
+    paths[path] = { ...paths[path], [method.toLowerCase()]: operationObject(components, contract) }
   }
   return {
     openapi: '3.1.0',
@@ -71,6 +56,10 @@ const HEAD = {
       'Any node takes any call. `Raftway-Revision` in each response says which revision the node had. ' +
       'With `--auth off` nobody needs a token.',
   },
+  servers: [
+    { url: '.', description: 'The node that serves this document' },
+    { url: 'http://127.0.0.1:7400', description: 'A local node with the default options' },
+  ],
   security: [{ token: [] }, { certificate: [] }],
 }
 
@@ -81,6 +70,20 @@ const SECURITY = {
   },
 }
 
+/** RFC 9457. Some errors have further members, such as `currentRevision`. */
+const problemSchema = z.looseObject({
+  type: z.string(),
+  title: z.string(),
+  status: z.int(),
+  detail: z.string().describe('What went wrong, and what to do.'),
+  code: z
+    .enum(Object.keys(ERROR_CODES) as [ErrorCode, ...ErrorCode[]])
+    .describe('Stable. Match on it, never on the text.'),
+  issues: z
+    .array(z.strictObject({ path: z.string(), message: z.string() }))
+    .describe('Each mistake with its place.'),
+})
+
 /** Schemas by name: each stands once in the document, however often it is used. */
 class Components {
   readonly #registry = z.registry<{ id: string }>()
@@ -90,15 +93,56 @@ class Components {
     for (const [name, options] of Object.entries(defaultsSpecSchema.shape.plugins.unwrap().shape)) {
       this.#registry.add(options.unwrap(), { id: `plugin.${name}` })
     }
-    for (const kind of KIND_NAMES) {
-      this.#registry.add(SPEC_SCHEMAS[kind], { id: `${kind}Spec` })
-      this.#registry.add(DEFINITIONS[kind], { id: kind })
-      this.#registry.add(DEFINITION_INPUTS[kind], { id: `${kind}Input` })
+    this.#registry.add(routeExplanationSchema, { id: 'RouteExplanation' })
+    const {
+      hash: _hash,
+      lastFour: _lastFour,
+      enrolled: _enrolled,
+      ...asked
+    } = tokenSpecSchema.shape
+    this.#registry.add(z.strictObject(asked), { id: 'TokenRequest' })
+    this.#addDefinitions()
+  }
+
+  /** Adds the components that contracts name with `documentedAs`. */
+  #addDefinitions(): void {
+    const named = <S extends z.ZodType>(id: string, schema: S): S => {
+      this.#registry.add(schema, { id })
+      return schema
     }
+    const kinds = KIND_NAMES.map((kind) => {
+      const spec = named(`${kind}Spec`, SPEC_SCHEMAS[kind])
+      const own = { kind: z.literal(kind), name: nameSchema, labels: labelsSchema.optional(), spec }
+      // A response may be written back as it is.
+      const ignored = z.unknown().optional()
+      const input = z.strictObject({ ...own, revision: ignored, createdRevision: ignored })
+      named(`Put${kind}Body`, input.partial({ kind: true, name: true }))
+      return {
+        stored: named(kind, definitionSchema.extend(own)),
+        input: named(`${kind}Input`, input),
+        put: named(
+          `Put${kind}Operation`,
+          input.extend({ ...operationSchema.shape, op: z.literal('put') }),
+        ),
+      }
+    })
+    const { ifRevision } = operationSchema.shape
+    const deletion = named(
+      'DeleteOperation',
+      deletedSchema.extend({ op: z.literal('delete'), ifRevision }),
+    )
+    named('Definition', z.union(kinds.map(({ stored }) => stored)))
+    named('DefinitionInput', z.union(kinds.map(({ input }) => input)))
+    named('Operation', z.union([...kinds.map(({ put }) => put), deletion]))
   }
 
   /** A reference to the schema, under this name unless it has one. */
   refer(schema: z.ZodType, id: string): JsonSchema {
+    const component = schema.meta()?.['x-component']
+    if (typeof component === 'string') return { $ref: uriOf(component) }
+    // Client generators fail on nested objects in a union unless its variants have names.
+    if (schema instanceof z.ZodUnion)
+      schema.options.forEach((option, at) => this.refer(option as z.ZodType, `${id}${at + 1}`))
     if (!this.#registry.has(schema)) this.#registry.add(schema, { id })
     return { $ref: uriOf(this.#registry.get(schema)?.id ?? id) }
   }
@@ -109,8 +153,14 @@ class Components {
       const { $id: _, $schema: __, id: ___, ...schema } = given
       return [id, schema] as const
     })
-    return Object.fromEntries(plain)
+    return JSON.parse(JSON.stringify(Object.fromEntries(plain)), resolveComponent)
   }
+}
+
+/** Replaces a schema that `documentedAs` has marked with a reference. */
+function resolveComponent(_name: string, value: JsonSchema | null): unknown {
+  const component = value?.['x-component']
+  return typeof component === 'string' ? { $ref: uriOf(component) } : value
 }
 
 const HOW = { io: 'input', unrepresentable: 'any' } as const
@@ -119,21 +169,19 @@ function uriOf(id: string): string {
   return `#/components/schemas/${id}`
 }
 
-function operationObject(
-  components: Components,
-  path: string,
-  operation: Operation,
-  need: Need,
-): object {
-  const { id, summary, tag, query = {}, headers = {}, body } = operation
-  const inPath = [...path.matchAll(/\{(\w+)\}/g)].map(([, name = '']) =>
-    parameter('path', name, z.string()),
-  )
+function operationObject(components: Components, contract: Contract): object {
+  const { id, summary, tag, query = {}, headers = {}, body, errors = [] } = contract
+  const line = { params: {}, query: new URLSearchParams() }
+  const need = typeof contract.need === 'function' ? contract.need(line) : contract.need
+  const inPath = [...contract.route.matchAll(/\{(\w+)\}/g)].map(([, name = '']) => name)
   const parameters = [
-    ...inPath,
-    ...Object.entries(query).map(([name, schema]) => parameter('query', name, schema)),
+    ...inPath.map((name) => parameter('path', name, z.string())),
+    ...Object.entries(query)
+      .filter(([, schema]) => schema.meta()?.['isInternal'] !== true)
+      .map(([name, schema]) => parameter('query', name, schema)),
     ...Object.entries(headers).map(([name, schema]) => parameter('header', name, schema)),
   ]
+  const responses = { [successStatus(contract)]: contract.response, ...contract.otherResponses }
   const name = id.charAt(0).toUpperCase() + id.slice(1)
   return {
     operationId: id,
@@ -144,9 +192,9 @@ function operationObject(
     ...(parameters.length === 0 ? {} : { parameters }),
     ...(body === undefined ? {} : { requestBody: bodyObject(components, body, name) }),
     responses: {
-      ...errorResponses(operation.errors ?? []),
+      ...errorResponses(errors),
       ...Object.fromEntries(
-        Object.entries(operation.answers).map(([status, content]) => [
+        Object.entries(responses).map(([status, content]) => [
           status,
           responseObject(components, content, `${name}${status < '300' ? 'Answer' : status}`),
         ]),
@@ -175,11 +223,10 @@ function parameter(place: 'path' | 'query' | 'header', name: string, given: z.Zo
 }
 
 function bodyObject(components: Components, body: z.ZodType, name: string): object {
-  const isOptional = body instanceof z.ZodOptional
-  const schema = isOptional ? (body.unwrap() as z.ZodType) : body
+  const isOptional = body instanceof z.ZodObject && body.safeParse({}).success
   return {
     required: !isOptional,
-    content: { 'application/json': { schema: components.refer(schema, `${name}Body`) } },
+    content: { 'application/json': { schema: components.refer(body, `${name}Body`) } },
   }
 }
 
@@ -189,9 +236,10 @@ function responseObject(components: Components, content: Content, name: string):
     const schema = components.refer(content, name)
     return { description: 'Done.', content: { 'application/json': { schema } } }
   }
-  const { type, schema } = content
-  const described = schema === undefined ? {} : { schema: components.refer(schema, name) }
-  const types = [type].flat().map((each) => [each, described] as const)
+  const { mediaTypes, schema } = content
+  // The schema describes one line of a stream. OpenAPI 3.2 calls it `itemSchema`.
+  const described = schema === undefined ? {} : { 'x-itemSchema': components.refer(schema, name) }
+  const types = mediaTypes.map((each) => [each, described] as const)
   return { description: 'Done.', content: Object.fromEntries(types) }
 }
 

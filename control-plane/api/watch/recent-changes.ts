@@ -1,8 +1,8 @@
+import { encodeLine, type WatchLine } from '../../../shared/protocols/watch-protocol.ts'
 import type { DefinitionChange } from '../../../shared/changes.ts'
 import { holdsSecrets, redact } from '../../../shared/definitions/secrets/redact.ts'
-import type { WatchLine } from '../../../shared/protocols/watch-protocol.ts'
-import type { AppliedChange, StateReader } from '../../ports.ts'
 import { markFor, type WatchView } from './snapshot-text.ts'
+import type { AppliedChange, StateReader } from '../../ports.ts'
 
 /** Few texts are encoded faster in one call. */
 const JOINED_PARTS_MAX = 1_024
@@ -62,15 +62,6 @@ function bytesOf(parts: readonly string[]): Buffer {
 
 /** A revision and the config hash after it. */
 export type ConfigPoint = { readonly revision: number; readonly hash: string }
-
-/** Encodes one line of a watch. */
-export function encodeLine(line: WatchLine): Buffer {
-  return Buffer.from(textOf(line))
-}
-
-function textOf(line: WatchLine): string {
-  return `${JSON.stringify(line)}\n`
-}
 
 /**
  * The latest changes, encoded, in revision order without gaps. So a quick reconnect needs no disk access. Limited by

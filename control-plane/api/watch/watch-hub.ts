@@ -1,10 +1,11 @@
+import { encodeLine } from '../../../shared/protocols/watch-protocol.ts'
 import type { ApiBounds } from '../bounds.ts'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
 import type { Clock } from '../../clock.ts'
 import type { ControlPlane, StateReader } from '../../ports.ts'
 import type { Metrics } from '../metrics.ts'
-import { encodeLine, lineInView, RecentChanges, type EncodedChange } from './recent-changes.ts'
+import { lineInView, RecentChanges, type EncodedChange } from './recent-changes.ts'
 import { SharedTexts } from './shared-texts.ts'
 import type { WatchView } from './snapshot-text.ts'
 import {

@@ -1,35 +1,29 @@
 import { createHmac } from 'node:crypto'
 import type { IncomingMessage } from 'node:http'
 import type { Socket } from 'node:net'
-import type { Request, Response } from 'express'
+import { CONFIG } from '../../../shared/api/config.ts'
 import { AFFINITY_KEY_HEADER } from '../../../shared/protocols/affinity-key.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
-import type { Need } from '../../access/rights.ts'
 import { LINK_PROTOCOL } from '../../../shared/protocols/link-protocol.ts'
 import {
   CLUSTER_ID_HEADER,
   FLEET_SIZE_HEADER,
   WATCH_FORMAT,
 } from '../../../shared/protocols/watch-format.ts'
-import type { Call, FastEntry, RequestLine } from '../calls.ts'
+import { type Call, type Incoming, rawCall } from '../calls.ts'
 import type { ApiContext } from '../context.ts'
 import type { ApiRequest } from '../exchange.ts'
 import { GatewayLink } from '../gateways/gateway-link.ts'
-import { checkGatewayName } from '../gateways/gateway-report.ts'
-import { parametersOf, Query } from '../bodies/query.ts'
 import { seesHashes } from '../definitions/shown.ts'
 import type { PieceForm, WatchView } from './snapshot-text.ts'
-import { type WatchSink, type WatchStart } from './watcher.ts'
+import type { WatchSink, WatchStart } from './watcher.ts'
 import { catchUpForGateway, watchStart } from '../definitions/reads.ts'
+import { parametersOf } from '../input.ts'
 
 /** `GET /v1/watch`: newline-delimited JSON, defined in `shared/protocols/watch-protocol.ts`. */
-export const WATCH_CALLS: readonly Call[] = [
-  {
-    path: '/v1/watch',
-    isOpenEnded: true,
-    methods: { get: { need: needOf, handle: watch } },
-  },
-]
+export const WATCH_CALL = rawCall(CONFIG.watch, watch)
+
+type WatchCall = Incoming<typeof CONFIG.watch>
 
 /** What a valid request asks for. */
 type WantedWatch = {
@@ -49,26 +43,17 @@ export function asksForLink({ method, url = '', headers }: IncomingMessage): boo
  * The call for a request that `asksForLink`. `first` has arrived behind the request. Every role that may follow may
  * also report, so the link needs no other right than the watch.
  */
-export function linkCall(socket: Socket, first: Buffer): FastEntry {
-  return {
-    need: needOf,
-    async handle(api, request) {
-      const wanted = await wantedBy(api, request)
-      if (socket.destroyed) return
-      assertRoom(api)
-      const headers = { ...headersOf(api, wanted), Connection: 'Upgrade', Upgrade: LINK_PROTOCOL }
-      const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
-      socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
-      const watcher = open(api, request, socket, { ...wanted, largeForm: 'packed' })
-      new GatewayLink(api, { name: wanted.gateway ?? '', socket, watcher }).listen(first)
-    },
-  }
-}
-
-/** A watch with a gateway name counts as that gateway, and writes wait for it. */
-function needOf(request: RequestLine): Need {
-  const gateway = parametersOf(request.url).get('gateway')
-  return gateway === null ? { right: 'watch' } : { right: 'follow', gateway }
+export function linkCall(socket: Socket, first: Buffer): Call {
+  return rawCall(CONFIG.watch, async ({ api, request, query }) => {
+    const wanted = await wantedBy(api, query)
+    if (socket.destroyed) return
+    assertRoom(api)
+    const headers = { ...headersOf(api, wanted), Connection: 'Upgrade', Upgrade: LINK_PROTOCOL }
+    const lines = Object.entries(headers).map(([name, value]) => `${name}: ${value}\r\n`)
+    socket.write(`HTTP/1.1 101 Switching Protocols\r\n${lines.join('')}\r\n`)
+    const watcher = open(api, request, socket, { ...wanted, largeForm: 'packed' })
+    new GatewayLink(api, { name: wanted.gateway ?? '', socket, watcher }).listen(first)
+  })
 }
 
 function viewOf(api: ApiContext, request: ApiRequest, gateway: string | undefined): WatchView {
@@ -83,8 +68,8 @@ function affinityKeyOf({ plane }: ApiContext): string {
   return createHmac('sha256', secret).update('raftway sessions of clients').digest('base64url')
 }
 
-async function watch(api: ApiContext, request: Request, response: Response): Promise<void> {
-  const wanted = await wantedBy(api, request)
+async function watch({ api, request, response, query }: WatchCall): Promise<void> {
+  const wanted = await wantedBy(api, query)
   if (response.destroyed) return
   assertRoom(api)
   response.statusCode = 200
@@ -101,13 +86,10 @@ async function watch(api: ApiContext, request: Request, response: Response): Pro
   open(api, request, response, { ...wanted, largeForm: 'plain' })
 }
 
-async function wantedBy(api: ApiContext, request: ApiRequest): Promise<WantedWatch> {
-  const query = new Query(request.url, ['from', 'gateway', 'label.*'])
-  const from = query.integer('from', { min: 0, max: Number.MAX_SAFE_INTEGER })
-  const gateway = query.text('gateway')
-  if (gateway !== undefined) checkGatewayName(query, 'gateway', gateway)
-  const labels = query.below('label.')
-  query.finish()
+async function wantedBy(
+  api: ApiContext,
+  { from, gateway, 'label.*': labels = {} }: WatchCall['query'],
+): Promise<WantedWatch> {
   if (gateway !== undefined) await catchUpForGateway(api)
   return { gateway, labels, start: await watchStart(api, from) }
 }

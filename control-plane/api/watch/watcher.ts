@@ -1,10 +1,11 @@
+import { encodeLine } from '../../../shared/protocols/watch-protocol.ts'
 import { isRaftwayError, type ErrorCode } from '../../../shared/errors.ts'
 import { nextTurn, type Clock } from '../../clock.ts'
-import type { StateReader } from '../../ports.ts'
-import { encodeLine, type EncodedChange, type RecentChanges } from './recent-changes.ts'
+import type { EncodedChange, RecentChanges } from './recent-changes.ts'
 import type { ReplayText } from './replay-text.ts'
 import type { SharedTexts } from './shared-texts.ts'
 import { snapshotBytesOf, type PieceForm, type WatchView } from './snapshot-text.ts'
+import type { StateReader } from '../../ports.ts'
 
 /** How long a disconnected watcher may still read the pending data, including the reason. */
 const LINGER_MS = 1_000

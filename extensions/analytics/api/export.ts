@@ -3,16 +3,16 @@ import { createWriteStream } from 'node:fs'
 import { open, rm, type FileHandle } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import type { Request, Response } from 'express'
+import type { Request } from 'express'
 import { describeError, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import type { Selection } from '../store/traffic-query.ts'
-import { Query } from '../../../control-plane/api/bodies/query.ts'
-import type { Call } from '../../../control-plane/api/calls.ts'
+import { type Incoming, rawCall } from '../../../control-plane/api/calls.ts'
 import { isForwarded } from '../../../control-plane/api/cluster/forward.ts'
 import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { sameFor, visibleApis } from './scope.ts'
-import { readSelection, SELECTION_PARAMETERS } from './selection.ts'
+import { selectionOf } from './selection.ts'
 import { trafficOf } from './traffic.ts'
+import { ANALYTICS } from '../contracts.ts'
 
 /** Exports at a time. Each takes room on the disk. */
 const EXPORTS_MAX = 2
@@ -26,34 +26,24 @@ const FORMATS = {
 } as const
 
 /** `GET /v1/analytics/export`: all records of a selection in one file. */
-export function exportCalls(): readonly Call[] {
-  let running = 0
-  const handle = async (api: ApiContext, request: Request, response: Response): Promise<void> => {
-    if (running >= EXPORTS_MAX) {
-      const detail = `This node already writes ${EXPORTS_MAX} exports (EXPORTS_MAX).`
-      throw new RaftwayError('OVERLOADED', detail)
-    }
-    running++
-    try {
-      await sendExport(api, request, response)
-    } finally {
-      running--
-    }
+export const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
+  const traffic = trafficOf(call.api)
+  if (traffic.exports >= EXPORTS_MAX) {
+    const detail = `This node already writes ${EXPORTS_MAX} exports (EXPORTS_MAX).`
+    throw new RaftwayError('OVERLOADED', detail)
   }
-  return [
-    {
-      path: '/v1/analytics/export',
-      isOpenEnded: true,
-      methods: { get: { need: { right: 'observe' }, handle } },
-    },
-  ]
-}
+  traffic.exports++
+  await sendExport(call).finally(() => traffic.exports--)
+})
 
-async function sendExport(api: ApiContext, request: Request, response: Response): Promise<void> {
-  const query = new Query(request.url, [...SELECTION_PARAMETERS, 'format'])
-  const range = readSelection(query, api.clock.now())
-  const format = query.oneOf('format', ['csv', 'jsonl', 'parquet']) ?? 'csv'
-  query.finish()
+async function sendExport({
+  api,
+  request,
+  response,
+  query,
+}: Incoming<typeof ANALYTICS.exportRequests>): Promise<void> {
+  const range = selectionOf(query, api.clock.now())
+  const { format } = query
   const selection = { ...range, apis: visibleApis(api, request) }
   const { file, missing } = await writeExport(api, request, { ...selection, format })
   try {

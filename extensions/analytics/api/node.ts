@@ -2,10 +2,8 @@ import { join } from 'node:path'
 import type { NodeExtension } from '../../../control-plane/api/extensions.ts'
 import type { AnalyticsOptions } from '../options.ts'
 import { ANALYTICS_CALLS } from './calls.ts'
-import { exportCalls } from './export.ts'
-import { FORGET_CALLS } from './forget-call.ts'
+import { EXPORT_CALL } from './export.ts'
 import { addAnalyticsMetrics } from './metrics.ts'
-import { ANALYTICS_OPERATIONS } from './operations.ts'
 import { RECORDS_CALLS } from './records-calls.ts'
 import { startTraffic, trafficOf } from './traffic.ts'
 
@@ -14,8 +12,7 @@ const RESERVES = 4
 
 /** What analytics adds to a node. */
 export const NODE: NodeExtension = {
-  calls: [...RECORDS_CALLS, ...ANALYTICS_CALLS, ...exportCalls(), ...FORGET_CALLS],
-  operations: ANALYTICS_OPERATIONS,
+  calls: [...RECORDS_CALLS, ...ANALYTICS_CALLS, EXPORT_CALL],
   addMetrics(registers, api) {
     const traffic = api === null ? null : trafficOf(api)
     addAnalyticsMetrics(registers, () => (traffic?.hasStore === true ? traffic.store : null))

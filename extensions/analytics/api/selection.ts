@@ -1,13 +1,10 @@
+import { z } from 'zod'
 import { isNetwork } from '../../../shared/addresses/networks.ts'
+import { RaftwayError } from '../../../shared/errors.ts'
 import { suggest } from '../../../shared/text/suggest.ts'
 import { GROUP_FIELDS, STORED_FIELDS, type Filter, type Selection } from '../store/traffic-query.ts'
-import type { Query } from '../../../control-plane/api/bodies/query.ts'
-
-/** Parameters of every call about traffic. */
-export const SELECTION_PARAMETERS = ['from', 'to', 'filter'] as const
 
 const FILTER_FIELDS = STORED_FIELDS.map(({ name }) => name).filter((name) => name !== 'time')
-const FILTERS_MAX = 32
 const FILTER_CHARS_MAX = 2_048
 const HOUR_MS = 3_600_000
 const UNIT_MS: Readonly<Record<string, number>> = {
@@ -25,37 +22,51 @@ const OTHER_WORDS: Readonly<Record<string, string>> = {
   agent: 'userAgent',
 }
 
-/** Reads which records a call is about. Without a time, the last hour. */
-export function readSelection(query: Query, nowMs: number): Omit<Selection, 'apis'> {
-  const toMs = readMoment(query, 'to', nowMs) ?? nowMs
-  const fromMs = readMoment(query, 'from', nowMs) ?? toMs - HOUR_MS
-  if (fromMs >= toMs) query.issue('from', 'must be before `to`')
-  const filters = query.all('filter', FILTERS_MAX).flatMap((text) => {
-    const filter = text.length > FILTER_CHARS_MAX ? 'is too long' : parseFilter(text)
-    if (typeof filter !== 'string') return [filter]
-    query.issue('filter', filter)
-    return []
-  })
-  return { fromMs, toMs, filters }
-}
-
-/** Reads the fields to group by, separated by commas. */
-export function readGroups(query: Query): readonly string[] {
-  const names = (query.text('by') ?? '').split(',').filter((name) => name !== '')
-  return [...new Set(names)].flatMap((name) => {
-    const field = GROUP_FIELDS.find((known) => known === name)
-    if (field === undefined) query.issue('by', unknown(name, GROUP_FIELDS))
-    return field ?? []
-  })
-}
-
 /** An ISO time, or a time before now such as `-90s`, `-15m`, `-1h` or `-7d`. */
-export function readMoment(query: Query, name: string, nowMs: number): number | null {
-  const text = query.text(name)
-  if (text === undefined) return null
-  const ms = parseTime(text.trim(), nowMs)
-  if (ms === null) query.issue(name, 'must be a time such as 2026-01-31T12:00:00Z or -1h')
-  return ms
+export const momentSchema = z
+  .string()
+  .refine(
+    (text) => parseTime(text.trim(), 0) !== null,
+    'must be a time such as 2026-01-31T12:00:00Z or -1h',
+  )
+
+/** A filter: see `parseFilter`. */
+export const filterSchema = z.string().transform((text, context) => {
+  const filter = text.length > FILTER_CHARS_MAX ? 'is too long' : parseFilter(text)
+  if (typeof filter !== 'string') return filter
+  context.addIssue(filter)
+  return z.NEVER
+})
+
+/** The fields to group by, separated by commas. */
+export const groupsSchema = z.string().transform((text, context) => {
+  const names = [...new Set(text.split(','))].filter((name) => name !== '')
+  for (const name of names)
+    if (!GROUP_FIELDS.includes(name)) context.addIssue(unknown(name, GROUP_FIELDS))
+  return names
+})
+
+/** Converts what `momentSchema` has accepted to milliseconds since 1970. Null if it was not given. */
+export function momentOf(text: string | undefined, nowMs: number): number | null {
+  return text === undefined ? null : parseTime(text.trim(), nowMs)
+}
+
+/** Returns which records a call is about. Without a time, the last hour. Throws INVALID_REQUEST. */
+export function selectionOf(
+  query: {
+    readonly from?: string | undefined
+    readonly to?: string | undefined
+    readonly filter: readonly Filter[]
+  },
+  nowMs: number,
+): Omit<Selection, 'apis'> {
+  const toMs = momentOf(query.to, nowMs) ?? nowMs
+  const fromMs = momentOf(query.from, nowMs) ?? toMs - HOUR_MS
+  if (fromMs < toMs) return { fromMs, toMs, filters: query.filter }
+  const issues = [{ path: 'from', message: 'must be before `to`' }]
+  throw new RaftwayError('INVALID_REQUEST', 'The request is not valid: from must be before `to`.', {
+    issues,
+  })
 }
 
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+ -]\d\d:?\d\d)?)?$/i

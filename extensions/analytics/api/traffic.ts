@@ -51,6 +51,8 @@ class Traffic {
   /** The other nodes. */
   readonly nodes: NodeCalls
   readonly forgetting: Forgetting
+  /** Number of exports in progress. */
+  exports = 0
   /** Null: this node keeps no records. */
   readonly doubts: Doubts | null
   readonly #store: StoreClient | null

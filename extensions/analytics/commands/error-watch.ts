@@ -1,16 +1,16 @@
 import { setTimeout as sleep } from 'node:timers/promises'
+import { CONFIG } from '../../../shared/api/config.ts'
 import { describeError } from '../../../shared/errors.ts'
 import type { ControlClient } from '../../../cli/client.ts'
 import type { Terminal } from '../../../cli/command.ts'
-import { totalsResponse } from './responses.ts'
 import { EXIT, exitCodeOf, type ExitCode } from '../../../cli/exit-codes.ts'
 import { ApiProblem } from '../../../cli/failures.ts'
 import { counted } from '../../../cli/output.ts'
-import { writeResponse } from '../../../cli/responses.ts'
 import { writeAndWait, type WaitArguments } from '../../../cli/rollout.ts'
 import type { ApplyCheck } from '../../../cli/apply-checks.ts'
 import { readDuration } from '../../../cli/start/option-values.ts'
 import { affectedApis } from './affected-apis.ts'
+import { ANALYTICS } from '../contracts.ts'
 
 /** Below this, chance decides. */
 const REQUESTS_MIN = 100
@@ -148,10 +148,9 @@ class ErrorWatch {
     const { terminal } = this.#context
     const what = faultText(fault)
     const [revisions, counts] = [written.revisions, fault.now]
-    const call = { method: 'POST', path: '/v1/revert', schema: writeResponse } as const
     const body = { revisions, message: `undo revision ${revisions.join(', ')}: ${what}` }
     try {
-      const { revision } = await writeAndWait(this.#context, { ...call, body }, wait)
+      const { revision } = await writeAndWait(this.#context, CONFIG.revert, { body }, wait)
       terminal.say(`UNDONE in revision ${revision}: ${what}`)
       return { outcome: 'undone', ...counts, revision, exit: EXIT.error }
     } catch (error) {
@@ -198,14 +197,12 @@ async function countsSince(
   client: ControlClient,
   from: string,
 ): Promise<{ readonly counts: Counts; readonly to: string }> {
-  const call = { method: 'GET', path: '/v1/analytics' } as const
   const query = { from, by: 'api', limit: APIS_MAX }
-  const all = await client.call({ ...call, query }, totalsResponse)
+  const all = await client.call(ANALYTICS.getAnalytics, { query })
   const range = { from: all.from, to: all.to }
-  const failed = await client.call(
-    { ...call, query: { ...query, ...range, filter: 'status:5xx' } },
-    totalsResponse,
-  )
+  const failed = await client.call(ANALYTICS.getAnalytics, {
+    query: { ...query, ...range, filter: ['status:5xx'] },
+  })
   const errors = new Map(failed.rows.map((row) => [row['api'], row.requests]))
   // Late records may be in the second response only. The errors of the first one, which include all 5xx, bound it.
   const counts = new Map(

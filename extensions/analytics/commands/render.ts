@@ -1,9 +1,9 @@
 import { colours } from '../../../cli/render/colour.ts'
 import { renderTable } from '../../../cli/render/table.ts'
 import { percentileName, TOTAL_FIELDS } from '../store/traffic-query.ts'
-import type { TotalsResponse } from './responses.ts'
+import type { Totals } from '../contracts.ts'
 
-type Row = TotalsResponse['rows'][number]
+type Row = Totals['rows'][number]
 
 /** A column for each number of a plugin. Durations show their median. */
 const PLUGIN_COLUMNS = TOTAL_FIELDS.map(({ name, type, title = wordsOf(name) }) =>
@@ -14,7 +14,7 @@ const PLUGIN_COLUMNS = TOTAL_FIELDS.map(({ name, type, title = wordsOf(name) }) 
 
 /** A table of counts by group. `seconds`: shows rates over this time in place of counts. */
 export function renderTotals(
-  { rows }: Pick<TotalsResponse, 'rows'>,
+  { rows }: Pick<Totals, 'rows'>,
   by: readonly string[],
   { hasColour, seconds, width }: RenderOptions,
 ): string {

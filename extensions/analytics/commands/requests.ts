@@ -9,12 +9,11 @@ import { UsageError } from '../../../cli/failures.ts'
 import { printJson } from '../../../cli/output.ts'
 import { colours } from '../../../cli/render/colour.ts'
 import { renderTable } from '../../../cli/render/table.ts'
-import { forgottenResponse, recordsResponse } from './responses.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+import { ANALYTICS } from '../contracts.ts'
 
 /** How long nodes may prepare an export. */
 const EXPORT_MS_MAX = 15 * 60_000
-const FORMATS = ['csv', 'jsonl', 'parquet']
 
 const SAVE = defineCommand({
   usage: 'requests save <file>',
@@ -27,16 +26,18 @@ const SAVE = defineCommand({
   options: { ...SELECTION_OPTIONS, ...CONTROL_OPTION },
   run: async (args, terminal) => {
     const { file } = args
-    const format = extname(file).slice(1)
-    if (!FORMATS.includes(format))
-      throw new UsageError(`${file} must end with .csv, .jsonl or .parquet`)
+    const format = ANALYTICS.exportRequests.query.format.safeParse(extname(file).slice(1)).data
+    if (format === undefined) throw new UsageError(`${file} must end with .csv, .jsonl or .parquet`)
     const query = { ...selectionQuery(args), format }
     const part = `${file}.part`
     const missing = await withClient(args, terminal, (client) =>
       terminal.progress.aside(
         () => `saving ${file}`,
         async () => {
-          const answer = await client.openStream('/v1/analytics/export', query, EXPORT_MS_MAX)
+          const answer = await client.openStream(ANALYTICS.exportRequests, {
+            query,
+            waitMs: EXPORT_MS_MAX,
+          })
           await pipeline(answer, createWriteStream(part)).catch(async (error: unknown) => {
             await rm(part, { force: true })
             throw error
@@ -61,9 +62,8 @@ const FORGET = defineCommand({
   positionals: { consumer: { describe: 'name of the Consumer', required: true } },
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const path = `/v1/analytics/consumers/${encodeURIComponent(args.consumer)}`
     const forgotten = await withClient(args, terminal, (client) =>
-      client.call({ method: 'DELETE', path }, forgottenResponse),
+      client.call(ANALYTICS.forgetConsumer, { params: { name: args.consumer } }),
     )
     const { later } = forgotten
     if (args.output === 'json') printJson(terminal, forgotten)
@@ -90,7 +90,7 @@ const LIST = defineCommand({
   run: async (args, terminal) => {
     const query = { ...selectionQuery(args), limit: args.limit }
     const found = await withClient(args, terminal, (client) =>
-      client.call({ method: 'GET', path: '/v1/analytics/requests', query }, recordsResponse),
+      client.call(ANALYTICS.listRequests, { query }),
     )
     if (args.output === 'json') {
       printJson(terminal, found)

@@ -16,13 +16,7 @@ export const SELECTION_OPTIONS = {
 } as const satisfies OptionSpecs
 
 /** The query for the API. It checks the values. */
-export function selectionQuery({
-  since,
-  until,
-  filter,
-}: ArgumentsOf<typeof SELECTION_OPTIONS>): Readonly<
-  Record<string, string | readonly string[] | undefined>
-> {
+export function selectionQuery({ since, until, filter }: ArgumentsOf<typeof SELECTION_OPTIONS>) {
   return { from: momentText(since), to: until && momentText(until), filter }
 }
 

@@ -4,8 +4,8 @@ import { EXIT } from '../../../cli/exit-codes.ts'
 import { printJson } from '../../../cli/output.ts'
 import { readDuration } from '../../../cli/start/option-values.ts'
 import { renderTotals } from './render.ts'
-import { totalsResponse } from './responses.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+import { ANALYTICS } from '../contracts.ts'
 
 /** `raftway stats`: counts requests, errors, bytes and durations. */
 export const STATS_COMMANDS = [
@@ -39,7 +39,7 @@ export const STATS_COMMANDS = [
         args.every === undefined ? undefined : readDuration('--every', args.every) / 1_000
       const query = { ...selectionQuery(args), by, every, limit }
       const totals = await withClient(args, terminal, (client) =>
-        client.call({ method: 'GET', path: '/v1/analytics', query }, totalsResponse),
+        client.call(ANALYTICS.getAnalytics, { query }),
       )
       if (args.output === 'json') {
         printJson(terminal, totals)

@@ -5,8 +5,8 @@ import { defineCommand, type Screen, type Terminal } from '../../../cli/command.
 import { EXIT } from '../../../cli/exit-codes.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { renderTotals } from './render.ts'
-import { totalsResponse, type TotalsResponse } from './responses.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
+import { ANALYTICS, type Totals } from '../contracts.ts'
 
 /** The page shows the requests of this time, in seconds. */
 const SPAN_SECONDS = 60
@@ -93,11 +93,8 @@ async function readPage(
   { rows, width, hasColour }: Room,
 ): Promise<string> {
   const query = { ...selectionQuery({ since: `${SPAN_SECONDS}s`, until: undefined, filter }) }
-  const ask = (more: Readonly<Record<string, string | number>>): Promise<TotalsResponse> =>
-    client.call(
-      { method: 'GET', path: '/v1/analytics', query: { ...query, ...more } },
-      totalsResponse,
-    )
+  const ask = (more: Readonly<Record<string, string | number>>): Promise<Totals> =>
+    client.call(ANALYTICS.getAnalytics, { query: { ...query, ...more } })
   const [all, groups] = await Promise.all([ask({}), ask({ by, limit: Math.max(1, rows) })])
   const options = { hasColour, seconds: SPAN_SECONDS, ...(width === null ? {} : { width }) }
   const fields = by.split(',').filter((field) => field !== '')
@@ -109,7 +106,7 @@ async function readPage(
   ].join('')
 }
 
-function summary({ rows: [total], to }: TotalsResponse): string {
+function summary({ rows: [total], to }: Totals): string {
   const time = to.slice(11, 19)
   if (total === undefined) return `${time}  no requests in the last minute`
   const { requests, errors, p95Ms } = total

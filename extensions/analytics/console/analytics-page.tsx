@@ -12,7 +12,8 @@ import './analytics.css'
 import { Breakdown } from './breakdown.tsx'
 import { Filters, setTimes } from './filters.tsx'
 import { Requests } from './requests.tsx'
-import { callQuery, pointsOf, viewOf, type Analytics, type Row, type View } from './view.ts'
+import { callQuery, pointsOf, viewOf, type View } from './view.ts'
+import type { Totals, TotalsRow } from '../contracts.ts'
 
 const REFRESH_MS = 5_000
 
@@ -20,7 +21,7 @@ const REFRESH_MS = 5_000
 export function AnalyticsPage({ query }: PageProps) {
   const view = viewOf(query)
   const path = `v1/analytics?${callQuery(view)}&every=${view.everySeconds}`
-  const { data, error } = useApi<Analytics>(path, { everyMs: REFRESH_MS })
+  const { data, error } = useApi<Totals>(path, { everyMs: REFRESH_MS })
   const isOff = error?.code === 'ANALYTICS_OFF'
   return (
     <>
@@ -41,7 +42,7 @@ export function AnalyticsPage({ query }: PageProps) {
   )
 }
 
-function Traffic({ data, view }: { readonly data: Analytics; readonly view: View }) {
+function Traffic({ data, view }: { readonly data: Totals; readonly view: View }) {
   const { everySeconds } = view
   const { times, rows } = pointsOf(data, everySeconds)
   const counts = (field: 'requests' | 'errors' | 'responseBytes') =>
@@ -55,7 +56,7 @@ function Traffic({ data, view }: { readonly data: Analytics; readonly view: View
           Without the figures of {data.missing.join(' and ')}, which does not respond.
         </Notice>
       )}
-      <Totals rows={data.rows} />
+      <Figures rows={data.rows} />
       <div class="panels">
         <section class="panel">
           <Chart
@@ -85,7 +86,7 @@ function Traffic({ data, view }: { readonly data: Analytics; readonly view: View
   )
 }
 
-function Totals({ rows }: { readonly rows: readonly Row[] }) {
+function Figures({ rows }: { readonly rows: readonly TotalsRow[] }) {
   const sum = (field: 'requests' | 'errors' | 'responseBytes'): number =>
     rows.reduce((total, row) => total + row[field], 0)
   const requests = sum('requests')

@@ -10,7 +10,8 @@ import { Table, type Column } from '../../../console/components/table.tsx'
 import { useApi } from '../../../console/shell/api.ts'
 import { setQuery } from '../../../console/shell/router.ts'
 import { setFilters } from './filters.tsx'
-import { callQuery, FIELDS, type Analytics, type Row, type View } from './view.ts'
+import { callQuery, FIELDS, type View } from './view.ts'
+import type { Totals, TotalsRow } from '../contracts.ts'
 
 const GROUPS_MAX = 500
 const REFRESH_MS = 5_000
@@ -19,7 +20,7 @@ const REFRESH_MS = 5_000
 export function Breakdown({ view }: { readonly view: View }) {
   const { by, filters } = view
   const path = `v1/analytics?${callQuery(view)}&by=${by}&limit=${GROUPS_MAX}`
-  const { data, error } = useApi<Analytics>(path, { everyMs: REFRESH_MS })
+  const { data, error } = useApi<Totals>(path, { everyMs: REFRESH_MS })
   const columns = useMemo(
     () => columnsOf(by, (filter) => setFilters([...filters, filter]), data?.rows ?? []),
     [by, filters.join(), data],
@@ -60,8 +61,8 @@ export function Breakdown({ view }: { readonly view: View }) {
 function columnsOf(
   by: string,
   filter: (text: string) => void,
-  rows: readonly Row[],
-): readonly Column<Row>[] {
+  rows: readonly TotalsRow[],
+): readonly Column<TotalsRow>[] {
   const most = rows.reduce((highest, { requests }) => Math.max(highest, requests), 1)
   return [
     {
@@ -122,7 +123,7 @@ function columnsOf(
   ]
 }
 
-const MODEL_COLUMNS: readonly Column<Row>[] = (
+const MODEL_COLUMNS: readonly Column<TotalsRow>[] = (
   [
     ['inputTokens', 'Tokens in', formatShort],
     ['outputTokens', 'Tokens out', formatShort],

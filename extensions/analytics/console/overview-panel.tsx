@@ -5,29 +5,16 @@ import { formatMs, formatShare, formatShort } from '../../../console/components/
 import { Notice, Waiting } from '../../../console/components/notice.tsx'
 import { useApi } from '../../../console/shell/api.ts'
 import { href } from '../../../console/shell/router.ts'
+import type { Totals } from '../contracts.ts'
 
 const RANGE_SECONDS = 900
 const SLOT_SECONDS = 10
 const REFRESH_MS = 5_000
 
-type Row = {
-  readonly time: string
-  readonly requests: number
-  readonly errors: number
-  readonly p50Ms: number
-  readonly p95Ms: number
-}
-
-type Analytics = {
-  readonly to: string
-  readonly rows: readonly Row[]
-  readonly missing: readonly string[]
-}
-
 /** Requests, errors and latency of the last 15 minutes. */
 export function Traffic() {
   const path = `v1/analytics?from=-${RANGE_SECONDS}s&every=${SLOT_SECONDS}`
-  const { data, error } = useApi<Analytics>(path, { everyMs: REFRESH_MS })
+  const { data, error } = useApi<Totals>(path, { everyMs: REFRESH_MS })
   const slots = useMemo(() => (data === null ? null : slotsOf(data)), [data])
   if (error?.code === 'ANALYTICS_OFF') {
     return (
@@ -121,8 +108,8 @@ type Slot = {
 }
 
 /** One entry for each slot: the node leaves slots without requests out. The last one is not over, and is left out. */
-function slotsOf({ to, rows }: Analytics): readonly Slot[] {
-  const bySecond = new Map(rows.map((row) => [Date.parse(row.time) / 1_000, row]))
+function slotsOf({ to, rows }: Totals): readonly Slot[] {
+  const bySecond = new Map(rows.map((row) => [Date.parse(row.time ?? '') / 1_000, row]))
   const last = Math.floor(Date.parse(to) / 1_000 / SLOT_SECONDS) * SLOT_SECONDS
   const count = RANGE_SECONDS / SLOT_SECONDS
   return Array.from({ length: count }, (_, at) => {

@@ -2,7 +2,8 @@ import { Chart } from '../../../console/components/chart.tsx'
 import { formatMs, formatShare, formatShort } from '../../../console/components/format.ts'
 import { useApi } from '../../../console/shell/api.ts'
 import { analyticsHref } from './link.ts'
-import { useTraffic, type TrafficRow } from './use-traffic.ts'
+import { useTraffic } from './use-traffic.ts'
+import type { Totals, TotalsRow } from '../contracts.ts'
 
 type Props = { readonly name: string }
 
@@ -11,7 +12,7 @@ const SLOT_SECONDS = 60
 /** Requests and errors of each minute of the last hour. */
 export function ApiTraffic({ name }: Props) {
   const filter = `api:${name}`
-  const { data, error } = useApi<{ readonly rows: readonly TrafficRow[] }>(
+  const { data, error } = useApi<Totals>(
     `v1/analytics?every=${SLOT_SECONDS}&filter=${encodeURIComponent(filter)}`,
     { everyMs: 10_000 },
   )
@@ -49,7 +50,7 @@ export function ApiTraffic({ name }: Props) {
 const SLOTS = 60
 
 /** The rows of the last hour with zeros between them: slots without requests have no row. */
-function slotsOf(rows: readonly TrafficRow[], nowSeconds: number) {
+function slotsOf(rows: readonly TotalsRow[], nowSeconds: number) {
   const last = Math.floor(nowSeconds / SLOT_SECONDS) * SLOT_SECONDS
   const times = Array.from({ length: SLOTS }, (_, at) => last - (SLOTS - 1 - at) * SLOT_SECONDS)
   const byTime = new Map(rows.map((row) => [Date.parse(row.time ?? '') / 1_000, row]))

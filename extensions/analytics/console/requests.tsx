@@ -1,4 +1,5 @@
 import { useEffect, useMemo, useState } from 'preact/hooks'
+import type { ResponseOf } from '../../../shared/api/contract.ts'
 import { Dialog } from '../../../console/components/dialog.tsx'
 import { formatMs, formatTime } from '../../../console/components/format.ts'
 import { Problem, Waiting } from '../../../console/components/notice.tsx'
@@ -7,24 +8,10 @@ import { call, useApi } from '../../../console/shell/api.ts'
 import { href } from '../../../console/shell/router.ts'
 import { setFilters } from './filters.tsx'
 import { callQuery, FIELDS, type View } from './view.ts'
+import type { ANALYTICS } from '../contracts.ts'
 
-/** An access record, as docs/reference/access-records.md lists it. */
-type AccessRecord = {
-  readonly time: string
-  readonly requestId: string | null
-  readonly method: string | null
-  readonly scheme: string
-  readonly host: string
-  readonly path: string
-  readonly status: number
-  readonly code: string | null
-  readonly api: string | null
-  readonly consumer: string | null
-  readonly durationMs: number
-  readonly [field: string]: string | number | null
-}
-
-type Page = { readonly items: readonly AccessRecord[]; readonly cursor: string | null }
+type Page = ResponseOf<typeof ANALYTICS.listRequests>
+type AccessRecord = Page['items'][number]
 
 const PAGE_ITEMS = 50
 
@@ -32,7 +19,7 @@ const PAGE_ITEMS = 50
 export function Requests({ view }: { readonly view: View }) {
   const path = `v1/analytics/requests?${callQuery(view)}&limit=${PAGE_ITEMS}`
   const { data, error, reload } = useApi<Page>(path)
-  const [older, setOlder] = useState<Page | null>(null)
+  const [older, setOlder] = useState<Pick<Page, 'items' | 'cursor'> | null>(null)
   const [problem, setProblem] = useState<unknown>(null)
   const [shown, setShown] = useState<AccessRecord | null>(null)
   useEffect(() => setOlder(null), [data])
@@ -96,8 +83,8 @@ function columnsOf(show: (record: AccessRecord) => void): readonly Column<Access
     {
       id: 'status',
       title: 'Status',
-      cell: ({ status }) => <span class={status >= 500 ? 'bad' : ''}>{status}</span>,
-      sort: ({ status }) => status,
+      cell: ({ status }) => <span class={Number(status) >= 500 ? 'bad' : ''}>{status}</span>,
+      sort: ({ status }) => Number(status),
     },
     {
       id: 'request',
@@ -109,8 +96,8 @@ function columnsOf(show: (record: AccessRecord) => void): readonly Column<Access
     {
       id: 'duration',
       title: 'Took',
-      cell: ({ durationMs }) => formatMs(durationMs),
-      sort: ({ durationMs }) => durationMs,
+      cell: ({ durationMs }) => formatMs(Number(durationMs)),
+      sort: ({ durationMs }) => Number(durationMs),
       isNumber: true,
       isWide: true,
     },
@@ -164,7 +151,9 @@ function RecordDialog({ record, filters, onClose }: RecordDialogProps) {
       </dl>
       {api === null ? null : (
         <p>
-          <a href={href(['apis', api, 'explain'], { method, url })}>Why did this request match?</a>
+          <a href={href(['apis', String(api), 'explain'], { method, url })}>
+            Why did this request match?
+          </a>
         </p>
       )}
     </Dialog>

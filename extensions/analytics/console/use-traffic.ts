@@ -1,13 +1,7 @@
 import { useMemo } from 'preact/hooks'
 import { useApi } from '../../../console/shell/api.ts'
-import type { Traffic, TrafficByName } from '../../../console/shell/extensions.tsx'
-
-export type TrafficRow = Traffic & {
-  readonly time?: string
-  readonly [field: string]: string | number | null | undefined
-}
-
-type Analytics = { readonly rows: readonly TrafficRow[]; readonly missing: readonly string[] }
+import type { TrafficByName } from '../../../console/shell/extensions.tsx'
+import type { Totals, TotalsRow } from '../contracts.ts'
 
 const NOTICE =
   'This cluster keeps no analytics, so the list shows no traffic. Start nodes with “--analytics on” to see it.'
@@ -16,9 +10,9 @@ const NOTICE =
 export function useTraffic(
   field: string,
   filter?: string,
-): TrafficByName & { readonly rows: readonly TrafficRow[] | null } {
+): TrafficByName & { readonly rows: readonly TotalsRow[] | null } {
   const filtered = filter === undefined ? '' : `&filter=${encodeURIComponent(filter)}`
-  const { data, error } = useApi<Analytics>(`v1/analytics?by=${field}${filtered}`, {
+  const { data, error } = useApi<Totals>(`v1/analytics?by=${field}${filtered}`, {
     everyMs: 10_000,
   })
   const byName = useMemo(

@@ -1,4 +1,5 @@
 import { filtersOf } from './link.ts'
+import type { Totals, TotalsRow } from '../contracts.ts'
 
 /** What the address says: the time, the filters, and what the table groups by. */
 export type View = {
@@ -72,36 +73,11 @@ export function callQuery({ from, to, filters }: View): string {
   return parameters.toString()
 }
 
-export type Row = {
-  readonly time?: string
-  readonly requests: number
-  readonly errors: number
-  readonly requestBytes: number
-  readonly responseBytes: number
-  readonly p50Ms: number
-  readonly p95Ms: number
-  readonly p99Ms: number
-  /** Only in rows with calls to models, like the next three. */
-  readonly inputTokens?: number
-  readonly outputTokens?: number
-  readonly firstTokenP50Ms?: number | null
-  readonly cost?: number
-  readonly [field: string]: string | number | null | undefined
-}
-
-export type Analytics = {
-  readonly from: string
-  readonly to: string
-  readonly rows: readonly Row[]
-  readonly missing: readonly string[]
-  readonly more?: true
-}
-
 /** The rows with gaps filled: nodes leave out times without requests. Times are seconds since 1970. */
 export function pointsOf(
-  { from, to, rows }: Analytics,
+  { from, to, rows }: Totals,
   everySeconds: number,
-): { readonly times: readonly number[]; readonly rows: readonly (Row | null)[] } {
+): { readonly times: readonly number[]; readonly rows: readonly (TotalsRow | null)[] } {
   const found = new Map(rows.map((row) => [Date.parse(row.time ?? '') / 1_000, row]))
   const first = Math.floor(Date.parse(from) / 1_000 / everySeconds) * everySeconds
   const count = Math.ceil((Date.parse(to) / 1_000 - first) / everySeconds)

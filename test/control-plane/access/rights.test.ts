@@ -1,12 +1,8 @@
 // The rule does not know that failing rows print their input.
 /* oxlint-disable vitest/valid-expect */
 import { expect, test } from 'vitest'
-import {
-  mayRead,
-  missingRight,
-  type Need,
-  type Right,
-} from '../../../control-plane/access/rights.ts'
+import { mayRead, missingRight } from '../../../control-plane/access/rights.ts'
+import type { Need, Right } from '../../../shared/api/contract.ts'
 import { ROLES, type Role } from '../../../shared/definitions/consumers/access.ts'
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
 

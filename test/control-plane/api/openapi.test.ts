@@ -1,7 +1,9 @@
 import { afterAll, beforeAll, expect, inject, test } from 'vitest'
 import { call, type Reply } from '../../conformance/api-client.ts'
 import { checkReply } from '../../conformance/described.ts'
-import { CALLS } from './rights-table.ts'
+import { apiCalls } from '../../../control-plane/api/call-table.ts'
+import { openApi } from '../../../control-plane/api/openapi/document.ts'
+import { CALLS, GATEWAY_CALLS } from './rights-table.ts'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
 
 const described = inject('openApi')
@@ -15,9 +17,20 @@ afterAll(() => running.close())
 test('a node describes its own API, before it belongs to a cluster as well', async () => {
   const { status, text } = await call(running.url(0), 'GET /openapi.json')
   expect(status).toBe(200)
-  expect(JSON.parse(text)).toEqual(described)
+  const contracts = apiCalls().map(({ contract }) => contract)
+  expect(JSON.parse(text)).toEqual(
+    openApi(contracts.filter(({ isInternal }) => isInternal !== true)),
+  )
   const unformed = await running.start('n2', { join: ['127.0.0.1:1'] })
   expect((await call(unformed.url, 'GET /openapi.json')).status).toBe(200)
+})
+
+test('the public document has servers, and no call that only gateways and nodes make', async () => {
+  const { text, body } = await call(running.url(0), 'GET /openapi.json')
+  expect(body.servers).toContainEqual(expect.objectContaining({ url: '.' }))
+  const internal = [...GATEWAY_CALLS, 'POST /v1/usage-reports', 'POST /v1/enrolments']
+  expect(internal.filter((route) => route.split(' ')[1]! in body.paths)).toEqual([])
+  expect(text).not.toMatch(/"name":"(gateway|label\.\*)","in"|x-component|isInternal/)
 })
 
 test('every call is described, and no other', () => {

@@ -1,6 +1,5 @@
 // The rights for each API call, written a second time by hand, so that no new call is forgotten.
-import { apiCalls } from '../../../control-plane/api/app.ts'
-import type { ApiContext } from '../../../control-plane/api/context.ts'
+import { apiCalls } from '../../../control-plane/api/call-table.ts'
 import { ROLES, type Role } from '../../../shared/definitions/consumers/access.ts'
 import { KIND_NAMES, KINDS } from '../../../shared/definitions/kinds.ts'
 
@@ -88,10 +87,8 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'GET /openapi.json': 'open',
 }
 
-/** Listing the calls does not use the context, so an empty one is enough. */
-export const CALLS = apiCalls({} as ApiContext).flatMap(({ path, methods }) =>
-  Object.keys(methods).map((method) => `${method.toUpperCase()} ${path}`),
-)
+/** Method and path of every call. */
+export const CALLS: readonly string[] = apiCalls().map(({ contract }) => contract.route)
 
 /** Every call that a gateway makes under its name `{name}`. A test compares the list with CALLS. */
 export const GATEWAY_CALLS = [

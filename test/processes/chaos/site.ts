@@ -4,7 +4,6 @@ import { createServer, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { join } from 'node:path'
 import { withClient } from '../../../cli/client-options.ts'
-import { anyResponse } from '../../../cli/responses.ts'
 import { raftway } from '../../cli/terminal.ts'
 import { freePort } from '../../free-port.ts'
 import { pathOf } from '../../programs.ts'
@@ -89,11 +88,11 @@ export class Site {
   }
 
   /** Sends a POST without a body as the admin. Throws if it fails. */
-  async post(path: string): Promise<void> {
+  async post(path: `/${string}`): Promise<void> {
     const control = this.nodes.map(({ process: { url } }) => url).join(',')
     const args = { control, token: this.#token, 'token-file': undefined, ca: undefined }
     await withClient(args, { say() {} }, (client) =>
-      client.call({ method: 'POST', path, body: {} }, anyResponse),
+      client.call({ route: `POST ${path}`, response: null }),
     )
   }
 

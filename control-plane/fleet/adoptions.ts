@@ -1,50 +1,27 @@
-import type { Request, Response } from 'express'
-import type { Definition, DefinitionInput } from '../../../shared/definitions/kinds.ts'
-import { parseDefinition } from '../../../shared/definitions/parse.ts'
-import { isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
-import {
-  ADOPTED_PREFIX,
-  adoptionSchema,
-  type Adoption,
-} from '../../../shared/protocols/adoption-protocol.ts'
-import { adoptionsIn } from '../../access/adopted-keys.ts'
-import type { SnapshotView, StateReader } from '../../ports/state.ts'
-import type { Call } from '../calls.ts'
-import type { ApiContext } from '../context.ts'
-import { runOnLeader } from '../definitions/writes.ts'
-import { sendResponse, type ResponseContent } from '../response.ts'
-import { checkReporter, parseReport, reporting } from './gateway-report.ts'
+import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
+import { parseDefinition } from '../../shared/definitions/parse.ts'
+import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { ADOPTED_PREFIX, type Adoption } from '../../shared/protocols/adoption-protocol.ts'
+import type { Clock } from '../clock.ts'
+import type { ControlPlane } from '../ports.ts'
+import { adoptionsIn } from '../access/adopted-keys.ts'
+import type { SnapshotView, StateReader } from '../ports/state.ts'
 
 /** Consumers that gateways may create by adopting keys. @limit Authentication */
 const ADOPTED_CONSUMERS_MAX = 200_000
 
-/**
- * `POST /v1/gateways/{name}/adoptions`: a gateway has found out that an old gateway accepts a key. Gateways may write no
- * definitions. This call creates nothing but a Consumer for one key, with the Plans that `key-auth.adopt` of the Api names, and
- * only until the time that it names.
- */
-export const ADOPTION_CALLS: readonly Call[] = [
-  {
-    path: '/v1/gateways/{name}/adoptions',
-    methods: { post: { need: reporting, handle: takeAdoption } },
-  },
-]
-
-async function takeAdoption(api: ApiContext, request: Request, response: Response): Promise<void> {
-  const gateway = checkReporter(request)
-  const answer = await runOnLeader(api, request, (body) =>
-    adopt(api, gateway, parseReport(adoptionSchema, body)),
-  )
-  sendResponse(response, answer)
-}
-
 const HASH_CHARS = 32
 
-async function adopt(
-  { plane, clock }: Pick<ApiContext, 'plane' | 'clock'>,
+/**
+ * Stores a key that an old gateway accepts. Gateways may write no definitions, so this creates nothing but a Consumer for
+ * one key, with the Plans in `key-auth.adopt` of the Api, and only until the time given there. Call it on the leader.
+ * Returns the revision from which gateways know the key, or null if it was revoked.
+ */
+export async function adoptKey(
+  { plane, clock }: { readonly plane: ControlPlane; readonly clock: Clock },
   gateway: string,
   adoption: Adoption,
-): Promise<ResponseContent> {
+): Promise<number | null> {
   const spec = adoptedSpec(plane.state, adoption, clock.now())
   const name = ADOPTED_PREFIX + (adoption.lowerCaseHash ?? adoption.hash).slice(0, HASH_CHARS)
   // Labels can grant access. Only an API's own `adopt` shows that its author may write Consumers.
@@ -54,12 +31,7 @@ async function adopt(
   const labels = isOwn ? own.labels : undefined
   const current = plane.state.get('Consumer', name)
   if (current === undefined) checkRoom(plane.state)
-  const respond = (revision: number | null): ResponseContent => ({
-    status: 200,
-    revision: plane.state.revision,
-    body: { revision },
-  })
-  if (current !== undefined) return respond(hasKey(current, adoption) ? plane.state.revision : null)
+  if (current !== undefined) return hasKey(current, adoption) ? plane.state.revision : null
   try {
     const { revision } = await plane.write({
       key: null,
@@ -77,10 +49,10 @@ async function adopt(
       ifConfigRevision: null,
       dryRun: false,
     })
-    return respond(revision)
+    return revision
   } catch (error) {
     // Somebody imported the key meanwhile.
-    if (isTaken(error)) return respond(plane.state.revision)
+    if (isTaken(error)) return plane.state.revision
     throw error
   }
 }

@@ -6,7 +6,7 @@ import type { ConsumerSpec } from '../../../shared/definitions/consumers/consume
 import type { PlanSpec } from '../../../shared/definitions/consumers/plan.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { entitledOf } from '../../../shared/callers/entitlements.ts'
-import { HeldLimits } from '../../../control-plane/api/gateways/held-limits.ts'
+import { HeldLimits } from '../../../control-plane/fleet/held-limits.ts'
 
 const MINUTE = { name: 'minute', limit: 60, windowMs: 60_000 }
 const KNOWN = { 'key-auth': {} }

@@ -1,0 +1,114 @@
+import { GATEWAYS } from '../../../shared/api/gateways.ts'
+import { RaftwayError } from '../../../shared/errors.ts'
+import type { RenewalCall, RenewalState } from '../../../shared/protocols/renewal-protocol.ts'
+import type { GatewayReport } from '../../../shared/protocols/watch-protocol.ts'
+import { FLEET_SIZE_HEADER } from '../../../shared/protocols/watch-format.ts'
+import type { Caller } from '../../access/caller.ts'
+import { useOfBearer } from '../../access/gateway-names.ts'
+import { useOfToken } from '../../access/token-uses.ts'
+import { tokenSpecOf } from '../../access/verify-token.ts'
+import type { ControlPlane } from '../../ports.ts'
+import type { ApiContext } from '../context.ts'
+import { type Call, readInput, leaderCall, localCall, rawCall } from '../calls.ts'
+import { adoptKey } from '../../fleet/adoptions.ts'
+import { countBatch } from './usage-relay.ts'
+import { sendResponse } from '../response.ts'
+
+const NO_BODY = Buffer.alloc(0)
+/** How long a new leader grants no renewal that the previous leader may have granted. */
+const RENEWAL_HANDOVER_MS = 10_000
+
+/** The calls that gateways make, directly or through another node. */
+export const REPORT_CALLS: readonly Call[] = [
+  localCall(GATEWAYS.reportGateway, ({ api, request, response, params }, report) => {
+    api.gateways.report(params.name, reachable(report, request.socket.remoteAddress))
+    response.setHeader(FLEET_SIZE_HEADER, api.balance.fleetSize)
+  }),
+  rawCall(GATEWAYS.reportUsage, async (call) => {
+    sendResponse(call.response, await call.api.usage.count(await readInput(call)))
+  }),
+  leaderCall(GATEWAYS.relayUsage, ({ api }, { reports }) => countBatch(api.plane, reports)),
+  localCall(GATEWAYS.exchangeCounters, ({ api, params }, { counts }) =>
+    api.counts.exchange(params.name, counts),
+  ),
+  localCall(GATEWAYS.sendReadings, ({ api, params }, { ask, readings }) => {
+    api.readings.answered(ask, { gateway: params.name, readings })
+    return {}
+  }),
+  leaderCall(GATEWAYS.enrolGateway, async ({ api, request, params }) => {
+    await enrolHere(api.plane, api.authenticator.admitted(request).caller, params.name)
+    return { gateway: params.name }
+  }),
+  leaderCall(GATEWAYS.adoptKey, async ({ api, params }, adoption) => ({
+    revision: await adoptKey(api, params.name, adoption),
+  })),
+  leaderCall(GATEWAYS.renewSession, ({ api }, call) => decideRenewal(api, call)),
+]
+
+/** Names the machine of a gateway that listens on all of its addresses. */
+export function reachable(report: GatewayReport, remote: string | undefined): GatewayReport {
+  const port = /^(?:0\.0\.0\.0|\[::\])(:\d+)$/.exec(report.http ?? '')?.[1]
+  if (port === undefined || remote === undefined) return report
+  const host = remote.replace(/^::ffff:/, '')
+  return { ...report, http: (host.includes(':') ? `[${host}]` : host) + port }
+}
+
+/**
+ * Decides which worker in the fleet renews a login session, and passes the encrypted result to the others. Nothing is
+ * written to the log or the disk.
+ */
+async function decideRenewal(api: ApiContext, call: RenewalCall): Promise<RenewalState> {
+  const { clock, plane, renewals } = api
+  if (call.type === 'claim' && renewals.find(call, clock.monotonic()) === null) {
+    // A leader that was replaced without noticing must not grant anything.
+    await plane.readBarrier(api.leaderWaitMs)
+    const { ledForMs } = plane
+    // The previous leader may have granted this renewal, and its table is lost.
+    const isInDoubt = ledForMs < Math.min(call.dueForMs, RENEWAL_HANDOVER_MS)
+    if (isInDoubt || !plane.isLeader) return { type: 'unknown' }
+  }
+  return renewals.apply(call, clock.monotonic())
+}
+
+/**
+ * Asks the leader to record that a gateway uses the caller's token. Resolves when this node has applied the result.
+ * Rejects with NO_LEADER or TIMEOUT.
+ */
+export async function enrolBearer(
+  api: Pick<ApiContext, 'plane' | 'forwarder' | 'bounds'>,
+  caller: Caller,
+  gateway: string,
+): Promise<void> {
+  const { plane, forwarder, bounds } = api
+  const { status, revision } = await forwarder.carryOut({
+    method: 'POST',
+    target: `/v1/gateways/${encodeURIComponent(gateway)}/enrolment`,
+    headers: {},
+    body: NO_BODY,
+    isForwarded: false,
+    caller,
+    isRepeatable: true,
+    async local() {
+      await enrolHere(plane, caller, gateway)
+      return { status: 200, revision: plane.state.revision, body: { gateway } }
+    },
+  })
+  await plane.waitForRevision(revision, bounds.catchUpMs)
+  // The caller checks again whether the token is now bound to this gateway.
+  if (status < 300 || status === 403) return
+  const detail = `The leader could not record the first use of a token by ${gateway}: it answered ${status}.`
+  throw new RaftwayError('NO_LEADER', detail)
+}
+
+async function enrolHere(
+  plane: Pick<ControlPlane, 'state' | 'write'>,
+  { via, name, role }: Caller,
+  gateway: string,
+): Promise<void> {
+  // Other callers are bound to their names by a certificate or their role.
+  if (via === 'token' && role === 'gateway') {
+    const token = tokenSpecOf(plane.state.get('Token', name))
+    if (token === undefined) throw new RaftwayError('FORBIDDEN', 'the token is gone')
+    await plane.write(useOfToken(name, useOfBearer(gateway, token)))
+  }
+}

@@ -1,0 +1,276 @@
+import { randomUUID } from 'node:crypto'
+import type { BodyOf, Contract, ResponseOf, FieldsOf } from '../../shared/api/contract.ts'
+import { type WriteContract, WRITE } from '../../shared/api/common.ts'
+import { definitionKey } from '../../shared/changes.ts'
+import { unreachable } from '../../shared/assert.ts'
+import { writerOf, type DefinitionInput, type Kind } from '../../shared/definitions/kinds.ts'
+import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
+import { authorOf, callerName, type Caller } from '../access/caller.ts'
+import { adoptionsIn } from '../access/adopted-keys.ts'
+import { missingRight } from '../access/rights.ts'
+import type { ControlPlane, WriteResponse, WriteRequest, StateReader } from '../ports.ts'
+import { type ResponseContent, sendResponse } from './response.ts'
+import type { ApiContext } from './context.ts'
+import type { LeaderCall } from './cluster/forward.ts'
+import { type Call, type Incoming, rawCall, forwarded } from './calls.ts'
+import { noteWritten } from './audit.ts'
+import { parseBody } from './bodies/body-syntax.ts'
+import { parseBodyOf } from './input.ts'
+import { readBody } from './bodies/body.ts'
+
+/** How long a write that waits for gateways asks other nodes for theirs. */
+const GATEWAYS_ASK_MS_MAX = 1_000
+/** Parsing a larger body may cause a long garbage collection. */
+const LARGE_BODY_BYTES = 1024 * 1024
+/** Larger responses of the leader are not parsed for the audit log. */
+const AUDITED_BYTES_MAX = 64 * 1024
+
+/** What a write does, and how it responds. */
+export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
+  readonly action: WriteRequest['action']
+  readonly message?: string | null | undefined
+  readonly ifConfigRevision?: number | null | undefined
+  /** Prefix of issue paths that the client does not know, such as `operations.0`. */
+  readonly hiddenPath?: string
+  /** The call has checked what its caller may do. Omitted: the caller needs the right to write these definitions. */
+  readonly isAllowed?: true
+  readonly answer: (
+    written: WriteResponse,
+  ) => ResponseContent<Body> | Promise<ResponseContent<Body>>
+}
+
+/** Turns a request into a plan. Runs at most once, and only on the leader. */
+export type Planner<C extends Contract, Body = BodyOf<C>> = (
+  call: Incoming<C>,
+  body: Body,
+) => WritePlan<ResponseOf<C>> | Promise<WritePlan<ResponseOf<C>>>
+
+/** The parts of the API that a write uses. */
+type WriteContext = {
+  readonly plane: Pick<ControlPlane, 'write' | 'waitForRevision'> & {
+    readonly state: Pick<StateReader, 'revision'>
+  }
+  readonly forwarder: Pick<ApiContext['forwarder'], 'carryOut'>
+  readonly bounds: Pick<ApiContext['bounds'], 'catchUpMs'>
+}
+
+/** A write whose body was read but not parsed. */
+export type ArrivedWrite = Omit<LeaderCall, 'isRepeatable' | 'local'> & {
+  /** A repeated attempt with the same `key` is applied only once. `author` is what the client claims. */
+  readonly options: {
+    readonly key: string
+    readonly author: string | null
+    readonly dryRun: boolean
+  }
+  /** Parses the body. Called at most once, and only on the leader. */
+  readonly plan: () => Promise<WritePlan>
+}
+
+type WriteHead = {
+  readonly query: FieldsOf<typeof WRITE, 'query'>
+  readonly headers: FieldsOf<typeof WRITE, 'headers'>
+}
+
+/** A call that writes definitions. */
+export function writeCall<C extends WriteContract>(contract: C, plan: Planner<C>): Call {
+  return rawCall(contract, (call) =>
+    runWrite(call, (_call, body) => plan(call, parseBodyOf(contract, body))),
+  )
+}
+
+/**
+ * Serves a write from the request to the response. `plan` gets the body before validation. `subject` names the written
+ * definition in the audit log; by default the response does.
+ */
+export async function runWrite<C extends WriteContract>(
+  call: Incoming<C>,
+  plan: Planner<C, unknown>,
+  subject?: string,
+): Promise<void> {
+  const { api, request, response } = call
+  // Every write has the query and headers of WRITE.
+  const { query, headers } = call as Incoming as Incoming & WriteHead
+  const { dryRun, timeoutMs } = query
+  const waits = query.wait === 'applied' && !dryRun
+
+  // 1. Read the body. Only the leader parses it.
+  using body = await readBody(api, request)
+  const parse = async () =>
+    (await plan(call, await parseBody(body.bytes, body.syntax))) as WritePlan
+
+  // 2. Meanwhile, find all gateways that are connected when the write starts.
+  const gatewaysKnown = waits
+    ? api.gateways.refresh(Math.min(timeoutMs, GATEWAYS_ASK_MS_MAX))
+    : null
+
+  // 3. Commit on the leader, and wait until this node has applied the write.
+  const answer = await carryOutWrite(api, {
+    ...forwarded(api, request, body.bytes),
+    // Without `wait`: this node waits for the gateways itself.
+    target: dryRun ? `${request.path}?dryRun=true` : request.path,
+    options: {
+      key: headers['Idempotency-Key'] ?? randomUUID(),
+      author: headers['Raftway-Author'] ?? null,
+      dryRun,
+    },
+    beforeForwarding: () => (dryRun ? undefined : assertCanApply(api)),
+    plan: body.bytes.length > LARGE_BODY_BYTES ? () => api.plane.whileBusy(parse) : parse,
+  })
+  // Other requests may need the memory while this one waits.
+  body[Symbol.dispose]()
+  if (answer.status >= 300) return sendResponse(response, answer)
+
+  // 4. Note what was written, for the audit log.
+  if (subject !== undefined) noteWritten(request, [subject])
+  else if (!Buffer.isBuffer(answer.body) || answer.body.length <= AUDITED_BYTES_MAX)
+    noteWritten(request, writtenKeys(membersOf(answer)))
+  if (!waits) return sendResponse(response, answer)
+
+  // 5. Wait until the gateways serve the write.
+  await gatewaysKnown
+  const members = membersOf(answer)
+  const definitions = new Set(writtenKeys(members))
+  const rollout = await api.rollouts.wait({ revision: answer.revision, definitions, timeoutMs })
+  sendResponse(response, { ...answer, body: { ...members, rollout } })
+}
+
+/**
+ * Carries out a write, here or on the leader. Resolves when the write is visible on this node. Rejects with the errors
+ * of `Forwarder`, `ControlPlane.write` and the plan. Rejects with TIMEOUT if the write succeeded but this node is too
+ * far behind.
+ */
+export async function carryOutWrite(
+  api: WriteContext,
+  write: ArrivedWrite,
+): Promise<ResponseContent> {
+  const { options, plan, ...call } = write
+  let planned: Promise<WritePlan> | null = null
+  const answer = await api.forwarder.carryOut({
+    ...call,
+    headers: { ...write.headers, 'idempotency-key': options.key },
+    isRepeatable: true,
+    async local() {
+      planned ??= plan()
+      return writeHere(api, await planned, write)
+    },
+  })
+  if (!options.dryRun && answer.status < 300) await catchUp(api, answer)
+  return answer
+}
+
+async function writeHere(
+  api: WriteContext,
+  plan: WritePlan,
+  { options, caller, isForwarded }: Pick<ArrivedWrite, 'options' | 'caller' | 'isForwarded'>,
+): Promise<ResponseContent> {
+  const { action, ifConfigRevision = null, isAllowed = false } = plan
+  const message = plan.message === '' ? null : (plan.message ?? null)
+  const { key, dryRun } = options
+  if (!isAllowed) assertMayWrite(caller, action)
+  const author = authorOf(caller, options.author)
+  const origin = { caller: callerName(caller), role: caller.role, address: caller.address }
+  const mayWriteSecrets = missingRight(caller, { right: 'write', kind: 'Secret' }) === null
+  const isWhole = caller.scope === undefined || isAllowed
+  const scope = isWhole ? undefined : { ...caller.scope, kinds: caller.kinds }
+  const how = { ifConfigRevision, dryRun, isForwarded, mayWriteSecrets, scope }
+  const request = { key, author, origin, message, action, ...how }
+  let written: WriteResponse
+  try {
+    written = await api.plane.write(request)
+  } catch (error) {
+    throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)
+  }
+  const answer = await plan.answer(written)
+  // A dry run creates no revision, so the response must not name the one that it would have created.
+  return dryRun ? { ...answer, revision: api.plane.state.revision } : answer
+}
+
+/** Checks the kinds of a write, which are known only after parsing. Throws FORBIDDEN. */
+function assertMayWrite(caller: Caller, action: WritePlan['action']): void {
+  for (const kind of kindsOf(action)) {
+    const missing = missingRight(caller, { right: 'write', kind })
+    if (missing === null) continue
+    const detail = `${callerName(caller)} may not do this: ${missing}.`
+    throw new RaftwayError('FORBIDDEN', detail, { extra: { missing: { right: 'write', kind } } })
+  }
+}
+
+function kindsOf(action: WritePlan['action']): ReadonlySet<Kind> {
+  switch (action.type) {
+    case 'operations':
+      return new Set(
+        action.operations.flatMap((each) =>
+          each.op === 'put' ? kindsWrittenBy(each.definition) : each.kind,
+        ),
+      )
+    case 'edit':
+      return new Set([action.kind])
+    case 'replace':
+      return new Set(
+        action.definitions.flatMap((definition) =>
+          writerOf(definition.kind) === null ? kindsWrittenBy(definition) : [],
+        ),
+      )
+    case 'rollback':
+      // The right to replace the whole config was already checked. Definitions that control access are not affected.
+      return new Set(action.access === true ? ['Consumer', 'Secret'] : [])
+    default:
+      return unreachable(action)
+  }
+}
+
+/** An Api that adopts keys has Consumers created, with Plans of its choice. So its author must be allowed to create them. */
+function kindsWrittenBy(definition: DefinitionInput): readonly Kind[] {
+  const { kind } = definition
+  return adoptionsIn(definition).length === 0 ? [kind] : [kind, 'Consumer']
+}
+
+/** Waits until this node has applied the write. Rejects with TIMEOUT if that takes too long or the node stops. */
+async function catchUp(api: WriteContext, answer: ResponseContent): Promise<void> {
+  const { revision } = answer
+  if (api.plane.state.revision >= revision) return
+  try {
+    await api.plane.waitForRevision(revision, api.bounds.catchUpMs)
+  } catch (error) {
+    // The write has succeeded, and no error may claim otherwise.
+    const detail = `The write is committed as revision ${revision}, but this node has not applied it yet.`
+    throw new RaftwayError('TIMEOUT', detail, { cause: error, extra: { revision } })
+  }
+}
+
+/** Returns the error with issue paths that the client knows. */
+function withoutPath(error: unknown, hidden: string): unknown {
+  if (!isRaftwayError(error) || error.issues.length === 0) return error
+  const issues = error.issues.map(({ path, message }) => ({
+    path: path === hidden ? '' : path.replace(`${hidden}.`, ''),
+    message,
+  }))
+  return new RaftwayError(error.code, error.message, { cause: error, issues, extra: error.extra })
+}
+
+/** The response to a write of many definitions. */
+export function manyWritten({ revision, results, unchanged }: WriteResponse) {
+  return { status: 200, revision, body: { revision, results, unchanged } }
+}
+
+/** Throws STORAGE_FULL if this node could not apply a write. It would commit, but the client would never get its result. */
+function assertCanApply({ plane, isDiskFull }: ApiContext): void {
+  if (!isDiskFull()) return
+  const detail = `The disk of ${plane.self.name} is full, so nothing was written. Use another node, or free some space.`
+  throw new RaftwayError('STORAGE_FULL', detail)
+}
+
+type Named = { readonly kind?: string; readonly name?: string }
+type Members = Named & { readonly results?: readonly Named[] }
+
+/** The leader runs the same code, so its response is an object too. */
+function membersOf({ body }: ResponseContent): Members {
+  return Buffer.isBuffer(body) ? JSON.parse(body.toString()) : body
+}
+
+/** The keys of the definitions that a response lists as written. */
+function writtenKeys(members: Members): readonly string[] {
+  return (members.results ?? [members]).flatMap(({ kind, name }) =>
+    kind === undefined || name === undefined ? [] : definitionKey(kind, name),
+  )
+}

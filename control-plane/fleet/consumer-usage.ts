@@ -1,0 +1,175 @@
+import type { ConsumerUsage } from '../../shared/api/consumers.ts'
+import type { Definition } from '../../shared/definitions/kinds.ts'
+import type { RateLimitSpec } from '../../shared/definitions/consumers/rate-limit.ts'
+import type { QuotaSpec } from '../../shared/definitions/consumers/quota.ts'
+import { holderOf, readCounted, sharedName } from '../../shared/callers/quota-count.ts'
+import { calendarStart, isFuture, periodEnd } from '../../shared/callers/quota-period.ts'
+import type { ControlPlane, PeriodUsage, QuotaUsage } from '../ports.ts'
+import { entitledOf, type Entitled } from '../../shared/callers/entitlements.ts'
+import { HeldLimits, type HeldLimit } from './held-limits.ts'
+import { COUNTERS_READ_MAX } from '../../shared/limits.ts'
+import { EVERYWHERE } from '../../shared/callers/merge-limits.ts'
+import type { GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
+import { sliced } from '../../shared/process/slices.ts'
+import { GatewayRegistry } from './gateway-registry.ts'
+import { ReadingService } from './readings.ts'
+
+type Consumer = Extract<Definition, { kind: 'Consumer' }>
+
+type Limit = ConsumerUsage['limits'][number]
+type UsageItem = NonNullable<Limit['usage']>[number]
+type Dependencies = {
+  readonly plane: ControlPlane
+  readonly gateways: GatewayRegistry
+  readonly readings: ReadingService
+}
+
+/** Returns the quotas and rate limits of a Consumer, and their usage. Omits Apis that the caller may not see. Rejects with OVERLOADED. */
+export async function consumerUsage(
+  api: Dependencies,
+  consumer: Consumer,
+  sees: (definition: Definition) => boolean,
+): Promise<ConsumerUsage> {
+  const { state, usage } = api.plane
+  const entitled = entitlementsOf(state, consumer)
+  const limits = await limitUsage(api, consumer, entitled, sees)
+  const quotas = entitled.quotas.map(({ quota, from }) => {
+    const counted = sharedName(quota.name, quota, consumer.labels)
+    const used = usage.of(holderOf(consumer.name, counted))?.quotas ?? {}
+    const names = Object.keys(used).filter((name) => readCounted(name).quota === quota.name)
+    const shown = names.length > 0 || quota.by === 'key' ? names : [counted]
+    return { ...quota, from, usage: shown.map((name) => usageItem(quota, name, used[name])) }
+  })
+  return { consumer: consumer.name, plans: consumer.spec.plans ?? [], quotas, ...limits }
+}
+
+/** Merges what a Consumer and its Plans allow. */
+export function entitlementsOf(
+  state: Pick<ControlPlane['state'], 'get'>,
+  { spec }: Consumer,
+): Entitled {
+  const plans = (spec.plans ?? []).flatMap((name) => {
+    const plan = state.get('Plan', name)
+    return plan?.kind === 'Plan' ? [[name, plan.spec] as const] : []
+  })
+  return entitledOf(spec, new Map(plans))
+}
+
+/** The current usage of a quota, or of one key's part of it. Usage of other periods does not count. */
+function usageItem(quota: QuotaSpec, name: string, current: QuotaUsage | undefined) {
+  const nowMs = Date.now()
+  const startMs = calendarStart(quota, nowMs)
+  const periods = [current, current?.previous, ...(current?.others ?? [])].filter(
+    (each): each is PeriodUsage =>
+      each !== undefined && each !== null && !isFuture(each.startMs, nowMs),
+  )
+  const running = periods.find((each) =>
+    startMs === null ? periodEnd(quota, each.startMs) > nowMs : each.startMs >= startMs,
+  )
+  const beganMs = running?.startMs ?? startMs
+  const used = running?.used ?? 0
+  const { key, group } = readCounted(name)
+  const endMs = beganMs === null ? null : periodEnd(quota, beganMs)
+  const before = periods.find((each) => each !== running)
+  return {
+    ...(key === null ? {} : { key }),
+    ...(group === null ? {} : { group }),
+    used,
+    left: Math.max(0, quota.limit - used),
+    startedAt: endMs === Infinity ? null : timeText(beganMs),
+    endsAt: endMs === Infinity ? null : timeText(endMs),
+    previous:
+      before === undefined ? null : { startedAt: timeText(before.startMs), used: before.used },
+  }
+}
+
+function timeText(ms: number | null): string | null {
+  return ms === null ? null : new Date(ms).toISOString()
+}
+
+async function limitUsage(
+  api: Dependencies,
+  consumer: Consumer,
+  entitled: Entitled,
+  sees: (definition: Definition) => boolean,
+): Promise<Pick<ConsumerUsage, 'limits' | 'silent'>> {
+  const holding = new HeldLimits(consumer, entitled)
+  const found = api.plane.state.get('Defaults', 'default')
+  const defaults = found?.kind === 'Defaults' ? (found.spec.plugins ?? null) : null
+  for await (const definition of sliced(api.plane.state.view('Api'))) {
+    if (definition.kind === 'Api' && sees(definition))
+      holding.addApi(definition.name, definition.spec, defaults)
+  }
+  const held = holding.all()
+  const counters = held
+    .flatMap(({ limit, bucket, counters: own }) =>
+      (own ?? []).map(({ key }) => ({ limit: countedOf(limit), bucket, key })),
+    )
+    .slice(0, COUNTERS_READ_MAX)
+  const answers = counters.length === 0 ? [] : await api.readings.read(counters)
+  const sorted = answers.toSorted((a, b) => (a.gateway < b.gateway ? -1 : 1))
+  let at = 0
+  const limits = held.map((each) => {
+    const from = at
+    at += each.counters?.length ?? 0
+    return limitItem(each, at > COUNTERS_READ_MAX ? null : usageOf(each, from, sorted))
+  })
+  return { limits, silent: counters.length === 0 ? [] : silentOf(api, answers) }
+}
+
+/** The gateways need only these members. The others may be long. */
+function countedOf({ name, limit, windowMs, algorithm, burst, by, scope }: RateLimitSpec) {
+  return { name, limit, windowMs, algorithm, burst, by, scope }
+}
+
+/** Null if the usage cannot be determined. `first`: index of the limit's first counter in the question. */
+function usageOf(
+  { limit, counters }: HeldLimit,
+  first: number,
+  answers: readonly GatewayReadings[],
+): readonly UsageItem[] | null {
+  if (counters === null) return null
+  const { limit: rate = 0, burst = rate, algorithm, scope } = limit
+  const most = rate === 0 ? 0 : burst
+  return counters.flatMap(({ credential }, at) => {
+    const items = answers.flatMap(({ gateway, readings }) =>
+      (readings[first + at] ?? []).map(({ left, resetMs }, worker): UsageItem => ({
+        ...(credential === null ? {} : { key: credential }),
+        gateway,
+        ...(scope === 'worker' ? { worker } : {}),
+        used: Math.max(0, most - left),
+        left,
+        resetSeconds: Math.ceil(resetMs / 1_000),
+      })),
+    )
+    return scope === 'cluster' && algorithm !== 'concurrency' ? newestOf(items) : items
+  })
+}
+
+/** Every gateway has the total count. The highest one is the most complete. */
+function newestOf(items: readonly UsageItem[]): readonly UsageItem[] {
+  const [most] = items.toSorted((a, b) => b.used - a.used)
+  if (most === undefined) return []
+  const { gateway: _, ...item } = most
+  return [item]
+}
+
+function limitItem({ limit, from, bucket }: HeldLimit, usage: readonly UsageItem[] | null): Limit {
+  // Does not show who else is exempt from the limit.
+  const { exempt: _, bucket: __, ...told } = limit
+  return { ...told, ...(bucket === EVERYWHERE ? {} : { bucket }), from, usage }
+}
+
+/** Known gateways that did not respond. */
+function silentOf({ gateways }: Dependencies, answers: readonly GatewayReadings[]) {
+  const answered = new Set(answers.map(({ gateway }) => gateway))
+  return gateways
+    .list()
+    .filter(({ status }) => !answered.has(status.name))
+    .map(({ status: { name, node, connected, report } }) => ({
+      gateway: name,
+      node,
+      connected,
+      version: report?.version ?? null,
+    }))
+}

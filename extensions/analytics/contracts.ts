@@ -1,0 +1,221 @@
+import { z } from 'zod'
+import { FROM_GATEWAY } from '../../shared/api/gateways.ts'
+import { type ResponseOf, defineContracts } from '../../shared/api/contract.ts'
+import { timeSchema } from '../../shared/api/common.ts'
+import { filterSchema, groupsSchema, momentSchema } from './api/selection.ts'
+import { GROUP_FIELDS, percentileName, TOTAL_FIELDS } from './store/traffic-query.ts'
+
+/** Rows of a response, before histograms become percentiles. More would hold up the event loop. */
+export const ROWS_MAX = 5_000
+const RECORDS_MAX = 1_000
+const FILTERS_MAX = 32
+
+const batchSchema = z
+  .string()
+  .regex(/^[\w.:-]{1,128}$/, 'must be 1 to 128 letters, digits, ".", ":", "_" and "-"')
+
+const selection = {
+  from: momentSchema
+    .optional()
+    .describe('Start: a time in ISO format, or before now: `-90s`, `-1h`, `-7d`. Default `-1h`.'),
+  to: momentSchema.optional().describe('End, in the same form. Default: now.'),
+  filter: z
+    .array(filterSchema)
+    .max(FILTERS_MAX)
+    .default([])
+    .describe(
+      'Only records with this value: `api:petstore`. May be repeated; all must hold. `*` stands for any characters: `path:/v1/*`. ' +
+        'An empty value means that there is none: `consumer:`. Numbers take ranges: `status:5xx`, `durationMs:>=500`. ' +
+        '`client` takes networks: `client:10.0.0.0/8`. `!` turns a filter around: `!status:200`.',
+    ),
+}
+
+const missing = z
+  .array(z.string())
+  .describe('Nodes that did not respond. Their records are missing.')
+const value = z.union([z.string(), z.number()]).nullable()
+
+const pluginTotals = TOTAL_FIELDS.flatMap(
+  ({ name, type, totalWhere = name }): [string, z.ZodType][] => {
+    const where = `Only in rows with records that have \`${totalWhere}\`.`
+    if (type !== 'millis') {
+      return [
+        [name, (type === 'count' ? z.int() : z.number()).optional().describe(`The sum. ${where}`)],
+      ]
+    }
+    const percentile = z
+      .number()
+      .nullable()
+      .optional()
+      .describe(`Null: no record has \`${name}\`. ${where}`)
+    return [
+      [percentileName(name, 50), percentile],
+      [percentileName(name, 95), percentile],
+    ]
+  },
+)
+
+const rowSchema = z.strictObject({
+  time: timeSchema.optional().describe('Start of the step, with `every`.'),
+  ...Object.fromEntries(GROUP_FIELDS.map((field) => [field, value.optional()])),
+  requests: z.int(),
+  errors: z.int().describe('Status 5xx, or a response that broke off.'),
+  requestBytes: z.int(),
+  responseBytes: z.int(),
+  p50Ms: z.number().describe('Half of the requests took at most this long, within 5 %.'),
+  p95Ms: z.number(),
+  p99Ms: z.number(),
+  ...Object.fromEntries(pluginTotals),
+})
+/** The names of the other members are known only at run time. */
+const openRowSchema: z.ZodType<
+  z.output<typeof rowSchema> & Record<string, z.output<typeof value> | undefined>
+> = rowSchema
+
+const totalsSchema = z.strictObject({
+  from: timeSchema,
+  to: timeSchema,
+  rows: z.array(openRowSchema),
+  missing,
+  more: z.literal(true).optional().describe('There are more groups, with fewer requests.'),
+})
+
+const partialSchema = z.strictObject({
+  rows: z.array(
+    z.strictObject({
+      group: z.array(value),
+      timeMs: z.int().nullable(),
+      requests: z.int(),
+      errors: z.int(),
+      requestBytes: z.int(),
+      responseBytes: z.int(),
+      histogram: z.string(),
+      totals: z.record(z.string(), z.union([z.number(), z.string()])).optional(),
+    }),
+  ),
+  hasMore: z.boolean(),
+})
+
+const recordsSchema = z.strictObject({
+  from: timeSchema,
+  to: timeSchema,
+  items: z
+    .array(z.object({ time: timeSchema }).catchall(value))
+    .describe('Access records with all their fields, and `country`.'),
+  cursor: z.string().nullable().describe('For the next page; null at the end.'),
+  missing,
+})
+
+const totals = {
+  ...selection,
+  by: groupsSchema
+    .optional()
+    .describe('Fields of access records, separated by commas: one row for each of their values.'),
+  every: z
+    .int()
+    .min(1)
+    .max(366 * 24 * 3_600)
+    .optional()
+    .describe('One row for each step of this many seconds.'),
+  limit: z
+    .int()
+    .min(1)
+    .max(ROWS_MAX)
+    .optional()
+    .describe('Only the groups with the most requests.'),
+}
+
+/** Calls about the requests that gateways have served. */
+export const ANALYTICS = defineContracts('Analytics', {
+  getAnalytics: {
+    route: 'GET /v1/analytics',
+    need: { right: 'observe' },
+    summary: 'Count requests, errors, bytes and durations, from the records of all nodes',
+    query: totals,
+    response: totalsSchema,
+    errors: ['ANALYTICS_OFF', 'OVERLOADED'],
+  },
+  getPartialAnalytics: {
+    route: 'GET /v1/analytics/partial',
+    need: { right: 'observe' },
+    isInternal: true,
+    summary: 'Nodes ask each other for counts that can be merged',
+    query: totals,
+    response: partialSchema,
+    errors: ['ANALYTICS_OFF', 'OVERLOADED'],
+  },
+  listRequests: {
+    route: 'GET /v1/analytics/requests',
+    need: { right: 'observe' },
+    summary: 'List single requests, newest first',
+    query: {
+      ...selection,
+      limit: z.int().min(1).max(RECORDS_MAX).default(100).describe('Maximum number of items.'),
+      cursor: z
+        .string()
+        .regex(/^\d{1,15}~/, 'must come from an earlier response')
+        .optional()
+        .describe('`cursor` of the page before.'),
+    },
+    response: recordsSchema,
+    errors: ['ANALYTICS_OFF', 'OVERLOADED'],
+  },
+  exportRequests: {
+    route: 'GET /v1/analytics/export',
+    need: { right: 'observe' },
+    isOpenEnded: true,
+    summary: 'Get all requests of a selection as one file, the oldest first',
+    query: {
+      ...selection,
+      format: z.enum(['csv', 'jsonl', 'parquet']).default('csv'),
+    },
+    response: {
+      mediaTypes: ['text/csv', 'application/x-ndjson', 'application/vnd.apache.parquet'],
+    },
+    errors: ['ANALYTICS_OFF', 'OVERLOADED'],
+  },
+  forgetConsumer: {
+    route: 'DELETE /v1/analytics/consumers/{name}',
+    need: { right: 'operate' },
+    summary:
+      'Delete the records of a Consumer on all nodes, also those that are still on their way',
+    query: {
+      until: momentSchema
+        .optional()
+        .describe('Only records before this time, in the form of `from`. Default: now.'),
+    },
+    response: z.strictObject({
+      consumer: z.string(),
+      until: timeSchema,
+      later: z.array(z.string()).describe('Nodes that were away. They do it when they are back.'),
+    }),
+    errors: ['OVERLOADED'],
+  },
+  claimBatch: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/records/{batch}/claim',
+    params: { ...FROM_GATEWAY.params, batch: batchSchema },
+    summary: 'Nodes ask each other whether they have a batch. One that says no will never take it',
+    response: z.strictObject({ has: z.boolean() }),
+    errors: ['ANALYTICS_OFF', 'OVERLOADED'],
+  },
+  sendRecords: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/records',
+    summary: 'Gateways send access records, in batches',
+    headers: {
+      'Raftway-Batch': batchSchema.describe('Id of the batch. It stays the same when sent again.'),
+      'Raftway-Batch-Sent-To': z
+        .string()
+        .optional()
+        .describe('Nodes that may have the batch already, separated by commas.'),
+    },
+    response: null,
+    errors: ['ANALYTICS_OFF', 'OVERLOADED', 'STORAGE_FULL'],
+  },
+})
+
+/** Counts by group. */
+export type Totals = ResponseOf<typeof ANALYTICS.getAnalytics>
+/** A row of counts, with the values of its group. */
+export type TotalsRow = Totals['rows'][number]

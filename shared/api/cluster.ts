@@ -1,0 +1,294 @@
+import { z } from 'zod'
+import { releaseSchema } from '../features.ts'
+import { alarmsSchema } from '../protocols/watch-protocol.ts'
+import { READ_QUERY, revisionSchema, ROLLOUT, WRITE } from './common.ts'
+import { HOST_CHARS_MAX, NAME_CHARS_MAX, TOKEN_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
+import { type ResponseOf, defineContracts, documentedAs } from './contract.ts'
+
+const clusterSchema = z.strictObject({
+  clusterId: z.string(),
+  node: z.string().describe('The node that responds.'),
+  leader: z.string().nullable(),
+  term: z.int(),
+  commitIndex: z.int(),
+  appliedIndex: z.int(),
+  revision: revisionSchema,
+  hash: z.string(),
+  featureLevel: z.int(),
+  members: z.array(
+    z.strictObject({
+      id: z.int(),
+      name: z.string(),
+      role: z.enum(['voter', 'learner']),
+      state: z.enum(['leader', 'follower', 'candidate', 'unknown']),
+      api: z.string(),
+      peer: z.string(),
+      matchIndex: z.int(),
+      healthy: z.boolean(),
+      lastHeardMs: z.number().nullable(),
+      auth: z.enum(['on', 'off']).nullable().describe('Whether its API asks for tokens.'),
+      disk: z.string().nullable().describe('How much room its disk has.'),
+      sameConfig: z.boolean().nullable(),
+      backup: z
+        .object({
+          to: z.string(),
+          everyMs: z.int(),
+          last: z
+            .object({ name: z.string(), at: z.iso.datetime(), revision: z.int() })
+            .nullable()
+            .describe('The last good one.'),
+          failure: z.object({ since: z.iso.datetime(), reason: z.string() }).nullable(),
+        })
+        .nullable()
+        .describe('The backups that the member makes by itself (--backup-to).'),
+      alarms: alarmsSchema.describe('Its lasting faults, such as a full disk.'),
+      version: z.string().nullable(),
+      featureLevel: z.int(),
+    }),
+  ),
+})
+
+const nameSchema = z.strictObject({ name: z.string() })
+
+const MEMBER_ERRORS = [
+  'MEMBER_NOT_FOUND',
+  'MEMBERSHIP_CHANGE_PENDING',
+  'MEMBERSHIP_REFUSED',
+] as const
+
+const setByNode = z
+  .unknown()
+  .refine((value) => value === undefined, 'is set by the node')
+  .optional()
+
+/** The rights that decide what the console offers. */
+export const SHOWN_RIGHTS = ['read', 'write', 'replace', 'rollback', 'operate'] as const
+
+const sessionSchema = z.strictObject({
+  node: z.string().describe('The node that responds.'),
+  version: z.string(),
+  caller: z
+    .strictObject({
+      name: z.string(),
+      via: z.enum(['local', 'token', 'certificate']),
+      role: z.string(),
+      rights: z.array(z.enum(SHOWN_RIGHTS)),
+    })
+    .nullable()
+    .describe('Null if the caller has to sign in.'),
+  reason: z.string().nullable().describe('Why an earlier session has ended.'),
+  key: z
+    .string()
+    .optional()
+    .describe('After signing in: send it in Raftway-Session-Key, with the cookie.'),
+  openId: z.string().nullable().describe('The host where people can log in by OpenID.'),
+})
+
+/** Calls for members, leadership, certificates and tokens. */
+export const CLUSTER = defineContracts('Cluster', {
+  getCluster: {
+    route: 'GET /v1/cluster',
+    need: { right: 'discover' },
+    summary: 'See the members, who leads, and who lags',
+    response: clusterSchema,
+  },
+  addMember: {
+    route: 'POST /v1/cluster/members',
+    need: { right: 'operate' },
+    summary: 'Add a running node',
+    body: z.strictObject({
+      peer: z
+        .string()
+        .max(HOST_CHARS_MAX + 6)
+        .regex(/^(\[[0-9A-Fa-f:.%]+\]|[^\s:/?#@]+):\d{1,5}$/, 'must be HOST:PORT')
+        .describe('HOST:PORT of its peer port.'),
+    }),
+    status: 201,
+    response: z.strictObject({
+      member: z.strictObject({
+        id: z.int(),
+        name: z.string(),
+        api: z.string(),
+        peer: z.string(),
+        release: releaseSchema.optional(),
+      }),
+    }),
+    errors: ['MEMBER_EXISTS', 'PEER_UNREACHABLE', 'PEER_REFUSED', ...MEMBER_ERRORS],
+  },
+  removeMember: {
+    route: 'DELETE /v1/cluster/members/{name}',
+    need: { right: 'operate' },
+    summary: 'Remove a member for good',
+    response: nameSchema,
+    errors: MEMBER_ERRORS,
+  },
+  promoteMember: {
+    route: 'POST /v1/cluster/members/{name}/promote',
+    need: { right: 'operate' },
+    summary: 'Make a learner a voter now',
+    response: nameSchema,
+    errors: MEMBER_ERRORS,
+  },
+  transferLeadership: {
+    route: 'POST /v1/cluster/leader',
+    need: { right: 'operate' },
+    summary: 'Hand leadership over',
+    body: z.strictObject({
+      name: z
+        .string()
+        .min(1)
+        .max(NAME_CHARS_MAX)
+        .nullish()
+        .describe('Default: the member that has caught up most.'),
+    }),
+    response: z.strictObject({ leader: z.string() }),
+    errors: MEMBER_ERRORS,
+  },
+  getAuthority: {
+    route: 'GET /v1/authority',
+    need: 'open',
+    summary: 'Get the certificate of the cluster authority',
+    response: z.strictObject({ certificate: z.string(), fingerprint: z.string() }),
+  },
+  enrol: {
+    route: 'POST /v1/enrolments',
+    need: { right: 'enrol' },
+    isInternal: true,
+    summary: 'Gateways get a certificate, or renew theirs',
+    // The certificate authority validates it, as it does for nodes on the peer port.
+    body: z.unknown(),
+    status: 201,
+    response: z.strictObject({ certificate: z.string(), authority: z.string() }),
+    errors: ['TOKEN_USED_UP'],
+  },
+  getSnapshot: {
+    route: 'GET /v1/snapshot',
+    need: { right: 'operate' },
+    isOpenEnded: true,
+    summary: 'Save everything that the cluster holds in one file',
+    query: READ_QUERY,
+    response: { mediaTypes: ['application/octet-stream'] },
+    errors: ['OVERLOADED'],
+  },
+  issueToken: {
+    ...WRITE,
+    route: 'POST /v1/tokens/{name}/issue',
+    need: { right: 'write', kind: 'Token' },
+    summary: 'Create a token and see it once',
+    body: z.strictObject({
+      spec: documentedAs(
+        'TokenRequest',
+        z.looseObject({ hash: setByNode, lastFour: setByNode, enrolled: setByNode }),
+      ),
+    }),
+    status: 201,
+    response: z.strictObject({
+      kind: z.literal('Token'),
+      name: z.string(),
+      revision: revisionSchema,
+      ...ROLLOUT,
+      token: z.string().optional().describe('Shown here once, and never again.'),
+    }),
+    errors: ['INVALID_DEFINITION', 'REVISION_CONFLICT', 'SECRET_SHOWN_ONCE'],
+  },
+})
+
+/** Calls about the node that responds, and the sessions of its console. */
+export const NODE = defineContracts('Node', {
+  getSession: {
+    route: 'GET /v1/session',
+    need: 'open',
+    summary: 'See who you are, and what you may do',
+    response: sessionSchema,
+  },
+  signIn: {
+    route: 'POST /v1/session',
+    need: 'open',
+    summary: 'Sign in to the console: sets a cookie, which is valid with the returned key',
+    body: z.strictObject({ token: z.string().min(1).max(TOKEN_CHARS_MAX) }),
+    response: sessionSchema,
+  },
+  signOut: {
+    route: 'DELETE /v1/session',
+    need: 'open',
+    summary: 'Sign out of the console: ends the session on every node',
+    response: null,
+  },
+  startLogin: {
+    route: 'GET /v1/openid/start',
+    need: 'open',
+    summary: 'Log in to the console by OpenID',
+    query: {
+      base: z
+        .string()
+        .max(URL_CHARS_MAX)
+        .describe('The address of this API, as the browser sees it.'),
+      view: z
+        .string()
+        .max(URL_CHARS_MAX)
+        .default('')
+        .describe('The view of the console to return to.'),
+    },
+    status: 303,
+    response: null,
+    errors: ['IDENTITY_UNAVAILABLE'],
+  },
+  finishLogin: {
+    route: 'GET /v1/openid',
+    need: 'open',
+    isLenient: true,
+    summary: 'The OpenID provider sends people back here',
+    status: 303,
+    response: null,
+    errors: ['LOGIN_FAILED', 'IDENTITY_UNAVAILABLE'],
+  },
+  followChanges: {
+    route: 'GET /v1/live',
+    need: { right: 'read' },
+    isOpenEnded: true,
+    summary: 'Hear what has changed, as a stream of JSON lines',
+    response: { mediaTypes: ['application/x-ndjson'] },
+    errors: ['OVERLOADED'],
+  },
+  getHealth: {
+    route: 'GET /healthz',
+    need: 'open',
+    isLenient: true,
+    summary: 'See whether the process runs',
+    response: z.strictObject({ status: z.literal('up'), version: z.string() }),
+  },
+  getReadiness: {
+    route: 'GET /readyz',
+    need: 'open',
+    isLenient: true,
+    summary: 'See whether the node follows the cluster',
+    response: z.strictObject({ status: z.literal('ready'), revision: revisionSchema }),
+    otherResponses: {
+      503: z.strictObject({
+        status: z.literal('not ready'),
+        reason: z.string(),
+        revision: revisionSchema,
+      }),
+    },
+  },
+  getMetrics: {
+    route: 'GET /metrics',
+    need: { right: 'metrics' },
+    isLenient: true,
+    summary: 'Read the metrics of the node, as Prometheus text',
+    response: { mediaTypes: ['text/plain'] },
+  },
+  getOpenApi: {
+    route: 'GET /openapi.json',
+    need: 'open',
+    summary: 'Read this document',
+    response: z.looseObject({ openapi: z.string() }),
+  },
+})
+
+/** The cluster, as one node sees it. */
+export type Cluster = ResponseOf<typeof CLUSTER.getCluster>
+/** A member of the cluster. */
+export type Member = Cluster['members'][number]
+/** The caller of the console. */
+export type Session = ResponseOf<typeof NODE.getSession>

@@ -1,0 +1,142 @@
+import { z } from 'zod'
+import { KIND_NAMES, type Kind } from '../definitions/kinds.ts'
+import { type Contract, type Frozen, documentedAs } from './contract.ts'
+import { PAGE_ITEMS_MAX, WAIT_APPLIED_MS_MAX } from '../limits.ts'
+
+const MESSAGE_CHARS_MAX = 1_024
+const IDEMPOTENCY_KEY_CHARS_MAX = 128
+const WAIT_APPLIED_MS_DEFAULT = 5_000
+/** Longest name that a client may claim for the history. */
+export const AUTHOR_CHARS_MAX = 128
+
+/** A config revision. */
+export const revisionSchema = z.int().min(0)
+/** The name of a kind. */
+export const kindSchema = z.enum(KIND_NAMES as [Kind, ...Kind[]])
+/** A time in a response. */
+export const timeSchema = z.string().describe('A time in UTC: 2026-01-31T12:00:00.000Z')
+/** The message of a write. Empty means none. */
+export const messageSchema = z
+  .string()
+  .max(MESSAGE_CHARS_MAX)
+  .nullish()
+  .describe('The reason, for the history.')
+/** A precondition on the whole config. */
+export const ifConfigRevisionSchema = revisionSchema
+  .optional()
+  .describe('The write happens only if the config is still at this revision.')
+
+const rolloutSchema = z.strictObject({
+  revision: revisionSchema,
+  gateways: z.int(),
+  applied: z.int(),
+  behind: z.array(
+    z.strictObject({ name: z.string(), revision: revisionSchema, reason: z.string() }),
+  ),
+})
+
+/** A member of the response to every write that has waited. */
+export const ROLLOUT = {
+  rollout: rolloutSchema
+    .optional()
+    .describe('With `wait=applied`: which gateways serve the write.'),
+}
+
+/** A stored definition of any kind. */
+export const definitionSchema = z.strictObject({
+  kind: kindSchema,
+  name: z.string(),
+  labels: z.record(z.string(), z.string()).optional(),
+  spec: z.unknown(),
+  revision: revisionSchema,
+  createdRevision: revisionSchema,
+  ...ROLLOUT,
+})
+
+/** The same, for responses that contain several kinds. */
+export const anyDefinitionSchema = documentedAs('Definition', definitionSchema)
+
+/** A definition as nodes return it. */
+export type DefinitionResponse<Spec = unknown> = Omit<
+  Frozen<z.output<typeof definitionSchema>>,
+  'spec'
+> & { readonly spec: Spec }
+
+/** Which gateways serve a write. */
+export type Rollout = Frozen<z.output<typeof rolloutSchema>>
+
+const writtenSchema = z.strictObject({
+  op: z.enum(['put', 'delete']),
+  kind: kindSchema,
+  name: z.string(),
+  revision: revisionSchema,
+  created: z.boolean(),
+})
+
+/** The response to a write of many definitions. */
+export const writtenManySchema = z.strictObject({
+  revision: revisionSchema,
+  results: z.array(writtenSchema),
+  unchanged: z.boolean().describe('Nothing differed, so there is no new revision.'),
+  ...ROLLOUT,
+})
+
+/** See `writtenManySchema`. */
+export type WrittenMany = Frozen<z.output<typeof writtenManySchema>>
+
+/** The number of items on a page. */
+export const limitSchema = z
+  .int()
+  .min(1)
+  .max(PAGE_ITEMS_MAX)
+  .default(100)
+  .describe('Maximum number of items.')
+
+/** The query of a read. Unless it asks for stale data, the node catches up before the handler runs. */
+export const READ_QUERY = {
+  consistency: z
+    .enum(['linearizable', 'stale'])
+    .optional()
+    .describe('`stale` responds at once, from the data of this node. Default linearizable.'),
+}
+
+/** The errors of every write of definitions. */
+export const WRITE_ERRORS = [
+  'INVALID_DEFINITION',
+  'REVISION_CONFLICT',
+  'IDEMPOTENCY_KEY_REUSED',
+  'WRITE_UNCERTAIN',
+] as const
+
+/** The query and headers of every write of definitions. */
+export const WRITE = {
+  query: {
+    wait: z.enum(['applied']).optional().describe('Respond when gateways serve the write.'),
+    timeoutMs: z
+      .int()
+      .min(0)
+      .max(WAIT_APPLIED_MS_MAX)
+      .default(WAIT_APPLIED_MS_DEFAULT)
+      .describe('How long `wait` waits.'),
+    dryRun: z.boolean().default(false).describe('Check everything, and change nothing.'),
+  },
+  headers: {
+    'Idempotency-Key': headerSchema(IDEMPOTENCY_KEY_CHARS_MAX).describe(
+      'A write that is repeated with the same key is applied once.',
+    ),
+    'Raftway-Author': headerSchema(AUTHOR_CHARS_MAX).describe('The author, for the history.'),
+  },
+  errors: WRITE_ERRORS,
+}
+
+/** A call that writes definitions. */
+export type WriteContract = Contract & Pick<typeof WRITE, 'query' | 'headers'>
+
+function headerSchema(charsMax: number) {
+  return z
+    .string()
+    .min(1)
+    .max(charsMax)
+    .regex(/^[\x20-\x7e\x80-\xff]*$/, 'must not have control characters')
+    .optional()
+}

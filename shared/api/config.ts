@@ -1,0 +1,403 @@
+import { z } from 'zod'
+import { nameSchema } from '../definitions/common.ts'
+import { KIND_NAMES, kindOf } from '../definitions/kinds.ts'
+import { purgeSelectionSchema } from '../definitions/purge.ts'
+import { OPERATIONS_PER_TRANSACTION_MAX, NAME_CHARS_MAX, TARGET_LINE_BYTES_MAX } from '../limits.ts'
+import {
+  anyDefinitionSchema,
+  ifConfigRevisionSchema,
+  kindSchema,
+  messageSchema,
+  timeSchema,
+  READ_QUERY,
+  revisionSchema,
+  ROLLOUT,
+  WRITE,
+  WRITE_ERRORS,
+  limitSchema,
+  writtenManySchema,
+} from './common.ts'
+import {
+  type Frozen,
+  type Need,
+  type RequestLine,
+  type ResponseOf,
+  defineContracts,
+  documentedAs,
+} from './contract.ts'
+import { gatewayNameSchema } from './gateways.ts'
+
+/** Revisions that one call can revert. */
+const REVERTED_MAX = 1_000
+const EXPLAIN_HEADERS_MAX = 64
+
+const ifRevision = revisionSchema
+  .nullish()
+  .describe('Only if the definition is at this revision. 0: only if it does not exist.')
+
+/** The members that an operation of a transaction has besides the definition. */
+export const operationSchema = z.strictObject({
+  op: z.enum(['put', 'delete']),
+  ifRevision,
+  ifChanged: z.boolean().optional().describe('Skip the put if it would change nothing.'),
+})
+
+/** The definition that an operation deletes. */
+export const deletedSchema = z.strictObject({ kind: kindSchema, name: nameSchema })
+
+const transactionSchema = z.strictObject({
+  operations: z
+    .array(documentedAs('Operation', z.unknown()))
+    .min(1)
+    .max(OPERATIONS_PER_TRANSACTION_MAX),
+  refuseRevoked: z
+    .boolean()
+    .nullish()
+    .describe(
+      'Refuse the write if it would restore a credential that was revoked from a Consumer. Default false.',
+    ),
+  message: messageSchema,
+  ifConfigRevision: ifConfigRevisionSchema,
+})
+
+const configSchema = z.strictObject({
+  revision: revisionSchema,
+  hash: z.string().optional().describe('The same on all nodes. Only of the current revision.'),
+  definitions: z.array(anyDefinitionSchema),
+})
+
+/** The response of `GET /v1/config` is a valid body, so its other members are accepted. */
+const replacementSchema = z.strictObject({
+  definitions: z
+    .array(documentedAs('DefinitionInput', z.unknown()))
+    .max(OPERATIONS_PER_TRANSACTION_MAX),
+  message: messageSchema,
+  ifConfigRevision: ifConfigRevisionSchema,
+  revision: z.unknown().optional(),
+  hash: z.unknown().optional(),
+})
+
+const changeSchema = z.strictObject({
+  op: z.enum(['put', 'delete']),
+  kind: kindSchema,
+  name: z.string(),
+})
+
+const historySchema = z.strictObject({
+  cursor: revisionSchema
+    .nullable()
+    .describe('`before` of the next page. Null: this was the last one.'),
+  items: z.array(
+    z.strictObject({
+      revision: revisionSchema,
+      at: timeSchema,
+      author: z.string(),
+      origin: z
+        .strictObject({ caller: z.string(), role: z.string(), address: z.string() })
+        .optional()
+        .describe('Who wrote it and from where, as the node saw it.'),
+      message: z.string().nullable(),
+      changes: z.array(changeSchema),
+    }),
+  ),
+})
+
+const differenceSchema = z.strictObject({
+  from: revisionSchema,
+  to: revisionSchema,
+  changes: z.array(
+    z.strictObject({
+      op: z.enum(['added', 'changed', 'removed']),
+      kind: kindSchema,
+      name: z.string(),
+      before: anyDefinitionSchema.optional(),
+      after: anyDefinitionSchema.optional(),
+    }),
+  ),
+})
+
+/** A credential of a Consumer, the Consumer itself, or the value of a Secret. */
+const regainedSchema = z.strictObject({
+  consumer: z.string().optional(),
+  key: z.string().optional(),
+  username: z.string().optional(),
+  keyId: z.string().optional(),
+  certificate: z.string().optional(),
+  subject: z.string().optional(),
+  secret: z.string().optional(),
+})
+
+const rolledBackSchema = writtenManySchema.extend({
+  access: z
+    .array(regainedSchema)
+    .nullish()
+    .describe('Credentials and Secrets that are good again.'),
+  shutOut: z.array(regainedSchema).optional().describe('Credentials that are good no more.'),
+  withheld: z
+    .array(regainedSchema)
+    .optional()
+    .describe('Credentials and Secrets that would be good again with `access`.'),
+})
+
+/** One line of a watch. Gateways get some others too. */
+const watchLineSchema = z.discriminatedUnion('type', [
+  z.strictObject({ type: z.literal('snapshot'), revision: revisionSchema, count: z.int() }),
+  z.strictObject({ type: z.literal('definition'), definition: anyDefinitionSchema }),
+  z.strictObject({ type: z.literal('snapshot-end'), revision: revisionSchema, hash: z.string() }),
+  z.strictObject({
+    type: z.literal('change'),
+    revision: revisionSchema,
+    hash: z.string(),
+    changes: z.array(
+      z.union([
+        z.strictObject({ op: z.literal('put'), definition: anyDefinitionSchema }),
+        z.strictObject({ op: z.literal('delete'), kind: kindSchema, name: z.string() }),
+      ]),
+    ),
+  }),
+  z.strictObject({
+    type: z.literal('bookmark'),
+    revision: revisionSchema,
+    stale: z.string().optional().describe('Why this node may miss changes.'),
+  }),
+  z.strictObject({ type: z.literal('compacted'), revision: revisionSchema }),
+  z.strictObject({ type: z.literal('closed'), code: z.string(), reason: z.string() }),
+])
+
+const candidate = {
+  api: z.string(),
+  route: z.int(),
+  host: z.string(),
+  match: z.string().describe('How the path is matched, such as `prefix`.'),
+  path: z.string(),
+  reason: z.string().describe('Why it lost. Empty for the one that matched.'),
+}
+const stricterSchema = z.strictObject({
+  api: z.string().optional(),
+  route: z.int().optional(),
+  path: z.string().optional(),
+  hidden: z.literal(true).optional(),
+  ambiguousPaths: z.string(),
+})
+const stream = { stream: z.string(), host: z.string(), reason: z.string() }
+const hidden = z.literal(true).optional().describe('You may not see what matched.')
+
+const matchedSchema = z.strictObject({
+  ...candidate,
+  upstream: z.string(),
+  targetPath: z.string(),
+  targetQuery: z.string().optional(),
+  targetMethod: z.string().optional(),
+  response: z.object({ plugin: z.string(), status: z.int().optional() }).optional(),
+  settings: z
+    .array(
+      z.strictObject({
+        name: z.string().describe('`errors`, `https` or `plugins.NAME`.'),
+        from: z.array(z.enum(['Defaults', 'Api', 'route'])),
+        off: z.literal(true).optional().describe('The plugin is switched off there.'),
+      }),
+    )
+    .describe(
+      'Who configures the plugins and errors of the route. Several: their options are merged.',
+    ),
+  mcp: z
+    .strictObject({
+      method: z.string(),
+      name: z.string().optional().describe('The tool, prompt or resource.'),
+      repeatable: z.boolean().describe('The gateway sends it again after a failure.'),
+      allowed: z.array(z.string()).optional().describe('Who may call the tool, by `mcp-tools`.'),
+    })
+    .optional()
+    .describe('The call to an MCP server that `Mcp-Method` and `Mcp-Name` describe.'),
+  stricter: stricterSchema.optional(),
+})
+
+const decisionSchema = z.strictObject({
+  revision: revisionSchema.optional(),
+  hidden,
+  candidates: z.array(z.strictObject(candidate)),
+})
+
+/** The routing decision for a request. `next` is the decision in the internal Api that gets the request next. */
+export const routeExplanationSchema: z.ZodType<RouteExplanation> = decisionSchema.extend({
+  matched: matchedSchema
+    .extend({ next: z.lazy(() => routeExplanationSchema).optional() })
+    .nullable(),
+})
+
+/** The routing decision for a connection. */
+export const streamExplanationSchema = z.strictObject({
+  revision: revisionSchema.optional(),
+  matched: z.strictObject({ ...stream, port: z.int(), upstream: z.string() }).nullable(),
+  hidden,
+  candidates: z.array(z.strictObject(stream)),
+})
+
+/** Calls about the whole config and its history. */
+export const CONFIG = defineContracts('Config', {
+  transact: {
+    ...WRITE,
+    route: 'POST /v1/transactions',
+    need: { right: 'write' },
+    isFrequent: true,
+    summary: 'Write many definitions at once: all or none, as one revision',
+    body: transactionSchema,
+    response: writtenManySchema,
+    errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
+  },
+  getConfig: {
+    route: 'GET /v1/config',
+    need: { right: 'read' },
+    summary: 'Read all definitions, now or at an earlier revision',
+    query: { revision: revisionSchema.optional(), ...READ_QUERY },
+    response: configSchema,
+    errors: ['REVISION_NOT_FOUND', 'REVISION_COMPACTED'],
+  },
+  replaceConfig: {
+    ...WRITE,
+    route: 'PUT /v1/config',
+    need: { right: 'replace' },
+    summary: 'Replace all definitions at once: what the body leaves out is deleted',
+    body: replacementSchema,
+    response: writtenManySchema,
+  },
+  getHistory: {
+    route: 'GET /v1/history',
+    need: needOfHistory,
+    summary: 'See who changed what and when, newest first',
+    query: {
+      kind: z
+        .string()
+        .refine((text) => kindOf(text) !== null, `must be one of ${KIND_NAMES.join(', ')}`)
+        .optional()
+        .describe('Only changes of this kind: Api, api or apis.'),
+      name: z
+        .string()
+        .max(NAME_CHARS_MAX)
+        .optional()
+        .describe('Only changes of this definition. Needs `kind`.'),
+      limit: limitSchema,
+      before: revisionSchema.optional().describe('`cursor` of the page before.'),
+      ...READ_QUERY,
+    },
+    response: historySchema,
+  },
+  getDiff: {
+    route: 'GET /v1/diff',
+    need: { right: 'read' },
+    summary: 'Compare the config at two revisions',
+    query: {
+      from: revisionSchema,
+      to: revisionSchema.optional().describe('Default: the current revision.'),
+      ...READ_QUERY,
+    },
+    response: differenceSchema,
+    errors: ['REVISION_NOT_FOUND', 'REVISION_COMPACTED'],
+  },
+  rollBack: {
+    ...WRITE,
+    route: 'POST /v1/rollback',
+    need: { right: 'rollback' },
+    summary: 'Make the config what it was at a revision, as a new revision',
+    body: z.strictObject({
+      revision: revisionSchema,
+      access: z
+        .boolean()
+        .nullish()
+        .describe('Bring back credentials and Secrets too. Default false.'),
+      message: messageSchema,
+      ifConfigRevision: ifConfigRevisionSchema,
+    }),
+    response: rolledBackSchema,
+    errors: ['REVISION_NOT_FOUND', 'REVISION_COMPACTED', ...WRITE_ERRORS],
+  },
+  revert: {
+    ...WRITE,
+    route: 'POST /v1/revert',
+    need: { right: 'write' },
+    summary: 'Undo the changes of some revisions, unless their definitions have changed since',
+    body: z.strictObject({
+      revisions: z.array(revisionSchema).min(1).max(REVERTED_MAX),
+      message: messageSchema,
+    }),
+    response: writtenManySchema,
+    errors: ['REVISION_NOT_FOUND', 'REVISION_COMPACTED', ...WRITE_ERRORS],
+  },
+  purgeCache: {
+    ...WRITE,
+    route: 'POST /v1/cache/purge',
+    need: { right: 'write', kind: 'Api' },
+    summary: 'Drop responses from the HTTP caches of all gateways. An empty object drops all',
+    body: purgeSelectionSchema,
+    response: z.strictObject({ revision: revisionSchema, ...ROLLOUT }),
+    errors: ['DEFINITION_NOT_FOUND', 'WRITE_UNCERTAIN', 'IDEMPOTENCY_KEY_REUSED'],
+  },
+  reseal: {
+    ...WRITE,
+    route: 'POST /v1/reseal',
+    need: { right: 'operate' },
+    summary: 'Seal all secrets with the newest key, as one revision',
+    body: z.strictObject({ message: messageSchema }),
+    response: writtenManySchema.extend({ keyId: z.string() }),
+    errors: ['SEAL_KEY_MISSING', ...WRITE_ERRORS],
+  },
+  watch: {
+    route: 'GET /v1/watch',
+    need: needOfWatch,
+    isOpenEnded: true,
+    summary: 'Get every change as it is committed: one line of JSON each, without end',
+    query: {
+      from: revisionSchema
+        .optional()
+        .describe('Only changes after this revision. Without it, all definitions come first.'),
+      gateway: gatewayNameSchema.optional().meta({ isInternal: true }),
+      'label.*': z.record(z.string(), z.string()).optional().meta({ isInternal: true }),
+    },
+    response: { mediaTypes: ['application/x-ndjson'], schema: watchLineSchema },
+    errors: ['OVERLOADED', 'STOPPING'],
+  },
+  explain: {
+    route: 'GET /v1/explain',
+    need: { right: 'read', kind: 'Api' },
+    summary: 'See which route matches a request, and why the others do not',
+    query: {
+      url: z
+        .string()
+        .max(TARGET_LINE_BYTES_MAX)
+        .describe('A URL, a path, or `tls://NAME:PORT` for a Stream.'),
+      method: z.string().default('GET'),
+      header: z
+        .array(z.string())
+        .max(EXPLAIN_HEADERS_MAX)
+        .default([])
+        .describe('`name: value`. May be repeated.'),
+      ...READ_QUERY,
+    },
+    response: z.union([routeExplanationSchema, streamExplanationSchema]),
+  },
+})
+
+/** A page of the history, newest first. */
+export type History = ResponseOf<typeof CONFIG.getHistory>
+/** A revision in the history. */
+export type Revision = History['items'][number]
+/** See `regainedSchema`. */
+export type Regained = Frozen<z.output<typeof regainedSchema>>
+/** See `routeExplanationSchema`. */
+export type RouteExplanation = Frozen<z.output<typeof decisionSchema>> & {
+  readonly matched:
+    | (Frozen<z.output<typeof matchedSchema>> & { readonly next?: RouteExplanation | undefined })
+    | null
+}
+
+/** With a kind in the query, the right to read that kind is enough. */
+function needOfHistory({ query }: RequestLine): Need {
+  const kind = kindOf(query.get('kind') ?? '')
+  return kind === null ? { right: 'read' } : { right: 'read', kind }
+}
+
+/** A watch with a gateway name counts as that gateway, and writes wait for it. */
+function needOfWatch({ query }: RequestLine): Need {
+  const gateway = query.get('gateway')
+  return gateway === null ? { right: 'watch' } : { right: 'follow', gateway }
+}

@@ -1,0 +1,231 @@
+import { z } from 'zod'
+import { consumerSpecSchema } from '../definitions/consumers/consumer.ts'
+import { momentSchema, nameSchema } from '../definitions/common.ts'
+import { planSpecSchema } from '../definitions/consumers/plan.ts'
+import { LIMIT_MAX, PASSWORD_CHARS_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
+import { timeSchema, READ_QUERY, revisionSchema, ROLLOUT, WRITE } from './common.ts'
+import { type Frozen, type ResponseOf, defineContracts } from './contract.ts'
+
+/** Default for how long a rotated key stays valid beside the new one. */
+const KEY_OVERLAP_SECONDS_DEFAULT = 86_400
+/** Longest lifetime that a call can give a key, new or rotated. */
+const KEY_SECONDS_MAX = 10 * 366 * 86_400
+/** Shortest password. @limit Authentication */
+const PASSWORD_CHARS_MIN = 8
+
+const keySchema = consumerSpecSchema.shape.credentials.unwrap().shape.keys.unwrap().element
+
+const edited = {
+  kind: z.literal('Consumer'),
+  name: z.string(),
+  revision: revisionSchema,
+  ...ROLLOUT,
+}
+const secret = z.string().optional().describe('Shown here once, and never again.')
+const madeKey = {
+  ...edited,
+  key: keySchema.nullable().describe('Null if the call was repeated.'),
+  secret,
+}
+const passwordSchema = z.strictObject({
+  ...edited,
+  basic: z.strictObject({ username: z.string() }),
+  password: secret,
+})
+const hmacSchema = z.strictObject({
+  ...edited,
+  hmac: z.strictObject({ keyId: z.string() }),
+  secret,
+})
+
+const newKey = {
+  name: nameSchema.nullish().describe('Default: generated.'),
+  expiresAt: momentSchema.nullish(),
+  ttlSeconds: z
+    .int()
+    .min(1)
+    .max(KEY_SECONDS_MAX)
+    .optional()
+    .describe('In place of `expiresAt`: good for so long from now on.'),
+}
+
+/** A call that changes the credentials of a Consumer. */
+const EDIT = {
+  ...WRITE,
+  need: { right: 'write', kind: 'Consumer' },
+  errors: ['DEFINITION_NOT_FOUND', 'CREDENTIAL_NOT_FOUND', 'IDEMPOTENCY_KEY_REUSED'],
+} as const
+
+const MAKING = [
+  'DEFINITION_NOT_FOUND',
+  'CREDENTIAL_EXISTS',
+  'SECRET_SHOWN_ONCE',
+  'IDEMPOTENCY_KEY_REUSED',
+] as const
+
+const sourceSchema = z.union([
+  z.strictObject({ type: z.literal('consumer') }),
+  z.strictObject({ type: z.enum(['plan', 'api']), name: z.string() }),
+])
+
+const quotaSchema = planSpecSchema.shape.quotas.unwrap().element
+const rateLimitSchema = planSpecSchema.shape.limits.unwrap().element
+
+const quotaUsageSchema = z.strictObject({
+  key: z.string().optional().describe('Where keys are counted apart.'),
+  group: z.string().optional().describe('Where Consumers share the quota: by which label value.'),
+  used: z.int(),
+  left: z.int(),
+  startedAt: timeSchema.nullable(),
+  endsAt: timeSchema.nullable(),
+  previous: z.strictObject({ startedAt: timeSchema.nullable(), used: z.int() }).nullable(),
+})
+
+const limitUsageSchema = z.strictObject({
+  key: z.string().optional(),
+  gateway: z.string().optional().describe('Who counts it. Left out: all gateways together.'),
+  worker: z.int().optional(),
+  used: z.int(),
+  left: z.int(),
+  resetSeconds: z.int(),
+})
+
+const usageSchema = z.strictObject({
+  consumer: z.string(),
+  plans: z.array(z.string()),
+  quotas: z.array(
+    z.strictObject({ ...quotaSchema.shape, from: sourceSchema, usage: z.array(quotaUsageSchema) }),
+  ),
+  limits: z.array(
+    z.strictObject({
+      ...rateLimitSchema.shape,
+      from: sourceSchema,
+      usage: z.array(limitUsageSchema).nullable().describe('Null: only a request can tell.'),
+    }),
+  ),
+  silent: z
+    .array(
+      z.strictObject({
+        gateway: z.string(),
+        node: z.string(),
+        connected: z.boolean(),
+        version: z.string().nullable(),
+      }),
+    )
+    .describe('Gateways that did not respond in time.'),
+})
+
+const quotaStandSchema = z.strictObject({
+  consumer: z.string(),
+  quota: z.string(),
+  used: z.int(),
+  startedAt: timeSchema.nullable(),
+})
+
+/** Credentials and usage of Consumers. */
+export const CONSUMERS = defineContracts('Consumers', {
+  listKeys: {
+    route: 'GET /v1/consumers/{name}/keys',
+    need: { right: 'read', kind: 'Consumer' },
+    summary: 'List the API keys of a Consumer, without the keys themselves',
+    query: READ_QUERY,
+    response: z.strictObject({ items: z.array(keySchema) }),
+    errors: ['DEFINITION_NOT_FOUND'],
+  },
+  createKey: {
+    ...EDIT,
+    route: 'POST /v1/consumers/{name}/keys',
+    summary: 'Make an API key, and show it once',
+    body: z.strictObject(newKey),
+    status: 201,
+    response: z.strictObject(madeKey),
+    errors: MAKING,
+  },
+  revokeKey: {
+    ...EDIT,
+    route: 'DELETE /v1/consumers/{name}/keys/{key}',
+    summary: 'Take an API key out of use',
+    response: z.strictObject({ ...edited, key: z.strictObject({ name: z.string() }) }),
+  },
+  rotateKey: {
+    ...EDIT,
+    route: 'POST /v1/consumers/{name}/keys/{key}/rotate',
+    summary: 'Make an API key in place of another, which goes on for a while',
+    body: z.strictObject({
+      ...newKey,
+      overlapSeconds: z
+        .int()
+        .min(0)
+        .max(KEY_SECONDS_MAX)
+        .default(KEY_OVERLAP_SECONDS_DEFAULT)
+        .describe('How long the old key stays valid.'),
+    }),
+    status: 201,
+    response: z.strictObject({ ...madeKey, previous: keySchema.optional() }),
+    errors: ['CREDENTIAL_NOT_FOUND', ...MAKING],
+  },
+  setPassword: {
+    ...EDIT,
+    route: 'POST /v1/consumers/{name}/passwords',
+    summary: 'Set a password for `basic-auth`. Without one in the body, the node makes it',
+    body: z.strictObject({
+      username: z.string().min(1).max(USERNAME_CHARS_MAX),
+      password: z.string().min(PASSWORD_CHARS_MIN).max(PASSWORD_CHARS_MAX).nullish(),
+    }),
+    status: 201,
+    response: passwordSchema,
+    errors: MAKING,
+  },
+  revokePassword: {
+    ...EDIT,
+    route: 'DELETE /v1/consumers/{name}/passwords/{username}',
+    summary: 'Take a user name and its password out of use',
+    response: passwordSchema,
+  },
+  createHmacSecret: {
+    ...EDIT,
+    route: 'POST /v1/consumers/{name}/hmac',
+    summary: 'Make a secret that a Consumer signs requests with, and show it once',
+    body: z.strictObject({
+      keyId: z.string().min(1).max(USERNAME_CHARS_MAX).nullish(),
+      secret: z.string().min(1).max(SECRET_CHARS_MAX).nullish(),
+    }),
+    status: 201,
+    response: hmacSchema,
+    errors: ['SEAL_KEY_MISSING', ...MAKING],
+  },
+  revokeHmacSecret: {
+    ...EDIT,
+    route: 'DELETE /v1/consumers/{name}/hmac/{keyId}',
+    summary: 'Take a secret for signatures out of use',
+    response: hmacSchema,
+  },
+  getUsage: {
+    route: 'GET /v1/consumers/{name}/usage',
+    need: { right: 'read', kind: 'Consumer' },
+    summary: 'See which limits and quotas a Consumer has, and what is left of them',
+    response: usageSchema,
+    errors: ['DEFINITION_NOT_FOUND'],
+  },
+  resetQuota: {
+    route: 'POST /v1/consumers/{name}/quotas/{quota}/reset',
+    need: { right: 'write', kind: 'Consumer' },
+    summary: 'Set what was used of a quota to 0',
+    response: quotaStandSchema,
+    errors: ['DEFINITION_NOT_FOUND'],
+  },
+  topUpQuota: {
+    route: 'POST /v1/consumers/{name}/quotas/{quota}/top-up',
+    need: { right: 'write', kind: 'Consumer' },
+    summary: 'Allow more of a quota in this period',
+    body: z.strictObject({ amount: z.int().min(1).max(LIMIT_MAX) }),
+    response: quotaStandSchema,
+    errors: ['DEFINITION_NOT_FOUND'],
+  },
+})
+
+/** An API key, without its secret. */
+export type ApiKey = Frozen<z.output<typeof keySchema>>
+
+/** The limits and quotas of a Consumer, and their usage. */
+export type ConsumerUsage = ResponseOf<typeof CONSUMERS.getUsage>

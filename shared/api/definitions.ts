@@ -1,0 +1,120 @@
+import { z } from 'zod'
+import { type Contract, type ResponseOf, documentedAs } from './contract.ts'
+import {
+  type DefinitionResponse,
+  READ_QUERY,
+  WRITE,
+  WRITE_ERRORS,
+  definitionSchema,
+  limitSchema,
+} from './common.ts'
+import { KINDS, type Kind } from '../definitions/kinds.ts'
+import { NAME_CHARS_MAX } from '../limits.ts'
+
+const LABEL_FILTERS_MAX = 16
+
+const GUARDS = {
+  'If-Match': z
+    .string()
+    .regex(/^(\*|"\d{1,15}")$/, 'must be one revision in double quotes, such as "42", or *')
+    .optional()
+    .describe('`"42"`: only if the definition is at revision 42. `*`: only if it exists.'),
+  'If-None-Match': z
+    .string()
+    .regex(/^\*$/, 'must be * on a write')
+    .optional()
+    .describe('`*`: only if the definition does not exist yet.'),
+}
+
+const deletionSchema = definitionSchema.pick({
+  kind: true,
+  name: true,
+  revision: true,
+  rollout: true,
+})
+
+const CONSUMER_FILTERS = {
+  plan: z.string().max(NAME_CHARS_MAX).optional().describe('Only Consumers with this Plan.'),
+  enabled: z.enum(['true', 'false']).optional(),
+}
+
+/** The calls for the definitions of one kind. Nodes serve `put` and `delete` unless the kind has a `writtenBy` call. */
+export function definitionContracts(kind: Kind) {
+  const collection = `/v1/${KINDS[kind].plural}` as const
+  const definition = documentedAs(kind, definitionSchema)
+  const filters: Partial<typeof CONSUMER_FILTERS> = kind === 'Consumer' ? CONSUMER_FILTERS : {}
+  const one = { tag: 'Definitions', isFrequent: true } as const
+  return {
+    list: {
+      tag: one.tag,
+      id: `list${kind}s`,
+      route: `GET ${collection}`,
+      need: { right: 'read', kind },
+      summary: `List definitions of kind ${kind}`,
+      query: {
+        limit: limitSchema,
+        cursor: z.string().optional().describe('`cursor` of the previous page.'),
+        label: z
+          .array(z.string())
+          .max(LABEL_FILTERS_MAX)
+          .default([])
+          .describe('`team=shop`, or `team` for any value. May be repeated.'),
+        // Both are optional, so the type also fits the other kinds.
+        ...(filters as typeof CONSUMER_FILTERS),
+        ...READ_QUERY,
+      },
+      response: z.strictObject({
+        cursor: z.string().nullable().describe('For the next page. Null on the last one.'),
+        items: z.array(definition),
+      }),
+    },
+    get: {
+      ...one,
+      id: `get${kind}`,
+      route: `GET ${collection}/{name}`,
+      need: { right: 'read', kind },
+      summary: `Read one definition of kind ${kind}`,
+      query: READ_QUERY,
+      headers: {
+        'If-None-Match': z.string().optional().describe('An ETag: 304 if it is still the same.'),
+      },
+      response: definition,
+      otherResponses: { 304: null },
+      errors: ['DEFINITION_NOT_FOUND'],
+    },
+    put: {
+      ...one,
+      ...WRITE,
+      id: `put${kind}`,
+      route: `PUT ${collection}/{name}`,
+      need: { right: 'write', kind },
+      summary: `Create or replace one definition of kind ${kind}`,
+      headers: { ...GUARDS, ...WRITE.headers },
+      body: documentedAs(`Put${kind}Body`, z.unknown()),
+      response: definition,
+      otherResponses: { 201: definition },
+    },
+    delete: {
+      ...one,
+      ...WRITE,
+      id: `delete${kind}`,
+      route: `DELETE ${collection}/{name}`,
+      need: { right: 'write', kind },
+      summary: `Delete one definition of kind ${kind}`,
+      headers: { 'If-Match': GUARDS['If-Match'], ...WRITE.headers },
+      response: deletionSchema,
+      errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
+    },
+  } as const satisfies Record<string, Contract>
+}
+
+/** See `definitionContracts`. */
+export type DefinitionContracts = ReturnType<typeof definitionContracts>
+
+/** A page of definitions whose spec has a known type. */
+export type DefinitionPage<Spec = unknown> = Omit<
+  ResponseOf<DefinitionContracts['list']>,
+  'items'
+> & {
+  readonly items: readonly DefinitionResponse<Spec>[]
+}

@@ -1,0 +1,182 @@
+import { z } from 'zod'
+import { adoptionSchema } from '../protocols/adoption-protocol.ts'
+import { countsReportSchema } from '../protocols/count-protocol.ts'
+import { readingsResponseSchema } from '../protocols/reading-protocol.ts'
+import { renewalCallSchema, renewalStateSchema } from '../protocols/renewal-protocol.ts'
+import { usageReportSchema } from '../protocols/usage-protocol.ts'
+import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
+import { revisionSchema } from './common.ts'
+import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../limits.ts'
+import { type Need, type RequestLine, type ResponseOf, defineContracts } from './contract.ts'
+
+const gatewaysSchema = z.strictObject({
+  items: z.array(
+    z.strictObject({
+      name: z.string(),
+      node: z.string().describe('The node that it watches.'),
+      token: z.string().nullable().describe('Name of the token that it came with.'),
+      connected: z.boolean(),
+      revision: revisionSchema.nullable().describe('What it serves.'),
+      hash: z.string().nullable(),
+      otherCluster: z
+        .string()
+        .nullable()
+        .describe('The id of the cluster whose config it serves, if that is not this cluster.'),
+      behind: z.int().nullable().describe('How many revisions it is behind this node.'),
+      lastReportMs: z.number().describe('How long ago it last said something.'),
+      version: z.string().nullable(),
+      workers: z.int().nullable(),
+      routes: z.int().nullable(),
+      source: z.string().nullable(),
+      status: z.string().nullable(),
+      quarantined: gatewayReportSchema.shape.quarantined.describe(
+        'Definitions that the gateway cannot use, and why.',
+      ),
+      failing: gatewayReportSchema.shape.failing
+        .unwrap()
+        .describe('Targets that get no requests from it because they failed.'),
+      alarms: alarmsSchema.describe('Its lasting faults, such as a full disk or a failing Sink.'),
+      labels: z.record(z.string(), z.string()),
+      http: z
+        .string()
+        .nullable()
+        .describe('Host and port on which it takes requests, as this cluster sees it.'),
+    }),
+  ),
+})
+
+const totalsSchema = z.strictObject({
+  totals: z.array(
+    z.strictObject({
+      consumer: z.string(),
+      quota: z.string(),
+      startMs: z.int(),
+      used: z.int(),
+    }),
+  ),
+})
+
+const countsSchema = z.strictObject({
+  seed: z.array(z.int()).nullable(),
+  counts: countsReportSchema.shape.counts,
+})
+
+/** The name of a gateway. By default it is a host name, so it allows more characters than the name of a definition. */
+export const gatewayNameSchema = z
+  .string()
+  .refine(
+    (name) =>
+      name.length <= HOST_CHARS_MAX && /^[A-Za-z0-9]([A-Za-z0-9._-]*[A-Za-z0-9])?$/.test(name),
+    `must be 1 to ${HOST_CHARS_MAX} letters, digits, ".", "_" and "-"`,
+  )
+
+/** A call that the gateway `{name}` makes for itself. */
+export const FROM_GATEWAY = {
+  need: ({ params: { name = '' } }: RequestLine): Need => ({
+    right: 'report',
+    gateway: String(name),
+  }),
+  params: { name: gatewayNameSchema },
+  isInternal: true,
+} as const
+
+/** Gateways, and the calls that they make themselves. */
+export const GATEWAYS = defineContracts('Gateways', {
+  listGateways: {
+    route: 'GET /v1/gateways',
+    need: { right: 'read' },
+    summary: 'List gateways, and which revision each serves',
+    response: gatewaysSchema,
+  },
+  forgetGateway: {
+    route: 'DELETE /v1/gateways/{name}',
+    need: { right: 'operate' },
+    summary: 'Remove a disconnected gateway from the list, and free its name for other tokens',
+    response: z.strictObject({ name: z.string() }),
+    errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_CONNECTED'],
+  },
+  confirmGateway: {
+    route: 'POST /v1/gateways/{name}/confirm',
+    need: { right: 'operate' },
+    summary: 'Let a gateway that serves the config of another cluster switch to this cluster',
+    response: z.strictObject({ name: z.string() }),
+    errors: ['GATEWAY_NOT_FOUND', 'GATEWAY_NOT_CONNECTED'],
+  },
+  reportGateway: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/report',
+    isFrequent: true,
+    summary: 'Gateways say which revision they serve',
+    body: gatewayReportSchema,
+    response: null,
+  },
+  enrolGateway: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/enrolment',
+    summary: 'Tie the token of a gateway to its name',
+    response: z.strictObject({ gateway: z.string() }),
+    errors: ['TOKEN_USED_UP'],
+  },
+  reportUsage: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/usage',
+    isFrequent: true,
+    summary: 'Gateways say what was used of quotas, and get the totals',
+    body: usageReportSchema,
+    response: totalsSchema,
+    errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
+  },
+  relayUsage: {
+    route: 'POST /v1/usage-reports',
+    need: { right: 'relay' },
+    isInternal: true,
+    isFrequent: true,
+    summary: 'Nodes pass the usage reports of many gateways to the leader',
+    body: z.strictObject({ reports: z.array(usageReportSchema).max(GATEWAYS_MAX) }),
+    response: z.strictObject({ responses: z.array(totalsSchema) }),
+    errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
+  },
+  adoptKey: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/adoptions',
+    summary:
+      'Gateways have a key stored that an old gateway accepts: see `adopt` of the plugin key-auth',
+    body: adoptionSchema,
+    response: z.strictObject({
+      revision: z
+        .int()
+        .nullable()
+        .describe('Gateways with this revision know the key. Null: it was revoked here.'),
+    }),
+    errors: ['INVALID_DEFINITION', 'WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
+  },
+  renewSession: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/renewals',
+    summary: 'Gateways agree on which of them renews a session of the plugin oidc',
+    body: renewalCallSchema,
+    response: renewalStateSchema,
+    errors: ['WRITE_UNCERTAIN'],
+  },
+  exchangeCounters: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/counters',
+    isFrequent: true,
+    summary: 'Gateways tell each other what they counted of shared rate limits',
+    body: countsReportSchema,
+    response: countsSchema,
+  },
+  sendReadings: {
+    ...FROM_GATEWAY,
+    route: 'POST /v1/gateways/{name}/readings',
+    isFrequent: true,
+    summary: 'Gateways answer how counters of rate limits stand',
+    body: readingsResponseSchema,
+    response: z.strictObject({}),
+  },
+})
+
+/** The known gateways. */
+export type GatewayList = ResponseOf<typeof GATEWAYS.listGateways>
+/** A gateway in the list. */
+export type Gateway = GatewayList['items'][number]

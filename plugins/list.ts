@@ -1,6 +1,11 @@
 import type { PluginManifest } from '../shared/plugins/manifest.ts'
 import { OWN_NAMES } from '../shared/plugins/own.ts'
 import { manifest as keyAuth } from './auth/key-auth/manifest.ts'
+import { manifest as reply } from './reply/manifest.ts'
+import { manifest as jwt } from './auth/jwt/manifest.ts'
+import { manifest as oidc } from './auth/oidc/manifest.ts'
+import { manifest as oauth2Introspection } from './auth/oauth2-introspection/manifest.ts'
+import { manifest as headers } from './headers/manifest.ts'
 import { manifest as cache } from './cache/manifest.ts'
 import { manifest as deprecation } from './deprecation/manifest.ts'
 import { manifest as mcp } from './mcp/manifest.ts'
@@ -50,10 +55,12 @@ export const PLUGINS = {
   authentication: {
     declared: () => import('./auth/authentication/options.ts'),
     code: () => import('./auth/authentication/plugin.ts'),
+    service: () => import('./auth/authentication/service.ts'),
   },
   'key-auth': {
     declared: () => import('./auth/key-auth/options.ts'),
     code: () => import('./auth/key-auth/plugin.ts'),
+    service: () => import('./auth/key-auth/service.ts'),
     manifest: keyAuth,
     knowsCallers: true,
   },
@@ -65,6 +72,7 @@ export const PLUGINS = {
   hmac: {
     declared: () => import('./auth/hmac/options.ts'),
     code: () => import('./auth/hmac/plugin.ts'),
+    service: () => import('./auth/hmac/service.ts'),
     knowsCallers: true,
   },
   mtls: {
@@ -75,16 +83,20 @@ export const PLUGINS = {
   jwt: {
     declared: () => import('./auth/jwt/options.ts'),
     code: () => import('./auth/jwt/plugin.ts'),
+    manifest: jwt,
     knowsCallers: true,
   },
   'oauth2-introspection': {
     declared: () => import('./auth/oauth2-introspection/options.ts'),
     code: () => import('./auth/oauth2-introspection/plugin.ts'),
+    manifest: oauth2Introspection,
     knowsCallers: true,
   },
   oidc: {
     declared: () => import('./auth/oidc/options.ts'),
     code: () => import('./auth/oidc/plugin.ts'),
+    manifest: oidc,
+    service: () => import('./auth/oidc/service.ts'),
     knowsCallers: true,
   },
   roles: { declared: () => import('./roles/options.ts'), code: () => import('./roles/plugin.ts') },
@@ -126,6 +138,7 @@ export const PLUGINS = {
   reply: {
     declared: () => import('./reply/options.ts'),
     code: () => import('./reply/plugin.ts'),
+    manifest: reply,
     refuses: isRefusal,
   },
   // Before `transform` and `script`, which may change the response that it reads.
@@ -142,6 +155,7 @@ export const PLUGINS = {
   headers: {
     declared: () => import('./headers/options.ts'),
     code: () => import('./headers/plugin.ts'),
+    manifest: headers,
     refuses: false,
   },
   // Its 410 protects nothing, so other spellings of a path need no care.
@@ -154,11 +168,13 @@ export const PLUGINS = {
   script: {
     declared: () => import('./script/options.ts'),
     code: () => import('./script/plugin.ts'),
+    service: () => import('./script/service.ts'),
     manifest: script,
   },
   cache: {
     declared: () => import('./cache/options.ts'),
     code: () => import('./cache/plugin.ts'),
+    service: () => import('./cache/service.ts'),
     manifest: cache,
     refuses: false,
   },
@@ -169,11 +185,20 @@ export const PLUGINS = {
   },
 } as const satisfies Readonly<Record<string, PluginLine>>
 
+/** Plugins without options, which an upstream selects for its protocol. They run before the plugins of the route. */
+export const UPSTREAM_PLUGINS: Readonly<Record<string, () => Promise<object>>> = {
+  mcp: () => import('./mcp/plugin.ts'),
+}
+
 type PluginLine = {
+  /** `options.ts`. Only nodes and the command line load it. */
   readonly declared: () => Promise<object>
+  /** `plugin.ts`. Only workers load it. */
   readonly code: () => Promise<object>
+  /** `service.ts`. Workers and the supervisor load it. */
+  readonly service?: () => Promise<object>
   readonly manifest?: PluginManifest
-  /** Whether the plugin may refuse requests: never, or only with some options. Missing: with any options. */
+  /** Whether the plugin may refuse requests: never, or only with some options. Omitted: with any options. */
   readonly refuses?: false | ((options: unknown) => boolean)
   /** The plugin authenticates clients. */
   readonly knowsCallers?: true
@@ -187,10 +212,20 @@ function isRefusal(options: unknown): boolean {
 
 export type PluginName = keyof typeof PLUGINS
 
-const LINES: readonly [PluginName, PluginLine][] = Object.entries(PLUGINS) as [
-  PluginName,
-  PluginLine,
-][]
+/** The lines of PLUGINS by name. */
+export const LINES: ReadonlyMap<string, PluginLine> = new Map(Object.entries(PLUGINS))
+
+/** The plugin that runs the authenticators of a route. */
+export const AUTHENTICATION: PluginName = 'authentication'
+
+/** The plugin that counts requests. It waits for the body if another plugin has the phase `beforeLimits`. */
+export const LIMITER: PluginName = 'rate-limit'
+
+/** Plugins that run on every route with authentication, even without options: a caller's Plan may have limits and quotas. */
+export const WITH_CALLERS: readonly string[] = [AUTHENTICATION, LIMITER, 'quota']
+
+/** Plugins of Defaults that also apply to a request that matches no route. */
+export const WITHOUT_ROUTE: readonly string[] = ['cors', 'headers']
 
 /** From this plugin on, plugins count requests or report counts. */
 export const FIRST_TO_COUNT: PluginName = 'usage'
@@ -202,7 +237,7 @@ export const AUTHENTICATORS = namesOf(({ knowsCallers }) => knowsCallers === tru
  * Names of all plugins that this process knows, in order. The operator's own plugins come before those that count
  * requests: a request that they refuse must not count.
  */
-export const PLUGIN_NAMES: readonly string[] = LINES.flatMap(([name]) =>
+export const PLUGIN_NAMES: readonly string[] = [...LINES].flatMap(([name]) =>
   name === FIRST_TO_COUNT ? [...OWN_NAMES, name] : [name],
 )
 
@@ -220,7 +255,9 @@ export function refusalOf(set: Readonly<Record<string, unknown>>, name: string):
 }
 
 const CONDITIONS = new Map<string, (options: unknown) => boolean>(
-  LINES.flatMap(([name, { refuses }]) => (typeof refuses === 'function' ? [[name, refuses]] : [])),
+  [...LINES].flatMap(([name, { refuses }]) =>
+    typeof refuses === 'function' ? [[name, refuses]] : [],
+  ),
 )
 
 /** Whether any of these plugins may refuse requests. */
@@ -229,5 +266,5 @@ export function canRefuse(set: Readonly<Record<string, unknown>>): boolean {
 }
 
 function namesOf(isWanted: (line: PluginLine) => boolean): readonly PluginName[] {
-  return LINES.filter(([, line]) => isWanted(line)).map(([name]) => name)
+  return [...LINES].filter(([, line]) => isWanted(line)).map(([name]) => name as PluginName)
 }

@@ -5,6 +5,8 @@ import { readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import * as extensions from '../extensions/list.ts'
+import type { Exchange } from '../gateway/http/exchange.ts'
+import { RequestContext } from '../gateway/request/context.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 
@@ -278,6 +280,64 @@ test('extensions are reached only through their list, which has all of them', ()
   // Every process loads the manifests.
   const manifests = sources.filter(({ path }) => /^extensions\/[^/]+\/manifest\.ts$/.test(path))
   expect(manifests.flatMap(importsOf)).toEqual([])
+})
+
+/** The layers of the gateway, lowest first. */
+const LAYERS = [
+  'base',
+  'http',
+  'upstream',
+  'control',
+  'callers',
+  'request',
+  'observe',
+  'downstream',
+  'config',
+  'process',
+  'main.ts',
+  'plugin.ts',
+  'plugin-package.ts',
+]
+
+/** Returns the imports that break a rule, as `a → b`. */
+function importsWhere(isBroken: (from: string, to: string) => boolean): readonly string[] {
+  return sources.flatMap((source) =>
+    importsOf(source)
+      .filter(({ target }) => isBroken(source.path, target))
+      .map(({ target }) => `${source.path} → ${target}`),
+  )
+}
+
+test('a layer of the gateway imports only the layers below it', () => {
+  const layerOf = (path: string): number => LAYERS.indexOf(path.split('/')[1] ?? '')
+  const inGateway = (path: string): boolean => path.startsWith('gateway/')
+  expect(sources.filter(({ path }) => inGateway(path) && layerOf(path) < 0)).toEqual([])
+  expect(
+    importsWhere((from, to) => inGateway(from) && inGateway(to) && layerOf(to) > layerOf(from)),
+  ).toEqual([])
+})
+
+test('a plugin imports only its own folder, gateway/plugin.ts and shared/', () => {
+  const isAllowed = (from: string, to: string): boolean =>
+    to === 'gateway/plugin.ts' ||
+    to.startsWith('shared/') ||
+    to.startsWith(`plugins/${from.split('/')[1]}/`)
+  expect(importsWhere((from, to) => /^plugins\/.+\//.test(from) && !isAllowed(from, to))).toEqual(
+    [],
+  )
+  const prying = sources.filter(
+    ({ path, text }) =>
+      path.startsWith('plugins/') && /\.internal\b|\binternal[:,]/.test(withoutComments(text)),
+  )
+  expect(prying.map(({ path }) => path)).toEqual([])
+})
+
+test('the request context has at most 20 members', () => {
+  const context = new RequestContext({} as Exchange, 0)
+  const methods = Object.getOwnPropertyNames(RequestContext.prototype).filter(
+    (name) => name !== 'constructor',
+  )
+  expect([...Object.keys(context), ...methods].length).toBeLessThanOrEqual(20)
 })
 
 test('no file imports itself through others, types included', () => {

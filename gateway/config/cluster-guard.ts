@@ -4,12 +4,10 @@ import type { Logger } from '../../shared/logger.ts'
 import { KeptList } from '../../shared/process/kept-list.ts'
 import { OTHER_CLUSTER_ALARM } from '../../shared/protocols/watch-format.ts'
 import type { ConfigReplica } from './config-replica.ts'
+import type { NodeCluster } from '../control/ready-node-search.ts'
 
 /** Ids of refused clusters that a gateway remembers. */
 const REFUSED_MAX = 16
-
-/** The cluster of a node, and its newest revision. */
-export type NodeCluster = { readonly clusterId: string; readonly revision: number }
 
 type ClusterGuardOptions = {
   readonly name: string

@@ -1,8 +1,6 @@
-import type { Agent } from 'node:http'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import { type Counted, CountSum } from '../../shared/protocols/count-sum.ts'
+import { type Counted, CountSum, type CountSource } from '../../shared/protocols/count-sum.ts'
 import { describeError } from '../../shared/errors.ts'
-import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import { COUNTS_MS } from '../../shared/limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type {
@@ -10,20 +8,17 @@ import type {
   ReadingRequest,
   Readings,
 } from '../../shared/protocols/reading-protocol.ts'
-import type { SessionKeeper } from '../../plugins/auth/oidc/session-keeper.ts'
 import type { ControlAccess } from '../control/control-access.ts'
 import { LinkedCounts } from '../control/linked-counts.ts'
 import type { NodeLink } from '../control/node-link.ts'
 import { readCountsResponse } from '../control/node-responses.ts'
-import { postJson } from '../control/post-json.ts'
+import { NodeCalls } from '../control/node-calls.ts'
 
 /** Counts without a response after this time are sent again. A node that was only slow then has them twice. */
 const COUNTS_RESPONSE_MS_MAX = 5_000
 /** How often a gateway asks a new cluster for the seed of shared keys. */
 const COUNTS_SEED_MS = 500
-/** How often a gateway asks for sessions revoked elsewhere, and how often all of them are sent again. */
-const ENDED_SESSIONS_MS = 1_000
-const RESPONSE_BYTES_MAX = 4 * 1024 * 1024
+const BOUNDS = { silenceMs: COUNTS_RESPONSE_MS_MAX, responseBytesMax: 4 * 1024 * 1024 }
 
 /** Reads this gateway's counters. Null if that takes too long. */
 type CounterReader = (counters: readonly CounterName[]) => Promise<readonly Readings[] | null>
@@ -35,16 +30,13 @@ type CounterReader = (counters: readonly CounterName[]) => Promise<readonly Read
  * counters that they request.
  */
 export class CountReporter {
-  readonly #path: string
-  readonly #access: () => ControlAccess | null
+  readonly #node: NodeCalls
   readonly #onResponse: (response: CountsResponse) => void
   readonly #read: CounterReader
-  readonly #sessions: SessionKeeper
-  /** How many of the sessions that ended here the node knows. */
-  #toldSessions = 0
+  /** The position up to which the node knows the entries of each source. */
+  readonly #sources = new Map<CountSource, number>()
   readonly #logger: Logger
   readonly #sum = new CountSum()
-  #node: { readonly origin: string; readonly agent: Agent } | null = null
   #linked: LinkedCounts | null = null
   #timer: NodeJS.Timeout | null = null
   #everyMs = Infinity
@@ -57,28 +49,20 @@ export class CountReporter {
     readonly access: () => ControlAccess | null
     readonly onResponse: (response: CountsResponse) => void
     readonly read: CounterReader
-    readonly sessions: SessionKeeper
     readonly logger: Logger
   }) {
-    this.#path = `/v1/gateways/${encodeURIComponent(parts.name)}`
-    this.#access = parts.access
+    this.#node = new NodeCalls(parts.name, parts.access)
     this.#onResponse = parts.onResponse
     this.#read = parts.read
-    this.#sessions = parts.sessions
     this.#logger = parts.logger
   }
 
   /** Sets the node to report to, and the link of its watch if there is one. Null while none is known. */
   follow(origin: string | null, link: NodeLink | null = null): void {
-    if (origin === this.#node?.origin && link === (this.#linked?.link ?? null)) return
+    if (origin === this.#node.origin && link === (this.#linked?.link ?? null)) return
     this.#linked = link === null ? null : new LinkedCounts(link, (others) => this.#hear(others))
-    this.#node?.agent.destroy()
-    const access = this.#access()
-    this.#node =
-      origin === null || access === null
-        ? null
-        : { origin, agent: access.agent(origin, { keepAlive: true, maxSockets: 1 }) }
-    this.#toldSessions = 0
+    this.#node.follow(origin)
+    for (const source of this.#sources.keys()) this.#sources.set(source, 0)
     // Fetch the hash seed before the first request: a request counted with another seed would not count at other
     // gateways.
     this.#ask()
@@ -90,27 +74,21 @@ export class CountReporter {
     this.#askEvery(COUNTS_MS)
   }
 
-  /** Reports sessions that ended here. An empty list only subscribes to sessions that end elsewhere. */
-  endSessions(ended: readonly EndedSession[]): void {
-    this.#sessions.end(ended)
-    this.#askEvery(ENDED_SESSIONS_MS)
-    this.#ask()
+  /** Adds a source of entries. Call the result to exchange counts now, and from then on at least at this interval. */
+  addSource(source: CountSource): (everyMs: number) => void {
+    this.#sources.set(source, 0)
+    return (everyMs) => {
+      this.#askEvery(everyMs)
+      this.#ask()
+    }
   }
 
   /** Sends a node the counters that it asked for. Sends nothing if they cannot be read in time. Never rejects. */
   async respond({ ask, counters }: ReadingRequest): Promise<void> {
     const readings = await this.#read(counters)
-    if (readings === null || this.#node === null) return
+    if (readings === null) return
     try {
-      await postJson(
-        { ...this.#node, token: this.#access()?.token ?? null },
-        {
-          path: `${this.#path}/readings`,
-          body: { ask, readings },
-          silenceMs: COUNTS_RESPONSE_MS_MAX,
-          responseBytesMax: RESPONSE_BYTES_MAX,
-        },
-      )
+      await this.#node.post('readings', { ask, readings }, BOUNDS)
     } catch (error) {
       this.#logger.debug({ reason: describeError(error) }, 'readings of counters were not taken')
     }
@@ -119,23 +97,22 @@ export class CountReporter {
   close(): void {
     if (this.#timer !== null) clearInterval(this.#timer)
     if (this.#seedTimer !== null) clearTimeout(this.#seedTimer)
-    this.#node?.agent.destroy()
-    this.#node = null
+    this.#node.follow(null)
     this.#linked = null
   }
 
   /** On a link the node sends by itself, so a gateway without counts is mostly silent. */
   #askIfDue(): void {
-    this.#toldSessions = this.#sessions.tell(this.#toldSessions, this.#sum)
+    this.#addSources()
     if (this.#linked === null || this.#linked.isRenewalDue || this.#sum.size > 0) this.#ask()
   }
 
   #ask(): void {
     if (this.#linked !== null) return this.#send(this.#linked)
-    if (this.#isAsking || this.#node === null) return
+    if (this.#isAsking || this.#node.origin === null) return
     this.#isAsking = true
     // It handles its own failures.
-    void this.#exchange({ ...this.#node, token: this.#access()?.token ?? null })
+    void this.#exchange()
   }
 
   /** Once started, it never stops. The shortest interval wins. */
@@ -157,28 +134,29 @@ export class CountReporter {
   /** Counts stay in the sum while the link cannot take them. */
   #send(linked: LinkedCounts): void {
     if (!linked.link.isOpen || linked.link.isCongested) return
-    this.#toldSessions = this.#sessions.tell(this.#toldSessions, this.#sum)
+    this.#addSources()
     linked.send(this.#sum.take())
   }
 
   #hear({ seed, counts }: CountsResponse): void {
     if (seed === null) this.#askForSeed()
-    this.#onResponse({ seed, counts: this.#sessions.hear(counts) })
+    const left = this.#sources.keys().reduce((others, source) => source.hear(others), counts)
+    this.#onResponse({ seed, counts: left })
   }
 
-  async #exchange(node: Parameters<typeof postJson>[0]): Promise<void> {
-    this.#toldSessions = this.#sessions.tell(this.#toldSessions, this.#sum)
+  #addSources(): void {
+    for (const [source, position] of this.#sources)
+      this.#sources.set(source, source.tell(position, this.#sum))
+  }
+
+  async #exchange(): Promise<void> {
+    this.#addSources()
     const counts = this.#sum.take()
     try {
-      const response = await postJson(node, {
-        path: `${this.#path}/counters`,
-        body: { counts },
-        silenceMs: COUNTS_RESPONSE_MS_MAX,
-        responseBytesMax: RESPONSE_BYTES_MAX,
-      })
+      const response = await this.#node.post('counters', { counts }, BOUNDS)
       const read = readCountsResponse(response)
       if (read !== null) this.#hear(read)
-      else this.#logger.debug({ node: node.origin }, 'the response to counts is none')
+      else this.#logger.debug({ node: this.#node.origin }, 'the response to counts is none')
     } catch (error) {
       for (const counted of counts) this.#sum.add(counted)
       this.#logger.debug({ reason: describeError(error) }, 'counts could not be reported')

@@ -4,8 +4,10 @@ import {
   GATEWAY_ROOM_HEADER,
   reconnectSpreadMs,
 } from '../../shared/protocols/watch-format.ts'
-import type { NodeCluster } from '../config/cluster-guard.ts'
 import { controlRequest } from './control-request.ts'
+
+/** The cluster of a node, and its newest revision. */
+export type NodeCluster = { readonly clusterId: string; readonly revision: number }
 
 /**
  * Shortest interval between requests. The first one comes after a random part of it, so that not all gateways switch at

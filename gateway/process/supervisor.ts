@@ -1,7 +1,7 @@
 import { hostname, networkInterfaces } from 'node:os'
 import { join } from 'node:path'
 import { setImmediate as nextTurn, setTimeout as sleep } from 'node:timers/promises'
-import { TargetGuard, type Denial } from '../../shared/net/target-guard.ts'
+import { TargetGuard, TARGET_DENIED } from '../../shared/net/target-guard.ts'
 import type { OwnPort } from '../../shared/addresses/denied-targets.ts'
 import { OwnHosts } from '../../shared/addresses/own-hosts.ts'
 import { Alarms } from '../../shared/alarms.ts'
@@ -27,21 +27,22 @@ import { prometheusText } from '../base/metrics/prometheus.ts'
 import { targetSeries } from '../observe/target-series.ts'
 import { watchDisk } from './disk-alarm.ts'
 import type { GatewaySettings } from './options.ts'
-import { clearFiles, filePlaceOf } from '../../plugins/cache/store/cache-files.ts'
 import { CountReporter } from '../config/count-reporter.ts'
 import { KeptList } from '../../shared/process/kept-list.ts'
-import { KeyAdopter } from '../../plugins/auth/key-auth/key-adopter.ts'
 import { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import { Deliveries } from '../observe/delivery/deliveries.ts'
 import { Sinks } from '../observe/sinks/sinks.ts'
 import { RecordFile } from '../observe/record-file.ts'
-import { RenewalRelay } from '../../plugins/auth/oidc/renewal-relay.ts'
-import { SessionKeeper } from '../../plugins/auth/oidc/session-keeper.ts'
 import { StatusServer, type StatusSource } from './status-server.ts'
 import { FailingTargetWatch } from '../upstream/failing-targets.ts'
 import { summarize } from '../upstream/report.ts'
 import { WorkerPool } from './worker-pool.ts'
 import { sharedCopy, type Applied } from './worker-protocol.ts'
+import { AffinityKey } from '../base/affinity-key.ts'
+import { NodeCalls } from '../control/node-calls.ts'
+import { SupervisorServices } from './supervisor-services.ts'
+import { Warnings } from '../base/warnings.ts'
+import { loadPluginServices } from '../request/phases/code.ts'
 
 /** How long a stopping gateway may take to send its last usage report. */
 const USAGE_FLUSH_MS_MAX = 3_000
@@ -49,6 +50,8 @@ const USAGE_FLUSH_MS_MAX = 3_000
 const CHECKS_PER_TURN = 200
 /** How long a gateway that never had a config waits for one before it opens its ports. */
 const FIRST_CONFIG_MS_MAX = 5_000
+/** Connections of one plugin's service to the node. */
+const SERVICE_SOCKETS_MAX = 16
 
 /** The ports in use, for options with port 0. */
 export type GatewayPorts = {
@@ -82,10 +85,13 @@ export class Supervisor {
   readonly #deliveries: Deliveries
   readonly #sinks: Sinks
   readonly #usage: UsageReporter
-  readonly #adopter: KeyAdopter
-  readonly #renewals: RenewalRelay
   readonly #counts: CountReporter
-  readonly #sessions: SessionKeeper
+  readonly #services: SupervisorServices
+  /** One for each service. */
+  readonly #serviceCalls: NodeCalls[] = []
+  readonly #affinityKey: AffinityKey
+  readonly #targetGuard: TargetGuard
+  readonly #warnings: Warnings
   readonly #webhooks: Webhooks
   readonly #failing = new FailingTargetWatch(
     () => this.#pool.askTargets(),
@@ -123,27 +129,25 @@ export class Supervisor {
     this.#alarms.onChange(() => this.#reportAgain())
     this.#served = new ServedConfig(settings.sealKeys)
     this.#source = settings.definitionsDir === null ? 'control-plane' : 'definitions'
-    const { name, records, sealKeys, dataDir, pluginOptions } = settings
+    const { name, records, sealKeys } = settings
     this.#records =
       records === null ? null : new RecordFile(records.destination, logger, this.#alarms)
     const file = new KeptList<UsageReport>(join(settings.dataDir, 'usage.pending'), 'usage', logger)
     const access = () => this.#access
     this.#usage = new UsageReporter({ name, access, file, logger })
-    this.#renewals = new RenewalRelay({ name, access, logger })
-    this.#sessions = new SessionKeeper(settings, logger)
+    this.#services = new SupervisorServices(settings.workers)
+    this.#affinityKey = new AffinityKey(settings.dataDir, logger)
+    this.#warnings = new Warnings(logger)
     this.#counts = new CountReporter({
       name,
       access,
       onResponse: (response) => this.#pool.learnCounts(response),
       read: (counters) => this.#pool.readCounters(counters),
-      sessions: this.#sessions,
       logger,
     })
     const denied = { ...settings.denied, ownPorts: this.#ownPorts }
-    const onDenied = (denial: Denial): void =>
-      logger.warn(denial, 'a definition names a target that it may not have')
-    const guard = new TargetGuard(denied, onDenied)
-    this.#adopter = new KeyAdopter({ name, guard, access, logger })
+    const guard = new TargetGuard(denied, (denial) => logger.warn(denial, TARGET_DENIED))
+    this.#targetGuard = guard
     const askTargets = () => this.#pool.askAllTargets()
     this.#webhooks = new Webhooks({ gateway: name, askTargets, sealKeys, guard, logger })
     this.#deliveries = new Deliveries({
@@ -161,18 +165,14 @@ export class Supervisor {
       logger,
       alarms: this.#alarms,
       metricsLevel: settings.metrics,
-      cacheBytes: Number(pluginOptions['cache-memory-mib']) * 2 ** 20,
-      cacheFiles: filePlaceOf(dataDir, Number(pluginOptions['cache-disk-mib']) * 2 ** 20),
       consumerStore: this.#served.replica.consumerStore.memory,
       usage: this.#usage,
       counts: this.#counts,
-      adopter: this.#adopter,
-      renewals: this.#renewals,
-      endedSessions: this.#sessions.memory,
-      affinityKey: this.#sessions.affinity.memory,
+      services: this.#services,
+      affinityKey: this.#affinityKey.memory,
       events: this.#webhooks,
       denied,
-      onDenied,
+      warn: (fields, message) => this.#warnings.say(fields, message),
       ownPorts: [settings.http.port, settings.https?.port ?? 0, settings.status.port],
       records:
         records === null || this.#records === null
@@ -205,9 +205,9 @@ export class Supervisor {
       // Before the workers start, because they get this list then.
       this.#ownPorts.push({ ...status, port: statusPort, name: 'the status port of this gateway' })
       this.#stopDiskWatch = watchDisk(this.#settings.dataDir, this.#alarms)
-      await clearFiles(this.#settings.dataDir)
       await this.#records?.open()
-      await this.#sessions.open()
+      await this.#affinityKey.open()
+      await this.#startServices()
       await this.#pool.start()
       this.#fullCounters = new FullCounters(this.#pool.metrics, this.#logger, (event) =>
         this.#webhooks.tell(event),
@@ -228,6 +228,27 @@ export class Supervisor {
       await this.stop()
       throw error
     }
+  }
+
+  async #startServices(): Promise<void> {
+    const { dataDir, definitionsDir, name, workers } = this.#settings
+    await this.#services.start(await loadPluginServices(), (plugin, provided) => {
+      const calls = new NodeCalls(name, () => this.#access, SERVICE_SOCKETS_MAX)
+      this.#serviceCalls.push(calls)
+      return {
+        ...provided,
+        workers,
+        dataDir,
+        options: this.#settings.pluginOptions,
+        logger: this.#logger,
+        warn: (fields, message) => this.#warnings.say(fields, message),
+        guard: this.#targetGuard,
+        node: definitionsDir === null ? calls : null,
+        now: () => performance.now(),
+        exchangeCounts: (source) => this.#counts.addSource(source),
+        sendToWorker: (worker, ...args) => this.#pool.sendToService(worker, plugin, ...args),
+      }
+    })
   }
 
   /** Resolves when there is a config, when no node responds, or after FIRST_CONFIG_MS_MAX. */
@@ -257,9 +278,10 @@ export class Supervisor {
     this.#isStopped = true
     await this.#follower?.leave()
     await this.#directory?.stop()
-    for (const each of [this.#counts, this.#adopter, this.#renewals]) each.close()
+    this.#counts.close()
+    for (const calls of this.#serviceCalls) calls.follow(null)
     await Promise.all([this.#usage.close(USAGE_FLUSH_MS_MAX), this.#webhooks.close()])
-    await this.#sessions.close()
+    await this.#services.close()
     await this.#deliveries.close()
     await this.#records?.close()
     await Promise.all([this.#lastGood?.flush(), this.#guard?.close()])
@@ -297,7 +319,7 @@ export class Supervisor {
         // An unconfirmed cluster gets no usage, counts, keys or records: they belong to the config that is served.
         const node = isConnected && !needsConfirmation ? url : null
         if (node !== null) this.#source = 'control-plane'
-        for (const each of [this.#adopter, this.#renewals, this.#deliveries]) each.follow(node)
+        for (const each of [...this.#serviceCalls, this.#deliveries]) each.follow(node)
         for (const each of [this.#usage, this.#counts])
           each.follow(node, node === null ? null : link)
         if (clusterId === this.#watchedCluster) return
@@ -307,7 +329,7 @@ export class Supervisor {
       onHold: (isHeld) => this.#pool.hold(isHeld),
       onAlone: this.#begun.resolve,
       // It handles its own failures.
-      onAffinityKey: (key) => void this.#sessions.affinity.learn(key),
+      onAffinityKey: (key) => void this.#affinityKey.learn(key),
       // It handles its own failures.
       onAsked: (request) => void this.#counts.respond(request),
     })
@@ -418,7 +440,7 @@ export class Supervisor {
     this.#served.replica.consumerStore.release(this.#pool.oldestStep)
     if (applied.step !== this.#applied?.step) this.#swaps += 1
     this.#applied = applied
-    this.#adopter.applied(applied.revision)
+    this.#services.onApplied(applied.revision)
     if (applied.step === this.#step) {
       const isChanged = this.#served.acknowledged(this.#pool.details.quarantined)
       if (isChanged) this.#lastGood?.changed(null)

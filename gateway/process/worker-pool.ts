@@ -1,23 +1,14 @@
 import { backoffMs } from '../../shared/backoff.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
 import { randomInt } from 'node:crypto'
-import type { MessagePort } from 'node:worker_threads'
-import type { Denial } from '../../shared/net/target-guard.ts'
 import type { DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { Alarms } from '../../shared/alarms.ts'
 import type { Logger } from '../../shared/logger.ts'
-import {
-  makeCacheMemory,
-  type CacheMemory,
-  type FilePlace,
-} from '../../plugins/cache/store/cache-memory.ts'
-import { releaseCache } from '../../plugins/cache/store/release-cache.ts'
 import type { ClientBounds } from '../downstream/client-bounds.ts'
 import type { WorkerChange } from '../config/served-config.ts'
 import type { ConsumerMemory } from '../callers/consumers/consumer-memory.ts'
-import type { GatheredEvents } from '../request/request-events.ts'
 import type { Webhooks } from '../observe/events/webhooks.ts'
 import { makeCounterMemory, type CounterMemory } from '../callers/limits/counter-memory.ts'
 import { releaseWorker } from '../callers/limits/counters.ts'
@@ -25,38 +16,26 @@ import type { MetricsLevel, MetricsMemory } from '../base/metrics/slots.ts'
 import { makeMetrics } from '../base/metrics/worker-metrics.ts'
 import type { NetworkSettings } from '../downstream/network-options.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import type { Counted } from '../../shared/protocols/count-sum.ts'
-import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
 import type { CountReporter } from '../config/count-reporter.ts'
-import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
-import type { RenewalRelay } from '../../plugins/auth/oidc/renewal-relay.ts'
-import type { RenewalMessage } from '../../plugins/auth/oidc/renewals.ts'
-import type { AdoptionRequest } from '../../plugins/auth/key-auth/adoption-request.ts'
-import type { KeyAdopter } from '../../plugins/auth/key-auth/key-adopter.ts'
 import type { UsageReporter } from '../callers/quotas/usage-reporter.ts'
 import type { RedisSettings } from '../callers/redis/redis-settings.ts'
-import { Warnings } from '../base/warnings.ts'
 import { RedisTroubles } from '../callers/redis/redis-troubles.ts'
 import type { Deliveries } from '../observe/delivery/deliveries.ts'
-import type { RecordBlock } from '../request/records/recorder.ts'
 import type { RecordFile } from '../observe/record-file.ts'
 import type { BlockSettings, RecordSettings } from '../request/records/settings.ts'
-import type { EndedMemory } from '../../plugins/auth/oidc/ended-table.ts'
 import { canSharePorts, checkPortIsFree } from './shared-port.ts'
 import { TicketKeyMaker } from '../downstream/tls/ticket-keys.ts'
 import { mergeReports, type UpstreamReport } from '../upstream/report.ts'
 import type { TraceSettings } from '../request/tracing/settings.ts'
-import { WorkerLink, type LinkHandler, type WholePart, type WorkerDetails } from './worker-link.ts'
-import type { Addresses, Applied, Ports } from './worker-protocol.ts'
+import { WorkerLink, type LinkHandler, type WholePart } from './worker-link.ts'
+import type { Addresses, Applied, Ports, WorkerDetails } from './worker-protocol.ts'
+import { READINGS_MS_MAX } from '../../shared/limits.ts'
+import type { SupervisorServices } from './supervisor-services.ts'
+import { moved } from '../base/rpc.ts'
 
-/** Addresses with failed logins that are counted individually. Beyond this they are counted in groups. */
-const ATTEMPT_ADDRESSES_MAX = 65_536
-/**
- * Nonces that a gateway remembers. When the table is full, signatures with a new nonce are rejected.
- * @limit Authentication
- */
-const NONCES_MAX = 100_000
+/** How long the status port waits for a worker's report on its targets. */
+const TARGETS_ASK_MS_MAX = 1_000
 /** How often the key for TLS session tickets changes. The previous key stays valid for the same time. */
 export const TICKET_KEY_MS = 12 * 3_600_000
 /**
@@ -82,9 +61,6 @@ export type PoolParts = {
   readonly metricsLevel: MetricsLevel
   /** Number of rate limit counters. */
   readonly limitCounters: number
-  /** Memory of the HTTP cache. */
-  readonly cacheBytes: number
-  readonly cacheFiles: FilePlace | null
   /** Memory of the consumer store. */
   readonly consumerStore: ConsumerMemory
   /** Where to send spans. Null: nowhere. */
@@ -95,16 +71,14 @@ export type PoolParts = {
   readonly blocks: BlockSettings
   readonly deliveries: Pick<Deliveries, 'add'>
   readonly usage: Pick<UsageReporter, 'add' | 'forget'>
-  readonly counts: Pick<CountReporter, 'add' | 'endSessions'>
-  readonly adopter: Pick<KeyAdopter, 'answer'>
-  readonly renewals: Pick<RenewalRelay, 'respond'>
-  readonly endedSessions: EndedMemory
+  readonly counts: Pick<CountReporter, 'add'>
+  readonly services: Pick<SupervisorServices, 'shared' | 'call' | 'onWorkerExit'>
+  readonly warn: (fields: object, message: string) => void
   readonly affinityKey: AffinityMemory
   readonly events: Pick<Webhooks, 'add' | 'wanted'>
   readonly redis: RedisSettings | null
   readonly network: NetworkSettings
   readonly denied: DeniedPlaces
-  readonly onDenied: (denial: Denial) => void
   readonly clients: ClientBounds
   readonly ownPorts: readonly number[]
   readonly drainMs: number
@@ -123,12 +97,9 @@ export type PoolParts = {
  * The worker threads of a gateway. They share one port, one set of counters and one config. A thread that dies is
  * replaced.
  */
-export class WorkerPool implements LinkHandler {
+export class WorkerPool {
   readonly metrics: MetricsMemory
   readonly #counters: CounterMemory
-  readonly #cache: CacheMemory
-  readonly #attempts: CounterMemory
-  readonly #nonces: CounterMemory
   readonly #parts: PoolParts
   #workers: number
   readonly #links = new Map<number, WorkerLink>()
@@ -138,7 +109,6 @@ export class WorkerPool implements LinkHandler {
   /** Shared by all workers, so that any of them accepts a ticket. Null without an https port. */
   readonly #ticketKeys: TicketKeyMaker | null
   readonly #redisTroubles: RedisTroubles
-  readonly #warnings: Warnings
   #isShared = true
   #isStopping = false
   #isHeld = false
@@ -159,14 +129,9 @@ export class WorkerPool implements LinkHandler {
     this.#workers = parts.workers
     this.#ticketKeys = parts.addresses.https === null ? null : new TicketKeyMaker(TICKET_KEY_MS)
     this.#redisTroubles = new RedisTroubles(parts.alarms)
-    this.#warnings = new Warnings(parts.logger)
     this.metrics = makeMetrics(parts.workers, parts.metricsLevel)
     const seed = [randomInt(2 ** 32), randomInt(2 ** 32)] as const
-    this.#cache = makeCacheMemory(parts.cacheBytes, seed, parts.cacheFiles)
     this.#counters = makeCounterMemory(parts.limitCounters, parts.workers, seed)
-    // More room than needed, because pages fill unevenly. Unused memory costs nothing.
-    this.#attempts = makeCounterMemory(4 * ATTEMPT_ADDRESSES_MAX, parts.workers, seed)
-    this.#nonces = makeCounterMemory(2 * NONCES_MAX, parts.workers, seed)
   }
 
   /** Whether all ports are known. */
@@ -207,13 +172,17 @@ export class WorkerPool implements LinkHandler {
   }
 
   #askTargets(): Promise<readonly (readonly UpstreamReport[] | null)[]> {
-    return Promise.all([...this.#links.values()].map((link) => link.askTargets()))
+    return Promise.all(
+      [...this.#links.values()].map((link) =>
+        within(link.calls.reportTargets(), TARGETS_ASK_MS_MAX),
+      ),
+    )
   }
 
   /** Reads counters through one worker, since all share them. Null if it does not respond in time. */
   async readCounters(counters: readonly CounterName[]): Promise<readonly Readings[] | null> {
     const link = [...this.#links.values()].find(({ isListening }) => isListening)
-    return (await link?.readCounters(counters)) ?? null
+    return link === undefined ? null : within(link.calls.readCounters(counters), READINGS_MS_MAX)
   }
 
   /** Starts the threads, which do not listen yet. Throws if a port is taken. */
@@ -241,7 +210,7 @@ export class WorkerPool implements LinkHandler {
     this.#whenListening = { resolve, reject }
     // With port 0, the first worker takes a free port, and the others share it.
     for (const link of this.#links.values()) {
-      if (this.#hasPorts || link.index === 0) this.#letListen(link)
+      if (this.#hasPorts || link.index === 0) void this.#listen(link)
     }
     return promise
   }
@@ -259,13 +228,13 @@ export class WorkerPool implements LinkHandler {
   /** Holds new requests back, or releases them. Also applies to workers that start later. */
   hold(isHeld: boolean): void {
     this.#isHeld = isHeld
-    for (const link of this.#links.values()) link.hold(isHeld)
+    for (const link of this.#links.values()) link.send('hold', isHeld)
   }
 
   /** Starts or stops records for analytics and Sinks. */
   recordBlocks(isOn: boolean): void {
     this.#recordsBlocks = isOn
-    for (const link of this.#links.values()) link.recordBlocks(isOn)
+    for (const link of this.#links.values()) link.send('recordBlocks', isOn)
   }
 
   /** Stops accepting, waits at most `drainMs` for requests, and ends the threads. */
@@ -279,7 +248,7 @@ export class WorkerPool implements LinkHandler {
     const { promise, resolve } = Promise.withResolvers<void>()
     this.#whenGone = resolve
     const quietMs = Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE)
-    for (const link of this.#links.values()) link.drain(quietMs)
+    for (const link of this.#links.values()) void this.#drain(link, quietMs)
     const telling = setTimeout(() => {
       this.#parts.logger.warn({ drainMs }, 'requests under way are cut off')
     }, drainMs)
@@ -293,26 +262,80 @@ export class WorkerPool implements LinkHandler {
     clearTimeout(ending)
   }
 
-  onApplied(link: WorkerLink, details: WorkerDetails): void {
-    this.#failures = 0
-    if (link.index === Math.min(...this.#links.keys())) this.#details = details
-    this.#settle()
+  /** Only one worker adds the counts, because all share the counters. */
+  learnCounts({ seed, counts }: CountsResponse): void {
+    let left: CountsResponse['counts'] = counts
+    for (const link of this.#links.values()) {
+      link.send('learnCounts', { seed, counts: left })
+      left = []
+    }
   }
 
-  onPortsTried(link: WorkerLink, details: WorkerDetails): void {
-    if (link.index !== Math.min(...this.#links.keys())) return
-    this.#details = details
-    const { applied } = link
-    // A later step will include these details.
-    if (applied?.step === this.#appliedStep) this.#parts.onApplied(applied, details)
+  /** Passes a message to a plugin's service in one worker. Returns false if that worker is not running. */
+  sendToService(worker: number, plugin: string, ...args: readonly unknown[]): boolean {
+    const link = this.#links.get(worker)
+    link?.send('serviceMessage', plugin, ...args)
+    return link !== undefined
   }
 
-  onListening(link: WorkerLink, ports: Ports): void {
+  #handlerOf(link: () => WorkerLink): LinkHandler {
+    const { counts, deliveries, events, logger, records, services, usage, warn } = this.#parts
+    return {
+      writeRecords: (lines, count) =>
+        new Promise((resolve) => records?.file.write(lines, count, () => resolve(moved(lines)))),
+      addBlock(bytes, counted) {
+        deliveries.add({ bytes, ...counted })
+        return moved(bytes)
+      },
+      addCounts: (counted) => counts.add(counted),
+      addUsage: (batch, columns) => usage.add(link(), batch, columns),
+      addEvents: (gathered) => events.add(gathered),
+      redisChanged: (trouble) => this.#redisTroubles.heard(link().index, trouble),
+      warn,
+      log: (level, fields, message) => logger[level](fields, message),
+      callService: (plugin, name, ...args) => services.call(plugin, name, ...args),
+      onApplied: (details, isNewStep) => this.#onApplied(link(), details, isNewStep),
+      onGone: (reason) => this.#onGone(link(), reason),
+    }
+  }
+
+  #onApplied(link: WorkerLink, details: WorkerDetails, isNewStep: boolean): void {
+    const isFirst = link.index === Math.min(...this.#links.keys())
+    if (isFirst) this.#details = details
+    if (isNewStep) {
+      this.#failures = 0
+      this.#settle()
+    } else if (isFirst && link.applied?.step === this.#appliedStep) {
+      // Otherwise a later step includes these details.
+      this.#parts.onApplied(link.applied, details)
+    }
+  }
+
+  /** Never rejects. */
+  async #listen(link: WorkerLink): Promise<void> {
+    const { http, https } = this.#parts.addresses
+    const addresses = {
+      http: { host: http.host, port: this.#ports.http },
+      https: https === null ? null : { host: https.host, port: this.#ports.https ?? 0 },
+    }
+    // The call fails only if the thread ends, which `#onGone` handles.
+    const result = await link.calls.listen(addresses, this.#isShared).catch(() => null)
+    if (result === null) return
+    if ('http' in result) return this.#onListening(link, result)
+    this.#parts.logger.error({ worker: link.index, ...result }, 'a worker cannot listen')
+    this.#whenListening?.reject(new RaftwayError('INTERNAL', result.reason, { extra: result }))
+    this.#whenListening = null
+    // It is replaced, with growing delays.
+    await link.terminate()
+  }
+
+  #onListening(link: WorkerLink, ports: Ports): void {
+    link.isListening = true
     this.#failures = 0
     const isFirst = !this.#hasPorts
     this.#ports = ports
     if (isFirst) {
-      for (const other of this.#links.values()) if (other !== link) this.#letListen(other)
+      for (const other of this.#links.values()) if (other !== link) void this.#listen(other)
     }
     if (this.listening === this.#workers) {
       this.#whenListening?.resolve(ports)
@@ -321,96 +344,19 @@ export class WorkerPool implements LinkHandler {
     this.#settle()
   }
 
-  onListenFailed(
-    link: WorkerLink,
-    failure: { readonly code: string; readonly reason: string },
-  ): void {
-    this.#parts.logger.error({ worker: link.index, ...failure }, 'a worker cannot listen')
-    this.#whenListening?.reject(new RaftwayError('INTERNAL', failure.reason, { extra: failure }))
-    this.#whenListening = null
-    // It is replaced, with growing delays.
-    void link.terminate()
+  /** Never rejects. */
+  async #drain(link: WorkerLink, quietMs: number): Promise<void> {
+    await link.calls.drain(quietMs).catch(() => {})
+    link.isListening = false
+    await link.terminate()
   }
 
-  onRecords(link: WorkerLink, lines: Uint8Array<ArrayBuffer>, records: number): void {
-    this.#parts.records?.file.write(lines, records, () => link.recordsTaken(lines))
-  }
-
-  onBlock(link: WorkerLink, block: RecordBlock): void {
-    this.#parts.deliveries.add(block)
-    link.blockTaken(block)
-  }
-
-  onCounts(counts: readonly Counted[]): void {
-    this.#parts.counts.add(counts)
-  }
-
-  onSessions(ended: readonly EndedSession[]): void {
-    this.#parts.counts.endSessions(ended)
-  }
-
-  /** Only one worker adds the counts, because all share the counters. */
-  learnCounts({ seed, counts }: CountsResponse): void {
-    let left: CountsResponse['counts'] = counts
-    for (const link of this.#links.values()) {
-      link.learnCounts({ seed, counts: left })
-      left = []
-    }
-  }
-
-  onUsage(link: WorkerLink, batch: number, counts: readonly UsageColumn[]): void {
-    this.#parts.usage.add(link, batch, counts)
-  }
-
-  onEvents(events: GatheredEvents): void {
-    this.#parts.events.add(events)
-  }
-
-  onRedis(link: WorkerLink, trouble: string | null): void {
-    this.#redisTroubles.heard(link.index, trouble)
-  }
-
-  onDenied(denial: Denial): void {
-    this.#parts.onDenied(denial)
-  }
-
-  onWarning(fields: object, message: string): void {
-    this.#warnings.say(fields, message)
-  }
-
-  onLog(level: 'info' | 'warn', fields: object, message: string): void {
-    this.#parts.logger[level](fields, message)
-  }
-
-  onJoinFetch(worker: number, key: string, port: MessagePort): void {
-    const link = this.#links.get(worker)
-    if (link === undefined) port.close()
-    else link.joinFetch(key, port)
-  }
-
-  onAdopt(request: AdoptionRequest, port: MessagePort): void {
-    // Never rejects.
-    void this.#parts.adopter.answer(request, port)
-  }
-
-  onRenewal(message: RenewalMessage): void {
-    // Never rejects.
-    void this.#parts.renewals.respond(message)
-  }
-
-  onDrained(link: WorkerLink): void {
-    void link.terminate()
-  }
-
-  onGone(link: WorkerLink, reason: string): void {
+  #onGone(link: WorkerLink, reason: string): void {
     this.#links.delete(link.index)
     this.#redisTroubles.forget(link.index)
     this.#parts.usage.forget(link)
-    const { counters: ended } = this.#parts.endedSessions
-    for (const memory of [this.#counters, this.#attempts, this.#nonces, ended]) {
-      releaseWorker(memory, link.index, this.#parts.workers)
-    }
-    releaseCache(this.#cache, link.index)
+    releaseWorker(this.#counters, link.index, this.#parts.workers)
+    this.#parts.services.onWorkerExit(link.index)
     if (this.#isStopping) {
       if (this.#links.size === 0) this.#whenGone?.()
       // The dead worker may have been the last one that had not applied a change.
@@ -431,16 +377,13 @@ export class WorkerPool implements LinkHandler {
 
   #spawn(index: number): WorkerLink {
     const ticketKeys = this.#ticketKeys?.memory ?? null
-    const link = new WorkerLink(
+    const link: WorkerLink = new WorkerLink(
       {
         index,
         metrics: this.metrics,
         counters: this.#counters,
-        cache: this.#cache,
-        attempts: this.#attempts,
-        endedSessions: this.#parts.endedSessions,
+        services: this.#parts.services.shared,
         affinityKey: this.#parts.affinityKey,
-        nonces: this.#nonces,
         consumerStore: this.#parts.consumerStore,
         records: this.#parts.records?.settings ?? null,
         blocks: { ...this.#parts.blocks, isOn: this.#recordsBlocks },
@@ -457,10 +400,10 @@ export class WorkerPool implements LinkHandler {
         shedLateMs: this.#parts.shedLateMs,
         routeDrainMs: this.#parts.routeDrainMs,
       },
-      this,
+      this.#handlerOf(() => link),
     )
     this.#links.set(index, link)
-    if (this.#isHeld) link.hold(true)
+    if (this.#isHeld) link.send('hold', true)
     return link
   }
 
@@ -472,17 +415,7 @@ export class WorkerPool implements LinkHandler {
     const link = this.#spawn(index)
     const whole = this.#parts.whole()
     if (whole !== null) link.giveAll(whole.parts, whole.to)
-    if (this.#hasPorts || this.#links.size === 1) this.#letListen(link)
-  }
-
-  #letListen(link: WorkerLink): void {
-    const { http, https } = this.#parts.addresses
-    const ports = this.#ports
-    const addresses = {
-      http: { host: http.host, port: ports.http },
-      https: https === null ? null : { host: https.host, port: ports.https ?? 0 },
-    }
-    link.listen(addresses, this.#isShared)
+    if (this.#hasPorts || this.#links.size === 1) void this.#listen(link)
   }
 
   /** A step is applied when every listening worker serves it. At start, all workers must listen first. */
@@ -498,4 +431,12 @@ export class WorkerPool implements LinkHandler {
     this.#appliedStep = least.step
     this.#parts.onApplied(least, this.#details)
   }
+}
+
+/** Resolves with the result of a call to a worker. Null: the worker has ended, or did not respond in time. */
+function within<T>(call: Promise<T>, timeoutMs: number): Promise<T | null> {
+  return new Promise((resolve) => {
+    const timer = setTimeout(resolve, timeoutMs, null)
+    void call.then(resolve, () => resolve(null)).finally(() => clearTimeout(timer))
+  })
 }

@@ -1,13 +1,9 @@
-import type { MessagePort } from 'node:worker_threads'
-import type { Denial } from '../../shared/net/target-guard.ts'
 import type { DeniedPlaces } from '../../shared/addresses/denied-targets.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
 import type { Counted } from '../../shared/protocols/count-sum.ts'
 import type { SealKeys } from '../../shared/definitions/secrets/seal.ts'
-import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import type { CounterName, Readings } from '../../shared/protocols/reading-protocol.ts'
 import type { Quarantined } from '../../shared/routing/types.ts'
-import type { CacheMemory } from '../../plugins/cache/store/cache-memory.ts'
 import type { ClientBounds } from '../downstream/client-bounds.ts'
 import type { UsageColumn } from '../callers/quotas/usage-columns.ts'
 import type { AffinityMemory } from '../base/affinity-key.ts'
@@ -20,14 +16,11 @@ import type { MetricsMemory } from '../base/metrics/slots.ts'
 import type { NetworkSettings } from '../downstream/network-options.ts'
 import type { Address } from './options.ts'
 import type { RedisSettings } from '../callers/redis/redis-settings.ts'
-import type { RecordBlock } from '../request/records/recorder.ts'
 import type { BlockSettings, RecordSettings } from '../request/records/settings.ts'
 import type { TraceSettings } from '../request/tracing/settings.ts'
-import type { EndedMemory } from '../../plugins/auth/oidc/ended-table.ts'
 import type { TicketMemory } from '../downstream/tls/ticket-keys.ts'
-import type { RenewalMessage } from '../../plugins/auth/oidc/renewals.ts'
-import type { AdoptionRequest } from '../../plugins/auth/key-auth/adoption-request.ts'
 import type { UpstreamReport } from '../upstream/report.ts'
+import type { RecordBlock } from '../request/records/recorder.ts'
 
 /** Start data of a worker. */
 export type WorkerStart = {
@@ -36,14 +29,9 @@ export type WorkerStart = {
   readonly metrics: MetricsMemory
   /** For rate limits. */
   readonly counters: CounterMemory
-  /** The HTTP cache. */
-  readonly cache: CacheMemory
-  /** For wrong credentials. */
-  readonly attempts: CounterMemory
-  readonly endedSessions: EndedMemory
+  /** What the services of plugins share, by the name of the plugin. */
+  readonly services: Readonly<Record<string, unknown>>
   readonly affinityKey: AffinityMemory
-  /** For signatures that are still valid. */
-  readonly nonces: CounterMemory
   readonly consumerStore: ConsumerMemory
   /** Null: no access records. */
   readonly records: RecordSettings | null
@@ -81,111 +69,73 @@ export type Ports = { readonly http: number; readonly https: number | null }
 /** The config that a worker serves. `step` counts the supervisor's changes and only grows. */
 export type Applied = { readonly step: number; readonly revision: number; readonly hash: string }
 
-/** Messages from the supervisor, processed in order. */
-export type ToWorker =
-  | {
-      readonly type: 'change'
-      readonly to: Applied
-      /** Canonical texts. Many texts are sent as UTF-8 lines in shared memory. */
-      readonly puts: readonly string[] | Uint8Array
-      readonly deletes: readonly DefinitionName[]
-      /** The index of the consumer store from this step on. Null if no Consumer changed. */
-      readonly consumers: ConsumerSlots | null
-      /** More messages for this step follow. Adopt the change, but do not confirm it yet. */
-      readonly isPartial: boolean
-    }
-  | { readonly type: 'listen'; readonly addresses: Addresses; readonly isShared: boolean }
-  /** New requests must wait, or need not wait any longer. */
-  | { readonly type: 'hold'; readonly isHeld: boolean }
-  /** These records were written or lost. Returns their memory. */
-  | { readonly type: 'records-taken'; readonly lines: Uint8Array<ArrayBuffer> }
-  /** Starts or stops records for analytics and Sinks. */
-  | { readonly type: 'record-blocks'; readonly isOn: boolean }
-  /** Returns the memory of a block. */
-  | { readonly type: 'block-taken'; readonly bytes: Uint8Array<ArrayBuffer> }
-  /** Idle connections stay open for `quietMs`. */
-  | { readonly type: 'drain'; readonly quietMs: number }
-  /** The cluster has this worker's usage up to a batch. */
-  | {
-      readonly type: 'learn-usage'
-      readonly totals: readonly UsageColumn[]
-      readonly through: number
-    }
-  /** Counts of shared limits at other gateways. Only one worker gets the counts, the others only the seed. */
-  | { readonly type: 'learn-counts'; readonly response: CountsResponse }
-  /** Another worker waits for a response that this one fetches. */
-  | { readonly type: 'join-fetch'; readonly key: string; readonly port: MessagePort }
-  /** The response is `targets` with the same number. */
-  | { readonly type: 'report-targets'; readonly ask: number }
-  /** The response is `readings` with the same number. */
-  | {
-      readonly type: 'read-counters'
-      readonly ask: number
-      readonly counters: readonly CounterName[]
-    }
+/** One step of the config, or a part of it. */
+export type Change = {
+  readonly to: Applied
+  /** Canonical texts. Many texts are sent as UTF-8 lines in shared memory. */
+  readonly puts: readonly string[] | Uint8Array
+  readonly deletes: readonly DefinitionName[]
+  /** The index of the consumer store from this step on. Null if no Consumer changed. */
+  readonly consumers: ConsumerSlots | null
+  /** More parts of this step follow, so the worker does not confirm it yet. */
+  readonly isPartial: boolean
+}
 
-/** Messages from a worker. */
-export type FromWorker =
-  | {
-      readonly type: 'applied'
-      readonly applied: Applied
-      readonly routes: number
-      readonly quarantined: readonly Quarantined[]
-    }
-  | {
-      /** Stream ports were opened or failed since the last `applied`. */
-      readonly type: 'ports-tried'
-      readonly routes: number
-      readonly quarantined: readonly Quarantined[]
-    }
-  | { readonly type: 'listening'; readonly ports: Ports }
-  | { readonly type: 'listen-failed'; readonly code: string; readonly reason: string }
-  /** Complete lines. The worker waits if too many are not written yet. */
-  | { readonly type: 'records'; readonly lines: Uint8Array<ArrayBuffer>; readonly records: number }
-  /** Records for analytics and Sinks. */
-  | { readonly type: 'block'; readonly block: RecordBlock }
+/** What a worker reports about the config that it serves. */
+export type WorkerDetails = {
+  readonly routes: number
+  readonly quarantined: readonly Quarantined[]
+}
+
+/** The functions of a worker, which the supervisor calls. */
+export type WorkerCalls = {
+  /** The worker confirms with `applied`. */
+  change(change: Change): void
+  /** Resolves with the ports, or with the reason for a failure. */
+  listen(
+    addresses: Addresses,
+    isShared: boolean,
+  ): Promise<Ports | { readonly code: string; readonly reason: string }>
+  /** Makes new requests wait, or releases them. */
+  hold(isHeld: boolean): void
+  /** Starts or stops records for analytics and Sinks. */
+  recordBlocks(isOn: boolean): void
+  /** Resolves after the last request. Idle connections stay open for `quietMs`. */
+  drain(quietMs: number): Promise<void>
+  /** The cluster's totals include this worker's usage up to a batch. */
+  learnUsage(totals: readonly UsageColumn[], through: number): void
+  /** Counts of shared limits at other gateways. One worker gets the counts, and the others only the seed. */
+  learnCounts(response: CountsResponse): void
+  reportTargets(): readonly UpstreamReport[]
+  readCounters(counters: readonly CounterName[]): Promise<readonly Readings[]>
+  /** A message for the service of a plugin. */
+  serviceMessage(plugin: string, ...args: readonly unknown[]): void
+}
+
+/** The functions of the supervisor, which a worker calls. */
+export type SupervisorCalls = {
+  /** Confirms a step. Null: only the details have changed, because Stream ports were opened or failed to open. */
+  applied(step: Applied | null, details: WorkerDetails): void
+  /** Writes complete lines to the access log, and then returns their memory. */
+  writeRecords(lines: Uint8Array<ArrayBuffer>, records: number): Promise<Uint8Array<ArrayBuffer>>
+  /** Copies records for analytics and Sinks, and returns their memory. */
+  addBlock(
+    bytes: Uint8Array<ArrayBuffer>,
+    counts: Omit<RecordBlock, 'bytes'>,
+  ): Uint8Array<ArrayBuffer>
   /** Counts of limits that all gateways share. */
-  | { readonly type: 'counts'; readonly counts: readonly Counted[] }
-  /** Sessions that a logout has ended here. An empty list only subscribes to those of other gateways. */
-  | { readonly type: 'sessions'; readonly ended: readonly EndedSession[] }
-  /** Use of quotas since the last batch. */
-  | { readonly type: 'usage'; readonly batch: number; readonly counts: readonly UsageColumn[] }
+  addCounts(counts: readonly Counted[]): void
+  /** Quota usage since the last batch. */
+  addUsage(batch: number, counts: readonly UsageColumn[]): void
   /** Request events that a Webhook needs. */
-  | ({ readonly type: 'events' } & GatheredEvents)
-  /** Why the Redis is unavailable. Null: it works again. */
-  | { readonly type: 'redis'; readonly trouble: string | null }
-  /** A definition names a forbidden target. */
-  | ({ readonly type: 'denied' } & Denial)
-  /** A warning for the operator. */
-  | { readonly type: 'warning'; readonly fields: object; readonly message: string }
-  /** A line for the gateway's log, each time. */
-  | {
-      readonly type: 'log'
-      readonly level: 'info' | 'warn'
-      readonly fields: object
-      readonly message: string
-    }
-  /** Wants to hear of a response that another worker fetches. */
-  | {
-      readonly type: 'join-fetch'
-      readonly worker: number
-      readonly key: string
-      readonly port: MessagePort
-    }
-  /** A key that an old gateway may know. The outcome goes into the port. */
-  | { readonly type: 'adopt'; readonly request: AdoptionRequest; readonly port: MessagePort }
-  | RenewalMessage
-  | { readonly type: 'drained' }
-  | {
-      readonly type: 'targets'
-      readonly ask: number
-      readonly upstreams: readonly UpstreamReport[]
-    }
-  | {
-      readonly type: 'readings'
-      readonly ask: number
-      readonly readings: readonly Readings[]
-    }
+  addEvents(events: GatheredEvents): void
+  /** Why Redis is unavailable. Null: it is available again. */
+  redisChanged(trouble: string | null): void
+  /** Logs a warning, unless the same one was logged recently. */
+  warn(fields: object, message: string): void
+  log(level: 'info' | 'warn', fields: object, message: string): void
+  callService(plugin: string, name: string, ...args: readonly unknown[]): Promise<unknown>
+}
 
 /** Copies bytes into memory that all workers can read. */
 export function sharedCopy(bytes: Uint8Array): Uint8Array {

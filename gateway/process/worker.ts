@@ -2,15 +2,13 @@ import { randomBytes, randomInt } from 'node:crypto'
 import { flushCompileCache } from 'node:module'
 import { performance } from 'node:perf_hooks'
 import { parentPort, workerData } from 'node:worker_threads'
-import { TargetGuard } from '../../shared/net/target-guard.ts'
-import { steadyMs } from '../base/steady-clock.ts'
-import { assert, unreachable } from '../../shared/assert.ts'
+import { TargetGuard, TARGET_DENIED } from '../../shared/net/target-guard.ts'
+import { sharedClockMs, steadyMs } from '../../shared/process/steady-clock.ts'
+import { assert } from '../../shared/assert.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { CountsResponse } from '../../shared/protocols/count-protocol.ts'
-import type { EndedSession } from '../../shared/callers/ended-sessions.ts'
 import { settleHeap } from '../../shared/process/settle-heap.ts'
 import { Random } from '../../shared/random.ts'
-import { WorkerCache } from '../../plugins/cache/store/worker-cache.ts'
 import { CurrentTable } from '../base/current-table.ts'
 import { linesOf } from '../config/last-good/last-good-format.ts'
 import { TableAdopter } from '../config/table-adopter.ts'
@@ -25,35 +23,26 @@ import { watchLateness } from './lateness.ts'
 import { workersOf } from '../callers/limits/counter-memory.ts'
 import { Counters } from '../callers/limits/counters.ts'
 import type { LimitStore } from '../callers/limits/limit-store.ts'
-import { readCounters } from '../callers/limits/readings.ts'
+import { readCounters } from '../request/limits/readings.ts'
 import { ruleOf, SharedCounts } from '../callers/limits/shared-counts.ts'
 import { Shedding } from '../callers/limits/shedding.ts'
 import { Http1Listener, type ListenerParts } from '../downstream/http1.ts'
 import { http2PartsOf } from '../downstream/http2-parts.ts'
-import type { CounterSink } from '../base/metrics/counters.ts'
 import { ClientCount } from '../base/metrics/client-count.ts'
 import { lookTogether } from '../base/metrics/looks.ts'
 import { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
 import { Pipeline } from '../request/pipeline.ts'
 import { trustedProxiesOf } from '../downstream/network-options.ts'
-import { loadPluginCode, type PluginCode } from '../request/phases/code.ts'
-import type { PluginServices } from '../request/phases/plugin.ts'
+import { loadPluginCode, type PluginCode, loadPluginServices } from '../request/phases/code.ts'
 import { containStrayErrors } from '../request/phases/plugin-scope.ts'
 import { Plugins } from '../request/phases/route-plugins.ts'
-import { renewalsOf } from '../../plugins/auth/oidc/renewals.ts'
-import { Adoptions } from '../../plugins/auth/key-auth/adoptions.ts'
 import { UsageBook } from '../callers/quotas/usage-book.ts'
 import { columnsOf, totalsOf } from '../callers/quotas/usage-columns.ts'
-import { Passwords } from '../../plugins/auth/basic-auth/passwords.ts'
 import { RequestHold } from '../request/request-hold.ts'
 import { RequestIds } from '../request/request-id.ts'
 import type { RedisSettings } from '../callers/redis/redis-settings.ts'
-import { Scripts, type ScriptServices } from '../../plugins/script/sandbox/scripts.ts'
 import { Secrets } from '../callers/secrets/secrets.ts'
-import { EndedTable } from '../../plugins/auth/oidc/ended-table.ts'
-import { Nonces } from '../../plugins/auth/hmac/nonces.ts'
-import { WorkerStreams } from '../downstream/streams/worker-streams.ts'
-import { McpSessions } from '../../plugins/mcp/sessions.ts'
+import { WorkerStreams } from './worker-streams.ts'
 import { Tunnels } from '../request/forward/tunnels.ts'
 import { activeChecks } from '../upstream/health/health-checks.ts'
 import { Connections } from '../upstream/connections/connections.ts'
@@ -62,9 +51,20 @@ import { targetProbe } from '../upstream/health/probes.ts'
 import { reportUpstreams } from '../upstream/report.ts'
 import type { TlsAcceptor } from '../downstream/tls/tls-acceptor.ts'
 import type { Tracer } from '../request/tracing/tracer.ts'
-import { workerRecorder } from './worker-records.ts'
-import type { FromWorker, ToWorker, WorkerStart } from './worker-protocol.ts'
+import type {
+  WorkerStart,
+  Addresses,
+  Change,
+  SupervisorCalls,
+  WorkerCalls,
+} from './worker-protocol.ts'
 import type { WorkerThreadData } from './worker-thread.ts'
+import type { PluginService } from '../request/phases/plugin.ts'
+import { Recorder } from '../request/records/recorder.ts'
+import { WorkerServices } from '../request/phases/worker-services.ts'
+import { connectThread, moved } from '../base/rpc.ts'
+import { subrequests } from '../request/forward/subrequest.ts'
+import type { RequestServices } from '../request/services.ts'
 
 /** How often a worker reports usage. */
 export const USAGE_REPORT_MS = 100
@@ -78,55 +78,54 @@ const { startPort } = workerData as WorkerThreadData // Only `startWorkerThread`
 const start = await new Promise<WorkerStart>((resolve) => startPort.once('message', resolve))
 startPort.close()
 
-type Tell = (message: FromWorker) => void
-
 type Optional = {
   readonly tracer: (metrics: WorkerMetrics) => Tracer | null
   readonly acceptor: (metrics: WorkerMetrics) => TlsAcceptor | null
   readonly limitStore: (LimitStore & { close(): void }) | null
   readonly pluginCode: PluginCode
+  readonly pluginServices: ReadonlyMap<string, PluginService>
 }
 
 /** Creates the parts of a worker thread. */
-function makeWorker(tell: Tell, optional: Optional) {
-  const { index, metrics: memory } = start
+function makeWorker(optional: Optional) {
+  const { index, metrics: memory, sealKeys, affinityKey } = start
   const deadlines = new Deadlines(now)
-  const guard = new TargetGuard(start.denied, (denial) => tell({ type: 'denied', ...denial }))
+  const guard = new TargetGuard(start.denied, (denial) => log('warn', denial, TARGET_DENIED))
   const connections = new Connections(deadlines, guard)
   const random = new Random(randomInt(2 ** 32))
-  const upstreams = liveUpstreams(connections, { guard, random, tell })
+  const upstreams = liveUpstreams(connections, guard, random)
   const current = new CurrentTable()
   const adopter = new TableAdopter(current, upstreams)
   const consumers = new Consumers(start.consumerStore)
-  const secrets = new Secrets(start.sealKeys)
-  const passwords = new Passwords()
-  const { sealKeys } = start
+  const secrets = new Secrets(sealKeys)
   const metrics = new WorkerMetrics(memory, index)
   const counters = new Counters(start.counters, index)
-  const attemptCounters = new Counters(start.attempts, index)
-  const tellEnded = (ended: readonly EndedSession[]): void => tell({ type: 'sessions', ended })
-  const endedSessions = new EndedTable(start.endedSessions, index, tellEnded)
   const usage = new UsageBook(counters.seed)
   const sharedCounts = new SharedCounts(counters.seed)
-  const { limitStore } = optional
-  const cache = new WorkerCache(start.cache, index, tell)
-  const counting = { counters, attemptCounters, sharedCounts, limitStore, usage }
-  const nonces = new Nonces(start.nonces, index)
-  const keys = { adoptions: new Adoptions(tell), sealKeys, passwords, nonces, endedSessions }
-  const warn: PluginServices['warn'] = (fields, message) =>
-    tell({ type: 'warning', fields, message })
-  const log: ScriptServices['log'] = (level, fields, message) =>
-    tell({ type: 'log', level, fields, message })
-  const scripts = new Scripts({ upstreams, current, secrets, after, now, warn, log })
+  const counting = { counters, sharedCounts, limitStore: optional.limitStore, usage }
   const tls = optional.acceptor(metrics)
-  const shared = { after, current, metrics, random, shedding: sheddingOf(), tls, warn }
-  const own = { consumers, secrets, scripts, guard, cache, epochMs, steadyMs }
-  const services = { ...shared, ...own, ...keys, ...counting, renewals: renewalsOf(tell) }
-  const plugins = new Plugins(services, optional.pluginCode)
+  const shared = { after, current, metrics, now, random, shedding: sheddingOf(), tls, warn }
+  const own = {
+    affinityKey,
+    consumers,
+    secrets,
+    sealKeys,
+    guard,
+    epochMs,
+    steadyMs,
+    sharedClockMs,
+    log,
+  }
+  const services = new WorkerServices(
+    optional.pluginServices,
+    { ...shared, ...own, ...counting, subrequest: subrequests({ ...shared, upstreams }) },
+    { worker: index, shared: start.services, call: (...args) => supervisor.callService(...args) },
+  )
+  const plugins = new Plugins(services.services, optional.pluginCode)
   const held = heldRequests({ consumers, plugins, current, deadlines })
   const requestIds = new RequestIds()
   const hold = new RequestHold()
-  const records = workerRecorder(start, { metrics, random, tell, epochMs })
+  const records = recorderOf(metrics, random)
   const events = new RequestEvents(start.events)
   const tracer = optional.tracer(metrics)
   const live = {
@@ -138,24 +137,17 @@ function makeWorker(tell: Tell, optional: Optional) {
     events,
     tracer,
     requestIds,
-    mcpSessions: new McpSessions(start.affinityKey),
     hold,
-    now,
   }
-  const pipeline = new Pipeline(live)
-  const listeners = listenersOf(tls, metrics, {
-    serve: pipeline.serve,
-    nextRequestId: () => requestIds.next(),
-    onRefused: (refused) => {
-      metrics.count('refused')
-      if (refused !== null) records.addRefused(refused)
-    },
-    onTooMany: () => metrics.count('clientsRefused'),
+  const listeners = listenersOf(new Pipeline(live), live, deadlines)
+  const streams = new WorkerStreams({
+    ...live,
+    start,
+    guard,
     deadlines,
-    ...aboutClients(),
+    onApplied: (...args) => tell('applied', ...args),
   })
-  const streams = new WorkerStreams({ ...live, start, guard, deadlines, tell })
-  return { ...live, adopter, ...own, connections, listeners, streams, ...counting }
+  return { ...live, adopter, services, ...own, connections, listeners, streams, ...counting }
 }
 
 type Parts = ReturnType<typeof makeWorker>
@@ -173,80 +165,57 @@ function heldRequests(parts: {
   return { routeDrain, tunnels: new Tunnels(deadlines, routeDrain) }
 }
 
-/** Runs a worker thread: its listeners, its routing table, its connections. The supervisor controls it by messages. */
-function runWorker(tell: Tell, optional: Optional): (message: ToWorker) => void {
-  const parts = makeWorker(tell, optional)
-  const telling = setInterval(() => tellUsage(parts, tell), USAGE_REPORT_MS)
+/** Creates the Recorder. The supervisor returns the memory of each batch. */
+function recorderOf(metrics: WorkerMetrics, random: Random): Recorder {
+  const recorder: Recorder = new Recorder({
+    ...start.blocks,
+    metrics,
+    random,
+    epochMs,
+    log: start.records,
+    later: after,
+    sendLines: ({ bytes, records }) =>
+      void supervisor
+        .writeRecords(moved(bytes), records)
+        .then((back) => recorder.lines.taken(back)),
+    sendBlock: ({ bytes, ...counts }) =>
+      void supervisor.addBlock(moved(bytes), counts).then((back) => recorder.blocks.taken(back)),
+  })
+  return recorder
+}
+
+/** Starts the timers of a worker, and returns the functions with which the supervisor controls it. */
+function runWorker(parts: Parts): WorkerCalls {
+  const reporting = setInterval(() => reportUsage(parts), USAGE_REPORT_MS)
   lookTogether(SERIES_LOOK_MS, () => {
     parts.metrics.look(parts.current)
     parts.streams.lookAtSeries()
   })
-  return (message) => {
-    switch (message.type) {
-      case 'change':
-        change(parts, message)
-        return
-      case 'listen':
-        // `listen` and `drain` handle their own failures, or end the thread, which the supervisor notices.
-        void listen({ ...parts.listeners, streams: parts.streams }, message, tell)
-        return
-      case 'hold':
-        parts.hold.set(message.isHeld)
-        return
-      case 'records-taken':
-        parts.records.lines.taken(message.lines)
-        return
-      case 'record-blocks':
-        parts.records.sendsBlocks = message.isOn
-        return
-      case 'block-taken':
-        parts.records.blocks.taken(message.bytes)
-        return
-      case 'join-fetch':
-        parts.cache.joined(message.key, message.port)
-        return
-      case 'drain':
-        void drain(parts, { quietMs: message.quietMs, telling }, tell)
-        return
-      case 'learn-usage':
-        parts.usage.learn(totalsOf(message.totals), message.through)
-        return
-      case 'learn-counts':
-        learnCounts(parts, message.response)
-        return
-      case 'report-targets':
-        tell(respondTo(message, parts.upstreams, now()))
-        return
-      case 'read-counters':
-        // Never rejects.
-        void tellReadings(parts, message, tell)
-        return
-      default:
-        unreachable(message)
-    }
+  return {
+    change: (step) => change(parts, step),
+    listen: (addresses, isShared) => listen(parts, addresses, isShared),
+    hold: (isHeld) => parts.hold.set(isHeld),
+    recordBlocks: (isOn) => void (parts.records.sendsBlocks = isOn),
+    drain: (quietMs) => drain(parts, quietMs, reporting),
+    learnUsage: (totals, through) => parts.usage.learn(totalsOf(totals), through),
+    learnCounts: (response) => learnCounts(parts, response),
+    reportTargets: () => reportUpstreams(parts.upstreams.all(), now()),
+    readCounters(counters) {
+      const workers = workersOf(start.counters)
+      return readCounters(counters, { ...parts, workers, sharedSeed: parts.sharedCounts.seed })
+    },
+    serviceMessage: (plugin, ...args) => parts.services.onMessage(plugin, ...args),
   }
 }
 
-/** Reports the use of quotas, the counts of shared limits, and events. */
-function tellUsage({ events, sharedCounts, usage }: Parts, tell: Tell): void {
+/** Reports quota usage, the counts of shared limits, and events. */
+function reportUsage({ events, sharedCounts, usage }: Parts): void {
   const happened = events.take()
-  if (happened !== null) tell({ type: 'events', ...happened })
+  if (happened !== null) tell('addEvents', happened)
   const counts = sharedCounts.take()
-  if (counts !== null) tell({ type: 'counts', counts })
+  if (counts !== null) tell('addCounts', counts)
   const taken = usage.take(epochMs())
-  if (taken === null) return
-  tell({ type: 'usage', batch: taken.batch, counts: columnsOf(taken.counts) })
-}
-
-async function tellReadings(
-  parts: Parts,
-  { ask, counters }: Extract<ToWorker, { type: 'read-counters' }>,
-  tell: Tell,
-): Promise<void> {
-  const workers = workersOf(start.counters)
-  const { seed: sharedSeed } = parts.sharedCounts
-  const readings = await readCounters(counters, { ...parts, workers, sharedSeed, steadyMs })
-  tell({ type: 'readings', ask, readings })
+  if (taken !== null) tell('addUsage', taken.batch, columnsOf(taken.counts))
 }
 
 /** The counters are shared by all workers, so only one worker adds these counts. */
@@ -261,13 +230,13 @@ function learnCounts(
   }
 }
 
-function change(parts: Parts, message: Extract<ToWorker, { type: 'change' }>): void {
-  const { adopter, consumers, current, routeDrain, metrics, scripts, secrets, streams, tls } = parts
+function change(parts: Parts, message: Change): void {
+  const { adopter, consumers, current, routeDrain, metrics, secrets, services, streams, tls } =
+    parts
   const puts = textsOf(message)
-  parts.cache.purges.adopt(puts)
   if (message.consumers !== null) consumers.adopt(message.to.step, message.consumers)
   const closed = secrets.adopt(puts, message.deletes)
-  scripts.expect(puts)
+  services.onConfig(puts)
   const unusable = tls?.certificates.adopt(puts, message.deletes) ?? []
   const quarantined = [...adopter.adopt(puts, message.deletes), ...unusable, ...closed]
   metrics.configChanged(now(), current)
@@ -276,59 +245,64 @@ function change(parts: Parts, message: Extract<ToWorker, { type: 'change' }>): v
   if (!message.isPartial) streams.applied(message.to, quarantined)
 }
 
-async function drain(
-  parts: Parts,
-  { quietMs, telling }: { readonly quietMs: number; readonly telling: NodeJS.Timeout },
-  tell: Tell,
-): Promise<void> {
-  const { connections, limitStore, listeners, records, scripts } = parts
+async function drain(parts: Parts, quietMs: number, reporting: NodeJS.Timeout): Promise<void> {
+  const { connections, limitStore, listeners, records, services } = parts
   const { streams, tracer, tunnels, upstreams } = parts
   const times = { quietMs, drainMs: start.drainMs }
   await Promise.all([drainTraffic({ ...listeners, tunnels }, times), streams.drain()])
-  await scripts.close()
-  parts.cache.onClose()
+  await services.close()
   upstreams.close()
   await connections.close()
   limitStore?.close()
   records.flush()
   await tracer?.close()
-  clearInterval(telling)
-  tellUsage(parts, tell)
-  tell({ type: 'drained' })
+  clearInterval(reporting)
+  reportUsage(parts)
 }
 
-function textsOf({ puts }: Extract<ToWorker, { type: 'change' }>): readonly string[] {
+function textsOf({ puts }: Change): readonly string[] {
   return puts instanceof Uint8Array ? linesOf(new Uint8Array(puts)) : puts
 }
 
 type Listeners = { readonly http: Http1Listener; readonly https: Http1Listener | null }
 
-/** The options that concern clients: trusted proxies and limits. */
-function aboutClients(): Pick<ListenerParts, 'bounds' | 'clients' | 'trusted' | 'proxyProtocol'> {
-  const { network, metrics, index } = start
-  return {
-    bounds: start.clients,
-    clients: new ClientCount(metrics, index),
-    trusted: trustedProxiesOf(network),
-    proxyProtocol: network.proxyProtocol,
-  }
-}
-
 function listenersOf(
-  tls: TlsAcceptor | null,
-  counts: CounterSink,
-  parts: Omit<ListenerParts, 'http2'>,
+  { serve }: Pipeline,
+  {
+    metrics,
+    records,
+    requestIds,
+    tls,
+  }: Pick<RequestServices, 'metrics' | 'records' | 'requestIds'> & {
+    readonly tls: TlsAcceptor | null
+  },
+  deadlines: Deadlines,
 ): Listeners {
-  const http2 = http2PartsOf(start.network.http2, counts)
+  const parts: Omit<ListenerParts, 'http2'> = {
+    serve,
+    nextRequestId: () => requestIds.next(),
+    onRefused: (refused) => {
+      metrics.count('refused')
+      if (refused !== null) records.addRefused(refused)
+    },
+    onTooMany: () => metrics.count('clientsRefused'),
+    deadlines,
+    bounds: start.clients,
+    clients: new ClientCount(start.metrics, start.index),
+    trusted: trustedProxiesOf(start.network),
+    proxyProtocol: start.network.proxyProtocol,
+  }
+  const http2 = http2PartsOf(start.network.http2, metrics)
   const https = tls === null ? null : new Http1Listener({ ...parts, tls, http2: http2.https })
   return { http: new Http1Listener({ ...parts, http2: http2.http }), https }
 }
 
 async function listen(
-  { http, https, streams }: Listeners & { readonly streams: WorkerStreams },
-  { addresses, isShared }: Extract<ToWorker, { type: 'listen' }>,
-  tell: Tell,
-): Promise<void> {
+  { listeners, streams }: Parts,
+  addresses: Addresses,
+  isShared: boolean,
+): ReturnType<WorkerCalls['listen']> {
+  const { http, https } = listeners
   try {
     const httpPort = await http.listen({ ...addresses.http, isShared })
     const httpsPort =
@@ -338,22 +312,24 @@ async function listen(
     const ports = { http: httpPort, https: httpsPort }
     // A ready gateway has the ports of its Streams too. So the gateway that had them before may now be stopped.
     await streams.open(ports, isShared)
-    tell({ type: 'listening', ports })
-    flushCompileCache()
-    // Collect garbage now, once. Later it would delay requests.
-    settleHeap(Infinity)
+    setImmediate(() => {
+      flushCompileCache()
+      // Collect garbage now, once. Later it would delay requests.
+      settleHeap(Infinity)
+    })
+    return ports
   } catch (error) {
     const code = error instanceof Error && 'code' in error ? String(error.code) : ''
-    tell({ type: 'listen-failed', code, reason: describeError(error) })
+    return { code, reason: describeError(error) }
   }
 }
 
 /** Loads optional modules only if they are used, because they cost memory. */
-async function loadOptional(tell: Tell): Promise<Optional> {
+async function loadOptional(): Promise<Optional> {
   const { traces, tls, redis } = start
   const tracing = traces === null ? null : await import('../request/tracing/tracer.ts')
   const accepting = tls === null ? null : await import('../downstream/tls/tls-acceptor.ts')
-  const limitStore = redis === null ? null : await limitStoreOf(redis, tell)
+  const limitStore = redis === null ? null : await limitStoreOf(redis)
   return {
     tracer: (metrics) =>
       traces === null || tracing === null ? null : new tracing.Tracer(traces, metrics),
@@ -363,15 +339,16 @@ async function loadOptional(tell: Tell): Promise<Optional> {
         : new accepting.TlsAcceptor(start.sealKeys, tls.ticketKeys, metrics, epochMs),
     limitStore,
     pluginCode: await loadPluginCode(),
+    pluginServices: await loadPluginServices(),
   }
 }
 
-async function limitStoreOf(redis: RedisSettings, tell: Tell): Promise<Optional['limitStore']> {
+async function limitStoreOf(redis: RedisSettings): Promise<Optional['limitStore']> {
   const { openRedisLimits } = await import('../callers/redis/redis-limits.ts')
   return openRedisLimits(redis, {
     random: new Random(randomInt(2 ** 32)),
     owner: randomBytes(8).toString('base64url'),
-    onTrouble: (trouble) => tell({ type: 'redis', trouble }),
+    onTrouble: (trouble) => tell('redisChanged', trouble),
   })
 }
 
@@ -397,9 +374,9 @@ function after(ms: number, run: () => void): () => void {
 
 function liveUpstreams(
   connections: Connections,
-  parts: { readonly guard: TargetGuard; readonly random: Random; readonly tell: Tell },
+  guard: TargetGuard,
+  random: Random,
 ): LiveUpstreams {
-  const { guard, random, tell } = parts
   const watchTargets = activeChecks({ probe: targetProbe(guard), now, random })
   const discover: Discover = (options, onChange) => new Discovery(options, { guard, now, onChange })
   return new LiveUpstreams(connections, {
@@ -407,27 +384,38 @@ function liveUpstreams(
     now,
     watchTargets,
     discover,
-    onBadResponse: (fields) =>
-      tell({ type: 'warning', fields, message: 'a target sent a malformed response' }),
+    onBadResponse: (fields) => warn(fields, 'a target sent a malformed response'),
   })
 }
 
-function respondTo(
-  { ask }: Extract<ToWorker, { type: 'report-targets' }>,
-  upstreams: LiveUpstreams,
-  nowMs: number,
-): FromWorker {
-  return { type: 'targets', ask, upstreams: reportUpstreams(upstreams.all(), nowMs) }
+/** Calls the supervisor without waiting for a result. */
+function tell<Name extends keyof SupervisorCalls>(
+  name: Name,
+  ...args: Parameters<SupervisorCalls[Name]>
+): void {
+  void supervisor.$callRaw({ method: name, args, event: true })
 }
 
-const port = parentPort
-assert(port !== null, 'this file runs as a worker thread')
-// Messages that arrive before this listener are queued.
-const tell: Tell = (message) => {
-  if (message.type === 'records') port.postMessage(message, [message.lines.buffer])
-  else if (message.type === 'block') port.postMessage(message, [message.block.bytes.buffer])
-  else if ('port' in message) port.postMessage(message, [message.port])
-  else port.postMessage(message)
+function warn(fields: object, message: string): void {
+  tell('warn', fields, message)
 }
+
+function log(level: 'info' | 'warn', fields: object, message: string): void {
+  tell('log', level, fields, message)
+}
+
+assert(parentPort !== null, 'this file runs as a worker thread')
 containStrayErrors()
-port.on('message', runWorker(tell, await loadOptional(tell)))
+const calls = {}
+const loaded = loadOptional().then((optional) =>
+  Object.assign(calls, runWorker(makeWorker(optional))),
+)
+// The port queues the supervisor's calls until it has a listener.
+const supervisor = connectThread<SupervisorCalls>(
+  {
+    postMessage: parentPort.postMessage.bind(parentPort),
+    on: (event, listener) => void loaded.then(() => parentPort?.on(event, listener)),
+  },
+  calls,
+)
+await loaded

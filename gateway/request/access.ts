@@ -1,4 +1,4 @@
-import { IDENTITY_FIELDS } from '../callers/consumers/identity-fields.ts'
+import { IDENTITY_FIELDS } from './identity-fields.ts'
 import { shedLoad } from './phases/shed-load.ts'
 import type { StageResult } from '../http/reply.ts'
 import type { Check, RequestContext } from './context.ts'
@@ -6,9 +6,9 @@ import type { RequestServices } from './services.ts'
 
 /** Runs the checks of the route's plugins until one of them replies. */
 export function accessStage(context: RequestContext, services: RequestServices): StageResult {
-  const { plugins } = context
+  const { plugins } = context.internal
   if (plugins === null) {
-    if (context.calledBy === null) context.dropped = IDENTITY_FIELDS
+    if (context.calledBy === null) context.outgoing.dropped = IDENTITY_FIELDS
     const { shedding } = services
     return shedding === null || shedding.share === 0 ? undefined : shedLoad(context, services)
   }
@@ -17,7 +17,7 @@ export function accessStage(context: RequestContext, services: RequestServices):
 
 /** Lets a plugin respond in place of the target. */
 export function respondStage(context: RequestContext): StageResult {
-  const respond = context.plugins?.respond ?? null
+  const respond = context.internal.plugins?.respond ?? null
   return respond === null ? undefined : runChecks(respond, context, 0)
 }
 

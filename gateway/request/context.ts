@@ -1,230 +1,298 @@
 import type { ErrorCode } from '../../shared/errors.ts'
-import type { McpOperation } from '../../shared/routing/mcp.ts'
 import type { CompiledRoute, CompiledTarget, CompiledUpstream } from '../../shared/routing/types.ts'
 import type { Entitlements } from '../callers/consumers/grants.ts'
 import type { RequestSecrets } from '../callers/secrets/request-secrets.ts'
 import type { FieldValue, FieldValues } from '../../shared/records/access-record.ts'
-import type { WorkerMetrics } from '../base/metrics/worker-metrics.ts'
 import type { Identity } from '../callers/consumers/identity.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
-import type { CutOff, Exchange, ExchangeHandler, ResponseWriter } from '../http/exchange.ts'
-import type { FetchTaker } from './fetch-taker.ts'
-import type { BodyFilter, WholeBody } from './phases/body-filter.ts'
+import type { Exchange, ExchangeHandler, ResponseWriter } from '../http/exchange.ts'
+import type { BodyFilter } from './phases/body-filter.ts'
 import { PLUGIN_SCOPE, type PluginScope } from './phases/plugin-scope.ts'
 import { isGrpc } from '../http/grpc.ts'
 import type { Reply, ResponseHandler, StageResult } from '../http/reply.ts'
 import { setPluginFields } from './records/plugin-fields.ts'
 import type { Trace } from './tracing/trace-parent.ts'
-
-/** The path and the query that a plugin has chosen for the target, encoded. Null: it has left that part alone. */
-export type ChosenAddress = { readonly path: string | null; readonly query: string | null }
-
-/** Is notified when a request has ended. */
-type RequestWatcher = { requestOver(): void }
+import type { FetchHandler } from './fetch-handler.ts'
 
 const NO_FIELDS: readonly string[] = []
 const NO_IDENTITIES: readonly Identity[] = []
 
-/** Takes what the target or the gateway says to a request that no client has sent: see `Fetch`. */
-type ResponseOwner = {
-  /** The fields are reused afterwards. `stickyLine` tells one client which target it may come back to. */
-  takeHead(fields: Fields, stickyLine: string): void
-  /** There is no response of a target. */
-  takeReply(reply: Reply): void
-}
-
-/** What the gateway knows of a request to an MCP server. */
-export type McpRequest = McpOperation & {
-  /** The target's own id, and the token of that target. Null: the request belongs to no session. */
-  readonly session: { readonly id: string; readonly token: string } | null
-  /** Whether limits leave it out: a client that is refused while it connects falls back to an old version for good. */
-  readonly isFree: boolean
-  /** Whether it may be sent again, although it is a POST. */
-  readonly isRepeatable: boolean
-  /** Whether the client waits for notifications. Its stream may be silent for days. */
-  readonly isListening: boolean
-  /** Gives the target its own session id. A reply if no target knows the session. */
-  enter(context: RequestContext): Reply | undefined
-  /** Gathers the body, to read its method, and to send it again. Null: it need not be gathered, or is too large. */
-  reader(): WholeBody | null
-  /** Takes the messages of the body from a plugin that has read it. A reply if the headers say something else. */
-  learn(operations: readonly McpOperation[]): Reply | undefined
-  /** The response headers for the client. Its session id names the target with this token. */
-  responseLines(lines: string, fields: Fields, token: string): string
-  /** Sets the record field and the metrics of a finished call. */
-  ended(context: RequestContext, metrics: WorkerMetrics, durationMs: number): void
-}
-
-/** What the gateway knows of a call to a model. The plugin `model` provides it. */
-export type ModelRequest = {
-  /** The model that the client asked for. Null: the body is not read yet, or names none that is served. */
-  readonly name: string | null
-  /** The last provider's name of the model. Null: no provider was asked. */
-  readonly providerModel: string | null
-  /** A label of the caller's Consumer. */
-  readonly team: string | null
-  /** 0 until `settle`, like `outputTokens` and `cost`. */
-  readonly inputTokens: number
-  readonly outputTokens: number
-  /** In the currency of the prices. */
-  readonly cost: number
-  /** From the start of the request to the first token of a stream. Null: there was none. */
-  readonly firstTokenMs: number | null
-  /** Whether the provider responds with an event stream. */
-  readonly isStream: boolean
-  /** Addresses the request to the next provider, and returns its upstream. Null: none is left. */
-  next(): CompiledUpstream | null
-  /** Looks at the head of a provider's response. Returns a reply if the client must not get the response. */
-  accept(status: number, fields: Fields, now: () => number): Reply | null
-  /** Counts the tokens, also of a call that broke off. Call it once, when the request has ended. */
-  settle(): void
-}
-
-/** The data of one request. Each stage of the pipeline sets fields that later stages read. */
+/** One request, as the pipeline and plugins see it. Each stage sets members that later stages read. */
 export class RequestContext {
+  /** The request as the client sent it. */
   readonly exchange: Exchange
+  /** On the clock `services.now`. */
   readonly startedAtMs: number
-  /** Whether this is a gRPC call. */
   readonly isGrpc: boolean
-  /** The request that an Api continues in this internal one. Null: the request comes from a client. */
+  /** A CORS preflight. Its route is that of the request that it announces. */
+  isPreflight = false
+  /** In an internal API, the request that it continues. Null: the request comes from a client. */
   calledBy: RequestContext | null = null
-  /** An internal API that continues this request has made the response depend on a credential, a header or the client's address. */
-  isCheckedInside = false
-  /** Set by `matchStage`. A request keeps its route when the config changes. */
+  /** Null if no route matches. A request keeps its route when the config changes. */
   route: CompiledRoute | null = null
+  /** A plugin may choose another one before the request is forwarded. */
   upstream: CompiledUpstream | null = null
-  /** Set for targets that are MCP servers. */
-  mcp: McpRequest | null = null
-  /** Set on routes with the plugin `model`. */
-  model: ModelRequest | null = null
-  /** Receives a copy of this request. Null: no mirror. */
-  mirrorUpstream: CompiledUpstream | null = null
-  /** The Secrets whose placeholders plugins have put into the request. Null: none. */
-  secrets: RequestSecrets | null = null
-  /** The credential is a password, or short enough to guess. */
-  isGuessable = false
+  /** Set before the phase `requestHead`. `assignRequestId` sets it earlier. */
+  requestId: string | null = null
   /** The authenticated caller. Null: the route needs none, or the caller is unknown. */
   identity: Identity | null = null
-  /** Identities of further credentials, where a route needs several. */
-  otherIdentities = NO_IDENTITIES
-  /** The owner of the credentials, also if they were refused. Null: unknown. */
-  shown: Identity | null = null
-  /** Entitlements of the caller. Null without an identity. */
-  entitlements: Entitlements | null = null
-  /** Lower-case names of request headers that are not forwarded. Null: all are. */
-  dropped: readonly string[] | null = null
-  /** Lower-case names of headers that may contain credentials. */
-  credentialFields = NO_FIELDS
-  /** Header lines added to the forwarded request. */
-  added = ''
-  /** Replaces the client's query. Null: the query is unchanged. */
-  query: string | null = null
-  /** The plugins of the route. Null: none. */
-  plugins: RoutePhases | null = null
-  /** Filters for the streamed request body. Null: none. */
-  bodyFilters: readonly BodyFilter[] | null = null
-  /** The whole request body, if a plugin needs it. Null: the body is streamed. */
-  gathered: Buffer | null = null
-  /** Receives the body while it is buffered. */
-  gathering: Pick<ExchangeHandler, 'onBodyData' | 'onBodyEnd'> | null = null
-  /** Bytes of the forwarded body. Null: unknown until it ends. */
-  bodyLength: number | null
-  /** Header lines added to the response, also to one of the gateway itself. */
-  responseLines = ''
-  /** Lower-case names of response headers that the client does not get. Null: it gets all. */
-  responseDropped: readonly string[] | null = null
-  /** A CORS preflight, handled by the route's `cors` plugin. */
-  isPreflight = false
-  /** Null: path and query for the target follow from the request and its route. */
-  chosenAddress: ChosenAddress | null = null
-  /** The method for the target. */
-  method: string
-  /** Path and query for the target. Set by `rewriteStage`. */
-  targetPath = ''
-  lines = ''
-  /** The protocol in the Upgrade header for the target. Null: none. */
-  upgrade: string | null = null
-  requestId: string | null = null
-  /** Set by `rewriteStage` where spans are made. */
-  trace: Trace | null = null
-  /** The response while plugins work on it. Null: none do. */
-  filteredResponse: { refuse(reply: Reply): void } | null = null
-  /** Status sent to the client. 0: none yet. */
+  readonly access: Access = {
+    entitlements: null,
+    others: NO_IDENTITIES,
+    presented: null,
+    isGuessable: false,
+    fields: NO_FIELDS,
+    isExempt: false,
+  }
+  /** What limits and quotas count instead of requests. Null: they count requests only. */
+  metering: Metering | null = null
+  readonly outgoing: OutgoingRequest
+  readonly attempt: Attempt = {
+    target: null,
+    token: null,
+    count: 0,
+    startedAtMs: 0,
+    upstreamMs: null,
+  }
+  readonly response: OutgoingResponse = {
+    lines: '',
+    dropped: null,
+    bytes: 0,
+    isPersonal: false,
+    isLive: false,
+  }
+  /** The status sent to the client. 0: none yet, or the client has disconnected. */
   status = 0
-  /** Why the gateway responded itself, or cut a response off. Null otherwise. */
+  /** Why the gateway responded itself, or aborted a response. Null otherwise. */
   code: ErrorCode | null = null
-  /** All targets of the upstream, if they were discovered. Null: they are fixed. */
-  discovered: readonly { readonly target: CompiledTarget }[] | null = null
-  /** Origin of the last target. Null: no attempt yet. */
-  target: string | null = null
-  /** Attempts so far. */
-  attempts = 0
-  /** When the last attempt began, on the clock of `startedAtMs`. */
-  attemptedAtMs = 0
-  /** From there to the response head. Null: no response yet. */
-  upstreamMs: number | null = null
-  /** Called when the request ends. Null: none. */
-  #waiting: { readonly watcher: RequestWatcher; readonly scope: PluginScope | undefined }[] | null =
-    null
-  #isOver = false
-  requestBytes = 0
-  responseBytes = 0
-  /** The record fields that plugins have set with `record`. Null: none. */
-  fields: (Record<string, FieldValue> & FieldValues) | null = null
-  /** Set for requests of the gateway itself, which are not counted or recorded. Null: a client has sent the request. */
-  fetch: ResponseOwner | null = null
-  /** The client's request that `fetch` is a copy of. Its caller counts for internal Apis. */
-  copyOf: RequestContext | null = null
+  /** Not part of the plugin API. */
+  readonly internal: Internal = {
+    isOver: false,
+    plugins: null,
+    states: null,
+    fields: null,
+    watchers: null,
+    upstreamKey: null,
+    failovers: 0,
+    mirror: null,
+    discovered: null,
+    bodyFilters: null,
+    gathering: null,
+    filteredResponse: null,
+    trace: null,
+    fetch: null,
+    copyOf: null,
+  }
 
   constructor(exchange: Exchange, startedAtMs: number) {
     this.exchange = exchange
-    this.method = exchange.method
-    this.bodyLength = exchange.bodyLength
     this.startedAtMs = startedAtMs
     this.isGrpc = exchange.protocol === 'HTTP/2' && isGrpc(exchange)
+    this.outgoing = {
+      method: exchange.method,
+      path: '',
+      query: null,
+      address: null,
+      lines: '',
+      added: '',
+      dropped: null,
+      upgrade: null,
+      body: null,
+      bodyLength: exchange.bodyLength,
+      bytes: 0,
+      secrets: null,
+      pinned: null,
+      isRepeatable: false,
+      idleMs: null,
+    }
   }
 
   /** Whether the request has ended. */
   get isOver(): boolean {
-    return this.#isOver
+    return this.internal.isOver
   }
 
-  /** Tells the APIs that have called this one that the response may be for this caller only. */
-  markAsPersonal(): void {
-    for (let each = this.calledBy; each !== null; each = each.calledBy) each.isCheckedInside = true
-  }
-
-  /** Calls the watcher once, when the request ends. Calls it at once if the request has ended. */
+  /** Calls the watcher once, after the phase `done`. Calls it at once if the request has ended. */
   whenOver(watcher: RequestWatcher): void {
-    if (this.#isOver) watcher.requestOver()
-    else (this.#waiting ??= []).push({ watcher, scope: PLUGIN_SCOPE.getStore() })
+    if (this.internal.isOver) watcher.requestOver()
+    else (this.internal.watchers ??= []).push({ watcher, scope: PLUGIN_SCOPE.getStore() })
   }
 
   /** Sets fields of the access record. Throws for a field that no manifest declares, and for a value of the wrong type. */
   record(values: FieldValues): void {
-    setPluginFields((this.fields ??= {}), values)
+    setPluginFields((this.internal.fields ??= {}), values)
+  }
+}
+
+/** What authentication has found, in addition to the identity. */
+type Access = {
+  /** Null without an identity. */
+  entitlements: Entitlements | null
+  /** The identities of further credentials, on a route that requires several. */
+  others: readonly Identity[]
+  /** The owner of the credentials, even if they were rejected. Null: unknown. */
+  presented: Identity | null
+  /** The credential is a password, or short enough to guess. */
+  isGuessable: boolean
+  /** Lower-case names of the headers that may contain credentials. */
+  fields: readonly string[]
+  /** The request counts against no limit or quota. */
+  isExempt: boolean
+}
+
+/** The tokens that a request uses. Limits and quotas read them when it has ended. */
+export type Metering = {
+  /** What limits select with `models`, and count by with `by: model`. Null: not known, so these limits do not apply. */
+  readonly name: string | null
+  readonly inputTokens: number
+  readonly outputTokens: number
+}
+
+/** The path and the query that a plugin has chosen for the target, encoded. Null: that part is unchanged. */
+export type ChosenAddress = { readonly path: string | null; readonly query: string | null }
+
+/**
+ * The request for the target. Up to the phase `requestHead`, plugins change `added`, `dropped`, `query` and `address`. The gateway
+ * then derives `lines` and `path` from them, and later phases change those.
+ */
+type OutgoingRequest = {
+  method: string
+  /** Path and query. */
+  path: string
+  /** Replaces the client's query. Null: unchanged. */
+  query: string | null
+  /** Null: the route decides. */
+  address: ChosenAddress | null
+  /** All header lines, each with its CRLF. */
+  lines: string
+  /** Header lines that plugins have added. */
+  added: string
+  /** Lower-case names of the client's headers that are not forwarded. Null: all are forwarded. */
+  dropped: readonly string[] | null
+  /** The protocol in the Upgrade header. Null: none. */
+  upgrade: string | null
+  /** The whole body, if a filter needs it. Null: the body is streamed. */
+  body: Buffer | null
+  /** Null: unknown until the body ends. */
+  bodyLength: number | null
+  /** Body bytes received from the client. */
+  bytes: number
+  /** The Secrets whose placeholders plugins have inserted. Null: none. */
+  secrets: RequestSecrets | null
+  /** The only target that can serve the request, by `attempt.token`, and the reply if it is gone. Null: any target. */
+  pinned: { readonly token: string; readonly lost: Reply } | null
+  /** The request may be retried, although its method is not idempotent. */
+  isRepeatable: boolean
+  /** Replaces the upstream's idle timeout, unless the route sets one. */
+  idleMs: number | null
+}
+
+/** The latest attempt to reach a target. */
+type Attempt = {
+  /** The origin of the target. Null: no attempt yet. */
+  target: string | null
+  /** Identifies the target that has responded, on every gateway. Set before the phase `responseHead`. */
+  token: string | null
+  /** Attempts so far. */
+  count: number
+  /** On the clock `services.now`. */
+  startedAtMs: number
+  /** From the start of the attempt to the response head. Null: no response yet. */
+  upstreamMs: number | null
+}
+
+/** The response for the client. */
+type OutgoingResponse = {
+  /** Header lines to add, each with its CRLF. The gateway's own replies get them too. */
+  lines: string
+  /** Lower-case names of the target's headers that the client does not get. Null: it gets all. */
+  dropped: readonly string[] | null
+  /** Body bytes sent. */
+  bytes: number
+  /** An internal API has made the response depend on a credential, a header or the client's address. */
+  isPersonal: boolean
+  /** The client waits for each piece, so the response must not be stored or held back. */
+  isLive: boolean
+}
+
+/** Is notified when a request has ended. */
+type RequestWatcher = { requestOver(): void }
+
+type Internal = {
+  isOver: boolean
+  /** The phases of the route's plugins. Null: it has none. */
+  plugins: RoutePhases | null
+  states: Map<object, unknown> | null
+  /** The record fields that plugins have set. */
+  fields: (Record<string, FieldValue> & FieldValues) | null
+  watchers: { readonly watcher: RequestWatcher; readonly scope: PluginScope | undefined }[] | null
+  /** The upstream that the route has chosen, whichever one plugins choose later. */
+  upstreamKey: string | null
+  failovers: number
+  /** Receives a copy of the request. */
+  mirror: CompiledUpstream | null
+  /** All targets of the upstream, if they were discovered. */
+  discovered: readonly { readonly target: CompiledTarget }[] | null
+  /** Filters for the streamed request body. */
+  bodyFilters: readonly BodyFilter[] | null
+  /** Receives the request body while it is buffered. */
+  gathering: Pick<ExchangeHandler, 'onBodyData' | 'onBodyEnd'> | null
+  /** The response while plugins work on it. */
+  filteredResponse: { refuse(reply: Reply): void } | null
+  trace: Trace | null
+  /** Set for a request of the gateway itself, which is not counted or recorded. */
+  fetch: {
+    /** The fields are reused afterwards. `stickyLine` starts a sticky session for one client. */
+    takeHead(fields: Fields, stickyLine: string): void
+    /** No target has responded. */
+    takeReply(reply: Reply): void
+  } | null
+  /** The client's request that `fetch` is a copy of. Internal APIs see its caller. */
+  copyOf: RequestContext | null
+}
+
+/** Private data of a plugin for each request. Create it once, in the plugin's module or in `compile`. */
+export class RequestState<T> {
+  /** Undefined until `set` is called for this request. */
+  get({ internal }: RequestContext): T | undefined {
+    return internal.states?.get(this) as T | undefined // Only `set` writes it.
   }
 
-  /** Runs the `done` phase. Called once, before the record is written. */
-  runDone(phase: NonNullable<RoutePhases['done']>): void {
-    this.#isOver = true
-    for (const done of phase) done(this)
+  /** Returns the value. */
+  set({ internal }: RequestContext, value: T): T {
+    ;(internal.states ??= new Map()).set(this, value)
+    return value
   }
+}
 
-  /** Ends the request. Called once. */
-  over(): void {
-    this.#isOver = true
-    const waiting = this.#waiting
-    if (waiting === null) return
-    this.#waiting = null
-    for (const { watcher, scope } of waiting) {
-      try {
-        watcher.requestOver()
-      } catch (error) {
-        // The other watchers must still release what they hold.
-        if (scope === undefined) throw error
-        scope.report(error)
-      }
+/** Tells the APIs that have called this one that the response may be for this caller only. */
+export function markAsPersonal({ calledBy }: RequestContext): void {
+  for (let each = calledBy; each !== null; each = each.calledBy) each.response.isPersonal = true
+}
+
+/** Returns the effects of the plugins on the request's route, in the order of the plugins. */
+export function effectsOf({ internal }: RequestContext): readonly Effects[] {
+  return internal.plugins?.effects ?? []
+}
+
+/** Whether a plugin of the request's route allows web pages of the request's Origin to call it. */
+export function allowsOrigin(context: RequestContext): boolean {
+  return context.internal.plugins?.allowsOrigin?.some((allows) => allows(context)) === true
+}
+
+/** Ends a request and notifies its watchers. Call it once. */
+export function endRequest({ internal }: RequestContext): void {
+  const { watchers } = internal
+  internal.isOver = true
+  if (watchers === null) return
+  internal.watchers = null
+  for (const { watcher, scope } of watchers) {
+    try {
+      watcher.requestOver()
+    } catch (error) {
+      // The other watchers must still release what they hold.
+      if (scope === undefined) throw error
+      scope.report(error)
     }
   }
 }
@@ -248,79 +316,112 @@ export type Fetching = {
   readonly context: RequestContext
   /** Continues after `onData` returned false. */
   resume(): void
-  /** Cancels the request. The taker gets no further event. */
+  /** Cancels the request. The handler gets no further event. */
   cancel(): void
+}
+
+/** The head of a response that a plugin serves. */
+export type ServedHead = {
+  readonly status: number
+  /** Header lines, each with its CRLF. */
+  readonly lines: string
+  /** Null: unknown until the body ends. */
+  readonly length: number | null
+  /** Whether the lines may contain addresses of the target. See `namesAddresses`. */
+  readonly hasAddresses: boolean
+  /** Returns a header by its lower-case name, for other plugins. */
+  readonly get: (name: string) => string | undefined
 }
 
 /** For a plugin that serves requests itself. Each request must end in one of `forward`, `reply` and `ended`. */
 export type Forwarder = {
   /** Forwards the request as if the plugin did not exist. */
   forward(context: RequestContext): void
+  /** Adds a `responseHead` phase to this request, before those of all plugins. */
+  editResponseHead(context: RequestContext, edit: NonNullable<PluginPhases['responseHead']>): void
   /** Sends a copy of this request that does not depend on the client. `lines` replace its header lines. */
-  fetch(context: RequestContext, lines: string, taker: FetchTaker): Fetching
+  fetch(context: RequestContext, lines: string, handler: FetchHandler): Fetching
+  /** Sends the events of the exchange to the handler. Until `release`, it is cut off if its route or its credential is removed. */
+  hold(context: RequestContext, handler: ExchangeHandler): void
+  release(handler: ExchangeHandler): void
+  /** Starts the response, through the response phases of all plugins. Returns the writer for its body. */
+  start(context: RequestContext, owner: ResponseHandler, head: ServedHead): ResponseWriter
   /** Ends a request with a reply of the gateway. */
   reply(context: RequestContext, reply: Reply): void
-  /** Counts and records a request. Call it before the last byte is sent: a client may look at the metrics then. */
-  ended(context: RequestContext): void
-  /** Ends a long request when its route or its credential is gone. */
-  readonly routeDrain: {
-    hold(holder: { onCutOff(code: CutOff): void }, context: RequestContext): void
-    release(holder: { onCutOff(code: CutOff): void }): void
-  }
+  /**
+   * Counts and records a request. Call it before the response ends, because a client may then look at the metrics. With the writer
+   * from `start`, it waits for plugins that still work on the response.
+   */
+  ended(context: RequestContext, writer?: ResponseWriter | null): void
 }
 
-/** The phases of a plugin after its check. */
+/** The phases of a plugin after `request`, in the order in which they run. */
 export type PluginPhases = {
-  /** Serves a request that has passed all checks. Returns false to forward it to the target. */
-  readonly serve?: (context: RequestContext, forwarder: Forwarder) => boolean
   /** Edits the request headers for the target. A reply ends the request. */
   readonly requestHead?: (head: HeadEdits, context: RequestContext) => Reply | undefined | void
-  /** Returns a filter for the request body. Null: not for this request. Not called without a body. */
+  /** Returns a filter for the request body, or null. Not called without a body. */
   readonly requestBody?: (context: RequestContext) => BodyFilter | null
-  /** Responds instead of the target, after all checks, also of the body. Returns `undefined` to forward the request. */
+  /** Responds instead of the target, after all checks, including those of the body. Returns `undefined` to forward the request. */
   readonly respond?: Check
-  /** Edits the response headers for the client, also of the gateway's own replies. */
+  /** Serves a request that has passed all checks, with a streamed response. Returns false to forward it. */
+  readonly serve?: (context: RequestContext, forwarder: Forwarder) => boolean
+  /** Inspects the head of a target's response, after the upstream's retries. A reply replaces the response. */
+  readonly upstreamHead?: (
+    status: number,
+    fields: Fields,
+    context: RequestContext,
+  ) => Reply | undefined
+  /**
+   * The upstream has failed, after its own retries: with 429 or 5xx, with an `UPSTREAM_…` error, or because a Secret may not go to
+   * its target. Returns another upstream to send the request to, or null. Not called once a streamed body has been sent.
+   */
+  readonly attemptFailed?: (
+    context: RequestContext,
+    failure: { readonly status: number; readonly code: ErrorCode | null },
+  ) => CompiledUpstream | null
+  /** Edits the response headers for the client, including those of the gateway's own replies. */
   readonly responseHead?: (status: number, head: HeadEdits, context: RequestContext) => void
-  /** Returns a filter for the body of a target's response. Null: not for this response. Not called without a body. */
+  /** Returns a filter for the body of a target's response, or null. Not called without a body. */
   readonly responseBody?: (context: RequestContext) => BodyFilter | null
   /**
-   * Returns a writer for the response, which sends it on to `out` in its own way and time. Body filters come before it. Also called for
-   * responses without a body. Not for operators' own plugins.
+   * Returns a writer that passes the response on to `out`, and may delay or change it. Body filters come before it. Also called for
+   * responses without a body.
    */
   readonly responseWriter?: (
     context: RequestContext,
     owner: ResponseHandler,
     out: ResponseWriter,
   ) => ResponseWriter
-  /** Changes a complete response of the gateway itself that is no error. Not for operators' own plugins, as `responseWriter`. */
+  /** Changes a reply of the gateway that is not an error. */
   readonly ownResponse?: (context: RequestContext, reply: Reply) => Reply
-  /** Changes an error of the gateway. Not for operators' own plugins. */
+  /** Changes an error of the gateway. */
   readonly ownError?: (context: RequestContext, reply: Reply) => Reply
-  /** The request has ended, successfully or not. */
+  /** The request has ended, successfully or not. Its access record is written afterwards. */
   readonly done?: (context: RequestContext) => void
-  /** Whether web pages of the request's Origin may call this route. */
+  /** Whether web pages of the request's Origin may call this route. With this phase, preflights take the route that they announce. */
   readonly allowsOrigin?: (context: RequestContext) => boolean
 }
 
-/** The functions of a route's plugins for one phase. Null: no plugin has the phase. */
-export type Phase<Name extends keyof PluginPhases> =
-  | readonly NonNullable<PluginPhases[Name]>[]
-  | null
+/** What a plugin does to requests and responses, for plugins that must take it into account. */
+export type Effects = {
+  /** The names of the response headers that it adds. */
+  readonly responseHeaders?: readonly string[]
+  /** JSON that differs whenever it would tell the target something else. Default for an operator's plugin: its options. */
+  readonly requestEdits?: unknown
+  /** Its edits may depend on anything in the request. Default for an operator's plugin: true. */
+  readonly runsCode?: boolean
+  /** Lower-case names of request headers to which it gives a new value each time, such as the request id. */
+  readonly uniqueHeaders?: readonly string[]
+  /** Whether it compresses responses of this content type. */
+  readonly compresses?: (contentType: string) => boolean
+}
 
-/** The functions of a route's plugins, by phase. */
+/** The functions of a route's plugins, by phase. Null: no plugin has the phase. */
 export type RoutePhases = {
+  readonly [Name in keyof PluginPhases]-?: readonly NonNullable<PluginPhases[Name]>[] | null
+} & {
   readonly checks: readonly Check[]
-  readonly serve: Phase<'serve'>
-  readonly requestHead: Phase<'requestHead'>
-  readonly requestBody: Phase<'requestBody'>
-  readonly respond: Phase<'respond'>
-  readonly responseHead: Phase<'responseHead'>
-  readonly responseBody: Phase<'responseBody'>
-  readonly responseWriter: Phase<'responseWriter'>
-  /** There is a `responseBody` or `responseWriter`. */
+  /** There is a `responseBody` or a `responseWriter`. */
   readonly changesResponse: boolean
-  readonly ownResponse: Phase<'ownResponse'>
-  readonly ownError: Phase<'ownError'>
-  readonly done: Phase<'done'>
-  readonly allowsOrigin: Phase<'allowsOrigin'>
+  readonly effects: readonly Effects[]
 }

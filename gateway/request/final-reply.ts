@@ -17,25 +17,26 @@ import type { SharedServices } from './phases/plugin.ts'
  * and code in the context.
  */
 export function finalReply(context: RequestContext, given: Reply, services: SharedServices): Reply {
-  if (context.fetch !== null) {
-    context.fetch.takeReply(given)
+  if (context.internal.fetch !== null) {
+    context.internal.fetch.takeReply(given)
     return given
   }
   const reply = written(context, given, services)
-  const phase = context.plugins === null ? null : context.plugins.responseHead
+  const phase = context.internal.plugins === null ? null : context.internal.plugins.responseHead
   let { lines } = reply
   if (phase !== null) {
     const head = responseEdits(context, { get: (name) => valueIn(reply.lines, name) })
     for (const edit of phase) edit(reply.status, head, context)
-    const { responseDropped } = context
+    const { dropped: responseDropped } = context.response
     if (responseDropped !== null) lines = without(lines, responseDropped)
   }
-  let sent = { ...reply, lines: lines + context.responseLines }
-  const changes = context.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
+  let sent = { ...reply, lines: lines + context.response.lines }
+  const changes =
+    context.internal.plugins?.[reply.code === null ? 'ownResponse' : 'ownError'] ?? null
   if (changes !== null) for (const change of changes) sent = change(context, sent)
   context.status = sent.status
   context.code = sent.code
-  context.responseBytes = sent.body.length
+  context.response.bytes = sent.body.length
   return sent
 }
 

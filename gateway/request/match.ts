@@ -1,7 +1,6 @@
 import {
   isStricter,
   matchRoute,
-  pluginsOf,
   upstreamOf,
   type RoutingTable,
 } from '../../shared/routing/table.ts'
@@ -16,11 +15,10 @@ import {
   SERVER_OPTIONS,
   type StageResult,
 } from '../http/reply.ts'
-import type { RequestContext } from './context.ts'
+import { type RequestContext, markAsPersonal } from './context.ts'
 import type { RequestServices } from './services.ts'
 import { allowsDestination } from './destination.ts'
 import { allowsDots, hasDotSegment } from './dot-segments.ts'
-import { McpCall } from '../../plugins/mcp/call.ts'
 import { branchKey } from './forward/choose-branch.ts'
 import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
 
@@ -43,16 +41,16 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (hasDots && (route === null || !allowsDots(route, exchange, table)))
     return refuseDots(context, services)
   if (route === null) {
-    context.plugins = table.defaults.plugins === null ? null : plugins.ofNoRoute()
+    context.internal.plugins = table.defaults.plugins === null ? null : plugins.ofNoRoute()
     return NOT_FOUND
   }
   context.route = route
-  if (context.calledBy !== null && isChosenByHeader(context, route, table)) context.markAsPersonal()
+  if (context.calledBy !== null && isChosenByHeader(context, route, table)) markAsPersonal(context)
   const { ownPlugins, traits, upstreamKey } = route
   const { bodyBytesMax, mirror, split, varyLine } = traits
-  if (varyLine !== null) context.responseLines = varyLine
+  if (varyLine !== null) context.response.lines = varyLine
   const hasPlugins = ownPlugins.merged !== null || table.defaults.plugins !== null
-  context.plugins = hasPlugins ? plugins.of(route) : null
+  context.internal.plugins = hasPlugins ? plugins.of(route) : null
   if (current.hasGuards || route.predicateCount > 0) {
     const ambiguous =
       refuseAmbiguousPath(context, services, isStricter) ?? refuseMethodOverride(context, services)
@@ -63,12 +61,14 @@ export function matchStage(context: RequestContext, services: RequestServices): 
   if (bodyBytesMax !== null && (exchange.bodyLength ?? 0) > bodyBytesMax) {
     return BODY_TOO_LARGE
   }
-  const key = split === null ? upstreamKey : branchKey(exchange, route, services)
+  const key = split === null ? upstreamKey : branchKey(context, route, services)
   const upstream = upstreamOf(table, key) ?? null
   context.upstream = upstream
-  if (upstream !== null && upstream.isMcp) context.mcp = new McpCall(exchange, services.mcpSessions)
+  context.internal.upstreamKey = key
+  if (upstream !== null && upstream.plugin !== null)
+    context.internal.plugins = plugins.withUpstream(route, upstream.plugin)
   if (mirror !== null && random.next() < mirror.share * 0x1_0000_0000) {
-    context.mirrorUpstream = upstreamOf(table, mirror.upstreamKey) ?? null
+    context.internal.mirror = upstreamOf(table, mirror.upstreamKey) ?? null
   }
   return undefined
 }
@@ -81,7 +81,7 @@ function refuseDots({ exchange }: RequestContext, { metrics }: RequestServices):
 
 /**
  * The route of an OPTIONS request. A CORS preflight (Fetch, CORS-preflight) takes the route of the request that it asks
- * about, if that route has `cors`. Where a header of that request would choose the route, such as a version, the preflight takes
+ * about, if a plugin of that route has `allowsOrigin`. Where a header of that request would choose the route, such as a version, the preflight takes
  * the first one that allows the request.
  */
 function routeOfOptions(
@@ -100,8 +100,7 @@ function routeOfOptions(
     announced.includes(name) &&
     (plugins.of(candidate)?.allowsOrigin ?? []).some((allows) => allows(context))
   const route = matchRoute(table, { method, host, path, query, header, mayMeet })
-  if (route === null || pluginsOf(table.defaults, route)?.cors === undefined)
-    return matchRoute(table, exchange)
+  if (route === null || !plugins.of(route)?.allowsOrigin) return matchRoute(table, exchange)
   context.isPreflight = true
   return route
 }

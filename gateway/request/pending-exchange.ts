@@ -7,11 +7,11 @@ type PendingExchangeOwner = Pick<ExchangeHandler, 'onAbort' | 'onCutOff'>
 
 /** Handles an exchange while a stage waits. Takes the body only if a plugin needs it whole. */
 export class PendingExchange implements ExchangeHandler {
-  readonly #context: Pick<RequestContext, 'gathering'>
+  readonly #context: RequestContext
   readonly #owner: PendingExchangeOwner
   #isOver = false
 
-  constructor(context: Pick<RequestContext, 'gathering'>, owner: PendingExchangeOwner) {
+  constructor(context: RequestContext, owner: PendingExchangeOwner) {
     this.#context = context
     this.#owner = owner
   }
@@ -23,11 +23,11 @@ export class PendingExchange implements ExchangeHandler {
 
   /** The body flows only while it is buffered. */
   onBodyData(bytes: Buffer, from: number, to: number): boolean {
-    return this.#context.gathering?.onBodyData(bytes, from, to) ?? false
+    return this.#context.internal.gathering?.onBodyData(bytes, from, to) ?? false
   }
 
   onBodyEnd(trailers: Fields | null): void {
-    this.#context.gathering?.onBodyEnd(trailers)
+    this.#context.internal.gathering?.onBodyEnd(trailers)
   }
 
   onBodyPause(): void {}

@@ -65,11 +65,11 @@ export class Pipeline {
     metrics.requestBegan()
     const context = new RequestContext(exchange, now())
     context.calledBy = caller
-    context.secrets = caller.secrets
+    context.outgoing.secrets = caller.outgoing.secrets
     context.identity = caller.identity
-    context.otherIdentities = caller.otherIdentities
-    context.shown = caller.shown
-    context.entitlements = caller.entitlements
+    context.access.others = caller.access.others
+    context.access.presented = caller.access.presented
+    context.access.entitlements = caller.access.entitlements
     // The table may be newer than the one that led here.
     if (hasInternalApi(current.table, exchange.api)) this.#run(context, 0)
     else this.#reply(context, NOT_FOUND)
@@ -77,7 +77,12 @@ export class Pipeline {
 
   #run(context: RequestContext, from: number): void {
     for (let at = from; at < STAGES.length; at++) {
-      if (at === PLAIN_STAGES && context.plugins === null && context.bodyLength === 0) break
+      if (
+        at === PLAIN_STAGES &&
+        context.internal.plugins === null &&
+        context.outgoing.bodyLength === 0
+      )
+        break
       const result = STAGES[at]?.(context, this.#services)
       if (result === undefined) continue
       if (result instanceof Promise) this.#wait(context, result, at + 1)
@@ -88,7 +93,7 @@ export class Pipeline {
       this.#reply(context, NO_UPSTREAM)
       return
     }
-    const { plugins } = context
+    const { plugins } = context.internal
     const serve = plugins === null ? null : plugins.serve
     if (serve !== null && serve.some((each) => each(context, this.#forwarder))) return
     new Forwarding(context, context.upstream, this.#services).start()

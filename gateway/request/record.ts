@@ -1,34 +1,22 @@
-import type { RequestContext } from './context.ts'
-import { guardedModel } from './phases/guarded-plugin.ts'
+import { type RequestContext, endRequest } from './context.ts'
 import type { RequestServices } from './services.ts'
 
 /** Counts a finished request, and writes its access record, event and span. Called once per request. */
 export function record(context: RequestContext, services: RequestServices): void {
-  const done = context.plugins?.done ?? null
-  if (context.fetch !== null) {
-    if (done !== null) context.runDone(done)
-    context.over()
-    return
-  }
-  const { mcp, route, status, requestBytes, responseBytes } = context
-  if (context.model !== null) settleModel(context, services)
+  const { internal, outgoing, response, route, status } = context
+  if (internal.fetch !== null) return endRequest(context)
   const durationMs = services.now() - context.startedAtMs
-  mcp?.ended(context, services.metrics, durationMs)
-  if (done !== null) context.runDone(done)
+  internal.isOver = true
+  if (internal.plugins?.done) for (const done of internal.plugins.done) done(context)
   services.metrics.requestEnded({
     route: route === null ? null : route.id,
     status,
     durationMs,
-    requestBytes,
-    responseBytes,
+    requestBytes: outgoing.bytes,
+    responseBytes: response.bytes,
   })
   if (context.code !== null) services.events.add(context)
   services.records.add(context, durationMs)
   services.tracer?.ended(context, durationMs)
-  context.over()
-}
-
-/** A function of its own, so that requests without a model allocate no closure. */
-function settleModel(context: RequestContext, services: RequestServices): void {
-  guardedModel(context, services, () => context.model?.settle(), undefined)
+  endRequest(context)
 }

@@ -35,7 +35,8 @@ export function bitOf(event: (typeof EVENT_NAMES)[number]): number {
 }
 
 /** The parts of a request that are used here. */
-type Refused = Pick<RequestContext, 'code' | 'route' | 'shown'> & {
+type Refused = Pick<RequestContext, 'code' | 'route'> & {
+  readonly access: Pick<RequestContext['access'], 'presented'>
   readonly exchange: Pick<Exchange, 'clientAddress'>
 }
 
@@ -58,12 +59,13 @@ export class RequestEvents {
   }
 
   /** Records a request that got an error response. */
-  add({ code, route, shown, exchange }: Refused): void {
+  add({ access, code, route, exchange }: Refused): void {
+    const { presented } = access
     const event = code === null ? undefined : EVENT_OF_CODE.get(code)
     if (code === null || event === undefined) return
     if ((Atomics.load(this.#wanted, 0) & bitOf(event)) === 0) return
     const client = exchange.clientAddress
-    const key = `${code} ${route?.id ?? ''} ${shown?.key ?? client}`
+    const key = `${code} ${route?.id ?? ''} ${presented?.key ?? client}`
     const known = this.#gathered.get(key)
     if (known === undefined && this.#gathered.size >= EVENTS_GATHERED_MAX) {
       this.#dropped += 1
@@ -74,8 +76,8 @@ export class RequestEvents {
       code,
       api: route?.api ?? null,
       route: route?.id ?? null,
-      consumer: shown?.consumer?.name ?? null,
-      credential: shown?.credential ?? null,
+      consumer: presented?.consumer?.name ?? null,
+      credential: presented?.credential ?? null,
       client,
       count: (known?.count ?? 0) + 1,
     })

@@ -33,3 +33,13 @@ export function requestIdOf(
   const given = exchange.header('x-request-id')
   return given !== undefined && isRequestId(given) ? given : ids.next()
 }
+
+const EARLY_IDS = new RequestIds()
+
+/** Returns the id of a request, for a plugin that needs it before the phase `requestHead`. */
+export function assignRequestId(context: {
+  readonly exchange: Exchange
+  requestId: string | null
+}): string {
+  return (context.requestId ??= requestIdOf(context.exchange, EARLY_IDS))
+}

@@ -20,10 +20,7 @@ export class RevocationCheck {
   }
 
   /** The callers of a request. Empty on routes without authentication. */
-  of({
-    identity,
-    otherIdentities,
-  }: Pick<RequestContext, 'identity' | 'otherIdentities'>): Caller[] {
+  of({ identity, access: { others: otherIdentities } }: RequestContext): Caller[] {
     return identity === null ? [] : [identity, ...otherIdentities].map((each) => new Caller(each))
   }
 

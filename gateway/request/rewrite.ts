@@ -15,11 +15,8 @@ export function rewriteStage(
   context: RequestContext,
   { requestIds, tracer }: RequestServices,
 ): StageResult {
-  const { exchange, mcp, plugins, route } = context
-  if (mcp !== null) {
-    const reply = mcp.enter(context)
-    if (reply !== undefined) return reply
-  }
+  const { exchange, route } = context
+  const { plugins } = context.internal
   if (plugins !== null && plugins.requestHead !== null) {
     // A plugin may have needed it before.
     context.requestId ??= requestIdOf(exchange, requestIds)
@@ -29,21 +26,21 @@ export function rewriteStage(
       if (reply !== undefined) return reply
     }
   }
-  const { dropped, added } = context
+  const { dropped, added } = context.outgoing
   const ids = plugins === null ? requestIds : idsOf(context, requestIds)
   const { lines: given, requestId, isLoop } = rewriteRequest(exchange, ids, dropped)
   if (isLoop) return LOOP
   const lines = given + added
-  context.lines = tracer === null ? lines : tracer.carry(context, lines)
+  context.outgoing.lines = tracer === null ? lines : tracer.carry(context, lines)
   context.requestId = requestId
   if (exchange.wantsUpgrade && exchange.bodyLength === 0) {
-    context.upgrade = allowedUpgrade(exchange.header('upgrade') ?? '')
+    context.outgoing.upgrade = allowedUpgrade(exchange.header('upgrade') ?? '')
   }
   const traits = route === null ? null : route.traits
   const isKept =
     traits === null || (traits.rewrite === null && traits.rewritePath === KEEP_PATH.rewritePath)
   if (plugins === null && isKept) {
-    context.targetPath = exchange.hasQuery ? `${exchange.path}?${exchange.query}` : exchange.path
+    context.outgoing.path = exchange.hasQuery ? `${exchange.path}?${exchange.query}` : exchange.path
     return undefined
   }
   return addressTarget(context)

@@ -114,9 +114,7 @@ export class RouteDrain {
     if (hold.route !== null && isUnchanged(this.#table, hold.route)) return
     const { context } = hold
     const route = matchRoute(this.#table, context.exchange)
-    // The provider of a model need not be an upstream of the route.
-    const key = context.model === null ? context.upstream?.key : context.route?.upstreamKey
-    if (route !== null && leadsTo(route, key)) {
+    if (route !== null && leadsTo(route, context.internal.upstreamKey)) {
       hold.route = route
       hold.endsAtMs = Number.POSITIVE_INFINITY
     } else if (hold.endsAtMs === Number.POSITIVE_INFINITY) {
@@ -125,10 +123,7 @@ export class RouteDrain {
   }
 }
 
-function leadsTo(
-  { upstreamKey, traits: { split } }: CompiledRoute,
-  key: string | undefined,
-): boolean {
+function leadsTo({ upstreamKey, traits: { split } }: CompiledRoute, key: string | null): boolean {
   return (
     upstreamKey === key || split?.branches.some((branch) => branch.upstreamKey === key) === true
   )

@@ -2,7 +2,6 @@ import type { RequestEvents } from './request-events.ts'
 import type { Recorder } from './records/recorder.ts'
 import type { Tracer } from './tracing/tracer.ts'
 import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
-import type { McpSessions } from '../../plugins/mcp/sessions.ts'
 import type { Tunnels } from './forward/tunnels.ts'
 import type { SharedServices } from './phases/plugin.ts'
 import type { Plugins } from './phases/route-plugins.ts'
@@ -12,10 +11,9 @@ import type { RouteDrain } from './route-drain.ts'
 
 /** What the requests of one worker share. The worker makes it once. */
 export type RequestServices = SharedServices & {
-  readonly plugins: Pick<Plugins, 'of' | 'ofNoRoute'>
+  readonly plugins: Pick<Plugins, 'of' | 'ofNoRoute' | 'ofUpstream' | 'withUpstream'>
   readonly upstreams: LiveUpstreams
   readonly tunnels: Tunnels
-  readonly mcpSessions: McpSessions
   readonly routeDrain: RouteDrain
   readonly records: Recorder
   readonly events: RequestEvents
@@ -23,6 +21,4 @@ export type RequestServices = SharedServices & {
   readonly tracer: Tracer | null
   readonly requestIds: RequestIds
   readonly hold: Pick<RequestHold, 'ended'>
-  /** Milliseconds from any fixed moment. */
-  readonly now: () => number
 }

@@ -16,12 +16,13 @@ const TOO_LONG = errorReply('TARGET_LINE_TOO_LONG.rewrite')
 
 /** Sets the method, path and query for the target. Returns a reply if there is no address that it may get. */
 export function addressTarget(context: RequestContext): Reply | undefined {
-  const { chosenAddress, route } = context
+  const { route } = context
+  const { address: chosenAddress } = context.outgoing
   const rewrite = route === null ? null : route.traits.rewrite
-  if (rewrite !== null) context.method = methodFor(context, rewrite)
+  if (rewrite !== null) context.outgoing.method = methodFor(context, rewrite)
   if (chosenAddress === null) return followRoute(context)
   const refusal = chosenAddress.path === null ? followRoute(context) : undefined
-  context.targetPath = withAddress(context.targetPath, chosenAddress)
+  context.outgoing.path = withAddress(context.outgoing.path, chosenAddress)
   return refusal
 }
 
@@ -32,14 +33,18 @@ export function withAddress(target: string, { path, query }: ChosenAddress): str
 }
 
 function followRoute(context: RequestContext): Reply | undefined {
-  const { exchange, query, route } = context
+  const { exchange, route } = context
+  const { query } = context.outgoing
   if (route !== null && route.traits.rewrite !== null)
     return rewriteAll(context, route.traits, route.traits.rewrite)
   const path = route === null ? exchange.path : route.traits.rewritePath(exchange.path)
   return setAddress(context, path, query ?? exchange.query)
 }
 
-function methodFor({ exchange, upgrade }: RequestContext, { method }: AddressRewrite): string {
+function methodFor(
+  { exchange, outgoing: { upgrade } }: RequestContext,
+  { method }: AddressRewrite,
+): string {
   // A WebSocket handshake is a GET. HEAD is a GET without the body.
   const isKept = upgrade !== null || (method === 'GET' && exchange.method === 'HEAD')
   return method === null || isKept ? exchange.method : method
@@ -51,7 +56,7 @@ function rewriteAll(
   rewrite: AddressRewrite,
 ): Reply | undefined {
   const { exchange } = context
-  const asked = { path: exchange.path, query: context.query ?? exchange.query }
+  const asked = { path: exchange.path, query: context.outgoing.query ?? exchange.query }
   const address = rewriteAddress({ rewritePath, rewrite }, asked, (variable) => {
     const value = variableValue(variable, context)
     return value === null ? null : encoded(value)
@@ -64,15 +69,21 @@ function rewriteAll(
 function setAddress(context: RequestContext, path: string, query: string): Reply | undefined {
   const { exchange } = context
   // A `?` without a query passes if nobody has edited the query.
-  const isEdited = query !== exchange.query || context.query !== null
+  const isEdited = query !== exchange.query || context.outgoing.query !== null
   const isBare = query === '' && (isEdited || !exchange.hasQuery)
-  context.targetPath = isBare ? path : `${path}?${query}`
+  context.outgoing.path = isBare ? path : `${path}?${query}`
   // A plugin may change it again. Then the last stage of the pipeline checks it.
-  return path === exchange.path || context.plugins !== null ? undefined : checkTarget(context)
+  return path === exchange.path || context.internal.plugins !== null
+    ? undefined
+    : checkTarget(context)
 }
 
 /** Applies the checks of a client's request target to the one that the target will get, whoever has changed it. */
-export function checkTarget({ exchange, route, targetPath }: RequestContext): Reply | undefined {
+export function checkTarget({
+  exchange,
+  route,
+  outgoing: { path: targetPath },
+}: RequestContext): Reply | undefined {
   const question = targetPath.indexOf('?')
   const path = question < 0 ? targetPath : targetPath.slice(0, question)
   if (path === exchange.path && (question < 0 || targetPath.slice(question + 1) === exchange.query))

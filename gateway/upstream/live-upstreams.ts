@@ -192,7 +192,7 @@ export class LiveUpstreams {
       breaker: breakerFor(compiled, old),
       budget: budgetFor(compiled, old, this.#parts.now()),
       byToken: new Map(
-        compiled.sticky === null && !compiled.isMcp
+        compiled.sticky === null && compiled.plugin === null
           ? []
           : targets.map((target) => [tokenOf(target), target]),
       ),

@@ -1,7 +1,5 @@
 import type { AclOptions, AclRule, declaration } from './options.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { Check } from '../../gateway/request/context.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
+import { errorReply, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
 
 const NOT_FOR_IT = errorReply('ACCESS_DENIED.labels')
 

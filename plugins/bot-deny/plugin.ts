@@ -1,8 +1,6 @@
 import type { BotDenyOptions, declaration, UserAgentPattern } from './options.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { Check } from '../../gateway/request/context.ts'
+import { errorReply, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
 import { compileRegex } from '../../shared/routing/compile/regex.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
 import { DecisionCache } from '../../shared/decision-cache.ts'
 
 export const compile: CompilePlugin<typeof declaration> = (options) => ({

@@ -1,8 +1,11 @@
 import type { BrownoutOptions, declaration } from './options.ts'
-import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
-import type { Check } from '../../gateway/request/context.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
-import { withRetryAfter } from '../../gateway/callers/limits/retry-after.ts'
+import {
+  errorReply,
+  withRetryAfter,
+  type Check,
+  type CompilePlugin,
+  type PluginServices,
+} from '../../gateway/plugin.ts'
 
 const USUAL = errorReply('SCHEDULED_BROWNOUT')
 

@@ -1,4 +1,4 @@
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import type { CompilePlugin } from '../../gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 export const compile: CompilePlugin<typeof declaration> = ({ bytesMax }) => ({

@@ -1,10 +1,10 @@
-import type { Identity } from '../../gateway/callers/consumers/identity.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import { without } from '../../gateway/http/hop-by-hop.ts'
-import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
-import { pluginsOf } from '../../shared/routing/table.ts'
-import { OWN_NAMES } from '../../shared/plugins/own.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
+import {
+  effectsOf,
+  without,
+  type Effects,
+  type Identity,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { digest } from './policy/variant.ts'
 
 /** Claims that change with each token of one caller, and tell a target nothing about who calls. */
@@ -30,39 +30,39 @@ const HANDLED = [
  * removed, here or in an API that has called this one. A script may turn a cookie into a user name, and remove the cookie.
  */
 export function compileCaller(
-  plugins: PluginSet,
-  { current }: Pick<PluginServices, 'current'>,
+  effects: readonly Effects[],
 ): (context: RequestContext) => string | null {
-  const ignored = ignoredBy(plugins)
-  const runsCode = ['script', ...OWN_NAMES].some((name) => Object.hasOwn(plugins, name))
+  const ignored = ignoredBy(effects)
+  const runsCode = effects.some((each) => each.runsCode)
   // Most requests of a route get the same headers.
   let last = { edits: '', hash: '' }
   return (context) => {
     const caller = callerOf(context)
-    const { added, calledBy, identity } = context
+    const { calledBy, identity } = context
+    const { added } = context.outgoing
     const told = identity?.told?.text ?? ''
     const isUnedited = !runsCode && (added === told || without(added, ignored) === told)
     if (isUnedited && calledBy === null) return caller
     let given = editsOf(context, ignored)
     for (let outer = calledBy; outer?.route; outer = outer.calledBy) {
-      given += editsOf(outer, ignoredBy(pluginsOf(current.table.defaults, outer.route) ?? {}))
+      given += editsOf(outer, ignoredBy(effectsOf(outer)))
     }
-    const edits = context.secrets?.hashed(given) ?? given
+    const edits = context.outgoing.secrets?.hashed(given) ?? given
     if (edits !== last.edits) last = { edits, hash: digest(edits) }
     return `${caller ?? ''}+${last.hash}`
   }
 }
 
-function editsOf({ added, dropped }: RequestContext, ignored: readonly string[]): string {
+function editsOf(
+  { outgoing: { added, dropped } }: RequestContext,
+  ignored: readonly string[],
+): string {
   return `${without(added, ignored)}${dropped?.filter((name) => !ignored.includes(name)).join()}\n`
 }
 
-/** Lower-case names of the headers that do not identify a caller. Those that `headers` sets from the request id always differ. */
-function ignoredBy({ headers }: PluginSet): readonly string[] {
-  const { add, default: usual, set } = headers?.request ?? {}
-  const templates = [add, usual, set].flatMap((each) => Object.entries(each ?? {}))
-  const names = templates.filter(([, text]) => /^[^{]*\{\{\s*request\.id\s*\}\}[^{]*$/.test(text))
-  return [...HANDLED, ...names.map(([name]) => name.toLowerCase())]
+/** Lower-case names of the headers that do not identify a caller. Some differ with every request. */
+function ignoredBy(effects: readonly Effects[]): readonly string[] {
+  return [...HANDLED, ...effects.flatMap(({ uniqueHeaders = [] }) => uniqueHeaders)]
 }
 
 /**
@@ -71,11 +71,14 @@ function ignoredBy({ headers }: PluginSet): readonly string[] {
  */
 export function callerOf({
   identity,
-  otherIdentities,
-}: Pick<RequestContext, 'identity' | 'otherIdentities'>): string | null {
+  access,
+}: {
+  readonly identity: Identity | null
+  readonly access: { readonly others: readonly Identity[] }
+}): string | null {
   if (identity === null) return null
-  if (otherIdentities.length === 0) return one(identity)
-  return [identity, ...otherIdentities].map(one).join(' ')
+  if (access.others.length === 0) return one(identity)
+  return [identity, ...access.others].map(one).join(' ')
 }
 
 function one(identity: Identity): string {

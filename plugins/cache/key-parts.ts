@@ -1,4 +1,4 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
+import type { RequestContext } from '../../gateway/plugin.ts'
 import { METHOD_OVERRIDES } from '../../shared/http1/method-overrides.ts'
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 import { digest } from './policy/variant.ts'
@@ -31,7 +31,7 @@ const OVERRIDES = new RegExp(
 )
 
 /** The header lines that change how a target reads the request, as a part of the key. */
-export function overridesOf({ exchange, lines }: RequestContext): string {
+export function overridesOf({ exchange, outgoing: { lines } }: RequestContext): string {
   const { fields, isFromProxy } = exchange
   if (!isFromProxy && !/_|method/i.test(fields.text)) return ''
   const found = (lines.match(OVERRIDES) ?? []).filter(

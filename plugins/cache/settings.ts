@@ -1,7 +1,6 @@
 import { typeMatcher } from '../../shared/text/type-patterns.ts'
-import { compressibleTypes } from '../../shared/plugins/compressible-types.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
 import type { CacheOptions } from './options.ts'
+import type { Effects } from '../../gateway/plugin.ts'
 
 /** The largest body that `cache` stores, and the largest that options may ask for. */
 const CACHED_BODY_BYTES_DEFAULT = 10 * 1_024 * 1_024
@@ -15,16 +14,16 @@ export type CacheSettings = {
   /** Null: any. */
   readonly statuses: readonly number[] | null
   readonly isStoredType: (contentType: string) => boolean
-  /** Whether the plugin `compress` of the same route compresses this type. */
+  /** Whether a plugin of the same route compresses this type. */
   readonly isCompressedHere: (contentType: string) => boolean
 }
 
-export function settingsOf(options: CacheOptions, { compress }: PluginSet = {}): CacheSettings {
+export function settingsOf(options: CacheOptions, effects: readonly Effects[] = []): CacheSettings {
   return {
     defaultSeconds: options.defaultSeconds ?? 0,
     statuses: options.statuses ?? null,
     isStoredType: options.types === undefined ? () => true : typeMatcher(options.types),
-    isCompressedHere: compress === undefined ? () => false : compressibleTypes(compress.types),
+    isCompressedHere: (type) => effects.some(({ compresses }) => compresses?.(type)),
     methods: options.methods ?? ['GET', 'HEAD'],
     key: options.key ?? [],
     bodyBytesMax: options.bodyBytesMax ?? CACHED_BODY_BYTES_DEFAULT,

@@ -1,8 +1,13 @@
 import type { Transform } from 'node:stream'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { CutOff, ExchangeHandler, ResponseWriter } from '../../gateway/http/exchange.ts'
-import { attachGuarded } from '../../gateway/request/phases/guarded-plugin.ts'
-import { errorReply, type ResponseHandler } from '../../gateway/http/reply.ts'
+import {
+  attachGuarded,
+  errorReply,
+  type CutOff,
+  type ExchangeHandler,
+  type RequestContext,
+  type ResponseHandler,
+  type ResponseWriter,
+} from '../../gateway/plugin.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 
 /** A streamed body is compressed in blocks of at least this size, unless the target pauses. */

@@ -1,5 +1,4 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { Reply } from '../../gateway/http/reply.ts'
+import type { Reply, RequestContext } from '../../gateway/plugin.ts'
 import { parseAcceptEncoding, type Coding } from './accept-encoding.ts'
 import { compressWhole } from './codecs.ts'
 import { planResponse, type PlanFacts, type PlanRules } from './response-plan.ts'

@@ -1,5 +1,4 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { ResponseWriter } from '../../gateway/http/exchange.ts'
+import type { RequestContext, ResponseWriter } from '../../gateway/plugin.ts'
 import { CodedBody, type BodyWriter, type ResponseParts } from './coded-body.ts'
 import { wishesOf } from './compressed-reply.ts'
 import { compressor, compressWhole, decompressor } from './codecs.ts'

@@ -1,29 +1,40 @@
-import type { HeadEdits, RequestContext } from '../../gateway/request/context.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import {
+  isSignedForTarget,
+  type CompilePlugin,
+  type HeadEdits,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { targetTags } from './entity-tags.ts'
-import { compressibleTypes } from '../../shared/plugins/compressible-types.ts'
-import { isSignedForTarget } from '../../gateway/request/phases/signed-request.ts'
 import { accepts, parseAcceptEncoding } from './accept-encoding.ts'
 import { compressedReply } from './compressed-reply.ts'
 import { CompressedResponse } from './compressed-response.ts'
 import type { declaration } from './options.ts'
+import { typeMatcher } from '../../shared/text/type-patterns.ts'
 
 const BYTES_MIN = 1_000
+const TYPES: readonly string[] = [
+  'text/*',
+  'application/json',
+  'application/*+json',
+  'application/x-ndjson',
+  'application/javascript',
+  'application/xml',
+  'application/*+xml',
+  'application/wasm',
+  'image/svg+xml',
+]
 
 /** Compresses responses behind all body filters. */
 export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = BYTES_MIN }) => {
   const rules = { isCompressible: compressibleTypes(types), bytesMin }
   return {
+    effects: { compresses: rules.isCompressible },
     requestHead(head, context) {
       if (context.exchange.wantsUpgrade || context.isGrpc || isSignedForTarget(context)) return
       restoreTags(head, context)
     },
-    // Clients of MCP servers and models wait for events that a compressor would hold back.
     responseWriter: (context, owner, out) =>
-      context.isGrpc ||
-      context.mcp !== null ||
-      context.model?.isStream === true ||
-      isSignedForTarget(context)
+      context.isGrpc || context.response.isLive || isSignedForTarget(context)
         ? out
         : new CompressedResponse(context, { owner, out }, rules),
     ownResponse: (context, reply) =>
@@ -56,4 +67,10 @@ function restore(
 ): void {
   const restored = targetTags(value, isMeant)
   if (restored !== value) head.set(name, restored)
+}
+
+/** Returns the test for the content types that `compress` compresses with these `types`. gRPC has its own compression. */
+function compressibleTypes(types = TYPES): (contentType: string) => boolean {
+  const isListed = typeMatcher(types)
+  return (type) => isListed(type) && !/^application\/grpc/i.test(type)
 }

@@ -1,6 +1,6 @@
 import { accepts, preferredCoding, type AcceptedCodings, type Coding } from './accept-encoding.ts'
 import { clientTag, tagWith } from './entity-tags.ts'
-import { without } from '../../gateway/http/hop-by-hop.ts'
+import { without } from '../../gateway/plugin.ts'
 
 /** Codings of targets that we can decompress. */
 const PACKED = ['gzip', 'br', 'zstd', 'deflate'] as const

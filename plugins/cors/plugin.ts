@@ -1,10 +1,13 @@
 import type { CorsOptions, declaration } from './options.ts'
 import { compileRegex, quoteRegex } from '../../shared/routing/compile/regex.ts'
-import type { Exchange } from '../../gateway/http/exchange.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { PluginSet } from '../../shared/plugins/schema.ts'
+import {
+  effectsOf,
+  errorReply,
+  type CompilePlugin,
+  type Exchange,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { DecisionCache } from '../../shared/decision-cache.ts'
 
 const DENIED = errorReply('ORIGIN_DENIED')
@@ -26,12 +29,11 @@ const FIELDS_OF_TARGETS = [
  * Adds CORS headers to every response, and answers preflight requests. The router has matched the route that the actual
  * request would take.
  */
-export const compile: CompilePlugin<typeof declaration> = (options, _services, { plugins }) => {
+export const compile: CompilePlugin<typeof declaration> = (options) => {
   const { permissionOf, vary } = compileOrigins(options)
   const preflight = compilePreflight(options, vary)
   const isStrict = options.others === 'deny'
   const { exposed: listed = [], exposedOnly = false } = options
-  const exposed = [...listed, ...namesSetBy(plugins)]
   const permissionFor = ({ exchange }: RequestContext): string => {
     const origin = exchange.header('origin')
     return origin === undefined ? '' : permissionOf(origin)
@@ -55,18 +57,21 @@ export const compile: CompilePlugin<typeof declaration> = (options, _services, {
       head.remove(...FIELDS_OF_TARGETS)
       const permission = permissionFor(context)
       if (permission === '') {
-        context.responseLines += vary
+        context.response.lines += vary
         return
       }
       const sticky = context.upstream?.sticky
       const names = [
         ...(head.get('access-control-expose-headers')?.split(',') ?? []),
-        ...exposed,
-        ...namesIn(context.responseLines),
+        ...listed,
+        'X-Request-Id',
+        ...effectsOf(context)
+          .toReversed()
+          .flatMap(({ responseHeaders = [] }) => responseHeaders),
+        ...namesIn(context.response.lines),
         ...(sticky?.type === 'header' ? [sticky.name] : []),
-        ...(context.mcp === null ? [] : ['Mcp-Session-Id']),
       ]
-      context.responseLines += permission + exposeLine(exposedOnly ? listed : names) + vary
+      context.response.lines += permission + exposeLine(exposedOnly ? listed : names) + vary
     },
     // Errors of the gateway have further headers, such as Retry-After and WWW-Authenticate.
     ownError(_context, reply) {
@@ -92,17 +97,6 @@ function exposeLine(names: readonly string[]): string {
 
 function namesIn(lines: string): readonly string[] {
   return lines.match(/^[^:\r\n]+/gm) ?? []
-}
-
-/** The response headers that the gateway and later plugins add. */
-function namesSetBy({ cache, deprecation, headers }: PluginSet): readonly string[] {
-  const edits = [headers?.response, headers?.success]
-  return [
-    'X-Request-Id',
-    ...(cache === undefined ? [] : ['Age', 'Cache-Status']),
-    ...(deprecation === undefined ? [] : ['Deprecation', 'Sunset', 'Link']),
-    ...edits.flatMap((each) => Object.keys({ ...each?.set, ...each?.add, ...each?.default })),
-  ]
 }
 
 /** Whether the method and the headers that a preflight announces are allowed. True for other requests. */

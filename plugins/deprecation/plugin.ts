@@ -1,5 +1,4 @@
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import { errorOf } from '../../gateway/request/phases/error-of.ts'
+import { errorOf, type CompilePlugin } from '../../gateway/plugin.ts'
 import { manifest } from './manifest.ts'
 import type { declaration } from './options.ts'
 
@@ -10,6 +9,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, { epochMs })
   const { since, sunset, link, refuse } = options
   const sunsetMs = sunset === undefined ? Infinity : Date.parse(sunset)
   return {
+    effects: { responseHeaders: ['Deprecation', 'Sunset', 'Link'] },
     ...(refuse === true && { request: () => (epochMs() < sunsetMs ? undefined : GONE) }),
     responseHead: (_status, head) => {
       // RFC 9745 2.1: a date is a structured field, in seconds since 1970.

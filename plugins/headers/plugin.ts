@@ -1,14 +1,17 @@
-import type { HeadEdits, RequestContext } from '../../gateway/request/context.ts'
-import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
 import {
   compileValue,
+  errorReply,
   UNUSABLE_SECRET,
+  type CompilePlugin,
+  type HeadEdits,
+  type PluginServices,
+  type RequestContext,
   type Value,
-} from '../../gateway/request/phases/template-value.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
+} from '../../gateway/plugin.ts'
 import type { declaration, HeaderEdits } from './options.ts'
 
 const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')
+const ONLY_REQUEST_ID = /^[^{]*\{\{\s*request\.id\s*\}\}[^{]*$/
 const REFUSED =
   'requests are refused: a Secret in `headers.request` is missing, or cannot be decrypted'
 
@@ -21,7 +24,13 @@ export const compile: CompilePlugin<typeof declaration> = (
   const ofRequest = request === undefined ? null : compileEdits(request, services)
   const ofResponse = response === undefined ? null : compileEdits(response, services)
   const ofSuccess = success === undefined ? null : compileEdits(success, services)
+  const unique = entriesOf(request).filter(([, text]) => ONLY_REQUEST_ID.test(text))
   return {
+    effects: {
+      requestEdits: request,
+      uniqueHeaders: unique.map(([name]) => name.toLowerCase()),
+      responseHeaders: [response, success].flatMap(entriesOf).map(([name]) => name),
+    },
     ...(ofRequest !== null && {
       requestHead(head, context) {
         if (ofRequest(head, context)) return undefined
@@ -37,6 +46,11 @@ export const compile: CompilePlugin<typeof declaration> = (
       },
     }),
   }
+}
+
+/** The headers that these edits create, with their templates. */
+function entriesOf(edits: HeaderEdits | undefined): readonly (readonly [string, string])[] {
+  return [edits?.set, edits?.add, edits?.default].flatMap((each) => Object.entries(each ?? {}))
 }
 
 type Edit = (head: HeadEdits, name: string, value: string) => void
@@ -80,7 +94,7 @@ function compileEdits(
 function compileSteps(options: HeaderEdits, services: PluginServices): readonly Step[] {
   const stepsOf = (kind: keyof typeof EDITS): readonly Step[] =>
     Object.entries(options[kind] ?? {}).map(([name, template]) => {
-      const valueOf = compileValue(template, services)
+      const valueOf = compileValue(template, services, 'headers')
       const isForTls = name.toLowerCase() === 'strict-transport-security'
       return { edit: EDITS[kind], name, valueOf: isForTls ? overTls(valueOf) : valueOf }
     })

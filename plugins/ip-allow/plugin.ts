@@ -1,6 +1,5 @@
 import { Networks } from '../../shared/addresses/networks.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import { errorReply, type CompilePlugin } from '../../gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 const NOT_FROM_HERE = errorReply('ACCESS_DENIED.address')

@@ -1,15 +1,18 @@
-import type { Fields } from '../../shared/http1/fields.ts'
 import {
   isRepeatableMethod,
   operationOfHeaders,
   type McpOperation,
 } from '../../shared/routing/mcp.ts'
-import type { McpRequest, RequestContext } from '../../gateway/request/context.ts'
-import type { Exchange } from '../../gateway/http/exchange.ts'
-import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
-import { without } from '../../gateway/http/hop-by-hop.ts'
-import type { WorkerMetrics } from '../../gateway/base/metrics/worker-metrics.ts'
+import {
+  errorReply,
+  RequestState,
+  type Exchange,
+  type HeadEdits,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type WholeBody,
+} from '../../gateway/plugin.ts'
 import { manifest } from './manifest.ts'
 import { readOperations, readStrictly } from './messages.ts'
 import type { McpSession, McpSessions } from './sessions.ts'
@@ -21,35 +24,41 @@ const MCP_FREE_BYTES_MAX = 16 * 1_024
 /** Longest method or name from an MCP message in an access record. The rest is cut off. */
 const MCP_NAME_CHARS_MAX = 256
 
+/** MCP clients open one stream for notifications, and never open a second one. It may be silent for days. */
+const EVENTS_IDLE_MS = 2 ** 31 - 1
+
 const SESSION = 'mcp-session-id'
-const SESSION_FIELD = [SESSION]
 /** Since this version, servers refuse a message whose `Mcp-Method` or `Mcp-Name` differs from its body. */
 const HEADERS_SINCE = '2026-07-28'
 const UNKNOWN: McpOperation = { method: null, name: null }
 
 /** No target has the session, or the one that had it is gone. MCP clients begin a new one after a 404. */
-export const LOST_SESSION = errorReply('NOT_FOUND.mcp-session')
+const LOST_SESSION = errorReply('NOT_FOUND.mcp-session')
 const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const OTHER_OPERATION = errorReply('BAD_REQUEST.mcp-method')
 
+/** Set for requests to an upstream with `mcp: true`. */
+export const CALLS = new RequestState<McpCall>()
+
 /** What the gateway knows of a request to an MCP server (Model Context Protocol, versions 2025-03-26 to 2026-07-28). */
-export class McpCall implements McpRequest {
+export class McpCall {
   readonly session: McpSession | null
+  /** Limits do not count it: a client that is rejected while it connects falls back to an old version permanently. */
   readonly isFree: boolean
   method: string | null
   name: string | null
   readonly #exchange: Exchange
-  readonly #sessions: McpSessions
   readonly #isForeign: boolean
   /** `method` and `name` come from the body. */
   #isRead = false
+  /** The body is buffered, so that `prepare` can read it. */
+  #isBuffered = false
 
   constructor(exchange: Exchange, sessions: McpSessions) {
     const given = exchange.header(SESSION)
     this.session = given === undefined ? null : sessions.read(given)
     this.#isForeign = given !== undefined && this.session === null
     this.#exchange = exchange
-    this.#sessions = sessions
     const { method, name } = operationOfHeaders(exchange)
     this.method = method
     this.name = name
@@ -57,30 +66,40 @@ export class McpCall implements McpRequest {
     this.isFree = method === 'server/discover' && this.#hasBodyUpTo(MCP_FREE_BYTES_MAX)
   }
 
-  get isRepeatable(): boolean {
-    return this.#isRead && isRepeatableMethod(this.method)
-  }
-
-  get isListening(): boolean {
-    return this.#exchange.method === 'GET' || this.method === 'subscriptions/listen'
-  }
-
-  enter(context: RequestContext): Reply | undefined {
+  /** Gives the target its own session id. Returns a reply if no target knows the session. */
+  enter(head: HeadEdits, { outgoing }: RequestContext): Reply | undefined {
     if (this.#isForeign) return LOST_SESSION
     if (this.session === null) return undefined
-    context.dropped = [...(context.dropped ?? []), SESSION]
-    context.added += `Mcp-Session-Id: ${this.session.id}\r\n`
+    head.set('Mcp-Session-Id', this.session.id)
+    outgoing.pinned = { token: this.session.token, lost: LOST_SESSION }
     return undefined
   }
 
+  /** Buffers the body, to read its method and to send it again. Null: that is not needed, or the body is too large. */
   reader(): WholeBody | null {
     if (!this.#hasBodyUpTo(MCP_READ_BYTES_MAX)) return null
     const isNew = (this.#exchange.header('mcp-protocol-version') ?? '') >= HEADERS_SINCE
     const isKnown = isNew && this.session === null && this.method !== null
     if (isKnown && !isRepeatableMethod(this.method)) return null
-    return { bytesMax: MCP_READ_BYTES_MAX, whole: (body) => this.#read(body) }
+    this.#isBuffered = true
+    return { bytesMax: MCP_READ_BYTES_MAX, whole: (body) => body }
   }
 
+  /** Reads the body as other plugins have left it, and decides on retries and timeouts. */
+  prepare({ outgoing }: RequestContext): Reply | undefined {
+    if (this.#isBuffered && outgoing.body !== null) {
+      const body = this.#read(outgoing.body)
+      if (!Buffer.isBuffer(body)) return body
+      outgoing.body = body
+      outgoing.bodyLength = body.length
+    }
+    outgoing.isRepeatable = this.#isRead && isRepeatableMethod(this.method)
+    if (this.#exchange.method === 'GET' || this.method === 'subscriptions/listen')
+      outgoing.idleMs = EVENTS_IDLE_MS
+    return undefined
+  }
+
+  /** Takes the messages from a plugin that has read the body. Returns a reply if the headers contradict them. */
   learn(operations: readonly McpOperation[]): Reply | undefined {
     const { method, name } = operations.length === 1 ? (operations[0] ?? UNKNOWN) : UNKNOWN
     // Routes may go by these headers, and servers of older versions do not compare them.
@@ -93,16 +112,11 @@ export class McpCall implements McpRequest {
     return isOther ? OTHER_OPERATION : undefined
   }
 
-  responseLines(lines: string, fields: Fields, token: string): string {
-    const id = fields.get(SESSION)
-    if (id === undefined) return lines
-    const tagged = this.#sessions.tagged({ id, token })
-    return `${without(lines, SESSION_FIELD)}Mcp-Session-Id: ${tagged}\r\n`
-  }
-
-  ended(context: RequestContext, metrics: WorkerMetrics, durationMs: number): void {
+  /** Sets the record field and the metrics of a finished call. */
+  ended(context: RequestContext, { metrics, now }: PluginServices): void {
     const { method, name } = this
-    const { attempts, identity, route, status } = context
+    const { identity, route, status } = context
+    const { count: attempts } = context.attempt
     if (method === null) return
     context.record({ operation: name === null ? method : `${method} ${name}` })
     // Rejected strangers get no series: they could fill the table with names of their choice.
@@ -113,7 +127,7 @@ export class McpCall implements McpRequest {
     const ofStatus = classes[Math.min(5, Math.trunc(status / 100)) - 1] ?? 'aborted'
     const { calls, duration } = metrics.of(manifest)
     calls.add(1, { ...labels, class: ofStatus })
-    duration.observe(durationMs, labels)
+    duration.observe(now() - context.startedAtMs, labels)
   }
 
   #hasBodyUpTo(bytesMax: number): boolean {

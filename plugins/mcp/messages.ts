@@ -1,5 +1,5 @@
 import type { McpOperation } from '../../shared/routing/mcp.ts'
-import type { Reply } from '../../gateway/http/reply.ts'
+import type { Reply } from '../../gateway/plugin.ts'
 
 /** Returns a header by its lower-case name. */
 export type Header = (name: string) => string | undefined

@@ -1,5 +1,5 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { AffinityMemory } from '../../gateway/base/affinity-key.ts'
+import type { AffinityMemory } from '../../gateway/plugin.ts'
 
 /** What a client's `Mcp-Session-Id` says: the id that the target gave, and the token of that target. */
 export type McpSession = { readonly id: string; readonly token: string }

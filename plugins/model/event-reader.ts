@@ -1,4 +1,4 @@
-import type { TakeBytes } from '../../gateway/request/phases/body-filter.ts'
+import type { TakeBytes } from '../../gateway/plugin.ts'
 import { memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 

@@ -1,6 +1,7 @@
-import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import type { PluginManifest, NamedSecret } from '../../shared/plugins/manifest.ts'
+import type { ModelOptions } from './options.ts'
 
-/** The record fields and metrics of the plugin `model`. */
+/** The record fields, metrics and definition rules of the plugin `model`. */
 export const manifest = {
   fields: {
     model: {
@@ -66,5 +67,28 @@ export const manifest = {
       name: 'model_failovers_total',
       help: 'Calls to models that went on to the next provider.',
     },
+  },
+  definition: {
+    upstreams: ({ providers = {} }: ModelOptions) =>
+      Object.entries(providers).map(([name, { upstream }]) => ({
+        path: `providers.${name}.upstream`,
+        upstream,
+      })),
+    needsUpstream: ({ models }: ModelOptions) =>
+      models === undefined ||
+      Object.values(models)
+        .flat()
+        .some(({ provider }) => provider === undefined),
+    secrets: ({ key, providers = {} }: ModelOptions): readonly NamedSecret[] => [
+      { path: 'key', secret: key?.secret, sentTo: 'targets' },
+      ...Object.entries(providers).map(([name, { key: own, upstream }]) => ({
+        path: `providers.${name}.key`,
+        secret: own?.secret,
+        sentTo: { path: `providers.${name}.upstream`, upstream },
+      })),
+    ],
+    countsTokens: true,
+    notInDefaults:
+      'is for Apis and routes: in Defaults, it would refuse the requests of all other Apis',
   },
 } as const satisfies PluginManifest

@@ -1,6 +1,10 @@
-import type { ModelRequest, RequestContext } from '../../gateway/request/context.ts'
-import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import {
+  errorReply,
+  type Metering,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'
 import { codingOf } from '../../shared/plugins/unpack.ts'
@@ -43,7 +47,7 @@ const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
 
 /** One call to a model: what it asks for, which provider has it, and the tokens that it used. */
-export class ModelCall implements ModelRequest {
+export class ModelCall implements Metering {
   name: string | null = null
   providerModel: string | null = null
   readonly team: string | null
@@ -51,7 +55,7 @@ export class ModelCall implements ModelRequest {
   outputTokens = 0
   firstTokenMs: number | null = null
   cost = 0
-  isStream = false
+  #isStream = false
   readonly endpoint: Endpoint | null
   /** Reads the response of a provider that accepted the call. Null: there is none. */
   reader: ResponseReader | null = null
@@ -86,7 +90,8 @@ export class ModelCall implements ModelRequest {
   read(): undefined {
     const { endpoint } = this
     if (endpoint === null || endpoint.type === 'list') return
-    const { exchange, gathered, targetPath } = this.#context
+    const { exchange } = this.#context
+    const { body: gathered, path: targetPath } = this.#context.outgoing
     const deployment = deploymentOf(pathOf(targetPath)) ?? deploymentOf(exchange.path)
     const body = readBody(gathered ?? NO_BODY, endpoint, deployment)
     if ('status' in body) {
@@ -109,10 +114,10 @@ export class ModelCall implements ModelRequest {
       const names = [...choices.keys()].filter((name) => this.#choicesFor(name).length > 0)
       return modelList(names, this.#format)
     }
-    context.upgrade = null
-    this.#prepared = { lines: context.lines, path: context.targetPath }
+    context.outgoing.upgrade = null
+    this.#prepared = { lines: context.outgoing.lines, path: context.outgoing.path }
     this.#choices = this.#choicesFor(this.name ?? '')
-    const paths = { client: context.exchange.path, target: pathOf(context.targetPath) }
+    const paths = { client: context.exchange.path, target: pathOf(context.outgoing.path) }
     const isFixed = context.route !== null && hasFixedBase(context.route, this.endpoint, paths)
     // Only the route's upstream gets the client's path.
     if (!isFixed && this.#choices.some(({ provider }) => provider.named === null))
@@ -120,11 +125,10 @@ export class ModelCall implements ModelRequest {
     return this.next() === null ? NO_PROVIDER : undefined
   }
 
+  /** Addresses the request to the next provider, and returns its upstream. Null: none is left. */
   next(): CompiledUpstream | null {
     const context = this.#context
     const { api, services } = this.#settings
-    // A mirror gets one copy.
-    if (this.#current !== null && this.#choices.length > 0) context.mirrorUpstream = null
     const before = context.upstream
     for (let choice = this.#choices.shift(); choice !== undefined; choice = this.#choices.shift()) {
       const { provider } = choice
@@ -141,7 +145,7 @@ export class ModelCall implements ModelRequest {
         services.warn({ plugin: 'model', api, upstream: key, secret: provider.secret }, SKIPPED)
         continue
       }
-      context.lines = lines
+      context.outgoing.lines = lines
       if (this.#current !== null) services.metrics.of(manifest).failovers.add(1)
       context.record({ upstream: key })
       this.#address(choice)
@@ -151,18 +155,21 @@ export class ModelCall implements ModelRequest {
     return null
   }
 
-  accept(status: number, fields: Fields, now: () => number): Reply | null {
+  /** Inspects the head of a provider's response. Returns a reply if the client must not get the response. */
+  accept(status: number, fields: Fields): Reply | undefined {
+    const { now } = this.#settings.services
     const context = this.#context
     const body = this.#body
     this.#isDeclined = true
     // The client would take it for a word about its own key, and the message may show a part of ours.
     if (status === 401 && this.#current?.provider.secret !== null) return KEY_REFUSED
-    if (status >= 300 || body === null || this.endpoint?.type === 'free') return null
+    if (status >= 300 || body === null || this.endpoint?.type === 'free') return undefined
     const isStream = /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
     // Clients read such a response as a stream without events, and report no error.
     if (body.isStreamed && !isStream) return NO_EVENTS
     this.#isDeclined = false
-    this.isStream = isStream
+    this.#isStream = isStream
+    context.response.isLive ||= isStream
     const coding = codingOf(fields.get('content-encoding'))
     const plain = isStream
       ? streamReader({
@@ -174,9 +181,10 @@ export class ModelCall implements ModelRequest {
         })
       : (body.hasSeveralChoices ? choicesReader : jsonReader)()
     this.reader = coding === null ? plain : codedReader(coding, plain)
-    return null
+    return undefined
   }
 
+  /** Counts the tokens, even of a call that was aborted, and sets the record fields. Call it once. */
   settle(): void {
     try {
       this.#countTokens()
@@ -207,7 +215,7 @@ export class ModelCall implements ModelRequest {
     const body = this.#body
     const reading = this.reader?.reading()
     // A provider has begun to work on a call that its client left.
-    const isLeft = context.status === 0 && context.attempts > 0 && !this.#isDeclined
+    const isLeft = context.status === 0 && context.attempt.count > 0 && !this.#isDeclined
     if (body === null || this.endpoint?.type === 'free' || (reading === undefined && !isLeft))
       return
     if (reading?.isCut === true && context.status !== 0) context.code ??= 'UPSTREAM_BAD_RESPONSE'
@@ -218,7 +226,7 @@ export class ModelCall implements ModelRequest {
     const input = isTooLow || usage.input === null ? estimateInput(body.bytes) : 0
     const isOutputKnown =
       usage.output !== null &&
-      (usage.output > 0 || !this.isStream) &&
+      (usage.output > 0 || !this.#isStream) &&
       !isTooLow &&
       reading?.isCut !== true
     this.inputTokens = Math.max(usage.input ?? 0, input)
@@ -245,13 +253,13 @@ export class ModelCall implements ModelRequest {
     const given = pathOf(this.#prepared.path)
     const own = choice.model === null ? given : withDeployment(given, choice.model)
     const path = named === null ? own : `${named.path}${this.endpoint?.path}`
-    context.targetPath = path + this.#prepared.path.slice(given.length)
+    context.outgoing.path = path + this.#prepared.path.slice(given.length)
     this.#current = choice
     this.#isDeclined = false
     if (this.#body === null) return
     this.providerModel = choice.model ?? deploymentOf(path) ?? this.#body.model
-    context.gathered = this.#body.forProvider(this.providerModel, choice.provider)
-    context.bodyLength = context.gathered.length
+    context.outgoing.body = this.#body.forProvider(this.providerModel, choice.provider)
+    context.outgoing.bodyLength = context.outgoing.body.length
   }
 }
 

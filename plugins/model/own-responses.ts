@@ -1,5 +1,4 @@
-import { without } from '../../gateway/http/hop-by-hop.ts'
-import { JSON_LINE, type Reply } from '../../gateway/http/reply.ts'
+import { JSON_LINE, without, type Reply } from '../../gateway/plugin.ts'
 import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
 import type { Format } from './endpoints.ts'
 

@@ -1,7 +1,10 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
-import { dropFields, dropParameter } from '../../gateway/request/phases/header-edits.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import {
+  dropFields,
+  dropParameter,
+  RequestState,
+  type CompilePlugin,
+  type WholeBody,
+} from '../../gateway/plugin.ts'
 import { queryValues } from '../../shared/routing/match/query-parameters.ts'
 import { formatOf } from './endpoints.ts'
 import { ModelCall, type CallSettings } from './model-call.ts'
@@ -11,6 +14,8 @@ import { callerFields, compileProviders } from './providers.ts'
 
 /** The largest request body of a model call, unless `bodyBytesMax` of the plugin says otherwise. */
 const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
+
+const CALLS = new RequestState<ModelCall>()
 
 /** Serves calls to models: sends each to a provider, and reads the tokens that it used. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { api }) => {
@@ -27,28 +32,28 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
   const gathered: WholeBody = { bytesMax: bodyBytesMax, whole: (body) => body }
   return {
     request(context) {
-      context.model = new ModelCall(context, settings)
-      if (callOf(context)?.endpoint === null) return undefined
+      const call = CALLS.set(context, new ModelCall(context, settings))
+      context.metering = call
+      if (call.endpoint === null) return undefined
       dropFields(context, dropped)
       // Some providers prefer it to the model in the body.
       if (queryValues(context.exchange.query, 'model').length > 0) dropParameter(context, 'model')
       // The provider must read the body as the gateway does, and the gateway reads the response.
-      context.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
+      context.outgoing.added += 'Content-Type: application/json\r\nAccept-Encoding: identity\r\n'
       return undefined
     },
-    requestBody: (context) => (callOf(context)?.endpoint === null ? null : gathered),
-    beforeLimits: (context) => callOf(context)?.read(),
-    respond: (context) => callOf(context)?.start(),
+    requestBody: (context) => (CALLS.get(context)?.endpoint === null ? null : gathered),
+    beforeLimits: (context) => CALLS.get(context)?.read(),
+    respond: (context) => CALLS.get(context)?.start(),
+    upstreamHead: (status, fields, context) => CALLS.get(context)?.accept(status, fields),
+    attemptFailed: (context) => CALLS.get(context)?.next() ?? null,
     responseHead(status, head, context) {
       // Clients repeat a call whose response broke off, and the model would work again.
-      if (status < 300 && callOf(context)?.reader) head.set('X-Should-Retry', 'false')
+      if (status < 300 && CALLS.get(context)?.reader) head.set('X-Should-Retry', 'false')
     },
-    responseBody: (context) => callOf(context)?.reader ?? null,
+    responseBody: (context) => CALLS.get(context)?.reader ?? null,
     ownError: ({ exchange, requestId }, reply) =>
       providerError(reply, formatOf(exchange), requestId ?? ''),
+    done: (context) => CALLS.get(context)?.settle(),
   }
-}
-
-function callOf({ model }: RequestContext): ModelCall | null {
-  return model instanceof ModelCall ? model : null
 }

@@ -1,10 +1,13 @@
-import { secretsOf } from '../../gateway/callers/secrets/request-secrets.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import {
+  errorReply,
+  fieldLine,
+  secretsOf,
+  without,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { NO_RETRY_LINE } from './own-responses.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import { without } from '../../gateway/http/hop-by-hop.ts'
-import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
-import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import { upstreamOf } from '../../shared/routing/table.ts'
 import type { CompiledUpstream } from '../../shared/routing/types.ts'

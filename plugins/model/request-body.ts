@@ -1,4 +1,4 @@
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import { errorReply, type Reply } from '../../gateway/plugin.ts'
 import { MODEL_NAME_CHARS_MAX } from '../../shared/limits.ts'
 import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'

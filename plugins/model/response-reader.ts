@@ -1,6 +1,5 @@
 import { brotliDecompressSync, constants, unzipSync, zstdDecompressSync } from 'node:zlib'
-import type { StreamedBody, TakeBytes } from '../../gateway/request/phases/body-filter.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import { errorReply, type Reply, type StreamedBody, type TakeBytes } from '../../gateway/plugin.ts'
 import { MODEL_READ_BYTES_MAX, EventReader } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'

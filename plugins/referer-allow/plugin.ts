@@ -1,8 +1,5 @@
 import type { declaration, RefererAllowOptions } from './options.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { Check } from '../../gateway/request/context.ts'
-import { Referers } from '../../gateway/callers/consumers/referers.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
+import { errorReply, Referers, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
 
 const NOT_FROM_THERE = errorReply('ACCESS_DENIED.page')
 

@@ -1,7 +1,11 @@
 import { BoundedMap } from '../../shared/bounded-map.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
-import { errorReply, NOT_FOUND, type Reply } from '../../gateway/http/reply.ts'
+import {
+  errorReply,
+  fieldLine,
+  NOT_FOUND,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { readOpenApi } from '../../shared/openapi/document.ts'
 import { findOperation, methodsOf } from '../../shared/openapi/find-operation.ts'
 import { exampleResponse, type ExampleResponse, type Wanted } from './example-response.ts'
@@ -23,9 +27,9 @@ export function* compileMock(
   if (!read.ok) return () => NOT_FOUND
   const { openApi } = read
   const ready = new BoundedMap<string, Reply>(READY_MAX)
-  return ({ exchange, targetPath }) => {
+  return ({ exchange, outgoing }) => {
     const { method } = exchange
-    const [path = ''] = targetPath.split('?', 1)
+    const [path = ''] = outgoing.path.split('?', 1)
     const found =
       findOperation(openApi, method, path) ?? findOperation(openApi, method, exchange.path)
     if (found === null) return refusal(methodsOf(openApi, path))

@@ -1,9 +1,15 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
-import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
-import { compileValue, variableValue } from '../../gateway/request/phases/template-value.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
-import { Preparation, whenReady } from '../../gateway/request/phases/preparation.ts'
+import {
+  compileValue,
+  errorReply,
+  fieldLine,
+  Preparation,
+  variableValue,
+  whenReady,
+  type CompilePlugin,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { fillBody, parseBody, type Body } from './body.ts'
 import { compileMock } from './mock.ts'
 import type { declaration, ReplyOptions } from './options.ts'

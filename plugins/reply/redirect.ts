@@ -1,8 +1,4 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import {
-  HEADER_VALUE_CHARS_MAX,
-  variableValue,
-} from '../../gateway/request/phases/template-value.ts'
+import { HEADER_VALUE_CHARS_MAX, variableValue, type RequestContext } from '../../gateway/plugin.ts'
 import { asTargetText } from '../../shared/routing/compile/rewrite.ts'
 import { rawPathValue } from '../../shared/routing/compile/template.ts'
 import { parseValueTemplate, type Variable } from '../../shared/text/value-template.ts'
@@ -31,7 +27,7 @@ function textOf(variable: Variable, context: RequestContext): string {
   const { exchange, route } = context
   if (name === 'request.origin') return variableValue(variable, context) ?? ''
   // With the changes that the route makes in `rewrite`.
-  if (name === 'request.uri') return sent(context.targetPath)
+  if (name === 'request.uri') return sent(context.outgoing.path)
   if (name === 'path' && route?.traits.match === 'template') {
     return sent(rawPathValue(route.path, exchange.path, of) ?? '')
   }

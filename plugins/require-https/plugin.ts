@@ -1,9 +1,15 @@
 import type { declaration } from './options.ts'
-import { httpsRedirect, httpsUrl } from '../../gateway/request/https-redirect.ts'
-import { errorReply, type Reply, type StageResult } from '../../gateway/http/reply.ts'
-import type { Exchange } from '../../gateway/http/exchange.ts'
-import type { Check, RequestContext } from '../../gateway/request/context.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
+import {
+  errorReply,
+  httpsRedirect,
+  httpsUrl,
+  type Check,
+  type CompilePlugin,
+  type Exchange,
+  type Reply,
+  type RequestContext,
+  type StageResult,
+} from '../../gateway/plugin.ts'
 
 const NO_HOST = errorReply('HTTPS_REQUIRED')
 

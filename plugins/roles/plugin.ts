@@ -1,8 +1,6 @@
 import type { declaration, RolesOptions } from './options.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { Check } from '../../gateway/request/context.ts'
+import { errorReply, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
 import { roleGroupsOf } from '../../shared/routing/compile/merge-roles.ts'
-import { errorReply } from '../../gateway/http/reply.ts'
 
 const NOT_THE_ROLES = errorReply('ACCESS_DENIED.roles')
 
@@ -16,7 +14,7 @@ export const compile: CompilePlugin<typeof declaration> = (options) => ({
 function roles(options: RolesOptions): Check {
   const all = options.all ?? []
   const groups = roleGroupsOf(options)
-  return ({ entitlements }) => {
+  return ({ access: { entitlements } }) => {
     const has = entitlements?.roles ?? NO_ROLES
     for (const role of all) if (!has.has(role)) return NOT_THE_ROLES
     for (const group of groups) if (!hasOneOf(group, has)) return NOT_THE_ROLES

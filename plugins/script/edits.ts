@@ -1,7 +1,10 @@
-import type { ChosenAddress, HeadEdits } from '../../gateway/request/context.ts'
-import { without } from '../../gateway/http/hop-by-hop.ts'
-import { fieldLine } from '../../gateway/request/phases/header-edits.ts'
-import type { Reply } from '../../gateway/http/reply.ts'
+import {
+  fieldLine,
+  without,
+  type ChosenAddress,
+  type HeadEdits,
+  type Reply,
+} from '../../gateway/plugin.ts'
 import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
 import type { ScriptBody } from './sandbox/sandbox.ts'
 

@@ -1,6 +1,6 @@
 import { isUtf8 } from 'node:buffer'
 import type { Fields } from '../../shared/http1/fields.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
+import type { RequestContext } from '../../gateway/plugin.ts'
 import { codingOf, unpacked } from '../../shared/plugins/unpack.ts'
 
 /** Headers as scripts read them, in their order. */

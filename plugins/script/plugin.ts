@@ -1,8 +1,11 @@
-import type { BodyFilter } from '../../gateway/request/phases/body-filter.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import { bodyRules } from '../../gateway/request/phases/body-rules.ts'
-import { withAddress } from '../../gateway/request/target-address.ts'
+import {
+  bodyRules,
+  markAsPersonal,
+  withAddress,
+  type BodyFilter,
+  type CompilePlugin,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import { chosenAddress, editHead, editLines } from './edits.ts'
 import { plainBody } from './message.ts'
 import type { declaration } from './options.ts'
@@ -17,8 +20,9 @@ export const compile: CompilePlugin<typeof declaration> = (
 ) => {
   const script = new RouteScript(source, api, bodyRules('script', options), services)
   return {
+    effects: { requestEdits: [source, options], runsCode: true },
     async request(context) {
-      context.markAsPersonal()
+      markAsPersonal(context)
       const fault = await script.ready()
       if (fault !== null) return fault
       const changed = await script.call(context, ['request', 'requestHead'])
@@ -35,7 +39,7 @@ export const compile: CompilePlugin<typeof declaration> = (
       const { changes, facts } = script.courseOf(context)
       if (changes === null) return
       for (const change of changes.headers) editHead(head, change)
-      context.chosenAddress = chosenAddress(changes, facts)
+      context.outgoing.address = chosenAddress(changes, facts)
     },
     requestBody: (context) =>
       script.has('requestBody') && !context.isGrpc ? bodyFilter(script, context) : null,
@@ -57,13 +61,13 @@ function bodyFilter(script: RouteScript, context: RequestContext): BodyFilter {
     bytesMax: script.bodies.bytesMax,
     tooLarge: script.bodies.requestTooLarge,
     async whole(given) {
-      const plain = await plainBody(given, context.lines, script.bodies.bytesMax)
+      const plain = await plainBody(given, context.outgoing.lines, script.bodies.bytesMax)
       const changed = await script.call(context, ['requestBody'], { body: plain })
       if (changed.reply !== null) return changed.reply
       const { body, changes } = changed
-      context.lines = editLines(context.lines, changes.headers, body)
+      context.outgoing.lines = editLines(context.outgoing.lines, changes.headers, body)
       const { facts } = script.courseOf(context)
-      context.targetPath = withAddress(context.targetPath, chosenAddress(changes, facts))
+      context.outgoing.path = withAddress(context.outgoing.path, chosenAddress(changes, facts))
       return body === null ? given : Buffer.from(body)
     },
   }

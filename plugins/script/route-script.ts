@@ -1,21 +1,21 @@
-import { secretsOf } from '../../gateway/callers/secrets/request-secrets.ts'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { PluginServices } from '../../gateway/request/phases/plugin.ts'
-import type { Reply } from '../../gateway/http/reply.ts'
-import { RequestIds, requestIdOf } from '../../gateway/request/request-id.ts'
+import {
+  assignRequestId,
+  errorOf,
+  RequestState,
+  secretsOf,
+  type BodyRules,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import type { Changes } from './sandbox/changes.ts'
 import { readOutput } from './sandbox/read-output.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox/sandbox.ts'
-import type { Script } from './sandbox/scripts.ts'
-import { secretsInScript } from '../../shared/text/script-names.ts'
-import type { BodyRules } from '../../gateway/request/phases/body-rules.ts'
-import { errorOf } from '../../gateway/request/phases/error-of.ts'
+import { type Script, service } from './service.ts'
+import { secretsInScript } from './names.ts'
 import { scriptReply } from './edits.ts'
 import { manifest } from './manifest.ts'
 import { requestFacts, type RequestFacts, type ResponseFacts } from './message.ts'
-
-/** For requests that have no id yet when their script runs. */
-const REQUEST_IDS = new RequestIds()
 
 const FAILED = errorOf(manifest, 'SCRIPT_FAILED')
 const SCRIPT = { plugin: 'script', reply: FAILED }
@@ -51,11 +51,11 @@ export class RouteScript {
   readonly #script: Script
   readonly #ready: Promise<void>
   readonly #secretNames: readonly string[]
-  readonly #courses = new WeakMap<RequestContext, Course>()
+  readonly #courses = new RequestState<Course>()
 
   constructor(source: string, api: string, bodies: BodyRules, services: PluginServices) {
     this.bodies = bodies
-    const { script, ready } = services.scripts.open(source, api)
+    const { script, ready } = services.service(service).open(source, api)
     this.#services = services
     this.#script = script
     this.#ready = ready
@@ -69,15 +69,14 @@ export class RouteScript {
 
   /** Whether the request came as far as the script. */
   hasBegun(context: RequestContext): boolean {
-    return this.#courses.has(context)
+    return this.#courses.get(context) !== undefined
   }
 
   courseOf(context: RequestContext): Course {
-    const known = this.#courses.get(context)
-    if (known !== undefined) return known
-    const course = { facts: requestFacts(context), state: {}, changes: null }
-    this.#courses.set(context, course)
-    return course
+    return (
+      this.#courses.get(context) ??
+      this.#courses.set(context, { facts: requestFacts(context), state: {}, changes: null })
+    )
   }
 
   /** Resolves when the script has been compiled. Gives the reply if it never can be. */
@@ -95,8 +94,7 @@ export class RouteScript {
     const names = wanted.filter((name) => this.has(name))
     if (names.length === 0) return UNCHANGED
     const course = this.courseOf(context)
-    const { exchange } = context
-    const id = (context.requestId ??= requestIdOf(exchange, REQUEST_IDS))
+    const id = assignRequestId(context)
     const input = {
       names,
       request: { ...course.facts, id },
@@ -111,7 +109,7 @@ export class RouteScript {
       secrets: this.#secrets(),
       isForTarget: response === undefined,
     }
-    const result = await this.#services.scripts.call(this.#script, given, id)
+    const result = await this.#services.service(service).call(this.#script, given, id)
     if (result.type === 'busy') return { reply: BUSY }
     const output = result.type === 'failed' ? null : readOutput(result.output)
     if (result.type === 'failed' || output === null) return { reply: FAILED }

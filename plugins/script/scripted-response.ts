@@ -1,6 +1,10 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type { ResponseWriter } from '../../gateway/http/exchange.ts'
-import { replyLines, type Reply, type ResponseHandler } from '../../gateway/http/reply.ts'
+import {
+  replyLines,
+  type Reply,
+  type RequestContext,
+  type ResponseHandler,
+  type ResponseWriter,
+} from '../../gateway/plugin.ts'
 import { editLines } from './edits.ts'
 import { pairsInLines, plainBody } from './message.ts'
 import type { RouteScript } from './route-script.ts'

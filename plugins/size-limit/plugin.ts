@@ -1,7 +1,10 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
-import { boundedBody } from '../../gateway/request/phases/body-filters.ts'
-import type { CompilePlugin } from '../../gateway/request/phases/plugin.ts'
-import { BODY_TOO_LARGE, errorReply } from '../../gateway/http/reply.ts'
+import {
+  BODY_TOO_LARGE,
+  boundedBody,
+  errorReply,
+  type CompilePlugin,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')

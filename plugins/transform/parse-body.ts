@@ -1,6 +1,6 @@
 import { isAscii, isUtf8 } from 'node:buffer'
 import { RawText, type BodyData } from './values.ts'
-import { parseJsonBody } from '../validate/json-body.ts'
+import { parseJsonBody } from '../../shared/text/json-body.ts'
 import { isJsonType, isXmlType, mediaType } from './output-format.ts'
 import { TRANSFORMED_ELEMENTS_MAX, parseXmlBody } from './xml-body.ts'
 

@@ -1,14 +1,21 @@
-import type { HeadEdits, RequestContext } from '../../gateway/request/context.ts'
-import type { ResponseWriter } from '../../gateway/http/exchange.ts'
-import type { WholeBody } from '../../gateway/request/phases/body-filter.ts'
-import type { CompilePlugin, PluginServices } from '../../gateway/request/phases/plugin.ts'
-import { compileValue, type Value } from '../../gateway/request/phases/template-value.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import {
+  bodyRules,
+  compileValue,
+  errorOf,
+  errorReply,
+  type BodyRules,
+  type CompilePlugin,
+  type HeadEdits,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type ResponseWriter,
+  type Value,
+  type WholeBody,
+} from '../../gateway/plugin.ts'
 import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
 import { renderBodyTemplate } from './render.ts'
 import type { Variable } from '../../shared/text/value-template.ts'
-import { bodyRules, type BodyRules } from '../../gateway/request/phases/body-rules.ts'
-import { errorOf } from '../../gateway/request/phases/error-of.ts'
 import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
 import { manifest } from './manifest.ts'
 import type { BodyOptions, declaration } from './options.ts'

@@ -4,7 +4,7 @@ import { typesOf } from '../../shared/json-schema/text-values.ts'
 import { isJsonType, type MediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
 import { formValue, splitForm } from './form-values.ts'
-import { VALIDATED_LISTS_MAX, parseJsonBody, type JsonBody } from './json-body.ts'
+import { VALIDATED_LISTS_MAX, parseJsonBody, type JsonBody } from '../../shared/text/json-body.ts'
 import { splitMultipart } from './multipart.ts'
 
 /** Size of a body that `validate` checks. @limit Request validation */

@@ -7,7 +7,7 @@ import { isJsonType, parseMediaType } from '../../shared/openapi/media-types.ts'
 import { decodeText, splitValue } from '../../shared/openapi/parameter-styles.ts'
 import { shapeOf } from '../../shared/openapi/parameters.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
-import { parseJsonBody } from './json-body.ts'
+import { parseJsonBody } from '../../shared/text/json-body.ts'
 
 /** One value of a form. */
 export type FormPart = {

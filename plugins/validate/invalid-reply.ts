@@ -1,4 +1,4 @@
-import { errorReply, withIssues, type Reply } from '../../gateway/http/reply.ts'
+import { errorReply, withIssues, type Reply } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
 
 /** Returns 400 REQUEST_INVALID with at least one issue. The message has the first one, for forms without a list. */

@@ -1,11 +1,15 @@
 import { setImmediate } from 'node:timers/promises'
-import type { RequestContext } from '../../gateway/request/context.ts'
-import type {
-  CompilePlugin,
-  PluginServices,
-  PluginSite,
-} from '../../gateway/request/phases/plugin.ts'
-import { errorReply, type Reply } from '../../gateway/http/reply.ts'
+import {
+  errorReply,
+  Preparation,
+  whenReady,
+  type Awaitable,
+  type CompilePlugin,
+  type PluginServices,
+  type PluginSite,
+  type Reply,
+  type RequestContext,
+} from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
 import { NeedsDeadline, Run, TooMuchToCheck, type Finding } from '../../shared/json-schema/run.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
@@ -16,7 +20,6 @@ import { invalidReply } from './invalid-reply.ts'
 import type { declaration, ValidateOptions } from './options.ts'
 import { requestPartsOf } from './request-parts.ts'
 import { compileRules, type BodyRules, type FindRules, type RequestRules } from './request-rules.ts'
-import { Preparation, whenReady, type Awaitable } from '../../gateway/request/phases/preparation.ts'
 import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'
 
 /** Issues listed in one response. @limit Request validation */

@@ -1,11 +1,11 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
+import type { RequestContext } from '../../gateway/plugin.ts'
 import type { RequestParts } from '../../shared/openapi/parameters.ts'
 import { splitForm } from './form-values.ts'
 
 /** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */
 export function requestPartsOf({
   exchange,
-  query: edited,
+  outgoing: { query: edited },
 }: RequestContext): Omit<RequestParts, 'path'> {
   const query = edited ?? exchange.query
   return {

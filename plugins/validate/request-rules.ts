@@ -1,4 +1,4 @@
-import type { RequestContext } from '../../gateway/request/context.ts'
+import { Preparation, type RequestContext } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
 import { compileAll } from '../../shared/json-schema/compile-all.ts'
 import { jsonSchema } from '../../shared/json-schema/json-schema-issues.ts'
@@ -23,7 +23,6 @@ import type { Parameter } from '../../shared/openapi/parameters.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
 import { isOdd, mostLenient } from '../../shared/routing/match/normal-path.ts'
 import type { ValidateOptions } from './options.ts'
-import { Preparation } from '../../gateway/request/phases/preparation.ts'
 
 /** What one request must have. */
 export type RequestRules = {

@@ -92,3 +92,6 @@ export class TargetGuard {
     return new RaftwayError('UPSTREAM_DENIED', reason)
   }
 }
+
+/** The log message for a `Denial`. */
+export const TARGET_DENIED = 'a definition names a target that it may not have'

@@ -1,6 +1,6 @@
 /**
  * What every process must know about a plugin, whether or not it runs the plugin. `manifest.ts` in the plugin's folder exports it
- * as `manifest`. All threads and nodes load that file at start, so it must import nothing but types.
+ * as `manifest`. All threads and nodes load that file at start, so it must import no schemas and no gateway code.
  */
 export type PluginManifest = {
   /** By code, in capitals: `LOGIN_FAILED`. `errorOf(manifest, CODE)` returns the reply. */
@@ -11,6 +11,37 @@ export type PluginManifest = {
   readonly metrics?: Readonly<Record<string, PluginMetric>>
   /** Options of `raftway gateway start`, by flag: `cache-disk-mib`. */
   readonly options?: Readonly<Record<string, PluginOption>>
+  readonly definition?: DefinitionRules
+}
+
+/** What a plugin's options mean for the rest of a definition. Each function gets the options, and paths are relative to them. */
+export type DefinitionRules = {
+  /** The Upstreams that the plugin calls. They must exist, and cannot be deleted while it names them. */
+  readonly upstreams?: (
+    options: never,
+  ) => readonly { readonly path: string; readonly upstream: string }[]
+  /** Whether a route with the plugin needs an upstream. Default: it does. */
+  readonly needsUpstream?: (options: never) => boolean
+  /** The Secrets that the plugin uses. Default: every `{secret: NAME}`, with no receiver. */
+  readonly secrets?: (options: never) => readonly NamedSecret[]
+  /** It sets `context.metering`, so limits and quotas on its routes may count tokens. */
+  readonly countsTokens?: true
+  /** The error message if Defaults must not contain the plugin. */
+  readonly notInDefaults?: string
+}
+
+/** A Secret in the options of a plugin. */
+export type NamedSecret = {
+  readonly path: string
+  /** Undefined: the option is not set. */
+  readonly secret: string | undefined
+  /** Who receives the value: the route's targets, a URL, or an Upstream. Omitted: it stays in the gateway, or is checked when sent. */
+  readonly sentTo?:
+    | 'targets'
+    | ({ readonly path: string } & (
+        | { readonly url: string | undefined }
+        | { readonly upstream: string }
+      ))
 }
 
 /** An error that a plugin responds with. */

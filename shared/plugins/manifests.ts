@@ -1,9 +1,10 @@
 import { PLUGINS } from '../../plugins/list.ts'
 import { describeError, RaftwayError } from '../errors.ts'
-import type { PluginManifest } from './manifest.ts'
+import type { PluginManifest, DefinitionRules } from './manifest.ts'
 import { findOwnFile, OWN_NAMES } from './own.ts'
 
 type Line = (typeof PLUGINS)[keyof typeof PLUGINS]
+type Sections = Exclude<keyof PluginManifest, 'definition'>
 type Intersection<Union> = (Union extends unknown ? (each: Union) => void : never) extends (
   all: infer All,
 ) => void
@@ -11,7 +12,7 @@ type Intersection<Union> = (Union extends unknown ? (each: Union) => void : neve
   : never
 
 /** One section of all built-in manifests, merged into one type. */
-export type BuiltIn<Section extends keyof PluginManifest> = Intersection<
+export type BuiltIn<Section extends Sections> = Intersection<
   Extract<Line, { manifest: Record<Section, unknown> }>['manifest'][Section]
 >
 
@@ -27,7 +28,7 @@ export const MANIFESTS: ReadonlyMap<string, PluginManifest> = new Map([
  * Returns the entries of one section of all manifests. `faultOf` validates an entry, and sees the entries before it. Throws
  * PLUGIN_UNUSABLE for the first invalid one.
  */
-export function declaredIn<Section extends keyof PluginManifest>(
+export function declaredIn<Section extends Sections>(
   section: Section,
   faultOf: (entry: Declared<Section>, earlier: readonly Declared<Section>[]) => string | null,
 ): readonly Declared<Section>[] {
@@ -46,8 +47,26 @@ export function declaredIn<Section extends keyof PluginManifest>(
   return entries
 }
 
+/** The definition rules of the plugins that have any, by the name of the plugin. */
+export const RULES: ReadonlyMap<string, DefinitionRules> = new Map(
+  [...MANIFESTS].flatMap(([name, { definition }]) =>
+    definition === undefined ? [] : [[name, definition]],
+  ),
+)
+
+/** Returns the enabled plugins of a set that have definition rules, with their options. */
+export function withRules(
+  plugins: object | null | undefined,
+): readonly { readonly name: string; readonly rules: DefinitionRules; readonly options: never }[] {
+  return Object.entries(plugins ?? {}).flatMap(([name, options]) => {
+    const rules = RULES.get(name)
+    // The rules of each plugin take its own options.
+    return rules === undefined || !options ? [] : [{ name, rules, options: options as never }]
+  })
+}
+
 /** An entry of a manifest. */
-export type Declared<Section extends keyof PluginManifest> = {
+export type Declared<Section extends Sections> = {
   readonly plugin: string
   readonly key: string
   readonly spec: NonNullable<PluginManifest[Section]>[string]
@@ -70,7 +89,7 @@ async function loadOwn(name: string): Promise<PluginManifest> {
   try {
     const { manifest }: { manifest?: PluginManifest } = await import(url)
     if (!(manifest instanceof Object)) throw new Error('it must export the object `manifest`')
-    const sections = ['errors', 'fields', 'metrics', 'options']
+    const sections = ['errors', 'fields', 'metrics', 'options', 'definition']
     const unknown = Object.keys(manifest).find((key) => !sections.includes(key))
     if (unknown !== undefined) throw new Error(`"${unknown}" is not one of ${sections.join(', ')}`)
     return manifest

@@ -92,3 +92,11 @@ function keyOf(counted: Counted): number {
 function isWithin(value: unknown, min: number, max: number): boolean {
   return Number.isInteger(value) && Number(value) >= min && Number(value) <= max
 }
+
+/** Sends entries of its own with the counts that gateways exchange. */
+export type CountSource = {
+  /** Adds the entries after `position` to the sum, and returns the new position. A node that is new starts at 0. */
+  tell(position: number, sum: CountSum): number
+  /** Removes this source's entries from a node's message, and returns the others. */
+  hear(counts: readonly Counted[]): readonly Counted[]
+}

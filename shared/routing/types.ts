@@ -34,8 +34,8 @@ export type CompiledUpstream = {
   readonly hashOn: KeySource | null
   /** Null: no session affinity. */
   readonly sticky: StickyOptions | null
-  /** The targets are MCP servers. */
-  readonly isMcp: boolean
+  /** The plugin that speaks the targets' protocol: a name in UPSTREAM_PLUGINS. Null: plain HTTP. */
+  readonly plugin: string | null
   /** The fixed targets. With `discovery` they are used only while none are found. */
   readonly targets: readonly CompiledTarget[]
   /** Null: the upstream has only fixed targets. */

@@ -8,7 +8,7 @@ import {
   type CounterMemory,
 } from '../../gateway/callers/limits/counter-memory.ts'
 import { Counters } from '../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../gateway/base/key-hash.ts'
+import { KeyHash } from '../../shared/callers/key-hash.ts'
 import type { StoreDecision } from '../../gateway/callers/limits/limit-store.ts'
 import type { Rule } from '../../gateway/callers/limits/rules.ts'
 import { limitsOf, RedisServer } from '../gateway/support/redis-server.ts'

@@ -23,6 +23,7 @@ const EVERY_PHASE: CompiledPlugin = {
   requestBody: () => PASSING,
   respond: () => undefined,
   serve: () => false,
+  upstreamHead: () => undefined,
   responseBody: () => PASSING,
   responseWriter: (_context, _owner, out) => out,
   ownResponse: (_context, reply) => reply,
@@ -33,7 +34,6 @@ const EVERY_PHASE: CompiledPlugin = {
 /** Faults in what a phase returns or registers. */
 const LATER: Readonly<Record<string, readonly string[]>> = {
   request: ['rejection', 'watcher'],
-  beforeLimits: ['accept', 'settle'],
   requestBody: ['requestBody-data', 'requestBody-end', 'requestBody-whole'],
   responseBody: ['responseBody-data', 'responseBody-end', 'responseBody-whole'],
   responseWriter: ['start', 'write', 'end'],
@@ -41,7 +41,7 @@ const LATER: Readonly<Record<string, readonly string[]>> = {
 }
 
 /** These come after the outcome of the request is decided. */
-const HARMLESS = /^(done|watcher|settle)$/
+const HARMLESS = /^(done|watcher)$/
 
 /** Makes plugins throw for requests with the query `PLUGIN.FAULT`. */
 class Faults {
@@ -63,14 +63,17 @@ class Faults {
   readonly byPlugin = new Map<string, readonly string[]>()
 
   #broken(name: string, plugin: CompiledPlugin): CompiledPlugin {
-    const { authenticator, around, allowsOrigin: _, ...phases } = plugin
-    const own = Object.keys(plugin).filter((phase) => phase !== 'allowsOrigin')
+    // test/plugins/api.test.ts covers `attemptFailed`, which needs a failing target.
+    const { allowsOrigin: _, attemptFailed: __, effects, ...tested } = plugin
+    const { authenticator, around, ...phases } = tested
+    const own = Object.keys(tested)
     // Most plugins have only `request`, and its variants do not depend on the plugin.
     const later = own.filter((phase) => phase !== 'request' || name === 'cors')
     this.byPlugin.set(name, [...own, ...later.flatMap((phase) => LATER[phase] ?? [])])
     const broken = <T>(phase: string, run: T): T => this.#phase(name, phase, run as Phase) as T
     return {
       ...Object.fromEntries(Object.entries(phases).map(([key, run]) => [key, broken(key, run)])),
+      ...(effects && { effects }),
       ...(authenticator && {
         authenticator: {
           ...authenticator,
@@ -109,8 +112,6 @@ function failLater(fault: string, { context, fail, run, given }: Call): unknown 
   if (fault === 'rejection') return Promise.resolve().then(fail)
   if (fault.includes('-')) return brokenFilter(run(...given) as BodyFilter | null, fault, fail)
   if (fault === 'watcher') context.whenOver({ requestOver: fail })
-  if (fault === 'accept' || fault === 'settle')
-    Object.assign(context.model ?? {}, { [fault]: fail })
   if (fault.startsWith('on')) {
     const forwarder = given[1] as Parameters<NonNullable<CompiledPlugin['serve']>>[1]
     const fetch: typeof forwarder.fetch = (copied, lines, taker) =>
@@ -158,9 +159,7 @@ test('an exception in any phase fails one request, is counted, and releases what
   const statusOf = (pair: Pair, query: string, headers = {}): Promise<number | 'broken'> => {
     sent += 1
     // The cache serves only GET, and only POST has a body.
-    const request = /requestBody|accept|settle|beforeLimits/.test(query)
-      ? POST
-      : { ...GET, headers }
+    const request = /requestBody|upstreamHead|beforeLimits/.test(query) ? POST : { ...GET, headers }
     return pairs.send(pair, { ...request, path: `${request.path}?${query}` }).then(
       ({ status }) => status,
       () => 'broken',

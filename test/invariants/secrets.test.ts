@@ -79,8 +79,10 @@ async function untilDiscovered(worker: OneWorker, { url }: TestTarget): Promise<
 
 /** Everything that a worker keeps or reports. */
 function keptBy(worker: OneWorker): string {
-  const { cacheMemory, logged, records, warnings } = worker
-  const cached = Buffer.from(cacheMemory.records).toString('latin1')
+  const { logged, records, shared, warnings } = worker
+  const cached = Buffer.from((shared['cache'] as { records: SharedArrayBuffer }).records).toString(
+    'latin1',
+  )
   return JSON.stringify([records, worker.allRecords(), logged, warnings]) + cached
 }
 

@@ -2,7 +2,7 @@ import { existsSync, globSync, readFileSync } from 'node:fs'
 import { dirname, join, normalize } from 'node:path'
 import { expect, test } from 'vitest'
 import { insufficientScope, TOKEN_REPLIES } from '../../plugins/auth/tokens/bearer.ts'
-import { PLUGINS, type PluginName } from '../../plugins/list.ts'
+import { LINES, UPSTREAM_PLUGINS } from '../../plugins/list.ts'
 import type { PluginDeclaration } from '../../shared/plugins/declare.ts'
 import { DECLARATIONS } from '../../shared/plugins/declared.ts'
 import { ERROR_CODES } from '../../shared/errors.ts'
@@ -20,11 +20,13 @@ test.each(ALL)('%s declares the codes that its code refuses with', (name, { code
 
 test('each plugin folder is in the list', () => {
   const files = globSync('plugins/**/plugin.ts', { cwd: ROOT })
-  expect(new Set(files)).toEqual(new Set(Object.keys(DECLARATIONS).map(codeFileOf)))
+  expect(new Set(files)).toEqual(
+    new Set([...Object.keys(DECLARATIONS), ...Object.keys(UPSTREAM_PLUGINS)].map(codeFileOf)),
+  )
 })
 
 function codeFileOf(name: string): string {
-  const [, path = ''] = /'(.*)'/.exec(String(PLUGINS[name as PluginName].code)) ?? []
+  const [, path = ''] = /'(.*)'/.exec(String(LINES.get(name)?.code ?? UPSTREAM_PLUGINS[name])) ?? []
   return join('plugins', path)
 }
 
@@ -37,14 +39,17 @@ function codesIn(path: string, seen = new Set<string>()): ReadonlySet<string> {
   for (const [, code = ''] of text.matchAll(/error(?:Reply|Message)\(\s*'(\w+)/g)) codes.add(code)
   for (const [, names = '', from = ''] of text.matchAll(/import \{([^}]*)\} from '([^']+)'/g)) {
     const target = normalize(join(dirname(path), from))
-    if (target === 'gateway/http/reply.ts') {
+    if (target === 'gateway/plugin.ts') {
       for (const name of names.split(/[\s,]+/)) if (name in ERROR_CODES) codes.add(name)
+      if (/\brateLimit\b/.test(names)) codes.add('OVER_RATE_LIMIT')
     }
+    // Their errors do not reject the requests of this plugin's routes.
+    if (['plugins/mcp/call.ts', 'plugins/script/service.ts'].includes(target)) continue
     if (target === 'plugins/auth/tokens/bearer.ts') {
       for (const code of bearerCodesIn(text)) codes.add(code)
       continue
     }
-    if (!/^(plugins\/[\w-]+|gateway\/callers)\//.test(target)) continue
+    if (!/^plugins\/[\w-]+\//.test(target)) continue
     for (const code of codesIn(target, seen)) codes.add(code)
   }
   return codes

@@ -1,6 +1,6 @@
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
-import { parseJsonBody } from '../../plugins/validate/json-body.ts'
+import { parseJsonBody } from '../../shared/text/json-body.ts'
 
 /** An object as its text has it: with names that may come twice. */
 type Pairs = { readonly pairs: readonly (readonly [string, Tree])[] }

@@ -1,4 +1,4 @@
-import { errorOf, type CompilePlugin, type RequestContext } from 'raftway/plugin'
+import { errorOf, type CompilePlugin, RequestState } from 'raftway/plugin'
 import { manifest } from './manifest.ts'
 import type { declaration } from './options.ts'
 
@@ -12,7 +12,7 @@ type Swapped = { readonly token: string; readonly untilMs: number }
 export const compile: CompilePlugin<typeof declaration> = (options, services) => {
   /** By the `Authorization` of callers. */
   const known = new Map<string, Swapped>()
-  const tokens = new WeakMap<RequestContext, string>()
+  const tokens = new RequestState<string>()
 
   async function swap(given: string): Promise<Swapped | null> {
     const secret = services.secrets.getFor(options.clientSecret.secret, options.url)

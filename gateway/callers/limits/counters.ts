@@ -14,8 +14,8 @@ import {
   workersOf,
   type CounterMemory,
 } from './counter-memory.ts'
-import type { KeyHash } from '../../base/key-hash.ts'
-import { PageLocks } from '../../base/page-locks.ts'
+import type { KeyHash } from '../../../shared/callers/key-hash.ts'
+import { PageLocks } from '../../../shared/process/page-locks.ts'
 import {
   count,
   NUMBERS_PER_COUNTER,
@@ -90,7 +90,7 @@ export class Counters {
     this.#pages = memory.pages
     this.worker = worker
     this.seed = memory.seed
-    this.#locks = new PageLocks(this.#words, worker + 1)
+    this.#locks = new PageLocks(this.#words, worker + 1, WORDS_PER_PAGE)
     this.#isAlone = workersOf(memory) === 1
     this.#holds = holdsOf(memory, worker)
     this.#charges = Array.from({ length: LIMITS_PER_REQUEST_MAX }, noCharge)
@@ -387,7 +387,7 @@ export class Counters {
 /** Releases the holds and locks of a dead worker. The supervisor calls this before it starts a new one. */
 export function releaseWorker(memory: CounterMemory, worker: number, workers: number): void {
   const words = new Int32Array(memory.buffer)
-  const locks = new PageLocks(words, workers + 1)
+  const locks = new PageLocks(words, workers + 1, WORDS_PER_PAGE)
   for (let page = 0; page < memory.pages; page++) locks.free(page, worker + 1)
   const numbers = new Float64Array(memory.buffer)
   const holds = holdsOf(memory, worker)

@@ -1,5 +1,5 @@
 import { hash } from 'node:crypto'
-import type { KeyParts } from '../../base/key-hash.ts'
+import type { KeyParts } from '../../../shared/callers/key-hash.ts'
 
 /** Characters of the digest in a key: 132 bits. */
 const DIGEST_CHARS = 22

@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto'
-import type { Agent } from 'node:http'
 import { backoffMs } from '../../../shared/backoff.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { USAGE_COUNTS_MAX } from '../../../shared/limits.ts'
@@ -13,9 +12,9 @@ import type { ControlAccess } from '../../control/control-access.ts'
 import type { KeptList } from '../../../shared/process/kept-list.ts'
 import type { NodeLink } from '../../control/node-link.ts'
 import { readUsageResponse, refusalText } from '../../control/node-responses.ts'
-import { postJson } from '../../control/post-json.ts'
 import { columnsOf, eachUsed, type UsageColumn } from './usage-columns.ts'
 import { UsedByName } from './used-by-name.ts'
+import { NodeCalls } from '../../control/node-calls.ts'
 
 /** How long to wait for the response to a usage report before sending it again. */
 const USAGE_RESPONSE_MS_MAX = 5_000
@@ -44,8 +43,7 @@ type Gathered = {
  * the next start of this gateway.
  */
 export class UsageReporter {
-  readonly #path: string
-  readonly #access: () => ControlAccess | null
+  readonly #node: NodeCalls
   readonly #file: KeptList<UsageReport>
   readonly #logger: Logger
   readonly #source = randomBytes(12).toString('base64url')
@@ -54,7 +52,6 @@ export class UsageReporter {
   #gathered: Gathered = { sums: new Map(), through: new Map() }
   /** Numbered reports that are not confirmed yet, oldest first. */
   #waiting: { readonly report: UsageReport; readonly through: Gathered['through'] | null }[] = []
-  #node: { readonly origin: string; readonly agent: Agent } | null = null
   #link: NodeLink | null = null
   #isSending = false
   #retries = 0
@@ -68,8 +65,7 @@ export class UsageReporter {
     readonly file: KeptList<UsageReport>
     readonly logger: Logger
   }) {
-    this.#path = `/v1/gateways/${encodeURIComponent(parts.name)}/usage`
-    this.#access = parts.access
+    this.#node = new NodeCalls(parts.name, parts.access)
     this.#file = parts.file
     this.#logger = parts.logger
   }
@@ -83,13 +79,8 @@ export class UsageReporter {
   /** Sets the node to report to, and the link of its watch if there is one. Null while none is known. */
   follow(origin: string | null, link: NodeLink | null = null): void {
     this.#link = link
-    if (origin === this.#node?.origin) return
-    this.#node?.agent.destroy()
-    const access = this.#access()
-    this.#node =
-      origin === null || access === null
-        ? null
-        : { origin, agent: access.agent(origin, { keepAlive: true, maxSockets: 1 }) }
+    if (origin === this.#node.origin) return
+    this.#node.follow(origin)
     this.#retries = 0
     this.#next()
   }
@@ -123,7 +114,7 @@ export class UsageReporter {
   /** Sends what is left within `timeoutMs`, and keeps the rest in the file. Nothing may be added after this. */
   async close(timeoutMs: number): Promise<void> {
     this.#next()
-    if (this.#node !== null && this.#waiting.length > 0) {
+    if (this.#node.origin !== null && this.#waiting.length > 0) {
       const { promise, resolve } = Promise.withResolvers<void>()
       this.#whenEmpty.push(resolve)
       const timer = setTimeout(resolve, timeoutMs)
@@ -131,8 +122,7 @@ export class UsageReporter {
       clearTimeout(timer)
     }
     if (this.#timer !== null) clearTimeout(this.#timer)
-    this.#node?.agent.destroy()
-    this.#node = null
+    this.#node.follow(null)
     await this.#keep()
   }
 
@@ -144,9 +134,9 @@ export class UsageReporter {
       for (const resolve of this.#whenEmpty.splice(0)) resolve()
       return
     }
-    if (this.#node === null) return
+    if (this.#node.origin === null) return
     this.#isSending = true
-    void this.#send(this.#node, first.report).then(
+    void this.#send(first.report).then(
       (response) => this.#told(response),
       (error: unknown) => this.#failed(error),
     )
@@ -217,30 +207,15 @@ export class UsageReporter {
     await this.#file.write(reports)
   }
 
-  async #send(
-    node: { readonly origin: string; readonly agent: Agent },
-    report: UsageReport,
-  ): Promise<UsageResponse> {
+  async #send(report: UsageReport): Promise<UsageResponse> {
     const linked = await this.#link?.call({ link: 'usage', body: report }, USAGE_RESPONSE_MS_MAX)
     if (linked && linked.status !== 200)
       throw new Error(refusalText(linked.status, JSON.stringify(linked.body)))
-    const read = readUsageResponse(linked ? linked.body : await this.#post(node, report))
+    const bounds = { silenceMs: USAGE_RESPONSE_MS_MAX, responseBytesMax: RESPONSE_BYTES_MAX }
+    const read = readUsageResponse(
+      linked ? linked.body : await this.#node.post('usage', report, bounds),
+    )
     if (read === null) throw new Error('the response to usage is none')
     return read
-  }
-
-  #post(
-    node: { readonly origin: string; readonly agent: Agent },
-    report: UsageReport,
-  ): Promise<unknown> {
-    return postJson(
-      { ...node, token: this.#access()?.token ?? null },
-      {
-        path: this.#path,
-        body: report,
-        silenceMs: USAGE_RESPONSE_MS_MAX,
-        responseBytesMax: RESPONSE_BYTES_MAX,
-      },
-    )
   }
 }

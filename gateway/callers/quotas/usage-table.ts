@@ -1,4 +1,4 @@
-import type { KeyHash } from '../../base/key-hash.ts'
+import type { KeyHash } from '../../../shared/callers/key-hash.ts'
 
 /**
  * Quotas that a worker tracks, at 80 bytes each. The least recently used ones are evicted.

@@ -2,7 +2,7 @@ import { hash } from 'node:crypto'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
 import type { Reply } from '../../http/reply.ts'
-import { Placeholders, type SecretValue } from './placeholders.ts'
+import { Placeholders, type SecretValue } from '../../../shared/process/placeholders.ts'
 import type { Secrets } from './secrets.ts'
 
 /** The plugin that adds a Secret to a request, and its reply if the Secret may not be sent. */
@@ -21,10 +21,10 @@ const URL_FIELDS = /^(?:location|content-location|link|refresh)$/i
 
 /** Returns the Secrets of a request. Creates them on first use. */
 export function secretsOf(
-  context: { secrets: RequestSecrets | null },
+  { outgoing }: { readonly outgoing: { secrets: RequestSecrets | null } },
   dependencies: Dependencies,
 ): RequestSecrets {
-  return (context.secrets ??= new RequestSecrets(dependencies))
+  return (outgoing.secrets ??= new RequestSecrets(dependencies))
 }
 
 /**

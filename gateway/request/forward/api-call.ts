@@ -10,7 +10,7 @@ import type {
   UpstreamRequest,
 } from '../../upstream/connections/upstream-connection.ts'
 import { streamPair } from '../../upstream/connections/stream-pair.ts'
-import type { RequestContext } from '../context.ts'
+import { RequestContext } from '../context.ts'
 import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http/exchange.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
 
@@ -44,7 +44,8 @@ function callApi(
   { request, handler }: { readonly request: UpstreamRequest; readonly handler: UpstreamHandler },
   serve: ServeCall,
 ): UpstreamCall {
-  const context = request.context?.copyOf ?? request.context
+  const given = request.context instanceof RequestContext ? request.context : null
+  const context = given?.internal.copyOf ?? given
   const exchange = context === null ? null : new CalledExchange(api, { request, context }, handler)
   return {
     start: () => {
@@ -140,7 +141,7 @@ class CalledExchange implements Exchange {
     this.expectsContinue = request.expectsContinue
     this.wantsUpgrade = request.upgrade !== null
     this.#client = client
-    this.#credentials = credentialsOf(context.credentialFields, client)
+    this.#credentials = credentialsOf(context.access.fields, client)
     this.#caller = caller
     this.#isBodyWhole = request.bodyLength === 0
   }

@@ -13,7 +13,6 @@ import type { RequestContext } from '../context.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
 import { chooseTarget } from './choose-target.ts'
-import { LOST_SESSION } from '../../../plugins/mcp/call.ts'
 import {
   isTargetsFault,
   noTargetReply,
@@ -58,13 +57,12 @@ export class Attempts {
 
   /** Chooses the target of the next attempt. Returns null if none is available. */
   next(nowMs: number): LiveTarget | null {
-    if (this.#live.discovery !== null) this.#context.discovered = this.#live.targets
-    const { exchange, mcp } = this.#context
-    const session = mcp === null ? null : mcp.session
+    if (this.#live.discovery !== null) this.#context.internal.discovered = this.#live.targets
+    const { exchange, outgoing } = this.#context
     this.target =
-      session === null
+      outgoing.pinned === null
         ? chooseTarget(this.#live, exchange, this.#failed, nowMs)
-        : sessionTarget(this.#live, session.token)
+        : pinnedTarget(this.#live, outgoing.pinned.token)
     return this.target
   }
 
@@ -75,7 +73,7 @@ export class Attempts {
   awaitTargets(onFound: () => void, onFailed: (reply: Reply) => void): () => void {
     const { discovery } = this.#live
     if (discovery?.mayWait !== true) {
-      onFailed(this.#hasSession ? LOST_SESSION : noTargetReply(this.#live))
+      onFailed(this.#context.outgoing.pinned?.lost ?? noTargetReply(this.#live))
       return () => {}
     }
     const { after, upstreams } = this.#services
@@ -110,7 +108,7 @@ export class Attempts {
     // The first target might still have responded, so this is no failure.
     this.leave()
     this.target = target
-    this.#context.target = target.target.origin
+    this.#context.attempt.target = target.target.origin
   }
 
   /** Counts the failure of a hedge. */
@@ -175,8 +173,8 @@ export class Attempts {
   /** The reply when the last attempt failed. */
   replyFor(failure: UpstreamFailure, isSent: boolean): Reply {
     // A target that is only busy still has the session.
-    const isLost = this.#hasSession && !isSent && isTargetsFault(failure)
-    return isLost ? LOST_SESSION : replyFor(failure)
+    const { pinned } = this.#context.outgoing
+    return pinned !== null && !isSent && isTargetsFault(failure) ? pinned.lost : replyFor(failure)
   }
 
   /** Leaves a target that failed. Returns the milliseconds to wait before the next attempt. */
@@ -203,13 +201,12 @@ export class Attempts {
 
   /** Whether the request may reach a target twice. */
   get isRepeatable(): boolean {
-    const { mcp, method } = this.#context
-    return isIdempotent(method) || (mcp !== null && mcp.isRepeatable)
+    const { isRepeatable, method } = this.#context.outgoing
+    return isRepeatable || isIdempotent(method)
   }
 
   get #hasSession(): boolean {
-    const { mcp } = this.#context
-    return mcp !== null && mcp.session !== null
+    return this.#context.outgoing.pinned !== null
   }
 
   get #left(): number {
@@ -222,10 +219,10 @@ export class Attempts {
 }
 
 /**
- * The target that has an MCP session. Null: it is gone, or its health checks fail. A target that is ejected or has weight 0 gets no
+ * The target that holds a session. Null: it is gone, or its health checks fail. A target that is ejected or has weight 0 gets no
  * new sessions, but keeps those that it has: no other target could serve them.
  */
-function sessionTarget({ byToken }: LiveUpstream, token: string): LiveTarget | null {
+function pinnedTarget({ byToken }: LiveUpstream, token: string): LiveTarget | null {
   const target = byToken.get(token)
   return target?.state.isUp === true ? target : null
 }

@@ -6,26 +6,28 @@ import { hashText } from '../../upstream/balance.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import type { RequestServices } from '../services.ts'
 import { stickyToken } from './sticky.ts'
+import type { RequestContext } from '../context.ts'
 
-/** Returns the key of the upstream for a split route: by MCP session, then by condition, then by sticky session, then by weight. */
+/** Returns the key of the upstream for a split route: by the session of the upstream's plugin, then by condition, then by sticky session, then by weight. */
 export function branchKey(
-  exchange: Exchange,
+  context: RequestContext,
   route: CompiledRoute,
   services: RequestServices,
 ): string {
   const { split } = route.traits
   if (split === null) return route.upstreamKey
   const { branches } = split
+  const { exchange } = context
   const { table } = services.current
-  const isMcp = branches.some(({ upstreamKey }) => upstreamOf(table, upstreamKey)?.isMcp === true)
+  const hasSessions = branches.some(({ upstreamKey }) => upstreamOf(table, upstreamKey)?.plugin)
   const given =
-    (isMcp ? branchOfSession(exchange, branches, services) : undefined) ??
+    (hasSessions ? branchOfSession(context, branches, services) : undefined) ??
     branchByCondition(split, exchange) ??
     branches.find((branch) => branch.weight > 0 && isStuckTo(exchange, branch, services))
   if (given !== undefined) return given.upstreamKey
   let drawn = services.random.next()
-  // An MCP client goes on with the version that its first request found, also without a session. So it must stay on one side.
-  if (split.isKeyed || isMcp) {
+  // Even without a session, such a client keeps the protocol version of its first request, so it must stay on one branch.
+  if (split.isKeyed || hasSessions) {
     const key = split.on === null ? undefined : keyOf(split.on, exchange)
     // The route's name is part of the hash. Otherwise the same clients would get every canary.
     drawn = hashText(`${route.id} ${key ?? exchange.clientAddress}`)
@@ -33,18 +35,18 @@ export function branchKey(
   return branchByWeight(split, drawn / 0x1_0000_0000)?.upstreamKey ?? route.upstreamKey
 }
 
-/** The branch whose target has the client's MCP session. A branch without weight and conditions is switched off. */
+/** The branch whose target has the client's session. A branch without weight and conditions is switched off. */
 function branchOfSession(
-  exchange: Exchange,
+  context: RequestContext,
   branches: readonly Branch[],
-  { current, mcpSessions, upstreams }: RequestServices,
+  { current, plugins, upstreams }: RequestServices,
 ): Branch | undefined {
-  const session = mcpSessions.read(exchange.header('mcp-session-id') ?? '')
-  if (session === null) return undefined
   return branches.find(({ cookies, headers, upstreamKey, weight }) => {
     const compiled = upstreamOf(current.table, upstreamKey)
     const isOn = weight > 0 || headers.length + cookies.length > 0
-    return isOn && compiled?.isMcp === true && upstreams.knows(compiled, session.token)
+    if (!isOn || compiled === undefined || compiled.plugin === null) return false
+    const token = plugins.ofUpstream(compiled.plugin).sessionTarget?.(context) ?? null
+    return token !== null && upstreams.knows(compiled, token)
   })
 }
 

@@ -3,7 +3,7 @@ import type { Fields } from '../../../shared/http1/fields.ts'
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { RequestContext } from '../context.ts'
 import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http/exchange.ts'
-import type { FetchTaker } from '../fetch-taker.ts'
+import type { FetchHandler } from '../fetch-handler.ts'
 import type { Reply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
 import { Forwarding } from './forward.ts'
@@ -36,12 +36,12 @@ export class Fetch implements Exchange {
   readonly wantsUpgrade = false
   /** The request as it is forwarded. */
   readonly context: RequestContext
-  readonly #taker: FetchTaker
+  readonly #receiver: FetchHandler
   #handler: ExchangeHandler | null = null
   #received: { readonly fields: Fields; readonly stickyLine: string } | null = null
   #isOver = false
 
-  private constructor({ exchange }: RequestContext, taker: FetchTaker, nowMs: number) {
+  private constructor({ exchange }: RequestContext, receiver: FetchHandler, nowMs: number) {
     this.method = exchange.method
     this.host = exchange.host
     this.authority = exchange.authority
@@ -57,29 +57,29 @@ export class Fetch implements Exchange {
     this.forwardedLines = exchange.forwardedLines
     this.tls = exchange.tls
     this.fields = exchange.fields.copy()
-    this.#taker = taker
+    this.#receiver = receiver
     this.context = new RequestContext(this, nowMs)
   }
 
-  /** Copies a client's request, with other header lines. The taker may be called before this returns. */
+  /** Copies a client's request, with other header lines. The receiver may be called before this returns. */
   static start(
     client: RequestContext,
     upstream: CompiledUpstream,
-    { lines, taker }: { readonly lines: string; readonly taker: FetchTaker },
+    { lines, receiver }: { readonly lines: string; readonly receiver: FetchHandler },
     services: RequestServices,
   ): Fetch {
-    const fetch = new Fetch(client, taker, services.now())
+    const fetch = new Fetch(client, receiver, services.now())
     const { context } = fetch
-    context.fetch = fetch
-    context.copyOf = client
+    context.internal.fetch = fetch
+    context.internal.copyOf = client
     context.route = client.route
     context.upstream = upstream
-    context.mirrorUpstream = client.mirrorUpstream
-    context.method = client.method
-    context.targetPath = client.targetPath
+    context.internal.mirror = client.internal.mirror
+    context.outgoing.method = client.outgoing.method
+    context.outgoing.path = client.outgoing.path
     context.requestId = client.requestId
-    context.secrets = client.secrets
-    context.lines = lines
+    context.outgoing.secrets = client.outgoing.secrets
+    context.outgoing.lines = lines
     new Forwarding(context, upstream, services).start()
     return fetch
   }
@@ -89,7 +89,7 @@ export class Fetch implements Exchange {
     if (!this.#isOver) this.#handler?.onDrain()
   }
 
-  /** Cancels the request. The taker gets no further event. */
+  /** Cancels the request. The receiver gets no further event. */
   cancel(): void {
     if (this.#isOver) return
     this.#isOver = true
@@ -102,7 +102,7 @@ export class Fetch implements Exchange {
 
   takeReply(reply: Reply): void {
     this.#isOver = true
-    this.#taker.onReply(reply)
+    this.#receiver.onReply(reply)
   }
 
   header(name: string): string | undefined {
@@ -126,20 +126,20 @@ export class Fetch implements Exchange {
   }
 
   inform(status: number, lines: string): void {
-    if (!this.#isOver) this.#taker.onInterim(status, lines)
+    if (!this.#isOver) this.#receiver.onInterim(status, lines)
   }
 
   start(status: number, _lines: string, length: number | null): void {
     if (this.#isOver || this.#received === null) return
-    this.#taker.onHead({ status, length, ...this.#received })
+    this.#receiver.onHead({ status, length, ...this.#received })
   }
 
   write(bytes: Buffer, from: number, to: number): boolean {
-    return this.#isOver || this.#taker.onData(bytes, from, to)
+    return this.#isOver || this.#receiver.onData(bytes, from, to)
   }
 
   flush(): void {
-    if (!this.#isOver) this.#taker.onPause()
+    if (!this.#isOver) this.#receiver.onPause()
   }
 
   endResponse(trailers: string): void {
@@ -149,7 +149,7 @@ export class Fetch implements Exchange {
   end(trailers = ''): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#taker.onEnd(trailers)
+    this.#receiver.onEnd(trailers)
   }
 
   switchProtocols(): ByteStream {
@@ -159,6 +159,6 @@ export class Fetch implements Exchange {
   abort(): void {
     if (this.#isOver) return
     this.#isOver = true
-    this.#taker.onBreak()
+    this.#receiver.onBreak()
   }
 }

@@ -42,7 +42,7 @@ export function responseWriter(
   const last = new LastWriter(context, owner)
   let out: ResponseWriter = last
   // The writer of the last plugin is next to the client.
-  for (const writerOf of context.plugins?.responseWriter?.toReversed() ?? []) {
+  for (const writerOf of context.internal.plugins?.responseWriter?.toReversed() ?? []) {
     out = writerOf(context, last, out)
   }
   const filters = [...(first === null ? [] : [first]), ...(responseFilters(context) ?? [])]
@@ -56,7 +56,7 @@ export function responseWriter(
   }
   if (out === last) return context.exchange
   LAST_WRITERS.set(out, last)
-  context.filteredResponse = last
+  context.internal.filteredResponse = last
   return out
 }
 
@@ -273,6 +273,6 @@ function refused(context: RequestContext, reply: Reply): Pick<Reply, 'status' | 
   const { body, code, status } = reply
   context.status = status
   context.code = code
-  context.responseBytes = body.length
+  context.response.bytes = body.length
   return { status, lines: replyLines(reply, context.requestId ?? ''), body }
 }

@@ -5,9 +5,8 @@ import { grpcLines, grpcTimeoutMs, isGrpcType } from '../../http/grpc.ts'
 import type { RouteHolder } from '../route-drain.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import { finalReply } from '../final-reply.ts'
-import { guardedModel } from '../phases/guarded-plugin.ts'
-import { errorReply, sendReply, type Reply } from '../../http/reply.ts'
-import type { ModelRequest, RequestContext } from '../context.ts'
+import { sendReply, type Reply } from '../../http/reply.ts'
+import type { RequestContext, RoutePhases } from '../context.ts'
 import type { RequestServices } from '../services.ts'
 import type {
   UpstreamCall,
@@ -15,7 +14,7 @@ import type {
 } from '../../upstream/connections/upstream-connection.ts'
 import { Attempts } from './attempts.ts'
 import { Hedge, mayHedge, type HedgeOwner } from './hedge.ts'
-import { endpointFilter } from '../../../plugins/mcp/endpoint-event.ts'
+import { endpointFilter } from './endpoint-event.ts'
 import { Mirror } from './mirror.ts'
 import { passInterim } from './pass-interim.ts'
 import { responseTrailers } from './pass-trailers.ts'
@@ -28,7 +27,8 @@ import { responseWriter, whenDecided } from './filtered-response.ts'
 import { callTarget } from './upstream-request.ts'
 import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
 
-const MODEL_FAILED = errorReply('INTERNAL.plugin')
+/** Upstreams that plugins may choose for one request after a failure. @limit Upstreams */
+const FAILOVERS_MAX = 16
 const TRY_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'perTryMs is over' }
 const REQUEST_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'requestMs is over' }
 
@@ -69,7 +69,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   start(): void {
-    const { exchange, isGrpc, mirrorUpstream, route, upgrade } = this.#context
+    const { exchange, isGrpc, route } = this.#context
+    const { mirror: mirrorUpstream } = this.#context.internal
+    const { upgrade } = this.#context.outgoing
     exchange.attach(this)
     const { refusal } = this.#attempts
     if (refusal !== null) {
@@ -89,7 +91,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   onReady(): void {
     this.#isSent = true
-    const { bodyLength, exchange, gathered } = this.#context
+    const { exchange } = this.#context
+    const { bodyLength, body: gathered } = this.#context.outgoing
     const call = this.#call
     if (bodyLength === 0 || this.#body !== null || call === null) return
     // Read the body only when a target is ready for it, so that a retry stays possible.
@@ -103,10 +106,10 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onStart(status: number, given: Fields, length: number | null): void {
-    const fields = this.#context.secrets?.redact(given) ?? given
+    const fields = this.#context.outgoing.secrets?.redact(given) ?? given
     const { metrics, now } = this.#services
-    const firstByteMs = now() - this.#context.attemptedAtMs
-    this.#context.upstreamMs = firstByteMs
+    const firstByteMs = now() - this.#context.attempt.startedAtMs
+    this.#context.attempt.upstreamMs = firstByteMs
     metrics.upstreamResponded(this.#compiled.key, status, firstByteMs)
     if (status >= 500 && this.#mayRetryStatus(status)) {
       this.#call?.abort()
@@ -114,8 +117,8 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#retry()
       return
     }
-    const { model } = this.#context
-    if (model !== null && this.#isDeclined(model, status, fields)) return
+    const { plugins } = this.#context.internal
+    if (plugins !== null && this.#isDeclined(plugins, status, fields)) return
     if (this.#context.isGrpc && !isGrpcType(fields.get('content-type'))) {
       this.#call?.abort()
       this.#attempts.judge(status < 500)
@@ -128,10 +131,12 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const lines = responseHead(this.#context, fields, this.#compiled.sticky, this.#attempts.target)
     // Event streams have no length.
     const filter =
-      length === null && this.#context.exchange.method === 'GET' && this.#context.fetch === null
+      length === null &&
+      this.#context.exchange.method === 'GET' &&
+      this.#context.internal.fetch === null
         ? endpointFilter(this.#context, fields)
         : null
-    if (filter !== null || this.#context.plugins?.changesResponse) {
+    if (filter !== null || this.#context.internal.plugins?.changesResponse) {
       this.#response = responseWriter(this.#context, this, filter)
     }
     // Some clients take the length of a 304 for that of a body, and wait for it.
@@ -141,7 +146,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
-    this.#context.responseBytes += to - from
+    this.#context.response.bytes += to - from
     return this.#response.write(bytes, from, to)
   }
 
@@ -157,7 +162,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       this.#response.endResponse(lines)
       return
     }
-    if (this.#context.bodyLength !== 0 && !this.#isBodyWhole) this.#call?.abort()
+    if (this.#context.outgoing.bodyLength !== 0 && !this.#isBodyWhole) this.#call?.abort()
     this.#complete(lines)
   }
 
@@ -280,7 +285,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (retry.hedgeMs > 0 && mayHedge(this.#context)) {
       this.#after('hedge', retry.hedgeMs, () => this.#startHedge())
     }
-    this.#context.attemptedAtMs = nowMs
+    this.#context.attempt.startedAtMs = nowMs
     const call = callTarget(this.#context, this.#compiled, target, this)
     if ('reply' in call) {
       this.#withhold(call.reply)
@@ -293,7 +298,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   /** A Secret in the request may not go to the target. That says nothing about the target's health. */
   #withhold(reply: Reply): void {
     this.#attempts.cancel()
-    const next = this.#context.model?.next() ?? null
+    const next = this.#nextUpstream(reply)
     if (next === null) this.#fail(reply)
     else this.#failOver(next)
   }
@@ -329,12 +334,18 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     else this.#after('attempt', delayMs, () => this.#attempt())
   }
 
-  /** Whether the client does not get this response of a model's provider. Then the next provider has the call, or it has ended. */
-  #isDeclined(model: ModelRequest, status: number, fields: Fields): boolean {
-    const accept = (): Reply | null => model.accept(status, fields, this.#services.now)
-    const refusal = guardedModel(this.#context, this.#services, accept, MODEL_FAILED)
+  /** Whether a plugin withholds this response from the client. The request has then ended, or has gone to another upstream. */
+  #isDeclined(
+    { attemptFailed, upstreamHead }: RoutePhases,
+    status: number,
+    fields: Fields,
+  ): boolean {
+    if (upstreamHead === null && attemptFailed === null) return false
+    let refusal: Reply | null = null
+    for (const inspect of upstreamHead ?? [])
+      refusal ??= inspect(status, fields, this.#context) ?? null
     const isFailure = refusal === null && (status === 429 || status >= 500)
-    const next = isFailure ? this.#nextProvider(model) : null
+    const next = isFailure ? this.#nextUpstream({ status, code: null }) : null
     if (refusal === null && next === null) return false
     this.#call?.abort()
     this.#attempts.judge(status < 500)
@@ -343,13 +354,24 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     return true
   }
 
-  #nextProvider(model: ModelRequest): CompiledUpstream | null {
-    return guardedModel(this.#context, this.#services, () => model.next(), null)
+  /** Asks the plugins for another upstream. Null: there is none, or the request cannot be sent again. */
+  #nextUpstream({ status, code }: Pick<Reply, 'status' | 'code'>): CompiledUpstream | null {
+    const { internal } = this.#context
+    if (this.#isBodyGone || internal.failovers >= FAILOVERS_MAX) return null
+    for (const choose of internal.plugins?.attemptFailed ?? []) {
+      const upstream = choose(this.#context, { status, code })
+      if (upstream !== null) return upstream
+    }
+    return null
   }
 
-  /** Leaves the call of a model to the next provider. */
   #failOver(upstream: CompiledUpstream): void {
+    const { internal } = this.#context
     this.#close()
+    this.#context.upstream = upstream
+    internal.failovers += 1
+    // A mirror gets one copy.
+    internal.mirror = null
     new Forwarding(this.#context, upstream, this.#services).start()
   }
 
@@ -359,12 +381,12 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
 
   /** Part of the body was streamed to a target, so it cannot be sent again. */
   get #isBodyGone(): boolean {
-    return this.#body !== null && this.#context.gathered === null
+    return this.#body !== null && this.#context.outgoing.body === null
   }
 
   /** The gateway has the whole request body. If not, a timeout may be the client's fault. */
   get #isBodyWhole(): boolean {
-    return this.#body?.isWhole ?? this.#context.bodyLength === 0
+    return this.#body?.isWhole ?? this.#context.outgoing.bodyLength === 0
   }
 
   #onTryTimeout(): void {
@@ -407,7 +429,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
       return
     }
     this.#hedge = hedge
-    this.#context.attemptedAtMs = nowMs
+    this.#context.attempt.startedAtMs = nowMs
     hedge.start(call)
   }
 
@@ -432,9 +454,9 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
   }
 
   #fail(given: Reply): void {
-    const { exchange, model, requestId } = this.#context
-    const isProviders = this.#phase === 'waiting' && given.code?.startsWith('UPSTREAM_') === true
-    const next = model !== null && isProviders ? this.#nextProvider(model) : null
+    const { exchange, requestId } = this.#context
+    const isUpstreams = this.#phase === 'waiting' && given.code?.startsWith('UPSTREAM_') === true
+    const next = isUpstreams ? this.#nextUpstream(given) : null
     if (next !== null) {
       this.#failOver(next)
       return

@@ -7,21 +7,41 @@ import { sendReply } from '../../http/reply.ts'
 import type { RequestServices } from '../services.ts'
 import { Fetch } from './fetch.ts'
 import { Forwarding } from './forward.ts'
+import { attachGuarded } from '../phases/guarded-plugin.ts'
+import { responseWriter, whenDecided } from './filtered-response.ts'
+import { servedHead } from './response-head.ts'
 
 /** The ways in which a request can end, for plugins that serve requests themselves. */
 export function forwarderOf(services: RequestServices): Forwarder {
   return {
-    routeDrain: services.routeDrain,
     forward: (context) => new Forwarding(context, upstreamOf(context), services).start(),
-    fetch: (context, lines, taker) =>
-      Fetch.start(context, upstreamOf(context), { lines, taker }, services),
+    editResponseHead({ internal }, edit) {
+      const { plugins } = internal
+      if (plugins !== null)
+        internal.plugins = { ...plugins, responseHead: [edit, ...(plugins.responseHead ?? [])] }
+    },
+    hold(context, handler) {
+      attachGuarded(context, handler)
+      services.routeDrain.hold(handler, context)
+    },
+    release: (handler) => services.routeDrain.release(handler),
+    start(context, owner, head) {
+      context.status = head.status
+      const lines = servedHead(context, head)
+      const isFiltered = context.internal.plugins?.changesResponse === true
+      const writer = isFiltered ? responseWriter(context, owner) : context.exchange
+      writer.start(head.status, lines, head.length)
+      return writer
+    },
+    fetch: (context, lines, receiver) =>
+      Fetch.start(context, upstreamOf(context), { lines, receiver }, services),
     reply(context, given) {
       const reply = finalReply(context, given, services)
       // Count first: a client that has the response must find it in the metrics.
       record(context, services)
       sendReply(context.exchange, reply, context.requestId ?? '')
     },
-    ended: (context) => record(context, services),
+    ended: (context, writer = null) => whenDecided(writer, () => record(context, services)),
   }
 }
 

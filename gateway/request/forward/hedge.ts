@@ -96,6 +96,6 @@ export class Hedge implements UpstreamHandler {
 }
 
 /** Whether a request can be sent twice. */
-export function mayHedge({ bodyLength, method, upgrade }: RequestContext): boolean {
+export function mayHedge({ outgoing: { bodyLength, method, upgrade } }: RequestContext): boolean {
   return bodyLength === 0 && upgrade === null && isIdempotent(method)
 }

@@ -1,5 +1,5 @@
 import type { CompiledUpstream } from '../../../shared/routing/types.ts'
-import { callWithSecrets } from '../../callers/secrets/call-with-secrets.ts'
+import { callWithSecrets } from './call-with-secrets.ts'
 import type { ByteStream } from '../../http/exchange.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
 import type { RequestContext } from '../context.ts'
@@ -49,7 +49,7 @@ export class Mirror implements UpstreamHandler {
     this.#context = context
     this.#services = services
     this.#live = live
-    this.#hasBody = context.bodyLength !== 0
+    this.#hasBody = context.outgoing.bodyLength !== 0
     this.#isBodyWhole = !this.#hasBody
   }
 
@@ -154,7 +154,8 @@ export class Mirror implements UpstreamHandler {
   }
 
   #begin(target: LiveTarget, compiled: CompiledUpstream): void {
-    const { exchange, method, targetPath, lines, secrets } = this.#context
+    const { exchange } = this.#context
+    const { method, path: targetPath, lines, secrets } = this.#context.outgoing
     const { firstByteMs, idleMs } = compiled
     this.#target = target
     this.#live.mirroring.underWay += 1
@@ -164,7 +165,7 @@ export class Mirror implements UpstreamHandler {
       path: targetPath,
       host: hostFor(target.target, compiled, exchange),
       lines,
-      bodyLength: this.#context.bodyLength,
+      bodyLength: this.#context.outgoing.bodyLength,
       expectsContinue: false,
       upgrade: null,
       needsHttp2: this.#context.isGrpc,

@@ -51,7 +51,7 @@ const FRAMING: ReadonlySet<FieldId> = new Set([
  * we drop every field that is removed from a head, or that the gateway sets there.
  */
 export function requestTrailers(
-  { added, credentialFields, dropped, exchange }: RequestContext,
+  { exchange, outgoing: { added, dropped }, access: { fields: credentialFields } }: RequestContext,
   trailers: Fields,
 ): string {
   const refused = [
@@ -76,7 +76,7 @@ export function requestTrailers(
  * trailers only if it sent `TE: trailers` (RFC 9110 6.5.1): other clients and caches take them for a broken message.
  */
 export function responseTrailers(
-  { responseDropped, exchange }: RequestContext,
+  { exchange, response: { dropped: responseDropped } }: RequestContext,
   trailers: Fields,
 ): string {
   if (exchange.protocol !== 'HTTP/2' && !/\btrailers\b/i.test(exchange.header('te') ?? ''))

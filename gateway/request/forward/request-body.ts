@@ -28,7 +28,7 @@ export class RequestBody {
     this.#owner = owner
     this.#context = context
     this.#receivers = receivers
-    const { bodyFilters } = context
+    const { bodyFilters } = context.internal
     this.#filters =
       bodyFilters === null
         ? null
@@ -45,14 +45,15 @@ export class RequestBody {
    * error, nor in gRPC, where the response ends the call. A client that waits for `100 Continue` need not send a body.
    */
   get mustContinue(): boolean {
-    const { exchange, isGrpc, requestBytes, status } = this.#context
+    const { exchange, isGrpc, status } = this.#context
+    const { bytes: requestBytes } = this.#context.outgoing
     if (this.#isWhole || status >= 300 || isGrpc) return false
     return requestBytes > 0 || !exchange.isBodyUncertain
   }
 
   /** Sends a piece. Returns false to pause until `onWritable`. */
   write(bytes: Buffer, from: number, to: number): boolean {
-    this.#context.requestBytes += to - from
+    this.#context.outgoing.bytes += to - from
     if (this.#filters === null) return this.#pass(bytes, from, to)
     const mayContinue = this.#filters.write(bytes, from, to)
     const { refusal } = this.#filters

@@ -1,6 +1,6 @@
 import type { StickyOptions } from '../../../shared/routing/types.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
-import type { RequestContext } from '../context.ts'
+import type { RequestContext, ServedHead } from '../context.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { httpDate } from '../../http/http-date.ts'
 import { tokenOf, type LiveTarget } from '../../upstream/live-upstreams.ts'
@@ -17,16 +17,19 @@ export function responseHead(
   sticky: StickyOptions | null,
   from: LiveTarget | null,
 ): string {
-  const { exchange, fetch, mcp, plugins, requestId, responseLines: before, status } = context
+  const { exchange, requestId, status } = context
+  const { fetch, plugins } = context.internal
+  const { lines: before } = context.response
   if (fetch !== null) {
     fetch.takeHead(fields, stickyLineOf(sticky, from, exchange))
     return ''
   }
   if (plugins !== null && plugins.responseHead !== null) {
+    context.attempt.token = from === null ? null : tokenOf(from)
     const head = responseEdits(context, fields)
     for (const edit of plugins.responseHead) edit(status, head, context)
   }
-  const { responseDropped, responseLines } = context
+  const { dropped: responseDropped, lines: responseLines } = context.response
   const received = rewriteResponse(fields, httpDate, requestId)
   const hasAddresses = fields.hasAny(ADDRESS_NAMES, ADDRESS_SIZES)
   const given = hasAddresses ? translateAddresses(received, context) : received
@@ -34,8 +37,7 @@ export function responseHead(
   const lines =
     kept + responseLines + (status === 426 ? requiredUpgrade(fields, exchange.protocol) : '')
   // If a reply replaces this response, plugins edit it anew.
-  context.responseLines = before
-  if (mcp !== null && from !== null) return mcp.responseLines(lines, fields, tokenOf(from))
+  context.response.lines = before
   return sticky === null ? lines : lines + stickyLineOf(sticky, from, exchange)
 }
 
@@ -47,20 +49,21 @@ function stickyLineOf(
   return sticky === null || from === null ? '' : targetLine(sticky, from, exchange)
 }
 
-/** The field lines of a stored response for a client. `lines` are those for all clients. See `namesAddresses`. */
-export function storedHead(
+/** The header lines for the client of a response that a plugin serves. */
+export function servedHead(
   context: RequestContext,
-  { lines, hasAddresses }: { readonly lines: string; readonly hasAddresses: boolean },
-  get: (name: string) => string | undefined,
+  { get, hasAddresses, lines }: ServedHead,
 ): string {
-  const { plugins, requestId, responseLines: before, status } = context
+  const { requestId, status } = context
+  const { plugins } = context.internal
+  const { lines: before } = context.response
   if (plugins !== null && plugins.responseHead !== null) {
     const head = responseEdits(context, { get })
     for (const edit of plugins.responseHead) edit(status, head, context)
   }
-  const { responseDropped, responseLines } = context
+  const { dropped: responseDropped, lines: responseLines } = context.response
   const given = hasAddresses ? translateAddresses(lines, context) : lines
   const kept = responseDropped === null ? given : without(given, responseDropped)
-  context.responseLines = before
+  context.response.lines = before
   return `${kept}${responseLines}X-Request-Id: ${requestId}\r\n`
 }

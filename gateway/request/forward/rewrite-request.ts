@@ -1,6 +1,6 @@
 import type { Exchange } from '../../http/exchange.ts'
 import { FIELD } from '../../../shared/http1/field-names.ts'
-import { IDENTITY_FIELDS } from '../../callers/consumers/identity-fields.ts'
+import { IDENTITY_FIELDS } from '../identity-fields.ts'
 import { isRequestId, type RequestIds } from '../request-id.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
 

@@ -148,7 +148,10 @@ function calledAuthority({ exchange }: RequestContext): string {
   return bareAuthority(exchange.authority, exchange.isTls)
 }
 
-function targetsOf({ discovered, upstream }: RequestContext): readonly CompiledTarget[] {
+function targetsOf({
+  upstream,
+  internal: { discovered },
+}: RequestContext): readonly CompiledTarget[] {
   return discovered?.map(({ target }) => target) ?? upstream?.targets ?? []
 }
 

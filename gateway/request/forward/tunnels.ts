@@ -94,8 +94,8 @@ class Tunnel implements SpliceOwner, RouteHolder {
 
   onCarried(from: 'client' | 'target', size: number): void {
     this.#activeAtMs = this.#parts.deadlines.now()
-    if (from === 'client') this.#context.requestBytes += size
-    else this.#context.responseBytes += size
+    if (from === 'client') this.#context.outgoing.bytes += size
+    else this.#context.response.bytes += size
   }
 
   onSpliceClosed(): void {
@@ -111,7 +111,8 @@ export function openTunnel(
   { fields, target }: { readonly fields: Fields; readonly target: ByteStream },
   onEnd: () => void,
 ): void {
-  const { exchange, upgrade } = context
+  const { exchange } = context
+  const { upgrade } = context.outgoing
   context.status = 101
   const lines = translateAddresses(rewriteUpgrade(fields, upgrade ?? '', httpDate), context)
   const client = exchange.switchProtocols(lines)

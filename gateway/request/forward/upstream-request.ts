@@ -1,6 +1,6 @@
 import { hostNamed } from '../../../shared/definitions/upstreams/host-header.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
-import { callWithSecrets, type SecretRefusal } from '../../callers/secrets/call-with-secrets.ts'
+import { callWithSecrets, type SecretRefusal } from './call-with-secrets.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { writeProxyHeader } from '../../http/proxy-protocol/write-proxy-header.ts'
 import type { RequestContext } from '../context.ts'
@@ -11,12 +11,9 @@ import { callBegan } from '../../upstream/target-state.ts'
 import type {
   UpstreamCall,
   UpstreamHandler,
-  UpstreamRequest,
 } from '../../upstream/connections/upstream-connection.ts'
 
 const VIA_FIELD = ['via']
-/** MCP clients open one stream for notifications, and never open a second one. It may be silent for days. */
-const EVENTS_IDLE_MS = 2 ** 31 - 1
 
 /** Makes the call of one attempt. The target counts it as in flight until `callEnded`. The caller starts it. Also a refusal counts. */
 export function callTarget(
@@ -26,33 +23,37 @@ export function callTarget(
   handler: UpstreamHandler,
 ): UpstreamCall | SecretRefusal {
   const { target, state } = live
-  const { bodyLength, exchange, mcp, method, route, upgrade } = context
+  const { exchange, route } = context
+  const { bodyLength, method, upgrade } = context.outgoing
   const timeouts = route === null ? null : route.traits.timeouts
-  const isEventStream = mcp !== null && mcp.isListening
-  context.target = target.origin
-  context.attempts += 1
+  context.attempt.target = target.origin
+  context.attempt.count += 1
   callBegan(state)
   const host =
     upstream.hostHeader === 'client' ? exchange.authority : hostFor(target, upstream, exchange)
   const lines =
     method === 'MOVE' || method === 'COPY'
-      ? translateDestination(context.lines, `${target.isTls ? 'https' : 'http'}://${host}`, context)
-      : context.lines
-  const request: UpstreamRequest = {
+      ? translateDestination(
+          context.outgoing.lines,
+          `${target.isTls ? 'https' : 'http'}://${host}`,
+          context,
+        )
+      : context.outgoing.lines
+  const request = {
     method,
-    path: context.targetPath,
+    path: context.outgoing.path,
     host,
     lines: upstream.sendsVia ? lines : without(lines, VIA_FIELD),
     bodyLength: bodyLength === 0 ? 0 : bodyLengthOf(context),
-    expectsContinue: exchange.expectsContinue && context.gathered === null,
+    expectsContinue: exchange.expectsContinue && context.outgoing.body === null,
     upgrade,
     needsHttp2: context.isGrpc,
     proxyHeader: upstream.proxyProtocol === 'none' ? null : proxyHeaderOf(exchange, upstream),
     firstByteMs: timeouts?.firstByteMs ?? upstream.firstByteMs,
-    idleMs: timeouts?.idleMs ?? (isEventStream ? EVENTS_IDLE_MS : upstream.idleMs),
+    idleMs: timeouts?.idleMs ?? context.outgoing.idleMs ?? upstream.idleMs,
     context,
   }
-  const { secrets } = context
+  const { secrets } = context.outgoing
   if (secrets === null) return live.connection.call(request, handler)
   return callWithSecrets(
     secrets,
@@ -62,7 +63,10 @@ export function callTarget(
 }
 
 /** The body that plugins have gathered, in this Api or in one that calls it. */
-export function wholeBodyOf({ calledBy, gathered }: RequestContext): Buffer | null {
+export function wholeBodyOf({
+  calledBy,
+  outgoing: { body: gathered },
+}: RequestContext): Buffer | null {
   return gathered ?? (calledBy === null ? null : wholeBodyOf(calledBy))
 }
 
@@ -80,7 +84,10 @@ export function hostFor(
  * The length of the body for the target. Null if an HTTP/2 client announces trailers: HTTP/1.1 can send them only after a
  * chunked body (RFC 9110 6.5).
  */
-function bodyLengthOf({ bodyLength, exchange, gathered }: RequestContext): number | null {
+function bodyLengthOf({
+  exchange,
+  outgoing: { bodyLength, body: gathered },
+}: RequestContext): number | null {
   if (exchange.protocol !== 'HTTP/2' || gathered !== null) return bodyLength
   return exchange.header('trailer') === undefined ? bodyLength : null
 }

@@ -4,22 +4,21 @@ import type { RequestContext } from '../context.ts'
 
 /** Returns the filters for a request body. Null: none, as for most requests. */
 export function requestFilters(context: RequestContext): readonly BodyFilter[] | null {
-  const { exchange, mcp, plugins, route } = context
+  const { exchange, route } = context
+  const { plugins } = context.internal
   // `matchStage` has checked the Content-Length. Without one, count the bytes.
   const bytesMax = exchange.bodyLength === null ? (route?.traits.bodyBytesMax ?? null) : null
   const phase = plugins === null ? null : plugins.requestBody
-  const reader = mcp === null ? null : mcp.reader()
-  if (phase === null && bytesMax === null && reader === null) return null
+  if (phase === null && bytesMax === null) return null
   const filters = (phase ?? []).flatMap((filterOf) => filterOf(context) ?? [])
-  // Last, so that it need not parse a body that a plugin has read.
-  if (reader !== null) filters.push(reader)
   if (bytesMax !== null) filters.unshift(boundedBody(bytesMax))
   return filters.length === 0 ? null : filters
 }
 
 /** Returns the filters for the body of a target's response. Null: none, as for most responses. */
 export function responseFilters(context: RequestContext): readonly BodyFilter[] | null {
-  const { exchange, plugins, status } = context
+  const { exchange, status } = context
+  const { plugins } = context.internal
   const phase = plugins === null ? null : plugins.responseBody
   if (phase === null || exchange.method === 'HEAD' || status === 204 || status === 304) return null
   const filters = phase.flatMap((filterOf) => filterOf(context) ?? [])

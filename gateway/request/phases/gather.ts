@@ -10,8 +10,8 @@ export function gatherStage(context: RequestContext): StageResult {
   const filters = requestFilters(context)
   if (filters === null) return undefined
   if (filters.some(isWhole)) return gather(context, filters)
-  context.bodyFilters = filters
-  if (!keepLength(filters)) context.bodyLength = null
+  context.internal.bodyFilters = filters
+  if (!keepLength(filters)) context.outgoing.bodyLength = null
   return undefined
 }
 
@@ -22,9 +22,9 @@ async function gather(
   const { exchange } = context
   const body = new GatheredBody(filters)
   const { promise, resolve } = Promise.withResolvers<Reply | undefined>()
-  context.gathering = {
+  context.internal.gathering = {
     onBodyData(bytes, from, to) {
-      context.requestBytes += to - from
+      context.outgoing.bytes += to - from
       if (!body.add(bytes, from, to)) resolve(body.strictest.tooLarge ?? BODY_TOO_LARGE)
       return true
     },
@@ -35,11 +35,11 @@ async function gather(
   if (exchange.expectsContinue) exchange.inform(100, '')
   exchange.startBody()
   const refusal = await promise
-  context.gathering = null
+  context.internal.gathering = null
   if (refusal !== undefined) return refusal
   const result = await body.filtered()
   if (!Buffer.isBuffer(result)) return result
-  context.gathered = result
-  context.bodyLength = result.length
+  context.outgoing.body = result
+  context.outgoing.bodyLength = result.length
   return undefined
 }

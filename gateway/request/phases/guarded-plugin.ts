@@ -4,7 +4,7 @@ import { describeError } from '../../../shared/errors.ts'
 import { Identity } from '../../callers/consumers/identity.ts'
 import type { Check, Forwarder, PluginPhases, RequestContext } from '../context.ts'
 import type { ExchangeHandler, ResponseWriter } from '../../http/exchange.ts'
-import type { FetchTaker } from '../fetch-taker.ts'
+import type { FetchHandler } from '../fetch-handler.ts'
 import { errorReply, type Reply } from '../../http/reply.ts'
 import { isWhole, type BodyFilter } from './body-filter.ts'
 import { PLUGIN_SCOPE, sharedScope, type PluginScope } from './plugin-scope.ts'
@@ -59,20 +59,9 @@ export function guarded(
   }
 }
 
-/** Calls a method of `context.model`, which is code of the plugin `model`. Returns `fallback` if it throws. */
-export function guardedModel<T>(
-  context: RequestContext,
-  services: Reporting,
-  run: () => T,
-  fallback: T,
-): T {
-  const scope = new Scope(context, reporter({ plugin: 'model', phase: 'model' }, services))
-  return scope.run(run, fallback)
-}
-
 /** For plugins that take over the events of an exchange. The listener calls them, outside any phase. */
 export function attachGuarded(context: RequestContext, handler: ExchangeHandler): void {
-  const scope = currentGuard()(context)
+  const scope = new Scope(context, PLUGIN_SCOPE.getStore()?.report ?? rethrow)
   context.exchange.attach({
     onBodyData: (bytes, from, to) =>
       scope.runOrFail(() => handler.onBodyData(bytes, from, to), false),
@@ -86,21 +75,8 @@ export function attachGuarded(context: RequestContext, handler: ExchangeHandler)
   })
 }
 
-/** For plugins that add a `responseHead` phase to one request. */
-export function guardedResponseHead(
-  edit: NonNullable<PluginPhases['responseHead']>,
-): NonNullable<PluginPhases['responseHead']> {
-  return WRAPPERS.responseHead(edit, currentGuard())
-}
-
-/** The guard of the plugin whose code is running. */
-function currentGuard(): Guard {
-  const report =
-    PLUGIN_SCOPE.getStore()?.report ??
-    ((error: unknown): never => {
-      throw error
-    })
-  return (context) => new Scope(context, report)
+function rethrow(error: unknown): never {
+  throw error
 }
 
 function reporter(
@@ -176,7 +152,7 @@ class Scope implements PluginScope {
     this.#hasFailed = true
     const context = this.#context
     queueMicrotask(() => {
-      if (!context.isOver) context.filteredResponse?.refuse(FAILED)
+      if (!context.isOver) context.internal.filteredResponse?.refuse(FAILED)
       if (!context.isOver) context.exchange.handler?.onCutOff('INTERNAL')
     })
   }
@@ -196,6 +172,7 @@ const isUndefined = (result: unknown): boolean => result === undefined
 const isBoolean = (result: unknown): boolean => typeof result === 'boolean'
 const isBuffer = (result: unknown): boolean => Buffer.isBuffer(result)
 const isCaller = (result: unknown): boolean => result === null || result instanceof Identity
+const isUpstream = (result: unknown): boolean => result === null || 'targets' in Object(result)
 const isNoPromise = (result: unknown): boolean => !(result instanceof Promise)
 
 function isFilter(result: unknown): boolean {
@@ -223,6 +200,14 @@ const WRAPPERS: Wrappers = {
     guard(context).expect(() => edit(head, context), isUndefined),
   requestBody: guardedFilters,
   serve: guardedServe,
+  upstreamHead: (inspect, guard) => (status, fields, context) =>
+    guard(context).expect(() => inspect(status, fields, context), isUndefined),
+  attemptFailed: (choose, guard) => (context, failure) => {
+    const upstream = guard(context).expect(() => choose(context, failure), isUpstream)
+    return isReply(upstream) ? null : upstream
+  },
+  sessionTarget: (tokenOf, guard) => (context) => guard(context).run(() => tokenOf(context), null),
+  effects: (effects) => effects,
   responseHead: (edit, guard) => (status, head, context) => {
     const scope = guard(context)
     if (scope.expect(() => edit(status, head, context), isNoPromise) !== FAILED) return
@@ -305,7 +290,10 @@ function guardedServe(
 ): NonNullable<PluginPhases['serve']> {
   return (context, forwarder) => {
     const scope = guard(context)
-    const isServed = scope.runOrFail(() => serve(context, guardedForwarder(forwarder, scope)), null)
+    const isServed = scope.runOrFail(
+      () => serve(context, guardedForwarder(forwarder, scope, guard)),
+      null,
+    )
     if (isServed !== null) return isServed
     // Runs after `fail`, for a plugin that threw before it attached a handler or ended its response.
     queueMicrotask(() => {
@@ -318,25 +306,27 @@ function guardedServe(
 }
 
 /** Connections to targets outlive the request, so they are opened outside its scope. */
-function guardedForwarder(forwarder: Forwarder, scope: Scope): Forwarder {
+function guardedForwarder(forwarder: Forwarder, scope: Scope, guard: Guard): Forwarder {
   return {
     ...forwarder,
     forward: (context) => PLUGIN_SCOPE.exit(() => forwarder.forward(context)),
-    fetch(context, lines, taker) {
+    editResponseHead: (context, edit) =>
+      forwarder.editResponseHead(context, WRAPPERS.responseHead(edit, guard)),
+    fetch(context, lines, receiver) {
       const onThrown = (): void =>
         queueMicrotask(() => {
           fetching.cancel()
-          // Lets the taker release what it holds, such as a cache key that other requests wait for.
-          scope.run(() => taker.onBreak(), undefined)
+          // Lets the receiver release what it holds, such as a cache key that other requests wait for.
+          scope.run(() => receiver.onBreak(), undefined)
         })
-      const safe = guardedTaker(taker, scope, onThrown)
+      const safe = guardedHandler(receiver, scope, onThrown)
       const fetching = PLUGIN_SCOPE.exit(() => forwarder.fetch(context, lines, safe))
       return fetching
     },
   }
 }
 
-function guardedTaker(taker: FetchTaker, scope: Scope, onThrown: () => void): FetchTaker {
+function guardedHandler(receiver: FetchHandler, scope: Scope, onThrown: () => void): FetchHandler {
   let hasFailed = false
   const call = <T>(code: () => T): T | undefined => {
     const result = hasFailed ? undefined : scope.run(code, THROWN)
@@ -347,21 +337,21 @@ function guardedTaker(taker: FetchTaker, scope: Scope, onThrown: () => void): Fe
     return undefined
   }
   return {
-    onInterim: (status, lines) => call(() => taker.onInterim(status, lines)),
-    onHead: (head) => call(() => taker.onHead(head)),
-    onData: (bytes, from, to) => call(() => taker.onData(bytes, from, to)) ?? true,
-    onPause: () => call(() => taker.onPause()),
-    onEnd: (trailers) => call(() => taker.onEnd(trailers)),
-    onReply: (reply) => call(() => taker.onReply(reply)),
-    onBreak: () => call(() => taker.onBreak()),
+    onInterim: (status, lines) => call(() => receiver.onInterim(status, lines)),
+    onHead: (head) => call(() => receiver.onHead(head)),
+    onData: (bytes, from, to) => call(() => receiver.onData(bytes, from, to)) ?? true,
+    onPause: () => call(() => receiver.onPause()),
+    onEnd: (trailers) => call(() => receiver.onEnd(trailers)),
+    onReply: (reply) => call(() => receiver.onReply(reply)),
+    onBreak: () => call(() => receiver.onBreak()),
   }
 }
 
 /** Replaces the remaining response phases of a request, so that the client gets nothing but an error. */
 function withholdResponse(context: RequestContext): void {
-  if (context.plugins === null) return
-  context.plugins = {
-    ...context.plugins,
+  if (context.internal.plugins === null) return
+  context.internal.plugins = {
+    ...context.internal.plugins,
     responseHead: null,
     responseBody: null,
     responseWriter: [(_context, _owner, out) => new GuardedWriter(null, out, null)],

@@ -8,12 +8,12 @@ import { dropFields, fieldLine } from './header-edits.ts'
 export function requestEdits(context: RequestContext): HeadEdits {
   const add = (name: string, value: string): void => {
     assertFree(name)
-    context.added += fieldLine(name, value)
+    context.outgoing.added += fieldLine(name, value)
   }
   const remove = (...given: readonly string[]): void => {
     const names = given.map((name) => name.toLowerCase())
     dropFields(context, names)
-    context.added = without(context.added, names)
+    context.outgoing.added = without(context.outgoing.added, names)
   }
   return {
     get: (name) => context.exchange.header(name.toLowerCase()),
@@ -31,12 +31,12 @@ export function requestEdits(context: RequestContext): HeadEdits {
 export function responseEdits(context: RequestContext, fields: Pick<Fields, 'get'>): HeadEdits {
   const add = (name: string, value: string): void => {
     assertFree(name)
-    context.responseLines += fieldLine(name, value)
+    context.response.lines += fieldLine(name, value)
   }
   const remove = (...given: readonly string[]): void => {
     const names = given.map((name) => name.toLowerCase())
-    context.responseDropped = [...(context.responseDropped ?? []), ...names]
-    context.responseLines = without(context.responseLines, names)
+    context.response.dropped = [...(context.response.dropped ?? []), ...names]
+    context.response.lines = without(context.response.lines, names)
   }
   return {
     get: (name) => fields.get(name.toLowerCase()),

@@ -4,9 +4,9 @@ import type { RequestContext } from '../context.ts'
 
 /** Removes request headers. `names` are in lower case. Use a constant list: the result is cached by it. */
 export function dropFields(context: RequestContext, names: readonly string[]): void {
-  const { dropped: before } = context
+  const { dropped: before } = context.outgoing
   if (before === null) {
-    context.dropped = names
+    context.outgoing.dropped = names
     return
   }
   // Most requests to a route drop the same lists in the same order, so the joined list is cached.
@@ -15,7 +15,7 @@ export function dropFields(context: RequestContext, names: readonly string[]): v
     known = { names, joined: [...before, ...names] }
     JOINED.set(before, known)
   }
-  context.dropped = known.joined
+  context.outgoing.dropped = known.joined
 }
 
 type Joined = { readonly names: readonly string[]; readonly joined: readonly string[] }
@@ -39,9 +39,9 @@ const PLAIN = /^[\x20-\x7e]*$/
 
 /** Removes a query parameter from the forwarded request. The others stay unchanged. */
 export function dropParameter(context: RequestContext, name: string): void {
-  const query = context.query ?? context.exchange.query
+  const query = context.outgoing.query ?? context.exchange.query
   if (query === '') return
-  context.query = query
+  context.outgoing.query = query
     .split('&')
     .filter((pair) => parameterName(pair) !== name)
     .join('&')
@@ -50,14 +50,18 @@ export function dropParameter(context: RequestContext, name: string): void {
 /** Removes cookies from the forwarded request. The others stay in order. */
 export function dropCookies(context: RequestContext, isDropped: (name: string) => boolean): void {
   // Another plugin may have removed cookies before.
-  const left = COOKIE_LINE.exec(context.added)
+  const left = COOKIE_LINE.exec(context.outgoing.added)
   const field = left === null ? context.exchange.header('cookie') : left[1]
-  if (field === undefined || (left === null && context.dropped?.includes('cookie') === true)) return
+  if (
+    field === undefined ||
+    (left === null && context.outgoing.dropped?.includes('cookie') === true)
+  )
+    return
   const kept = withoutCookies(field, isDropped)
   if (kept === field) return
   if (left === null) dropFields(context, COOKIE)
-  else context.added = context.added.replace(COOKIE_LINE, '')
-  if (kept !== '') context.added += `Cookie: ${kept}\r\n`
+  else context.outgoing.added = context.outgoing.added.replace(COOKIE_LINE, '')
+  if (kept !== '') context.outgoing.added += `Cookie: ${kept}\r\n`
 }
 
 const COOKIE = ['cookie']

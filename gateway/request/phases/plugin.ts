@@ -1,33 +1,35 @@
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 import type { z } from 'zod'
-import type { PluginName } from '../../../plugins/list.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { SealKeys } from '../../../shared/definitions/secrets/seal.ts'
-import type { WorkerCache } from '../../../plugins/cache/store/worker-cache.ts'
 import type { Consumers } from '../../callers/consumers/consumers.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
-import type { Renewals } from '../../../plugins/auth/oidc/renewals.ts'
-import type { Adoptions } from '../../../plugins/auth/key-auth/adoptions.ts'
 import type { UsageBook } from '../../callers/quotas/usage-book.ts'
 import type { Counters } from '../../callers/limits/counters.ts'
 import type { LimitStore } from '../../callers/limits/limit-store.ts'
 import type { SharedCounts } from '../../callers/limits/shared-counts.ts'
 import type { Reply } from '../../http/reply.ts'
-import type { Check, PluginPhases, RequestContext } from '../context.ts'
+import type { Check, PluginPhases, RequestContext, Effects } from '../context.ts'
 import type { Random } from '../../../shared/random.ts'
-import type { Scripts } from '../../../plugins/script/sandbox/scripts.ts'
 import type { Shedding } from '../../callers/limits/shedding.ts'
 import type { CurrentTable } from '../../base/current-table.ts'
-import type { Certificates } from '../../downstream/tls/certificates.ts'
 import type { WorkerMetrics } from '../../base/metrics/worker-metrics.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
-import type { EndedTable } from '../../../plugins/auth/oidc/ended-table.ts'
-import type { Nonces } from '../../../plugins/auth/hmac/nonces.ts'
-import type { Passwords } from '../../../plugins/auth/basic-auth/passwords.ts'
+import type { AffinityMemory } from '../../base/affinity-key.ts'
+import type { Calls, ServiceLink, SupervisorHost, SupervisorPart, WorkerEvents } from './service.ts'
+import type { ClientCertificateFacts, Exchange } from '../../http/exchange.ts'
+import type { Subrequest, Subresponse } from '../forward/subrequest.ts'
+import type { CompiledUpstream } from '../../../shared/routing/types.ts'
+import { definitionKey } from '../../../shared/changes.ts'
+import { upstreamOf } from '../../../shared/routing/table.ts'
 
-/** Services of the worker for requests and plugins. */
+/** What a worker offers to both the pipeline and plugins. */
 export type SharedServices = {
-  readonly after: After
+  /** Calls `run` once, after `ms` milliseconds. The returned function cancels the call. */
+  readonly after: (ms: number, run: () => void) => () => void
+  /** A monotonic clock of this thread, in milliseconds. */
+  readonly now: () => number
+  /** The routing table. */
   readonly current: CurrentTable
   readonly metrics: WorkerMetrics
   readonly random: Random
@@ -35,51 +37,67 @@ export type SharedServices = {
   readonly shedding: Shedding | null
   /** Null: there is no https port. */
   readonly tls: TlsServices | null
-  /** Logs a warning, once for the same fields. */
+  /** Logs a warning, at most once per hour for the same fields. */
   readonly warn: (fields: object, message: string) => void
 }
 
-/** The TLS options that requests need. */
+/** What requests need to know about the https port. */
 type TlsServices = {
-  readonly certificates: Pick<Certificates, 'requiresClient' | 'clientOf' | 'needsOwnHandshake'>
-  /** The https port for redirects. */
+  readonly certificates: {
+    requiresClient(host: string): boolean
+    clientOf(exchange: Exchange): ClientCertificateFacts | null
+    needsOwnHandshake(exchange: Exchange): boolean
+  }
+  /** For redirects. */
   readonly port: number
 }
 
-/** Calls `run` once, after `ms` milliseconds. The returned function cancels the call. */
-type After = (ms: number, run: () => void) => () => void
-
-/** Services of the worker for plugins. */
+/** What a worker offers to plugins. */
 export type PluginServices = SharedServices & {
+  /** Returns this worker's part of the plugin's service. */
+  readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
   readonly consumers: Consumers
-  /** Takes over keys that an old gateway knows. */
-  readonly adoptions: Adoptions
   readonly secrets: Secrets
-  /** Decides which URLs the gateway may call. */
-  readonly guard: TargetGuard
   /** Decrypt the secrets of Consumers. */
   readonly sealKeys: SealKeys
-  readonly passwords: Passwords
-  /** Nonces of signed requests. */
-  readonly nonces: Nonces
-  readonly endedSessions: EndedTable
-  /** Decides which worker renews a session. */
-  readonly renewals: Renewals
-  /** Runs JavaScript of definitions. */
-  readonly scripts: Scripts
+  /** A key that all gateways of a cluster share. It signs which target a client's session belongs to. */
+  readonly affinityKey: AffinityMemory
+  /** Decides which URLs the gateway may call. */
+  readonly guard: TargetGuard
+  /** Sends a request to an upstream, and reads the whole response. Never rejects. */
+  readonly subrequest: (request: Subrequest) => Promise<Subresponse>
+  /** Quota usage. */
   readonly usage: UsageBook
+  /** The counters of rate limits, which all workers share. */
   readonly counters: Counters
-  /** Counts wrong credentials by client address. */
-  readonly attemptCounters: Counters
   readonly sharedCounts: SharedCounts
-  /** Counts limits of scope `cluster`. Null: gateways exchange their counts. */
+  /** Counts limits with scope `cluster`. Null: gateways exchange their counts. */
   readonly limitStore: LimitStore | null
-  /** The store of responses that all workers share. */
-  readonly cache: WorkerCache
   /** Milliseconds since 1970. */
   readonly epochMs: () => number
   /** Like `epochMs`, but never jumps. For counters and other times that stay in the gateway. */
   readonly steadyMs: () => number
+  /** Fractional milliseconds on a monotonic clock that all threads share. */
+  readonly sharedClockMs: () => number
+  /** Writes a line to the gateway's log, each time. */
+  readonly log: (level: 'info' | 'warn', fields: object, message: string) => void
+}
+
+/** State of a plugin that outlives requests and config changes: shared memory, files, threads. */
+export type PluginService<Shared = unknown, Own extends Calls = Calls, Part = WorkerEvents> = {
+  /** Runs once, before the workers start. If it throws, the gateway does not start. */
+  inSupervisor?(
+    host: SupervisorHost,
+  ): SupervisorPart<Shared, Own> | Promise<SupervisorPart<Shared, Own>>
+  /** Runs once in each worker. `services.service(definition)` returns its result. */
+  inWorker(this: void, services: PluginServices, link: ServiceLink<Shared, Own>): Part
+}
+
+/** Defines the service of a plugin. `service.ts` in the plugin's folder exports the result as `service`. */
+export function defineService<Shared, Own extends Calls, Part extends object & WorkerEvents>(
+  service: PluginService<Shared, Own, Part>,
+): PluginService<Shared, Own, Part> {
+  return service
 }
 
 /** The place of a plugin: the routes with the same set of plugins. */
@@ -96,21 +114,23 @@ export type PluginSite = {
 
 /**
  * A compiled plugin. Each phase is optional, and costs nothing if no plugin has it. Phases run in this order, and plugins within
- * a phase in the order of `plugins/list.ts`. A plugin keeps its own state of a request, for example in a WeakMap by context.
+ * a phase in the order of `plugins/list.ts`. `RequestState` holds a plugin's own data about a request.
  */
 export type CompiledPlugin = PluginPhases & {
   /** Checks a request before it is forwarded. */
   readonly request?: Check
   /**
-   * Reads the gathered request body for limits and quotas. They then wait for the body, and run before `respond`. Not for
-   * operators' own plugins.
+   * Reads the gathered request body for limits and quotas. They then wait for the body, and run before `respond`.
    */
   readonly beforeLimits?: Check
   /** Replaces the check of another plugin, and may run it. */
   readonly around?: {
-    readonly plugin: PluginName
+    readonly plugin: string
     readonly check: (inner: Check | null) => Check
   }
+  /** For the plugin of an upstream: the token of the target that holds the client's session, or null. A split route stays with it. */
+  readonly sessionTarget?: (context: RequestContext) => string | null
+  readonly effects?: Effects
   /** Identifies callers. The `authentication` plugin runs it. */
   readonly authenticator?: Authenticator
 }
@@ -142,4 +162,12 @@ export type Authenticator = {
   readonly isRevoked?: (identity: Identity, context: RequestContext) => boolean
   /** Whether the client could send the credential only over another connection. Omitted: never. */
   readonly isElsewhere?: (context: RequestContext) => boolean
+}
+
+/** Returns an Upstream of the current config by its name. Null: there is none. */
+export function namedUpstream(
+  { current }: Pick<SharedServices, 'current'>,
+  name: string,
+): CompiledUpstream | null {
+  return upstreamOf(current.table, definitionKey('Upstream', name)) ?? null
 }

@@ -3,23 +3,25 @@ import {
   AUTHENTICATORS,
   FIRST_TO_COUNT,
   PLUGIN_NAMES,
-  type PluginName,
+  AUTHENTICATION,
+  LIMITER,
+  UPSTREAM_PLUGINS,
+  WITHOUT_ROUTE,
+  WITH_CALLERS,
 } from '../../../plugins/list.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { pluginsOf } from '../../../shared/routing/table.ts'
 import type { CompiledRoute, OwnPlugins } from '../../../shared/routing/types.ts'
 import type { Identity } from '../../callers/consumers/identity.ts'
-import { dropForged } from '../../callers/consumers/identity-fields.ts'
+import { dropForged } from '../identity-fields.ts'
 import { guarded } from './guarded-plugin.ts'
-import type { Check, Phase, PluginPhases, RequestContext, RoutePhases } from '../context.ts'
+import type { Check, PluginPhases, RequestContext, RoutePhases } from '../context.ts'
 import type { Authenticator, CompiledPlugin, PluginServices, PluginSite } from './plugin.ts'
 import { shedLoad } from './shed-load.ts'
+import { OWN_NAMES } from '../../../shared/plugins/own.ts'
 
 /** The compiled plugins of a route. */
 type RoutePlugins = RoutePhases & { readonly authenticators: readonly Authenticator[] }
-
-/** Plugins that run on every route with authentication, also without options: a caller's Plan may have limits and quotas. */
-const WITH_CALLERS: readonly PluginName[] = ['authentication', 'rate-limit', 'quota']
 
 /** The compiled plugins of some routes, and what they were compiled from. */
 type Compiled = {
@@ -27,13 +29,14 @@ type Compiled = {
   readonly plugins: ReadonlyMap<string, CompiledPlugin>
   /** Null: there are no plugins. */
   readonly phases: RoutePlugins | null
+  /** The same with the plugin of an upstream, by its name. */
+  readonly variants: Map<string, RoutePlugins>
 }
 
-/** These know callers, or say who must be known. */
-const OF_CALLERS: readonly string[] = ['authentication', ...AUTHENTICATORS]
+const ORDER = [...Object.keys(UPSTREAM_PLUGINS), ...PLUGIN_NAMES]
 
-/** What Defaults tell clients whose request matches no route. */
-const FOR_ANYBODY: readonly PluginName[] = ['cors', 'headers']
+/** These know callers, or say who must be known. */
+const OF_CALLERS: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
 
 /** Compiles the plugins of routes. Routes with the same set of options share the result. */
 export class Plugins {
@@ -45,6 +48,7 @@ export class Plugins {
   /** The plugins of Defaults that `#compiled` was made with. */
   #defaults: PluginSet | null = null
   #ofNoRoute: RoutePlugins | null = null
+  readonly #ofUpstreams = new Map<string, CompiledPlugin>()
 
   constructor(services: PluginServices, code: PluginCode) {
     this.#services = services
@@ -60,18 +64,42 @@ export class Plugins {
 
   /** Returns the compiled plugins of a route. Null: it has none. */
   of(route: CompiledRoute): RoutePlugins | null {
+    return this.#compiledOf(route).phases
+  }
+
+  /** Returns a plugin of UPSTREAM_PLUGINS. */
+  ofUpstream(name: string): CompiledPlugin {
+    const site = { plugins: {}, api: '', bucket: '', authenticators: [] }
+    const compile = (): CompiledPlugin => this.#code.get(name)?.({}, this.#services, site) ?? {}
+    const plugin = this.#ofUpstreams.get(name) ?? guarded(name, compile, this.#services)
+    this.#ofUpstreams.set(name, plugin)
+    return plugin
+  }
+
+  /** Returns the compiled plugins of a route, together with a plugin of UPSTREAM_PLUGINS. */
+  withUpstream(route: CompiledRoute, name: string): RoutePlugins {
+    const { plugins, variants } = this.#compiledOf(route)
+    const phases =
+      variants.get(name) ??
+      byPhase(new Map([...plugins, [name, this.ofUpstream(name)]]), this.#services)
+    variants.set(name, phases)
+    return phases
+  }
+
+  #compiledOf(route: CompiledRoute): Compiled {
     const { defaults } = this.#services.current.table
     this.#use(defaults.plugins)
     const { ownPlugins } = route
     const known = this.#compiled.get(ownPlugins)
-    if (known !== undefined) return known.phases
+    if (known !== undefined) return known
     const set = pluginsOf(defaults, route)
-    const bucket = ownPlugins.route?.['rate-limit'] === undefined ? route.api : route.id
+    const bucket = ownPlugins.route?.[LIMITER] === undefined ? route.api : route.id
     const place = { plugins: set ?? {}, api: route.api, bucket }
     const plugins = this.#compile(place, this.#before.get(ownPlugins))
     const phases = set === null ? null : byPhase(plugins, this.#services)
-    this.#compiled.set(ownPlugins, { set, plugins, phases })
-    return phases
+    const compiled = { set, plugins, phases, variants: new Map() }
+    this.#compiled.set(ownPlugins, compiled)
+    return compiled
   }
 
   /** What Defaults do to the response if no route matches. They check nothing then. */
@@ -80,7 +108,7 @@ export class Plugins {
     this.#use(plugins)
     if (this.#ofNoRoute === null) {
       const set = Object.fromEntries(
-        Object.entries(plugins ?? {}).filter(([name]) => FOR_ANYBODY.some((each) => each === name)),
+        Object.entries(plugins ?? {}).filter(([name]) => WITHOUT_ROUTE.includes(name)),
       )
       const compiled = this.#compile({ plugins: set, api: '', bucket: '' }, undefined)
       this.#ofNoRoute = byPhase(compiled, this.#services)
@@ -119,11 +147,19 @@ export class Plugins {
       for (const [name, compile] of this.#code) {
         if (!isWanted(name)) continue
         const old = AUTHENTICATORS.some((each) => each === name) ? kept?.get(name) : undefined
-        const compileOne = (): CompiledPlugin => compile(given[name] ?? {}, this.#services, site)
+        const options = given[name] ?? {}
+        const compileOne = (): CompiledPlugin => {
+          const plugin = compile(options, this.#services, site)
+          if (!OWN_NAMES.includes(name)) return plugin
+          return {
+            ...plugin,
+            effects: { requestEdits: [name, options], runsCode: true, ...plugin.effects },
+          }
+        }
         compiled.set(name, old ?? guarded(name, compileOne, this.#services))
       }
     }
-    const isLate = (name: string): boolean => WITH_CALLERS.some((each) => each === name)
+    const isLate = (name: string): boolean => WITH_CALLERS.includes(name)
     compileAll((name) => !isLate(name) && given[name] !== undefined, {
       ...place,
       authenticators: [],
@@ -131,7 +167,7 @@ export class Plugins {
     const authenticators = [...compiled.values()].flatMap(
       ({ authenticator }) => authenticator ?? [],
     )
-    const isAsked = authenticators.length > 0 || plugins.authentication !== undefined
+    const isAsked = authenticators.length > 0 || given[AUTHENTICATION] !== undefined
     compileAll((name) => isLate(name) && (isAsked || given[name] !== undefined), {
       ...place,
       authenticators,
@@ -149,17 +185,17 @@ function byPhase(
   compiled: ReadonlyMap<string, CompiledPlugin>,
   services: PluginServices,
 ): RoutePlugins {
-  const plugins = PLUGIN_NAMES.flatMap((name) => compiled.get(name) ?? [])
-  const phase = <Name extends keyof PluginPhases>(name: Name): Phase<Name> => {
+  const plugins = ORDER.flatMap((name) => compiled.get(name) ?? [])
+  const phase = <Name extends keyof PluginPhases>(name: Name) => {
     const all = plugins.flatMap((plugin) => plugin[name] ?? [])
     return all.length === 0 ? null : all
   }
   const checks = checksOf(compiled)
   const late = plugins.flatMap(({ beforeLimits }) => beforeLimits ?? [])
-  const limits = checks.get('rate-limit')
+  const limits = checks.get(LIMITER)
   if (late.length > 0 && limits !== undefined) {
     late.push(limits)
-    checks.delete('rate-limit')
+    checks.delete(LIMITER)
   }
   return {
     checks: inOrder(checks, compiled, services),
@@ -167,6 +203,8 @@ function byPhase(
     requestHead: phase('requestHead'),
     requestBody: phase('requestBody'),
     respond: late.length === 0 ? phase('respond') : [...late, ...(phase('respond') ?? [])],
+    upstreamHead: phase('upstreamHead'),
+    attemptFailed: phase('attemptFailed'),
     responseHead: phase('responseHead'),
     responseBody: phase('responseBody'),
     responseWriter: phase('responseWriter'),
@@ -175,11 +213,12 @@ function byPhase(
     ownError: phase('ownError'),
     done: phase('done'),
     allowsOrigin: phase('allowsOrigin'),
+    effects: plugins.flatMap(({ effects }) => effects ?? []),
     authenticators: plugins.flatMap(({ authenticator }) => authenticator ?? []),
   }
 }
 
-/** The checks by the names of their plugins. That of `rate-limit` includes the quotas. */
+/** The checks by the names of their plugins. `around` may have wrapped them. */
 function checksOf(compiled: ReadonlyMap<string, CompiledPlugin>): Map<string, Check> {
   const checks = new Map<string, Check>()
   for (const [name, { request }] of compiled) if (request !== undefined) checks.set(name, request)
@@ -197,10 +236,10 @@ function inOrder(
 ): readonly Check[] {
   const shed: readonly Check[] =
     services.shedding === null ? [] : [(context) => shedLoad(context, services)]
-  const run = PLUGIN_NAMES.flatMap((name) => {
+  const run = ORDER.flatMap((name) => {
     const check = checks.get(name) ?? []
     // Shed load after authentication, which gives the priority, and before limits count the request.
     return name === FIRST_TO_COUNT ? [...shed, check].flat() : check
   }).flat()
-  return compiled.has('authentication') ? run : [dropForged, ...run]
+  return compiled.has(AUTHENTICATION) ? run : [dropForged, ...run]
 }

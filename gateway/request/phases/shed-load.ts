@@ -10,7 +10,7 @@ export function shedLoad(
   { shedding, random, metrics }: SharedServices,
 ): Reply | undefined {
   if (shedding === null || shedding.share === 0) return undefined
-  const priority = context.entitlements?.priority ?? 0
+  const priority = context.access.entitlements?.priority ?? 0
   if (!shedding.sheds(priority, random.next() / 0x1_0000_0000)) return undefined
   metrics.count('shed')
   return OVERLOADED

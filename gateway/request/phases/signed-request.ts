@@ -9,7 +9,7 @@ const SIGNED_QUERY = /(?:^|&)(?:X-(?:Amz|Goog)-Signature|AWSAccessKeyId)=/i
  * Whether the target gets a signature of the client, which may cover Range, If-None-Match and Accept-Encoding. The signature is not
  * verified, and anyone can add one. So it may turn off an optimization, but never a check.
  */
-export function isSignedForTarget({ dropped, exchange }: RequestContext): boolean {
+export function isSignedForTarget({ exchange, outgoing: { dropped } }: RequestContext): boolean {
   const forwarded = (name: string): string | undefined =>
     dropped?.includes(name) === true ? undefined : exchange.header(name)
   return (

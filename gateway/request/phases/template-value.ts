@@ -3,8 +3,8 @@ import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { pathValue } from '../../../shared/routing/compile/template.ts'
 import { parseValueTemplate, type Variable } from '../../../shared/text/value-template.ts'
 import { secretsOf } from '../../callers/secrets/request-secrets.ts'
-import { claimText, type Claims } from '../../callers/consumers/claims.ts'
-import type { RequestContext } from '../context.ts'
+import { claimText, type Claims } from '../../../shared/callers/claims.ts'
+import { type RequestContext, markAsPersonal } from '../context.ts'
 import { errorReply } from '../../http/reply.ts'
 import type { PluginServices } from './plugin.ts'
 
@@ -21,16 +21,17 @@ type Part = (context: RequestContext) => string | null | typeof UNUSABLE_SECRET
 
 type Services = Pick<PluginServices, 'secrets' | 'warn'>
 
-/** Only `headers.request` may name Secrets. */
-const HEADERS = { plugin: 'headers', reply: errorReply('PLUGIN_UNUSABLE.secret') }
+const NO_SECRET = errorReply('PLUGIN_UNUSABLE.secret')
 
-/** Compiles a template of `parseValueTemplate`. A template that this version cannot parse has no value. */
-export function compileValue(text: string, services: Services): Value {
+/** Compiles a template of `parseValueTemplate`. A template that this version cannot parse has no value. `plugin` is for the log. */
+export function compileValue(text: string, services: Services, plugin = ''): Value {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return () => null
   const { template } = parsed
   if (template.every((part) => typeof part === 'string')) return () => text
-  const parts = template.map((part) => (typeof part === 'string' ? part : partOf(part, services)))
+  const parts = template.map((part) =>
+    typeof part === 'string' ? part : partOf(part, services, plugin),
+  )
   return (context) => {
     let value = ''
     let isEmpty = true
@@ -46,19 +47,22 @@ export function compileValue(text: string, services: Services): Value {
   }
 }
 
-function partOf(variable: Variable, services: Services): Part {
+function partOf(variable: Variable, services: Services, plugin: string): Part {
   if (variable.name !== 'secret') return (context) => variableValue(variable, context)
   return (context) => {
     const text = services.secrets.get(variable.of)
     if (text === null) return UNUSABLE_SECRET
-    return secretsOf(context, services).add({ text, names: [variable.of] }, HEADERS)
+    return secretsOf(context, services).add(
+      { text, names: [variable.of] },
+      { plugin, reply: NO_SECRET },
+    )
   }
 }
 
 /** Returns the value of a variable, except for Secrets. Null: the request has none. */
 export function variableValue({ name, of }: Variable, context: RequestContext): string | null {
   const { exchange, identity, route } = context
-  if (name === 'header' || name === 'client.address') context.markAsPersonal()
+  if (name === 'header' || name === 'client.address') markAsPersonal(context)
   switch (name) {
     case 'client.address':
       return exchange.clientAddress
@@ -94,7 +98,10 @@ export function variableValue({ name, of }: Variable, context: RequestContext): 
 }
 
 /** With `require: all`, a key may stand before the token. */
-function claimsOf({ identity, otherIdentities }: RequestContext): Claims | null {
+function claimsOf({
+  identity,
+  access: { others: otherIdentities },
+}: RequestContext): Claims | null {
   return identity?.claims ?? otherIdentities.find(({ claims }) => claims !== null)?.claims ?? null
 }
 

@@ -15,21 +15,12 @@ export type NewRecord = CoreRecord & FieldValues
 export type Timing = { readonly startedAtMs: number; readonly durationMs: number }
 
 /** The parts of a request that records use. */
-export type Recorded = Pick<
-  RequestContext,
-  | 'requestId'
-  | 'trace'
-  | 'shown'
-  | 'status'
-  | 'code'
-  | 'route'
-  | 'target'
-  | 'attempts'
-  | 'requestBytes'
-  | 'responseBytes'
-  | 'upstreamMs'
-  | 'fields'
-> & {
+export type Recorded = Pick<RequestContext, 'requestId' | 'status' | 'code' | 'route'> & {
+  readonly access: Pick<RequestContext['access'], 'presented'>
+  readonly attempt: Pick<RequestContext['attempt'], 'target' | 'count' | 'upstreamMs'>
+  readonly outgoing: { readonly bytes: number }
+  readonly response: { readonly bytes: number }
+  readonly internal: Pick<RequestContext['internal'], 'fields' | 'trace'>
   readonly exchange: Pick<
     Exchange,
     'clientAddress' | 'method' | 'isTls' | 'host' | 'path' | 'query' | 'protocol' | 'header'
@@ -59,7 +50,9 @@ export function requestRecord(
   { gateway, query }: BlockSettings,
   { startedAtMs, durationMs }: Timing,
 ): NewRecord {
-  const { exchange, fields, route, shown, status, trace } = context
+  const { exchange, route, status } = context
+  const { fields, trace } = context.internal
+  const { presented: shown } = context.access
   const referer = exchange.header('referer')
   const record: CoreRecord = {
     time: startedAtMs,
@@ -80,12 +73,12 @@ export function requestRecord(
     api: route?.api ?? null,
     route: route?.id ?? null,
     upstream: route?.upstreamKey ?? null,
-    target: context.target,
-    attempts: context.attempts,
-    requestBytes: context.requestBytes,
-    responseBytes: context.responseBytes,
+    target: context.attempt.target,
+    attempts: context.attempt.count,
+    requestBytes: context.outgoing.bytes,
+    responseBytes: context.response.bytes,
     durationMs,
-    upstreamMs: context.upstreamMs,
+    upstreamMs: context.attempt.upstreamMs,
     referer: referer === undefined ? null : recordedReferer(referer, query),
     userAgent: exchange.header('user-agent') ?? null,
     stream: null,
@@ -106,15 +99,12 @@ export function recordedRefusal(refused: RefusedRequest): Recorded {
     requestId,
     code,
     status,
-    responseBytes,
-    requestBytes: 0,
-    trace: null,
-    shown: null,
     route: null,
-    target: null,
-    attempts: 0,
-    upstreamMs: null,
-    fields: null,
+    access: { presented: null },
+    attempt: { target: null, count: 0, upstreamMs: null },
+    outgoing: { bytes: 0 },
+    response: { bytes: responseBytes },
+    internal: { trace: null, fields: null },
   }
 }
 

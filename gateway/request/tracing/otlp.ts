@@ -33,7 +33,8 @@ export function spansOf(
   trace: Trace,
   times: SpanTimes,
 ): readonly OtlpSpan[] {
-  const { exchange, route, status, code, target, attempts } = context
+  const { exchange, route, status, code } = context
+  const { target, count: attempts } = context.attempt
   const { traceId, parentId, serverId, clientId, state } = trace
   const method = exchange.method
   const isFailed = status === 0 || status >= 500
@@ -73,7 +74,7 @@ export function spansOf(
     startTimeUnixNano: nanos(times.attemptedAtMs),
     attributes: [
       text('http.request.method', method),
-      text('url.full', `${target}${context.targetPath.split('?', 1)[0] ?? ''}`),
+      text('url.full', `${target}${context.outgoing.path.split('?', 1)[0] ?? ''}`),
       int('http.response.status_code', status),
       ...(route === null ? [] : [text('raftway.upstream', route.upstreamKey)]),
       ...(attempts > 1 ? [int('http.request.resend_count', attempts - 1)] : []),

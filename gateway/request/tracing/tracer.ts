@@ -37,7 +37,7 @@ export class Tracer {
   /** Adds trace fields to the header lines for a target, and sets the context's trace. */
   carry(context: RequestContext, lines: string): string {
     const trace = this.#begin(context)
-    context.trace = trace
+    context.internal.trace = trace
     const { traceId, clientId, isSampled, parentId } = trace
     // The client's `tracestate` does not apply to a new trace (W3C Trace Context 3.3).
     const dropped = parentId === null ? ['traceparent', 'tracestate'] : ['traceparent']
@@ -47,11 +47,12 @@ export class Tracer {
 
   /** Records the spans of a finished request. */
   ended(context: RequestContext, durationMs: number): void {
-    const trace = context.trace ?? this.#begin(context)
+    const trace = context.internal.trace ?? this.#begin(context)
     if (!trace.isSampled) return
     const endedAtMs = Date.now()
     const startedAtMs = endedAtMs - durationMs
-    const attemptedAtMs = startedAtMs + Math.max(0, context.attemptedAtMs - context.startedAtMs)
+    const attemptedAtMs =
+      startedAtMs + Math.max(0, context.attempt.startedAtMs - context.startedAtMs)
     const spans = spansOf(context, trace, { startedAtMs, attemptedAtMs, endedAtMs })
     if (this.#waiting.length + spans.length > SPANS_WAITING_MAX) {
       this.#counts.count('spansDropped', spans.length)

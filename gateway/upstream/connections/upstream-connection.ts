@@ -1,5 +1,4 @@
-import type { ByteStream } from '../../http/exchange.ts'
-import type { RequestContext } from '../../request/context.ts'
+import type { ByteStream, Exchange } from '../../http/exchange.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import type { CompiledTarget, CompiledUpstream } from '../../../shared/routing/types.ts'
 import type { Fields } from '../../../shared/http1/fields.ts'
@@ -31,7 +30,7 @@ export type UpstreamRequest = {
   /** Timeout between two pieces of a body: of the response, or of a request that continues after the response. */
   readonly idleMs: number
   /** The request that is forwarded, for an internal Api. Null: it has none. */
-  readonly context: RequestContext | null
+  readonly context: { readonly exchange: Exchange } | null
 }
 
 /** Why a call failed. */

@@ -1,9 +1,12 @@
-import type { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import { hashGroup } from '../../../gateway/callers/limits/client-groups.ts'
-import { networkText } from '../../../gateway/callers/limits/compiled-limit.ts'
-import { PAGE_FULL, type Counters } from '../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../gateway/base/key-hash.ts'
-import type { Rule } from '../../../gateway/callers/limits/rules.ts'
+import {
+  hashGroup,
+  networkText,
+  PAGE_FULL,
+  type Counters,
+  type Identity,
+  type Rule,
+} from '../../../gateway/plugin.ts'
+import { KeyHash } from '../../../shared/callers/key-hash.ts'
 
 /** Valid credentials that a worker remembers, with their client address. */
 const GOOD_CREDENTIALS_MAX = 10_000

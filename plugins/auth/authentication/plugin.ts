@@ -1,33 +1,32 @@
 import type { AuthenticationOptions, declaration } from './options.ts'
-import type {
-  Authenticated,
-  Authenticator,
-  CompilePlugin,
-  Lockout,
-  PluginServices,
-  PluginSite,
-} from '../../../gateway/request/phases/plugin.ts'
-import type { Consumer } from '../../../gateway/callers/consumers/consumer.ts'
-import { isStricterFor, mayCall } from '../../../gateway/callers/consumers/grants.ts'
-import {
-  type Validity,
-  validityFor,
-  Identity,
-} from '../../../gateway/callers/consumers/identity.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
-import { Attempts } from './attempts.ts'
 import {
   errorReply,
+  Identity,
+  isStricterFor,
+  mayCall,
   MISDIRECTED,
+  refuseAmbiguousPath,
+  validityFor,
+  withRetryAfter,
+  type Authenticated,
+  type Authenticator,
+  type Check,
+  type CompilePlugin,
+  type Consumer,
+  type Exchange,
+  type Lockout,
+  type PluginServices,
+  type PluginSite,
   type Reply,
+  type RequestContext,
   type StageResult,
-} from '../../../gateway/http/reply.ts'
-import type { Check, RequestContext } from '../../../gateway/request/context.ts'
-import { refuseAmbiguousPath } from '../../../gateway/request/ambiguous-path.ts'
-import { identityFields } from '../../../gateway/callers/consumers/identity-fields.ts'
-import { withRetryAfter } from '../../../gateway/callers/limits/retry-after.ts'
+  type Validity,
+} from '../../../gateway/plugin.ts'
+import { Attempts } from './attempts.ts'
 import { knownBefore } from './same-login.ts'
 import { comparePeople } from './same-person.ts'
+import { identityFields } from './identity-fields.ts'
+import { service } from './service.ts'
 
 /** Failed logins that an address may make, and the time after which it has all of them again. */
 const FAILED_CREDENTIALS_DEFAULT = 20
@@ -88,7 +87,7 @@ function authentication(
     }
     const [first] = known
     if (first === undefined) return nobody(context)
-    context.otherIdentities = known.slice(1)
+    context.access.others = known.slice(1)
     return admit(context, first)
   }
 
@@ -122,7 +121,7 @@ function authentication(
 
   const fields = authenticators.flatMap((each) => each.fields)
   return (context) => {
-    context.credentialFields = fields
+    context.access.fields = fields
     const known = knownBefore(context, parts.current.table.defaults)
     return known === null ? ask(context, 0, NOBODY) : admit(context, known)
   }
@@ -157,7 +156,8 @@ type Admission = {
 
 function admission({ attempts, headers }: AuthenticationOptions, parts: PluginServices): Admission {
   const fields = identityFields(headers)
-  const { attemptCounters: counters, steadyMs, metrics } = parts
+  const { steadyMs, metrics } = parts
+  const { counters } = parts.service(service)
   const onFull = (): void => metrics.noRoom('attempts', 1)
   const guard =
     attempts === false
@@ -168,9 +168,9 @@ function admission({ attempts, headers }: AuthenticationOptions, parts: PluginSe
       const waitMs = guard?.lockoutMs(clientAddress) ?? 0
       return waitMs === 0 ? null : withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
     },
-    refuse: ({ exchange, isGuessable }, reply) => {
+    refuse: ({ access, exchange }, reply) => {
       // Only a wrong credential that can be guessed counts as an attempt. Server errors and long random keys do not.
-      const isAttempt = isGuessable && reply.status === 401
+      const isAttempt = access.isGuessable && reply.status === 401
       const waitMs = isAttempt ? (guard?.failed(exchange.clientAddress) ?? 0) : 0
       if (waitMs === 0) return reply
       noteProxy(exchange, parts)
@@ -179,8 +179,8 @@ function admission({ attempts, headers }: AuthenticationOptions, parts: PluginSe
     strip: fields.strip,
     admit: (context, identity) => {
       const { consumer } = identity
-      context.shown = identity
-      const waitMs = context.isGuessable
+      context.access.presented = identity
+      const waitMs = context.access.isGuessable
         ? (guard?.succeeded(identity, context.exchange.clientAddress) ?? 0)
         : 0
       if (waitMs > 0) return withRetryAfter(TOO_MANY_ATTEMPTS, waitMs)
@@ -195,7 +195,7 @@ function admission({ attempts, headers }: AuthenticationOptions, parts: PluginSe
       )
       if (ambiguous !== undefined) return ambiguous
       context.identity = identity
-      context.entitlements = entitlements
+      context.access.entitlements = entitlements
       fields.strip(context)
       fields.tell(context, identity, entitlements)
       return undefined

@@ -1,10 +1,14 @@
-import type { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
+import {
+  AUTHENTICATION,
+  AUTHENTICATORS,
+  markAsPersonal,
+  type Identity,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import { sameJson } from '../../../shared/routing/same-json.ts'
 import { pluginsOf, type CompiledDefaults } from '../../../shared/routing/table.ts'
-import { AUTHENTICATORS } from '../../list.ts'
 
-const LOGIN: readonly string[] = ['authentication', ...AUTHENTICATORS]
+const LOGIN: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
 
 /**
  * Whether an internal Api asks for callers exactly as the Api that calls it. Then a credential is checked once: a signature could not
@@ -27,6 +31,6 @@ function hasSameLogin(
  */
 export function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
   if (context.identity !== null && hasSameLogin(context, defaults)) return context.identity
-  context.markAsPersonal()
+  markAsPersonal(context)
   return null
 }

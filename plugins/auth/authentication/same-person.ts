@@ -1,6 +1,5 @@
-import type { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import { verifiedClaimAt, type Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { errorReply, type Identity, type Reply } from '../../../gateway/plugin.ts'
+import { verifiedClaimAt, type Claims } from '../../../shared/callers/claims.ts'
 
 const OTHER_CONSUMER = errorReply('CREDENTIALS_INVALID.several')
 const NO_CONSUMER = errorReply('CREDENTIALS_INVALID.consumer-and-none')

@@ -1,23 +1,27 @@
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { BasicAuthOptions, declaration } from './options.ts'
-import type {
-  Authenticated,
-  Authenticator,
-  CompilePlugin,
-  Lockout,
-  PluginServices,
-} from '../../../gateway/request/phases/plugin.ts'
+import {
+  dropFields,
+  errorReply,
+  type Authenticated,
+  type Authenticator,
+  type CompilePlugin,
+  type Lockout,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import { createHmac, randomBytes } from 'node:crypto'
 import { readArgon2Hash } from '../../../shared/callers/argon2-hash.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
 import { basicCredentials } from './basic-credentials.ts'
-import { dropFields } from '../../../gateway/request/phases/header-edits.ts'
+import { Passwords } from './passwords.ts'
 
 /** Correct passwords that a plugin caches. It clears the cache when there are more. */
 const KNOWN_PASSWORDS_MAX = 10_000
 
 const AUTHORIZATION = ['authorization']
+/** One for each worker thread. */
+const passwords = new Passwords()
 const BUSY = errorReply('OVERLOADED.passwords')
 
 export const compile: CompilePlugin<typeof declaration> = (options, services) => ({
@@ -30,7 +34,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
  */
 export function basicAuth(
   options: BasicAuthOptions,
-  { consumers, passwords }: Pick<PluginServices, 'consumers' | 'passwords'>,
+  { consumers }: Pick<PluginServices, 'consumers'>,
 ): Authenticator {
   const challenge = `WWW-Authenticate: Basic realm="${options.realm ?? 'api'}", charset="UTF-8"\r\n`
   const missing = withChallenge(errorReply('CREDENTIALS_MISSING.password'), challenge)
@@ -57,7 +61,7 @@ export function basicAuth(
     const field = context.exchange.header('authorization')
     if (field === undefined || !/^basic( |$)/i.test(field)) return null
     if (options.keep !== true) dropFields(context, AUTHORIZATION)
-    context.isGuessable = true
+    context.access.isGuessable = true
     const given = basicCredentials(field)
     if (given === null) return wrong
     const { username, password } = given

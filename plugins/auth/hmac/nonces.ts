@@ -1,6 +1,5 @@
-import type { CounterMemory } from '../../../gateway/callers/limits/counter-memory.ts'
-import { Counters } from '../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../gateway/base/key-hash.ts'
+import { Counters, type CounterMemory } from '../../../gateway/plugin.ts'
+import { KeyHash } from '../../../shared/callers/key-hash.ts'
 
 /**
  * Nonces of signatures that are still valid, so that none is used twice at any worker of the gateway. Each one is a

@@ -1,21 +1,23 @@
-import type { StreamedBody } from '../../../gateway/request/phases/body-filter.ts'
+import {
+  dropFields,
+  errorReply,
+  type Authenticated,
+  type Authenticator,
+  type CompilePlugin,
+  type HmacSecret,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type StreamedBody,
+} from '../../../gateway/plugin.ts'
 import type { declaration, HmacAlgorithm, HmacOptions } from './options.ts'
-import type {
-  Authenticated,
-  Authenticator,
-  CompilePlugin,
-  PluginServices,
-} from '../../../gateway/request/phases/plugin.ts'
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import type { HmacSecret } from '../../../gateway/callers/consumers/consumers.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 import { BodyDigest, readContentDigest, readDigest, type ExpectedDigest } from './body-digest.ts'
 import { readDraftCavage } from './draft-cavage.ts'
 import { readRfc9421 } from './rfc9421.ts'
 import { notCovered, type GivenSignature, type ReadSignatures } from './signature.ts'
-import { dropFields } from '../../../gateway/request/phases/header-edits.ts'
+import { service } from './service.ts'
 
 const HASHES: Readonly<Record<HmacAlgorithm, string>> = {
   'hmac-sha256': 'sha256',
@@ -111,7 +113,7 @@ function judgement(options: HmacOptions, parts: PluginServices, digests: Digests
     if (created > now + skewSeconds || created < now - maxAgeSeconds) return STALE
     if (expires !== null && expires <= now) return STALE
     if (nonce === null) return options.nonce === 'required' ? NO_NONCE : null
-    const taken = parts.nonces.take(keyId, nonce, { forMs, nowMs: parts.steadyMs() })
+    const taken = parts.service(service).take(keyId, nonce, { forMs, nowMs: parts.steadyMs() })
     if (taken === 'full') return NO_ROOM
     return taken === 'used' ? REPLAYED : null
   }

@@ -1,11 +1,14 @@
 import { SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
 import type { declaration, JwtOptions } from './options.ts'
-import type { Authenticator, CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
-import { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import type { Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
+import {
+  Identity,
+  type Authenticator,
+  type CompilePlugin,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import { TOKEN_REPLIES, tokenPlaces } from '../tokens/bearer.ts'
-import { secondsOf, type Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { secondsOf, type Claims } from '../../../shared/callers/claims.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenParts } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'

@@ -1,12 +1,15 @@
-import type { AdoptionRequest } from './adoption-request.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
-import type { PluginServices } from '../../../gateway/request/phases/plugin.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
+import {
+  errorReply,
+  type Exchange,
+  type PluginServices,
+  type Reply,
+} from '../../../gateway/plugin.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import type { KeyAuthOptions } from './options.ts'
 import { manifest } from './manifest.ts'
+import { type AdoptionRequest, service } from './service.ts'
 
 /** The key of a request, and where it came from. `name` is that of the header, the query parameter or the cookie. */
 export type Sent = {
@@ -30,8 +33,10 @@ const LAST_FOUR_CHARS_MIN = 16
 export function keyAdoption(
   { url, until, pattern = '[A-Za-z0-9_-]+' }: AdoptOptions,
   refused: Reply,
-  { api, adoptions, consumers, epochMs, metrics }: PluginServices & { readonly api: string },
+  services: PluginServices & { readonly api: string },
 ): (exchange: Exchange, sent: Sent) => Promise<Reply | null> | null {
+  const { api, consumers, epochMs, metrics } = services
+  const adoptions = services.service(service)
   const untilMs = Date.parse(until)
   const keys = compileRegex(`^(?:${pattern})$`)
   return (exchange, sent) => {

@@ -1,24 +1,24 @@
 import type { declaration, KeyAuthOptions } from './options.ts'
-import type {
-  Authenticated,
-  Authenticator,
-  CompilePlugin,
-  Lockout,
-  PluginServices,
-} from '../../../gateway/request/phases/plugin.ts'
-import { cookieValue } from '../../../shared/text/cookies.ts'
-import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
-import type { Consumers, KnownKey } from '../../../gateway/callers/consumers/consumers.ts'
-import { keyAdoption, type Sent } from './adopt.ts'
-import { basicCredentials } from '../basic-auth/basic-credentials.ts'
 import {
   dropCookies,
   dropFields,
   dropParameter,
-} from '../../../gateway/request/phases/header-edits.ts'
+  errorReply,
+  type Authenticated,
+  type Authenticator,
+  type CompilePlugin,
+  type Consumers,
+  type Exchange,
+  type KnownKey,
+  type Lockout,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
+import { cookieValue } from '../../../shared/text/cookies.ts'
+import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
+import { keyAdoption, type Sent } from './adopt.ts'
+import { basicCredentials } from '../basic-auth/basic-credentials.ts'
 
 /** Shorter keys can be guessed. */
 const GUESSABLE_KEY_CHARS = 20
@@ -55,10 +55,11 @@ function keyAuth(
     if (options.keep !== true) strip(context, places, sent)
     if (sent === null) return null
     const { key } = sent
-    context.isGuessable = key.length < GUESSABLE_KEY_CHARS
+    context.access.isGuessable = key.length < GUESSABLE_KEY_CHARS
     const found = consumers.byApiKey(key)
     if (found !== null) return admitted(context, found)
-    const locked = options.adopt !== undefined && context.isGuessable ? lockout(context) : null
+    const locked =
+      options.adopt !== undefined && context.access.isGuessable ? lockout(context) : null
     if (locked !== null) return locked
     const adopting = adopt(context.exchange, sent)
     if (adopting === null) return invalid
@@ -69,7 +70,7 @@ function keyAuth(
   }
 
   function admitted(context: RequestContext, found: KnownKey): Authenticated {
-    context.shown = found.identity
+    context.access.presented = found.identity
     if (!found.isEnabled) return DISABLED
     if (found.expiresAtMs !== Infinity && found.expiresAtMs <= epochMs()) return expired
     const { consumer, createdAtMs } = found.identity

@@ -1,6 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { clientFactsOf } from '../../../gateway/downstream/tls/authorities.ts'
-import type { ClientCertificateFacts } from '../../../gateway/http/exchange.ts'
+import { clientFactsOf, type ClientCertificateFacts } from '../../../gateway/plugin.ts'
 import { listElements } from '../../../shared/text/quoted-lists.ts'
 
 /** The relevant parts of a client certificate. */

@@ -1,28 +1,26 @@
 import type { CertificateRule, declaration, MtlsOptions } from './options.ts'
-import type {
-  Authenticated,
-  Authenticator,
-  CompilePlugin,
-  PluginServices,
-} from '../../../gateway/request/phases/plugin.ts'
+import {
+  Authorities,
+  dropFields,
+  errorReply,
+  Identity,
+  validityFor,
+  type Authenticated,
+  type Authenticator,
+  type ClientCertificateFacts,
+  type CompilePlugin,
+  type PluginServices,
+  type RequestContext,
+  type Validity,
+} from '../../../gateway/plugin.ts'
 import { Networks } from '../../../shared/addresses/networks.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
-import {
-  type Validity,
-  validityFor,
-  Identity,
-} from '../../../gateway/callers/consumers/identity.ts'
-import { Authorities } from '../../../gateway/downstream/tls/authorities.ts'
-import type { ClientCertificateFacts } from '../../../gateway/http/exchange.ts'
-import { errorReply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
 import {
   clientCertificateOf,
   readCertificateHeader,
   readXfcc,
   type ClientCertificate,
 } from './client-certificate.ts'
-import { dropFields } from '../../../gateway/request/phases/header-edits.ts'
 import { DecisionCache } from '../../../shared/decision-cache.ts'
 
 /** Client certificates from proxy headers that a plugin caches, and the longest header that it caches. */

@@ -1,6 +1,4 @@
-import type { CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
-import type { Reply } from '../../../gateway/http/reply.ts'
+import type { CompilePlugin, Exchange, Reply } from '../../../gateway/plugin.ts'
 import type { declaration, OauthResourceOptions } from './options.ts'
 
 const METADATA_PATH = '/.well-known/oauth-protected-resource'

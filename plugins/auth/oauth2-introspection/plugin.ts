@@ -3,13 +3,16 @@ import { transportOf, withJson } from '../tokens/discovery.ts'
 import { clientAuthentication, oauthClient } from '../../../shared/net/oauth-client.ts'
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { declaration, Oauth2IntrospectionOptions } from './options.ts'
-import type { Authenticator, CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
+import {
+  Identity,
+  type Authenticator,
+  type CompilePlugin,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
-import { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import type { Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
 import { TOKEN_REPLIES, tokenPlaces, type TokenPlaces } from '../tokens/bearer.ts'
-import { fitsClaim, secondsOf, type Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { fitsClaim, secondsOf, type Claims } from '../../../shared/callers/claims.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenParts } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'

@@ -1,26 +1,11 @@
 import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
-import { ENDED_SESSIONS_MAX } from '../../../shared/limits.ts'
-import {
-  makeCounterMemory,
-  type CounterMemory,
-} from '../../../gateway/callers/limits/counter-memory.ts'
-import { Counters } from '../../../gateway/callers/limits/counters.ts'
-import type { Rule } from '../../../gateway/callers/limits/rules.ts'
+import { Counters, type CounterMemory, type Rule } from '../../../gateway/plugin.ts'
 
 /** Sessions that were ended by a logout, shared by all threads of a gateway. */
 export type EndedMemory = {
   readonly counters: CounterMemory
   /** Goes up with each ended session. */
   readonly version: Int32Array
-}
-
-/** The supervisor writes too: it has the index after the last worker. */
-export function makeEndedMemory(workers: number): EndedMemory {
-  return {
-    // Twice the room, because pages fill unevenly. Unused memory costs nothing.
-    counters: makeCounterMemory(2 * ENDED_SESSIONS_MAX, workers + 1, [0, 0]),
-    version: new Int32Array(new SharedArrayBuffer(4)),
-  }
 }
 
 /**

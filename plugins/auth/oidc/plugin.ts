@@ -1,21 +1,22 @@
 import { BoundedMap } from '../../../shared/bounded-map.ts'
 import type { declaration, OidcOptions } from './options.ts'
-import type {
-  Authenticator,
-  CompilePlugin,
-  PluginServices,
-} from '../../../gateway/request/phases/plugin.ts'
+import {
+  dropCookies,
+  errorReply,
+  Identity,
+  type Authenticator,
+  type CompilePlugin,
+  type Exchange,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import { createHash } from 'node:crypto'
 import { SHARED_KEY_BYTES_MIN } from '../../../shared/limits.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
-import { Identity } from '../../../gateway/callers/consumers/identity.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
 import { isEndedSession, rememberSession } from './session-claims.ts'
 import { TOKEN_REPLIES } from '../tokens/bearer.ts'
-import { dropCookies } from '../../../gateway/request/phases/header-edits.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import {
   clearCookies,
@@ -29,6 +30,7 @@ import { ProviderClient } from './provider.ts'
 import { renewOnce, validMsOf, type RenewalOutcome } from './renewal.ts'
 import { claimsOf, sessionKey, sessionOf, type Session } from './session.ts'
 import { identifier, type TokenParts } from '../tokens/token-identity.ts'
+import { service } from './service.ts'
 
 /** Time that a user has to complete an `oidc` login. @limit Authentication */
 const LOGIN_SECONDS_MAX = 600
@@ -62,12 +64,14 @@ type Renewal = {
   untilMs: number
 }
 
-type OidcParts = TokenParts & Pick<PluginServices, 'endedSessions' | 'renewals' | 'steadyMs'>
+type OidcParts = TokenParts & Pick<PluginServices, 'steadyMs'> & ReturnType<typeof service.inWorker>
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, { plugins }) => {
   const { require, anonymous } = plugins.authentication ?? {}
   const isNeeded = require !== 'none' && anonymous === undefined
-  return { authenticator: oidc(options, services, { isNeeded }) }
+  return {
+    authenticator: oidc(options, { ...services, ...services.service(service) }, { isNeeded }),
+  }
 }
 
 /** Authenticates users by a session in an encrypted cookie. Users without one are sent to log in. */
@@ -196,7 +200,7 @@ class RelyingParty {
     const nowMs = this.#parts.epochMs()
     // The user may have logged out during the call.
     if (outcome === 'refused' || this.#isEnded(session)) {
-      context.responseLines += clearCookies(
+      context.response.lines += clearCookies(
         context.exchange.header('cookie'),
         this.#cookie,
         this.#cookieOptions(context.exchange),
@@ -214,7 +218,7 @@ class RelyingParty {
       return this.#admitted(context, this.#known.keep(hashed, claims))
     }
     const text = seal.seal('session', outcome)
-    context.responseLines += this.#sessionLines(context.exchange, text, outcome)
+    context.response.lines += this.#sessionLines(context.exchange, text, outcome)
     return this.#admitted(context, this.#keep(tokenHash(text), outcome, text.length))
   }
 

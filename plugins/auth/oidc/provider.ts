@@ -7,8 +7,8 @@ import {
 import { describeError } from '../../../shared/errors.ts'
 import { isObject } from '../../../shared/openapi/json.ts'
 import type { OidcOptions } from './options.ts'
-import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
-import { secondsOf } from '../../../gateway/callers/consumers/claims.ts'
+import type { Claims } from '../../../shared/callers/claims.ts'
+import { secondsOf } from '../../../shared/callers/claims.ts'
 import { remoteKeys } from '../tokens/jwks.ts'
 import {
   getJson,

@@ -1,12 +1,13 @@
 import { createHash } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { backoffMs } from '../../../shared/backoff.ts'
-import type { PluginServices } from '../../../gateway/request/phases/plugin.ts'
+import type { PluginServices } from '../../../gateway/plugin.ts'
 import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
 import { RENEWAL_MS_MAX, SESSION_OVERLAP_MS } from '../../../shared/limits.ts'
 import { randomText, type CookieSeal } from './cookies.ts'
 import type { ProviderClient } from './provider.ts'
 import { refreshed, type Session } from './session.ts'
+import type { Renewals } from './service.ts'
 
 /**
  * The renewed session, or why there is none. unavailable: the provider does not respond. too-large: the session no longer
@@ -14,7 +15,8 @@ import { refreshed, type Session } from './session.ts'
  */
 export type RenewalOutcome = Session | 'refused' | 'unavailable' | 'too-large' | 'uncoordinated'
 
-type RenewalDependencies = Pick<PluginServices, 'renewals' | 'epochMs'> & {
+type RenewalDependencies = Pick<PluginServices, 'epochMs'> & {
+  readonly renewals: Renewals
   readonly client: ProviderClient
   readonly seal: CookieSeal
 }

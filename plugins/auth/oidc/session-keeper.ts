@@ -5,11 +5,11 @@ import {
   endedSessionIn,
   type EndedSession,
 } from '../../../shared/callers/ended-sessions.ts'
-import type { Logger } from '../../../shared/logger.ts'
 import { KeptList } from '../../../shared/process/kept-list.ts'
-import { steadyMs } from '../../../gateway/base/steady-clock.ts'
-import { AffinityKey } from '../../../gateway/base/affinity-key.ts'
-import { EndedTable, makeEndedMemory, type EndedMemory } from './ended-table.ts'
+import { steadyMs } from '../../../shared/process/steady-clock.ts'
+import { EndedTable, type EndedMemory } from './ended-table.ts'
+import { ENDED_SESSIONS_MAX } from '../../../shared/limits.ts'
+import type { SupervisorHost } from '../../../gateway/plugin.ts'
 
 const SAVE_MS = 1_000
 
@@ -24,27 +24,24 @@ type KeptSession = EndedSession & { readonly isOwn: boolean }
 export class SessionKeeper {
   /** For the workers. */
   readonly memory: EndedMemory
-  /** The key for sessions that belong to one target. */
-  readonly affinity: AffinityKey
   readonly #table: EndedTable
   readonly #file: KeptList<KeptSession>
   readonly #own = new EndedSessions()
   readonly #heard = new EndedSessions()
   #timer: NodeJS.Timeout | null = null
 
-  constructor(
-    { workers, dataDir }: { readonly workers: number; readonly dataDir: string },
-    logger: Logger,
-  ) {
-    this.memory = makeEndedMemory(workers)
-    this.affinity = new AffinityKey(dataDir, logger)
+  constructor({ counters, dataDir, logger, workers }: SupervisorHost) {
+    // Twice the size, because pages fill unevenly. Unused memory costs nothing.
+    this.memory = {
+      counters: counters(2 * ENDED_SESSIONS_MAX),
+      version: new Int32Array(new SharedArrayBuffer(4)),
+    }
     this.#table = new EndedTable(this.memory, workers)
     this.#file = new KeptList(join(dataDir, 'sessions.ended'), 'sessions that have ended', logger)
   }
 
   /** Loads what an earlier process kept. Call it before workers listen. */
   async open(): Promise<void> {
-    await this.affinity.open()
     for (const { isOwn, ...session } of await this.#file.read()) {
       if (isOwn) this.#own.add(session)
       else this.#heard.add(session)

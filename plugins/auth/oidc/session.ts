@@ -3,7 +3,7 @@ import type { EndedSession } from '../../../shared/callers/ended-sessions.ts'
 import { isMadeUp } from '../../../shared/made-up-keys.ts'
 import { fitsInCookies } from './cookies.ts'
 import type { OidcOptions } from './options.ts'
-import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
+import type { Claims } from '../../../shared/callers/claims.ts'
 import type { Granted, ProviderClient } from './provider.ts'
 
 /** How long before the provider's tokens expire a session is refreshed. */

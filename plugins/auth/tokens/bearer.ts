@@ -2,14 +2,16 @@ import type { TokenPlaceOptions } from '../../../shared/definitions/token-checks
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { errorMessage, type ErrorMessage } from '../../../shared/traffic-messages.ts'
-import type { Exchange } from '../../../gateway/http/exchange.ts'
-import { errorReply, messageReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { RequestContext } from '../../../gateway/request/context.ts'
 import {
   dropCookies,
   dropFields,
   dropParameter,
-} from '../../../gateway/request/phases/header-edits.ts'
+  errorReply,
+  messageReply,
+  type Exchange,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 
 /** Length of a bearer token. Longer tokens are rejected without a lookup. @limit Authentication */
 const BEARER_CHARS_MAX = 16 * 1024

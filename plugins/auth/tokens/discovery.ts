@@ -1,4 +1,4 @@
-import type { Claims } from '../../../gateway/callers/consumers/claims.ts'
+import type { Claims } from '../../../shared/callers/claims.ts'
 import { httpRequest } from '../../../shared/net/http-client.ts'
 import type { OAuthTransport } from '../../../shared/net/oauth-client.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'

@@ -1,12 +1,13 @@
 import type { ClaimUseOptions } from '../../../shared/definitions/token-checks.ts'
-import type { Consumer } from '../../../gateway/callers/consumers/consumer.ts'
 import {
-  type Validity,
-  validityFor,
   Identity,
-} from '../../../gateway/callers/consumers/identity.ts'
-import type { Consumers } from '../../../gateway/callers/consumers/consumers.ts'
-import type { Reply } from '../../../gateway/http/reply.ts'
+  validityFor,
+  type Consumer,
+  type Consumers,
+  type PluginServices,
+  type Reply,
+  type Validity,
+} from '../../../gateway/plugin.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
 import {
   claimAt,
@@ -15,8 +16,7 @@ import {
   verifiedClaimAt,
   wordsOf,
   type Claims,
-} from '../../../gateway/callers/consumers/claims.ts'
-import type { PluginServices } from '../../../gateway/request/phases/plugin.ts'
+} from '../../../shared/callers/claims.ts'
 
 /** What plugins that authenticate by token need from the gateway. */
 export type TokenParts = Pick<

@@ -1,5 +1,5 @@
 import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTVerifyOptions } from 'jose'
-import { KEY_OWNER, secondsOf, type Claims } from '../../../gateway/callers/consumers/claims.ts'
+import { KEY_OWNER, secondsOf, type Claims } from '../../../shared/callers/claims.ts'
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
 

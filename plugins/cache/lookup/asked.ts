@@ -1,10 +1,16 @@
-import type { Forwarder, RequestContext } from '../../../gateway/request/context.ts'
-import { fieldText } from '../../../gateway/request/phases/header-edits.ts'
-import { UNUSABLE_SECRET, type Value } from '../../../gateway/request/phases/template-value.ts'
+import {
+  fieldText,
+  RequestState,
+  UNUSABLE_SECRET,
+  type Forwarder,
+  type RequestContext,
+  type Value,
+} from '../../../gateway/plugin.ts'
 import { overridesOf, routesOf } from '../key-parts.ts'
 import type { CacheSettings } from '../settings.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
+import { manifest } from '../manifest.ts'
 
 /** The plugin as a route has it. */
 export type CacheRoute = {
@@ -34,6 +40,12 @@ export type Asked = {
   /** How often it was looked up again, because a response was not for it. */
   tries: number
 }
+
+/** What the cache did with a request, for the access record and the metrics. */
+export const RESULTS = new RequestState<{
+  readonly cache: (typeof manifest.metrics.requests.labels.outcome)[number]
+  readonly notStored: (typeof manifest.metrics.notStored.labels.reason)[number] | null
+}>()
 
 export function askedOf(route: CacheRoute, context: RequestContext, forwarder: Forwarder): Asked {
   const url = urlOf(context)
@@ -65,7 +77,7 @@ const TELLING = [
 const IN_LINES = new RegExp(`^(?:${TELLING.join('|')}):`, 'im')
 
 /** Whether the target gets none of the fields that decide. */
-function isPlain({ added, exchange }: RequestContext): boolean {
+function isPlain({ exchange, outgoing: { added } }: RequestContext): boolean {
   const { fields } = exchange
   for (let at = 0; at < fields.count; at++) if (fields.isNamed(at, TELLING)) return false
   return added === '' || !IN_LINES.test(added)
@@ -73,7 +85,9 @@ function isPlain({ added, exchange }: RequestContext): boolean {
 
 /** What the target gets of a request, as the policy sees it. */
 function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
-  const read = readerOf(context.secrets?.hashed(context.lines) ?? context.lines)
+  const read = readerOf(
+    context.outgoing.secrets?.hashed(context.outgoing.lines) ?? context.outgoing.lines,
+  )
   return {
     method: context.exchange.method,
     hasBody: context.exchange.bodyLength !== 0,
@@ -86,14 +100,14 @@ function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean):
 /** Whether credentials for the target are all from the gateway. */
 function isOfGateway(
   credentials: string | undefined,
-  { added, exchange, secrets }: RequestContext,
+  { exchange, outgoing: { added, secrets } }: RequestContext,
 ) {
   if (credentials === undefined || credentials === exchange.header('authorization')) return false
   return credentials === readerOf(secrets?.hashed(added) ?? added)('authorization')
 }
 
 /** The URL that a client called, without credentials in its query. */
-function urlOf({ exchange, query }: RequestContext): string {
+function urlOf({ exchange, outgoing: { query } }: RequestContext): string {
   const { authority, hasQuery, isTls, path } = exchange
   const start = `${isTls ? 'https' : 'http'}://${authority.toLowerCase()}${path}`
   if (query !== null) return query === '' ? start : `${start}?${query}`
@@ -101,7 +115,11 @@ function urlOf({ exchange, query }: RequestContext): string {
 }
 
 /** How requests for one URL on one route can differ: by the method, the upstream, and the path that the target gets. */
-function differences(api: string, url: string, { exchange, upstream, targetPath }: RequestContext) {
+function differences(
+  api: string,
+  url: string,
+  { exchange, upstream, outgoing: { path: targetPath } }: RequestContext,
+) {
   const { method } = exchange
   const ofMethod = method === 'GET' || method === 'HEAD' ? '' : `\n${method}`
   const isUsual = upstream === null || upstream.key === `Api/${api}`
@@ -120,5 +138,5 @@ ${url}${differences(api, url, context)}${routesOf(context)}${overridesOf(context
     const value = valueOf(context)
     text += value === null || value === UNUSABLE_SECRET ? '\n' : `\n=${fieldText(value)}`
   }
-  return context.secrets?.hashed(text) ?? text
+  return context.outgoing.secrets?.hashed(text) ?? text
 }

@@ -1,6 +1,4 @@
-import type { Fetching } from '../../../gateway/request/context.ts'
-import type { FetchedHead, FetchTaker } from '../../../gateway/request/fetch-taker.ts'
-import type { Reply } from '../../../gateway/http/reply.ts'
+import type { FetchedHead, FetchHandler, Fetching, Reply } from '../../../gateway/plugin.ts'
 import { mayAnswerOnError } from '../policy/reuse.ts'
 import { validationLines } from '../policy/validation.ts'
 import { readerOf } from '../policy/field-lines.ts'
@@ -38,7 +36,7 @@ type Following = { next: number; isBehind: boolean; late: CatchUp | null }
  * One request to a target, whose response is for all who wait for it, and for the store. All get its pieces as they come. If it
  * turns out to be for one client only, the others ask the target by themselves as soon as its head is there.
  */
-export class Flight implements FetchTaker {
+export class Flight implements FetchHandler {
   readonly asked: Asked
   /** What others who ask for the same find it by. */
   readonly key: string
@@ -88,7 +86,7 @@ export class Flight implements FetchTaker {
     if (first === null) this.#isWanted = true
     else this.#followers.set(first, { next: 0, isBehind: false, late: null })
     const stored = { get: readerOf(this.stale?.lines ?? '') }
-    this.#fetch = forwarder.fetch(context, validationLines(context.lines, stored), this)
+    this.#fetch = forwarder.fetch(context, validationLines(context.outgoing.lines, stored), this)
   }
 
   /** Takes part. The follower may get all of the response before this returns. */
@@ -358,10 +356,7 @@ export class Flight implements FetchTaker {
     const from = this.#fetch?.context
     if (this.#first === null || from === undefined) return
     const { context } = this.asked
-    context.target = from.target
-    context.attempts = from.attempts
-    context.attemptedAtMs = from.attemptedAtMs
-    context.upstreamMs = from.upstreamMs
+    Object.assign(context.attempt, from.attempt)
     context.code = from.code
   }
 

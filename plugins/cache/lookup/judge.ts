@@ -1,11 +1,11 @@
-import type { FetchedHead } from '../../../gateway/request/fetch-taker.ts'
-import { without } from '../../../gateway/http/hop-by-hop.ts'
 import {
+  httpDate,
+  namesAddresses,
   requiredUpgrade,
   rewriteResponse,
-} from '../../../gateway/request/forward/rewrite-response.ts'
-import { namesAddresses } from '../../../gateway/request/forward/translate-addresses.ts'
-import { httpDate } from '../../../gateway/http/http-date.ts'
+  without,
+  type FetchedHead,
+} from '../../../gateway/plugin.ts'
 import { CONSUMED, directivesOf } from '../policy/directives.ts'
 import { only, readerOf } from '../policy/field-lines.ts'
 import { bornAt } from '../policy/freshness.ts'
@@ -101,7 +101,7 @@ export function judge(question: Question, fetched: FetchedHead, nowMs: number): 
 function decide({ context, request, route }: Asked, response: TargetResponse): StorageDecision {
   const decision = mayStore(request, response, route.options)
   const isForAll = decision.type === 'store' && decision.rules.owner === null
-  if (decision.type === 'pass' || isForAll || !context.isCheckedInside) return decision
+  if (decision.type === 'pass' || isForAll || !context.response.isPersonal) return decision
   return { type: 'pass', reason: 'authorization' }
 }
 

@@ -1,30 +1,22 @@
 import type { WorkerCache } from '../store/worker-cache.ts'
-import type { PluginPhases } from '../../../gateway/request/context.ts'
-import { guardedResponseHead } from '../../../gateway/request/phases/guarded-plugin.ts'
 import { CONSUMED } from '../policy/directives.ts'
 import { outdatedUrls } from '../policy/invalidation.ts'
-import type { Asked } from './asked.ts'
+import { type Asked, RESULTS } from './asked.ts'
 
 /**
  * Lets a request go to the target by itself. The client does not get the fields that are meant for this cache. If the request changes
  * something, stored responses for its URL do not answer any more.
  */
-export function pass({ context, request, route, url }: Asked, cache: WorkerCache): void {
-  const { plugins } = context
-  if (plugins === null) return
+export function pass({ context, forwarder, request, route, url }: Asked, cache: WorkerCache): void {
   const { method, hasBody } = request
-  if (context.fields?.cache === undefined) {
-    context.record({ cache: 'pass', notStored: hasBody ? 'request-body' : 'method' })
+  if (RESULTS.get(context) === undefined) {
+    RESULTS.set(context, { cache: 'pass', notStored: hasBody ? 'request-body' : 'method' })
   }
   const line = method === 'GET' ? 'raftway; fwd=miss' : 'raftway; fwd=method'
-  const responseHead: NonNullable<PluginPhases['responseHead']> = (status, head) => {
+  forwarder.editResponseHead(context, (status, head) => {
     if (CONSUMED.some((name) => head.get(name) !== undefined)) head.remove(...CONSUMED)
     head.add('Cache-Status', line)
     const outdated = outdatedUrls({ method, url }, { status, get: head.get }, route.options)
     for (const each of outdated) cache.outdated.mark(each, cache.nowMs())
-  }
-  context.plugins = {
-    ...plugins,
-    responseHead: [guardedResponseHead(responseHead), ...(plugins.responseHead ?? [])],
-  }
+  })
 }

@@ -1,12 +1,12 @@
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { isStreamType } from '../../../shared/text/type-patterns.ts'
-import { errorOf } from '../../../gateway/request/phases/error-of.ts'
+import { errorOf } from '../../../gateway/plugin.ts'
 import { manifest } from '../manifest.ts'
 import { hasDemands, meetsDemands } from '../policy/conditions.ts'
 import { clientSays } from '../policy/directives.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { isFor, mayLookUp, reuse, wantsOnlyStored } from '../policy/reuse.ts'
-import type { Asked } from './asked.ts'
+import { type Asked, RESULTS } from './asked.ts'
 import { BodyKeeper, type KeptBody } from './body-keeper.ts'
 import { Flight, type FlightOwner } from './flight.ts'
 import { pass } from './pass.ts'
@@ -36,19 +36,20 @@ export class Passage implements FlightOwner {
   constructor(cache: WorkerCache) {
     this.#cache = cache
     this.#responses = new Responses(cache)
-    cache.onClose = () => {
-      for (const flight of this.#flights.values()) flight.cancel()
-    }
-    cache.onJoin = (key, port) => {
-      const follower = new RemoteFollower(port)
-      const flight = this.#flights.get(key)
-      if (flight === undefined || this.#isOutdated(flight)) {
-        port.close()
-        return
-      }
-      follower.follow(flight)
-      flight.join(follower)
-    }
+  }
+
+  /** Another worker waits for a fetch of this one. The port is closed when the fetch ends. */
+  onJoin(key: string, port: MessagePort): void {
+    const follower = new RemoteFollower(port)
+    const flight = this.#flights.get(key)
+    if (flight === undefined || this.#isOutdated(flight)) return port.close()
+    follower.follow(flight)
+    flight.join(follower)
+  }
+
+  /** Cancels the remaining fetches, for which no client waits. */
+  cancelAll(): void {
+    for (const flight of this.#flights.values()) flight.cancel()
   }
 
   /** Serves a request. False: it must go to the target by itself. */
@@ -134,7 +135,7 @@ export class Passage implements FlightOwner {
   }
 
   #pass({ context }: Asked, reason: Reason): boolean {
-    context.record({ cache: 'pass', notStored: reason })
+    RESULTS.set(context, { cache: 'pass', notStored: reason })
     return false
   }
 
@@ -152,7 +153,7 @@ export class Passage implements FlightOwner {
       if (!meetsDemands(request, stored)) return false
     }
     const outcome = use === 'fresh' ? 'hit' : 'stale'
-    context.record({ cache: outcome, notStored: null })
+    RESULTS.set(context, { cache: outcome, notStored: null })
     const release = (): void => {
       this.#responses.release()
       // Before the response ends: the next request of the connection takes the place of this one.
@@ -227,7 +228,8 @@ export class Passage implements FlightOwner {
   /** Asks the target for one request alone, after others had a response or waited for one. */
   #forward(asked: Asked): void {
     const { context, forwarder } = asked
-    if (context.fields?.cache !== 'pass') context.record({ cache: 'pass', notStored: null })
+    if (RESULTS.get(context)?.cache !== 'pass')
+      RESULTS.set(context, { cache: 'pass', notStored: null })
     pass(asked, this.#cache)
     forwarder.forward(context)
   }

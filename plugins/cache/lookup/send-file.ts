@@ -1,10 +1,12 @@
 import { createReadStream, fstat, type ReadStream } from 'node:fs'
-import type { RequestContext } from '../../../gateway/request/context.ts'
-import type { CutOff, ResponseWriter } from '../../../gateway/http/exchange.ts'
-import { attachGuarded } from '../../../gateway/request/phases/guarded-plugin.ts'
-import type { Reply, ResponseHandler } from '../../../gateway/http/reply.ts'
-import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
-import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
+import {
+  replyFor,
+  type CutOff,
+  type Reply,
+  type RequestContext,
+  type ResponseHandler,
+  type ResponseWriter,
+} from '../../../gateway/plugin.ts'
 import type { Asked } from './asked.ts'
 
 /** How much of a file is read at a time. */
@@ -37,8 +39,7 @@ export class FileSender implements ResponseHandler {
     this.#asked = asked
     this.#parts = parts
     this.#left = parts.to - parts.from
-    attachGuarded(context, this)
-    forwarder.routeDrain.hold(this, context)
+    forwarder.hold(context, this)
     const { from: start, to, path } = parts
     this.#file = createReadStream(path, { start, end: to - 1, highWaterMark: READ_BYTES })
     this.#file.on('open', (file) =>
@@ -102,7 +103,7 @@ export class FileSender implements ResponseHandler {
   #onData(bytes: Buffer): void {
     if (this.#isOver || this.#response === null) return
     this.#left -= bytes.length
-    this.#context.responseBytes += bytes.length
+    this.#context.response.bytes += bytes.length
     if (!this.#response.write(bytes, 0, bytes.length)) this.#file.pause()
   }
 
@@ -112,7 +113,7 @@ export class FileSender implements ResponseHandler {
       this.#breakOff()
       return
     }
-    whenDecided(this.#response, () => this.#asked.forwarder.ended(this.#context))
+    this.#asked.forwarder.ended(this.#context, this.#response)
     this.#response?.end()
   }
 
@@ -133,7 +134,7 @@ export class FileSender implements ResponseHandler {
     if (this.#isOver) return false
     this.#isOver = true
     this.#file.destroy()
-    this.#asked.forwarder.routeDrain.release(this)
+    this.#asked.forwarder.release(this)
     return true
   }
 }

@@ -1,9 +1,11 @@
-import type { RequestContext } from '../../../gateway/request/context.ts'
-import { storedHead } from '../../../gateway/request/forward/response-head.ts'
-import type { CutOff, ResponseWriter } from '../../../gateway/http/exchange.ts'
-import type { Reply, ResponseHandler } from '../../../gateway/http/reply.ts'
-import { responseWriter, whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
-import { without } from '../../../gateway/http/hop-by-hop.ts'
+import {
+  without,
+  type CutOff,
+  type Reply,
+  type RequestContext,
+  type ResponseHandler,
+  type ResponseWriter,
+} from '../../../gateway/plugin.ts'
 import { answerFor, notModifiedLines } from '../policy/conditions.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { ageSeconds } from '../policy/reuse.ts'
@@ -37,14 +39,14 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
   const part = partFor(asked, head, given, 'file' in body ? body.length : body.to - body.from)
   const { from, status, to } = part
   const begin = (owner: ResponseHandler): ResponseWriter => {
-    context.status = status
     const about = `Age: ${ageSeconds(rules, how.nowMs)}\r\n${STATUS_LINES[how.outcome]}`
-    const { hasAddresses } = head
-    const stored = { lines: part.lines + about, hasAddresses }
-    const lines = storedHead(context, stored, readerOf(head.lines))
-    const writer = writerOf(context, owner)
-    writer.start(status, lines, status === 304 || status === 204 ? null : to - from)
-    return writer
+    return forwarder.start(context, owner, {
+      status,
+      lines: part.lines + about,
+      length: status === 304 || status === 204 ? null : to - from,
+      hasAddresses: head.hasAddresses,
+      get: readerOf(head.lines),
+    })
   }
   const hasBody = to > from && context.exchange.method !== 'HEAD'
   if (hasBody && 'file' in body) {
@@ -53,7 +55,7 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
     FileSender.send(asked, { path: body.path, length: body.length, from, to, begin, onGone })
     return
   }
-  if (hasBody) context.responseBytes += to - from
+  if (hasBody) context.response.bytes += to - from
   const owner = new ServedResponse(context)
   const writer = begin(owner)
   owner.writer = writer
@@ -62,7 +64,7 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
   if (owner.refusal !== null) return forwarder.reply(context, owner.refusal)
   if (owner.isBroken) return forwarder.ended(context)
   // Count first: a client that has the response must find it in the metrics.
-  whenDecided(writer, () => forwarder.ended(context))
+  forwarder.ended(context, writer)
   writer.end()
 }
 
@@ -94,13 +96,6 @@ function partFor(
   const { from, to } = answer
   const range = `Content-Range: bytes ${from}-${to - 1}/${bodyBytes}\r\n`
   return { status: 206, lines: lines + range, from, to }
-}
-
-/** The client, or plugins before it that change the response. */
-export function writerOf(context: RequestContext, owner: ResponseHandler): ResponseWriter {
-  const { exchange, plugins } = context
-  if (plugins === null || !plugins.changesResponse) return exchange
-  return responseWriter(context, owner)
 }
 
 /** Owns a stored response while plugins still send it. */

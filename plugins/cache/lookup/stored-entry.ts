@@ -1,5 +1,4 @@
-import { without } from '../../../gateway/http/hop-by-hop.ts'
-import { namesAddresses } from '../../../gateway/request/forward/translate-addresses.ts'
+import { namesAddresses, without } from '../../../gateway/plugin.ts'
 import type { NotStored, StoredRules } from '../policy/types.ts'
 
 /** A response as it is stored. Its body stands beside it. */

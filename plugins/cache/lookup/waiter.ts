@@ -1,15 +1,16 @@
-import type { CutOff, ResponseWriter } from '../../../gateway/http/exchange.ts'
-import { attachGuarded } from '../../../gateway/request/phases/guarded-plugin.ts'
-import { storedHead } from '../../../gateway/request/forward/response-head.ts'
-import { whenDecided } from '../../../gateway/request/forward/filtered-response.ts'
-import { replyFor } from '../../../gateway/request/forward/upstream-replies.ts'
-import type { Reply, ResponseHandler } from '../../../gateway/http/reply.ts'
+import {
+  replyFor,
+  type CutOff,
+  type Reply,
+  type ResponseHandler,
+  type ResponseWriter,
+} from '../../../gateway/plugin.ts'
 import { answerFor } from '../policy/conditions.ts'
 import { readerOf } from '../policy/field-lines.ts'
 import { ageSeconds, isFor } from '../policy/reuse.ts'
-import type { Asked } from './asked.ts'
+import { type Asked, RESULTS } from './asked.ts'
 import type { FirstFollower, Follower, Outcome, OwnHead } from './follower.ts'
-import { sendStored, writerOf } from './send-stored.ts'
+import { sendStored } from './send-stored.ts'
 import type { Body } from './stored-body.ts'
 import type { StoredHead } from './stored-entry.ts'
 
@@ -47,8 +48,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
     const { context, forwarder } = asked
     this.#asked = asked
     this.#parts = parts
-    attachGuarded(context, this)
-    forwarder.routeDrain.hold(this, context)
+    forwarder.hold(context, this)
   }
 
   /** To be called before anything is told. */
@@ -89,17 +89,17 @@ export class Waiter implements ResponseHandler, FirstFollower {
     const age = ageSeconds(rules, this.#parts.nowMs())
     const ageLine = age === 0 ? '' : `Age: ${age}\r\n`
     const isFirst = ownLines !== undefined
-    context.record({ cache: isFirst ? 'miss' : 'joined', notStored: null })
+    RESULTS.set(context, { cache: isFirst ? 'miss' : 'joined', notStored: null })
     this.#begin(status, (ownLines ?? lines) + ageLine + (isFirst ? MISS_LINE : JOINED_LINE), length)
   }
 
   onOwnHead({ status, lines, reason }: OwnHead, length: number | null): void {
-    this.#asked.context.record({ cache: 'pass', notStored: reason })
+    RESULTS.set(this.#asked.context, { cache: 'pass', notStored: reason })
     this.#begin(status, lines + PASS_LINE, length)
   }
 
   onData(bytes: Buffer, from: number, to: number): boolean {
-    this.#asked.context.responseBytes += to - from
+    this.#asked.context.response.bytes += to - from
     return this.#response?.write(bytes, from, to) ?? true
   }
 
@@ -110,7 +110,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
   onEnd(trailers: string): void {
     if (this.#isOver) return
     this.#end()
-    whenDecided(this.#response, () => this.#asked.forwarder.ended(this.#asked.context))
+    this.#asked.forwarder.ended(this.#asked.context, this.#response)
     this.#response?.end(trailersFor(this.#asked, trailers))
   }
 
@@ -191,11 +191,9 @@ export class Waiter implements ResponseHandler, FirstFollower {
   }
 
   #begin(status: number, lines: string, length: number | null): void {
-    const { context } = this.#asked
-    context.status = status
-    const text = storedHead(context, { lines, hasAddresses: true }, readerOf(lines))
-    this.#response = writerOf(context, this)
-    this.#response.start(status, text, length)
+    const { context, forwarder } = this.#asked
+    const head = { status, lines, length, hasAddresses: true, get: readerOf(lines) }
+    this.#response = forwarder.start(context, this, head)
   }
 
   #leave(isServed: boolean): void {
@@ -205,7 +203,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
 
   #end(): void {
     this.#isOver = true
-    this.#asked.forwarder.routeDrain.release(this)
+    this.#asked.forwarder.release(this)
   }
 }
 

@@ -1,4 +1,4 @@
-import { without } from '../../../gateway/http/hop-by-hop.ts'
+import { without } from '../../../gateway/plugin.ts'
 import { parseDate } from './http-date.ts'
 import type { CacheRequest, ClientAnswer, FieldReader, StoredResponse } from './types.ts'
 import { opaqueTag } from './validation.ts'

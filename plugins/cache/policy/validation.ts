@@ -1,4 +1,4 @@
-import { without } from '../../../gateway/http/hop-by-hop.ts'
+import { without } from '../../../gateway/plugin.ts'
 import type { FieldReader, StoredResponse } from './types.ts'
 
 const CONDITIONS: readonly string[] = [

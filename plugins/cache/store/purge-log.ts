@@ -1,6 +1,6 @@
 import type { PurgeSelection, PurgeSpec } from '../../../shared/definitions/purge.ts'
 import { normalPath } from '../../../shared/routing/match/normal-path.ts'
-import { nameOfText } from '../../../gateway/base/definition-text.ts'
+import { nameOfText } from '../../../gateway/plugin.ts'
 
 /** Different purges that a worker remembers. What it stored before older ones counts as purged. */
 export const PURGES_KNOWN_MAX = 10_000

@@ -1,10 +1,15 @@
 import type { ConcurrencyLimitOptions, declaration } from './options.ts'
-import type { CompilePlugin, PluginServices } from '../../../gateway/request/phases/plugin.ts'
-import type { Counters } from '../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../gateway/base/key-hash.ts'
-import type { Rule } from '../../../gateway/callers/limits/rules.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { Check, RequestContext } from '../../../gateway/request/context.ts'
+import {
+  errorReply,
+  type Check,
+  type CompilePlugin,
+  type Counters,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+  type Rule,
+} from '../../../gateway/plugin.ts'
+import { KeyHash } from '../../../shared/callers/key-hash.ts'
 
 /** How often a waiting request checks whether one in another worker has ended. */
 const CONCURRENT_LOOK_MS = 10
@@ -34,7 +39,7 @@ function concurrencyLimit(
   const queues = new Map<string, Queue>()
 
   return (context) => {
-    if (context.mcp !== null && context.mcp.isFree) return undefined
+    if (context.access.isExempt) return undefined
     const place = placeOf(context, by)
     let queue = queues.get(place)
     if (queue === undefined) {

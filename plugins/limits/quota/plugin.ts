@@ -1,17 +1,20 @@
 import {
+  errorReply,
   holds,
   mergedQuotas,
   ownerOf,
+  retryAfterLines,
+  type Check,
+  type CompilePlugin,
   type MergedQuota,
-} from '../../../gateway/callers/quotas/merged-quotas.ts'
+  type PluginServices,
+  type QuotaOwner,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import { isForCall, tokensOf } from '../../../shared/callers/model-counts.ts'
 import type { declaration, QuotaOptions } from './options.ts'
-import type { CompilePlugin, PluginServices } from '../../../gateway/request/phases/plugin.ts'
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
-import type { QuotaOwner } from '../../../gateway/callers/quotas/usage-book.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import type { Check, RequestContext } from '../../../gateway/request/context.ts'
-import { retryAfterLines } from '../../../gateway/callers/limits/retry-after.ts'
 
 const OVER_QUOTA = errorReply('OVER_QUOTA')
 
@@ -38,7 +41,8 @@ function quota(
   let nowMs = 0
 
   function look(context: RequestContext): Reply | undefined {
-    const { identity, entitlements } = context
+    const { identity } = context
+    const { entitlements } = context.access
     count = 0
     if (identity === null || identity.consumer === null || entitlements === null) return undefined
     const quotas = quotasOf(entitlements)
@@ -55,8 +59,7 @@ function quota(
       // A free request passes, even if the gateways together have exceeded the limit.
       if (spec.onExceeded !== 'count' && left < needed && needed > 0) {
         usage.watch(entry, owner)
-        const info = { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
-        return refusal(context, headers ? left : null, info)
+        return refusal(context, headers ? left : null, infoOf(usage, entry, spec, nowMs))
       }
       checked[count++] = { spec, owner, entry, left, cost, countsTokens }
     }
@@ -73,8 +76,7 @@ function quota(
     }
     if (headers && tightest !== null) {
       const { cost, entry, left, spec } = tightest
-      const info = { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
-      context.responseLines += lines(left - cost, info)
+      context.response.lines += lines(left - cost, infoOf(usage, entry, spec, nowMs))
     }
   }
 
@@ -93,7 +95,7 @@ function quota(
   }
 
   return (context) => {
-    if (context.mcp !== null && context.mcp.isFree) return undefined
+    if (context.access.isExempt) return undefined
     const refused = look(context)
     if (refused !== undefined) return refused
     const limited = limits?.(context)
@@ -105,12 +107,12 @@ function quota(
 
 /** Whether a request counts against a quota here. */
 function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
-  const { calledBy, model } = context
-  if (merged.isForModels && !isForCall(merged.spec, model)) return false
+  const { calledBy, metering } = context
+  if (merged.isForModels && !isForCall(merged.spec, metering)) return false
   // An internal Api continues a request that has used the Consumer's quotas already. But only `model` knows tokens.
   const isCounted =
     calledBy?.identity?.consumer?.name === consumer &&
-    (!merged.isForModels || calledBy.model !== null)
+    (!merged.isForModels || calledBy.metering !== null)
   return !(isCounted && merged.isConsumers) && holds(merged, context)
 }
 
@@ -122,8 +124,8 @@ function useTokensLater(
 ): void {
   context.whenOver({
     requestOver() {
-      if (context.model === null) return
-      usage.use(usage.entry(owner, spec, epochMs()), tokensOf(spec, context.model), owner)
+      if (context.metering === null) return
+      usage.use(usage.entry(owner, spec, epochMs()), tokensOf(spec, context.metering), owner)
     },
   })
 }
@@ -141,9 +143,18 @@ type QuotaState = {
 /** Values for the quota headers. Times in milliseconds since 1970. `endMs` is Infinity while unknown. */
 type QuotaInfo = { readonly limit: number; readonly endMs: number; readonly nowMs: number }
 
+function infoOf(
+  usage: PluginServices['usage'],
+  entry: number,
+  spec: QuotaSpec,
+  nowMs: number,
+): QuotaInfo {
+  return { limit: spec.limit, endMs: usage.endMs(entry, spec), nowMs }
+}
+
 /** `left` is null if the headers are switched off. */
 function refusal(context: RequestContext, left: number | null, info: QuotaInfo): Reply {
-  if (left !== null) context.responseLines += lines(left, info)
+  if (left !== null) context.response.lines += lines(left, info)
   if (info.endMs === Infinity) return OVER_QUOTA
   return { ...OVER_QUOTA, lines: OVER_QUOTA.lines + retryAfterLines(secondsTo(info)) }
 }

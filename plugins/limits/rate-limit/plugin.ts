@@ -1,5 +1,4 @@
-import { rateLimit } from '../../../gateway/callers/limits/rate-limit.ts'
-import type { CompilePlugin } from '../../../gateway/request/phases/plugin.ts'
+import { rateLimit, type CompilePlugin } from '../../../gateway/plugin.ts'
 import type { declaration } from './options.ts'
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, site) => ({

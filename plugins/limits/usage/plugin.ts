@@ -1,24 +1,28 @@
 import type { declaration } from './options.ts'
-import type {
-  CompilePlugin,
-  PluginServices,
-  PluginSite,
-} from '../../../gateway/request/phases/plugin.ts'
+import {
+  countByGroups,
+  holds,
+  JSON_LINE,
+  MergedLimits,
+  mergedQuotas,
+  ownerOf,
+  PAGE_FULL,
+  placeOf,
+  StoreKey,
+  type Check,
+  type CompiledLimit,
+  type CompilePlugin,
+  type PluginServices,
+  type PluginSite,
+  type QuotaOwner,
+  type Reply,
+  type RequestContext,
+  type StoreCharge,
+} from '../../../gateway/plugin.ts'
 import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
-import { countByGroups } from '../../../gateway/callers/limits/client-groups.ts'
-import type { CompiledLimit } from '../../../gateway/callers/limits/compiled-limit.ts'
-import { PAGE_FULL } from '../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../gateway/base/key-hash.ts'
-import type { StoreCharge } from '../../../gateway/callers/limits/limit-store.ts'
-import { MergedLimits } from '../../../gateway/callers/limits/merged-limits.ts'
-import { StoreKey } from '../../../gateway/callers/limits/store-key.ts'
-import type { QuotaOwner } from '../../../gateway/callers/quotas/usage-book.ts'
-import { JSON_LINE, type Reply } from '../../../gateway/http/reply.ts'
-import type { Check, RequestContext } from '../../../gateway/request/context.ts'
-import { holds, mergedQuotas, ownerOf } from '../../../gateway/callers/quotas/merged-quotas.ts'
-import { placeOf } from '../../../gateway/callers/limits/limit-place.ts'
+import { KeyHash } from '../../../shared/callers/key-hash.ts'
 
 /** How long a caller who asks for its own usage waits for the cluster's counts. */
 const USAGE_TOLD_MS_MAX = 1_000
@@ -39,7 +43,8 @@ function usage({ api, bucket, plugins: set }: PluginSite, parts: PluginServices)
   const quotasOf = mergedQuotas(set.quota?.quotas ?? [], api)
 
   async function quotasLeft(context: RequestContext): Promise<readonly object[]> {
-    const { identity, entitlements } = context
+    const { identity } = context
+    const { entitlements } = context.access
     const consumer = identity?.consumer ?? null
     if (identity === null || consumer === null || entitlements === null) return []
     const owned = quotasOf(entitlements)
@@ -73,7 +78,7 @@ function limitStandings(set: PluginSet, bucket: string, parts: PluginServices): 
     const stored: typeof found = []
     const charges: StoreCharge[] = []
     counters.clear()
-    for (const limit of limits.of(context.entitlements)) {
+    for (const limit of limits.of(context.access.entitlements)) {
       const isStored = store !== null && limit.scope === 'cluster'
       if (!limit.concerns(context) || !limit.hashKey(context, isStored ? storeKey : hash)) continue
       const each = { limit, standing: null }

@@ -1,4 +1,4 @@
-import type { StreamedBody, TakeBytes } from '../../../gateway/request/phases/body-filter.ts'
+import type { StreamedBody, TakeBytes } from '../../../gateway/plugin.ts'
 
 /** The end of an event: two ends of lines, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
 const END = /(?:\r\n|\n|\r(?=[^\n]))(?:\r\n|\n|\r(?=[^\n]))/g

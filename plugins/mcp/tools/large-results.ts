@@ -1,5 +1,5 @@
 import { asResponseTo, parseExactly } from '../messages.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
+import { errorReply, type Reply } from '../../../gateway/plugin.ts'
 
 /** Size of an MCP message on a route with `mcp-tools`. @limit Other plugins */
 export const MCP_MESSAGE_BYTES_MAX = 4 * 1_024 * 1_024

@@ -1,22 +1,32 @@
-import type { Check, HeadEdits, RequestContext } from '../../../gateway/request/context.ts'
-import { rateLimit } from '../../../gateway/callers/limits/rate-limit.ts'
+import {
+  allowedUpgrade,
+  errorReply,
+  rateLimit,
+  RequestState,
+  type BodyFilter,
+  type Check,
+  type CompilePlugin,
+  type HeadEdits,
+  type PluginServices,
+  type Reply,
+  type RequestContext,
+} from '../../../gateway/plugin.ts'
 import { asResponseTo, isEncoded, isPlainJson, readStrictly, type Header } from '../messages.ts'
-import type { BodyFilter } from '../../../gateway/request/phases/body-filter.ts'
-import type { CompilePlugin, PluginServices } from '../../../gateway/request/phases/plugin.ts'
-import { errorReply, type Reply } from '../../../gateway/http/reply.ts'
-import { allowedUpgrade } from '../../../gateway/request/rewrite.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
 import { toolMatcher } from '../../../shared/routing/mcp.ts'
 import { eventFilter } from './event-filter.ts'
 import { MCP_MESSAGE_BYTES_MAX, errorEventFor, tooLargeFor } from './large-results.ts'
 import type { declaration, McpToolsOptions } from './options.ts'
 import { withoutTools } from './tool-lists.ts'
+import { CALLS } from '../call.ts'
 
 /** The last body of a request that passed. `tools` are those that limits have counted for it. */
 type Allowed = {
   readonly body: Buffer
   readonly id: unknown
   readonly isListening: boolean
+  /** The response cannot contain a list of tools. */
+  readonly isListless: boolean
   readonly tools: readonly string[]
 }
 
@@ -30,21 +40,19 @@ const REFUSE: BodyFilter = { bytesMax: 0, tooLarge: BAD_RESPONSE, whole: () => B
 export const compile: CompilePlugin<typeof declaration> = (options, services, { bucket }) => {
   const mayCall = accessOf(options)
   const limits = limitsOf(options, services, bucket)
-  const filters = new WeakMap<RequestContext, BodyFilter>()
-  /** Requests whose response cannot hold a list of tools. */
-  const listless = new WeakSet<RequestContext>()
-  const allowed = new WeakMap<RequestContext, Allowed>()
+  const filters = new RequestState<BodyFilter>()
+  const allowed = new RequestState<Allowed>()
 
   async function check(
     context: RequestContext,
     body: Buffer,
     header: Header,
   ): Promise<Buffer | Reply> {
-    const { exchange, mcp } = context
+    const { exchange } = context
     const read = readStrictly(body, header)
     if (read === null) return UNREADABLE
     const counted = allowed.get(context)?.tools
-    const mismatch = counted === undefined ? mcp?.learn(read.operations) : undefined
+    const mismatch = counted === undefined ? CALLS.get(context)?.learn(read.operations) : undefined
     if (mismatch !== undefined) return mismatch
     const calls = read.operations.filter(({ method }) => method === 'tools/call')
     const tools = calls.map(({ name }) => name ?? '')
@@ -54,11 +62,10 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     if (refusal !== undefined) return asResponseTo(read.id, refusal)
     // In a session, a server may send the response to one request on the stream of another.
     const isAlone = exchange.method === 'POST' && exchange.header('mcp-session-id') === undefined
-    if (isAlone && calls.length === read.operations.length) listless.add(context)
-    else listless.delete(context)
+    const isListless = isAlone && calls.length === read.operations.length
     const isListening =
       isAlone && read.operations.every(({ method }) => method === 'subscriptions/listen')
-    allowed.set(context, { body: read.body, id: read.id, isListening, tools })
+    allowed.set(context, { body: read.body, id: read.id, isListening, isListless, tools })
     return read.body
   }
 
@@ -77,7 +84,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     }),
     // Later plugins may have changed the body or its type.
     async respond(context) {
-      const { gathered, lines } = context
+      const { body: gathered, lines } = context.outgoing
       if (gathered === null) return undefined
       const fields = readLines(lines)
       const header: Header = (name) => fields.get(name)
@@ -85,12 +92,12 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
         return undefined
       const checked = await check(context, gathered, header)
       if (!Buffer.isBuffer(checked)) return checked
-      context.gathered = checked
-      context.bodyLength = checked.length
+      context.outgoing.body = checked
+      context.outgoing.bodyLength = checked.length
       return undefined
     },
     responseHead(status, head, context) {
-      if (status !== 200 || listless.has(context)) return
+      if (status !== 200 || allowed.get(context)?.isListless === true) return
       const filter = listFilter(head, allowed.get(context), (tool) => mayCall(tool, context))
       if (filter !== null) filters.set(context, filter)
     },
@@ -118,7 +125,7 @@ function accessOf({ allow }: McpToolsOptions): MayCall {
     roles: new Set(roles),
     plans: new Set(plans),
   }))
-  return (tool, { entitlements, identity }) =>
+  return (tool, { access: { entitlements }, identity }) =>
     rules.some(({ isMeant, isForAll, consumers, roles, plans }) => {
       if (!isMeant(tool)) return false
       const name = identity?.consumer?.name

@@ -1,4 +1,4 @@
-import type { PlacedSecrets, Placeholders } from '../../../gateway/callers/secrets/placeholders.ts'
+import type { PlacedSecrets, Placeholders } from '../../../shared/process/placeholders.ts'
 import type { ScriptOutput } from './changes.ts'
 import type { ScriptCall } from './protocol.ts'
 import { readOutput } from './read-output.ts'

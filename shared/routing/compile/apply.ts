@@ -4,7 +4,6 @@ import { ISSUES_MAX } from '../../limits.ts'
 import { issuesOfCalls } from './api-calls.ts'
 import { issuesOfStreams, neededByStreams, guessUpstream } from './apply-streams.ts'
 import {
-  askedByScript,
   compileApi,
   referencesOf,
   type CompiledApi,
@@ -21,6 +20,7 @@ import { compileStream } from '../streams.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 import type { CompiledUpstream, CompileIssue, DefinitionChange, RoutingChange } from '../types.ts'
 import { runToEnd } from '../../steps.ts'
+import { upstreamsOfPlugins } from './plugin-rules.ts'
 
 /**
  * The table after a transaction, or every reason to refuse it. `upstreamsChanged` has the keys that were added, changed
@@ -181,7 +181,7 @@ function missingForDefaults(
   const isConcerned = (change: RoutingChange): boolean =>
     change.op === 'put' ? change.definition.kind === 'Defaults' : change.kind === 'Upstream'
   if (definition === null || !latest.values().some(isConcerned)) return NO_ISSUES
-  return askedByScript(definition.spec.plugins, 'spec.plugins')
+  return upstreamsOfPlugins(definition.spec.plugins, 'spec.plugins')
     .filter(({ upstream }) => upstreamAt(table, definitionKey('Upstream', upstream)) === undefined)
     .map(({ path, upstream }) => {
       const message = `no Upstream "${upstream}"${guessUpstream(table, upstream)}`

@@ -4,7 +4,7 @@ import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import type { Definition } from '../../definitions/kinds.ts'
 import { definitionKey } from '../../changes.ts'
 import { REGEX_SIZE_PER_API_MAX } from '../../limits.ts'
-import { checkModelLimits, needsUpstream, providerReferences } from './check-models.ts'
+import { checkModelLimits, needsUpstream, upstreamsOfPlugins } from './plugin-rules.ts'
 import { checkPlugins, ownPluginsOfApi, ownPluginsOfRoute } from './compile-plugins.ts'
 import { compileRoute, type ApiSettings, type RoutePlace } from './compile-route.ts'
 import type { CompiledUpstream, CompileIssue, OwnPlugins, Report } from '../types.ts'
@@ -12,7 +12,6 @@ import { ANY_HOST, internalHost, parseHost, type HostPattern } from '../match/ho
 import { sizeOfRegex, sizeOfRegexesIn } from './regex-size.ts'
 import type { RouteEntry } from '../match/route-entry.ts'
 import { keyAt, placesOf } from './upstream-places.ts'
-import { upstreamsInScript } from '../../text/script-names.ts'
 import { sameJson } from '../same-json.ts'
 import { NOT_FOR_APIS, tcpTargetAt } from './tcp-targets.ts'
 
@@ -95,8 +94,7 @@ export function* compileApi(
     const own = ownPluginsOfRoute(route, ownPlugins, before?.routes[at]?.ownPlugins)
     const reportHere = within(report, at)
     const upstreamKey = upstreamKeyOf(route, at, settings)
-    // With the plugin `reply` no target is asked.
-    if (upstreamKey === null && own.merged?.reply === undefined && needsUpstream(own.merged)) {
+    if (upstreamKey === null && needsUpstream(own.merged)) {
       reportHere('upstream', 'is required: neither the route nor its Api has an upstream')
     }
     // Compile the route anyway, so that its other issues are reported too.
@@ -151,35 +149,16 @@ export function referencesOf(
   if (typeof spec.upstream === 'string') {
     references.push({ path: 'spec.upstream', upstream: spec.upstream })
   }
-  references.push(...askedByPlugins(spec.plugins, 'spec.plugins'))
+  references.push(...upstreamsOfPlugins(spec.plugins, 'spec.plugins'))
   for (const [at, route] of spec.routes.entries()) {
     for (const { path, upstream } of placesOf(route)) {
       if (typeof upstream !== 'string') continue
       references.push({ path: `spec.routes.${at}.${path}`, upstream })
     }
     if (route.plugins === undefined) continue
-    references.push(...askedByPlugins(route.plugins, `spec.routes.${at}.plugins`))
+    references.push(...upstreamsOfPlugins(route.plugins, `spec.routes.${at}.plugins`))
   }
   return references
-}
-
-function askedByPlugins(
-  plugins: ApiSpec['plugins'],
-  path: string,
-): ReturnType<typeof referencesOf> {
-  if (plugins === undefined) return []
-  return [...askedByScript(plugins, path), ...providerReferences(plugins, path)]
-}
-
-/** Lists the Upstreams that the script among some plugins asks. */
-export function askedByScript(
-  plugins: ApiSpec['plugins'],
-  path: string,
-): ReturnType<typeof referencesOf> {
-  const script = plugins?.script
-  if (script === undefined || script === false) return []
-  const names = upstreamsInScript(script.source)
-  return names.map((upstream) => ({ path: `${path}.script.source`, upstream }))
 }
 
 const NO_NAMES: readonly string[] = []

@@ -7,6 +7,7 @@ import { sameJson } from '../same-json.ts'
 import type { CompiledRoute, CompileIssue, OwnPlugins, Report } from '../types.ts'
 import { checkPlugins, mergePlugins } from './compile-plugins.ts'
 import { sizeOfRegexesIn } from './regex-size.ts'
+import { withRules } from '../../plugins/manifests.ts'
 
 export type DefaultsDefinition = Extract<Definition, { kind: 'Defaults' }>
 
@@ -44,11 +45,8 @@ export function compileDefaults(
     issues.push({ kind: 'Defaults', name, path: `spec.${path}`, message })
   }
   checkPlugins(spec.plugins, report)
-  if (spec.plugins?.model !== undefined) {
-    report(
-      'plugins.model',
-      'is for Apis and routes: in Defaults, it would refuse the requests of all other Apis',
-    )
+  for (const { name: plugin, rules } of withRules(spec.plugins)) {
+    if (rules.notInDefaults !== undefined) report(`plugins.${plugin}`, rules.notInDefaults)
   }
   if (sizeOfRegexesIn(spec.plugins) > REGEX_SIZE_PER_API_MAX) {
     report(

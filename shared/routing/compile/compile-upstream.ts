@@ -35,7 +35,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     balance: spec.balance ?? 'round-robin',
     hashOn: compileKeySource(spec.hashOn),
     sticky: isBySession ? null : compileSticky(spec.sticky),
-    isMcp: isMcp || isBySession,
+    plugin: isMcp || isBySession ? 'mcp' : null,
     targets:
       spec.api === undefined ? (spec.targets ?? []).map(compileTarget) : [apiTarget(spec.api)],
     discovery: compileDiscovery(spec.discover),

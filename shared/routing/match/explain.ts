@@ -68,7 +68,7 @@ export function* explainInSteps(
   const plugins = pluginsOf(table.defaults, route)
   const response = explainResponse(plugins, request.atMs)
   const keys = route.traits.split?.branches.map(({ upstreamKey }) => upstreamKey) ?? [upstream]
-  const isMcp = keys.some((key) => upstreamAt(table, key)?.isMcp === true)
+  const isMcp = keys.some((key) => upstreamAt(table, key)?.plugin === 'mcp')
   const mcp = isMcp ? explainMcp(plugins, request) : null
   const next =
     called === undefined || response !== null

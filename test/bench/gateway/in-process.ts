@@ -66,16 +66,13 @@ function endedRequest(at: number): RequestContext {
     exchange: EXCHANGE,
     route: ROUTE,
     requestId: `0123456789abcdef01-${at.toString(36)}`,
-    trace: null,
-    shown: null,
     status: 200,
     code: null,
-    target: 'http://10.0.0.7:9001',
-    attempts: 1,
-    requestBytes: 0,
-    responseBytes: 100,
-    upstreamMs: (at % 50) / 10,
-    fields: null,
+    access: { presented: null },
+    attempt: { target: 'http://10.0.0.7:9001', count: 1, upstreamMs: (at % 50) / 10 },
+    outgoing: { bytes: 0 },
+    response: { bytes: 100 },
+    internal: { trace: null, fields: null },
   }
   return context as RequestContext
 }

@@ -1,5 +1,5 @@
 // Goal: a Consumer's overview has every rate limit that applies to it, once, in the right bucket.
-// test/gateway/callers/limits/readings.test.ts shows that gateways count there.
+// test/gateway/request/limits/readings.test.ts shows that gateways count there.
 import { expect, test } from 'vitest'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'

@@ -5,7 +5,6 @@ import { createServer, request, type Server } from 'node:http'
 import { connect, createServer as createRelay, type AddressInfo, type Socket } from 'node:net'
 import type { Duplex } from 'node:stream'
 import { beforeEach, expect, onTestFinished, test } from 'vitest'
-import { SessionKeeper } from '../../../plugins/auth/oidc/session-keeper.ts'
 import { ConfigReplica } from '../../../gateway/config/config-replica.ts'
 import { CountReporter } from '../../../gateway/config/count-reporter.ts'
 import { ConfigFollower } from '../../../gateway/config/follower.ts'
@@ -39,7 +38,6 @@ async function startGateway(name: string, url: string) {
       for (const counted of response.counts) seen.heard += counted[6]
     },
     read: () => Promise.resolve(null),
-    sessions: new SessionKeeper({ workers: 1, dataDir: '' }, logger),
     logger,
   })
   const replica = new ConfigReplica()

@@ -14,7 +14,6 @@ import {
 import { columnsOf, totalsOf } from '../../../gateway/callers/quotas/usage-columns.ts'
 import { KeptList } from '../../../shared/process/kept-list.ts'
 import { UsageReporter, type UsageTeller } from '../../../gateway/callers/quotas/usage-reporter.ts'
-import { SessionKeeper } from '../../../plugins/auth/oidc/session-keeper.ts'
 import { SILENT } from '../../../shared/logger.ts'
 import type { UsageReport } from '../../../shared/protocols/usage-protocol.ts'
 import { startTarget, type TestTarget } from '../support/target.ts'
@@ -117,7 +116,6 @@ test('counts of other gateways are accepted only from a node', async () => {
     access: () => access,
     onResponse: (answer) => learnt.push(answer),
     read: () => Promise.resolve(null),
-    sessions: new SessionKeeper({ workers: 1, dataDir: '' }, SILENT),
     logger: SILENT,
   })
   reporter.follow(node.url)
@@ -139,7 +137,6 @@ test('the hash seed of shared limits is requested until the cluster has one', as
     access: () => access,
     onResponse: ({ seed }) => learnt.push(seed),
     read: async () => null,
-    sessions: new SessionKeeper({ workers: 1, dataDir: '' }, SILENT),
     logger: SILENT,
   })
   reporter.follow(node.url)

@@ -1,3 +1,6 @@
+import { randomUUID } from 'node:crypto'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
 import { zstdCompressSync } from 'node:zlib'
 import type { AccessRecord } from '../../../shared/records/access-record.ts'
 import { decodeRecords, recordsOf } from '../../../shared/records/codec.ts'
@@ -9,8 +12,6 @@ import type { DefinitionInput, Kind } from '../../../shared/definitions/kinds.ts
 import { withRevision } from '../../../shared/definitions/parse.ts'
 import type { ClientBounds } from '../../../gateway/downstream/client-bounds.ts'
 import { settingsWith, USUAL_CLIENTS } from './settings.ts'
-import { makeCacheMemory } from '../../../plugins/cache/store/cache-memory.ts'
-import { WorkerCache } from '../../../plugins/cache/store/worker-cache.ts'
 import { CurrentTable } from '../../../gateway/base/current-table.ts'
 import { TableAdopter } from '../../../gateway/config/table-adopter.ts'
 import { Deadlines } from '../../../gateway/base/deadlines.ts'
@@ -22,7 +23,7 @@ import { RouteDrain } from '../../../gateway/request/route-drain.ts'
 import { makeCounterMemory } from '../../../gateway/callers/limits/counter-memory.ts'
 import { Counters } from '../../../gateway/callers/limits/counters.ts'
 import type { LimitStore } from '../../../gateway/callers/limits/limit-store.ts'
-import { readCounters } from '../../../gateway/callers/limits/readings.ts'
+import { readCounters } from '../../../gateway/request/limits/readings.ts'
 import { SharedCounts } from '../../../gateway/callers/limits/shared-counts.ts'
 import type { Shedding } from '../../../gateway/callers/limits/shedding.ts'
 import {
@@ -35,27 +36,24 @@ import { http2PartsOf, type Http2Mode } from '../../../gateway/downstream/http2-
 import { slotsOf, type MetricsMemory } from '../../../gateway/base/metrics/slots.ts'
 import { ClientCount } from '../../../gateway/base/metrics/client-count.ts'
 import { makeMetrics, WorkerMetrics } from '../../../gateway/base/metrics/worker-metrics.ts'
-import { loadPluginCode, type PluginCode } from '../../../gateway/request/phases/code.ts'
+import {
+  loadPluginCode,
+  type PluginCode,
+  loadPluginServices,
+} from '../../../gateway/request/phases/code.ts'
 import { Plugins } from '../../../gateway/request/phases/route-plugins.ts'
-import { Passwords } from '../../../plugins/auth/basic-auth/passwords.ts'
 import { Pipeline } from '../../../gateway/request/pipeline.ts'
-import { RenewalTable } from '../../../shared/callers/renewal-table.ts'
-import { Adoptions } from '../../../plugins/auth/key-auth/adoptions.ts'
 import { UsageBook } from '../../../gateway/callers/quotas/usage-book.ts'
 import { Recorder } from '../../../gateway/request/records/recorder.ts'
 import type { RecordSettings } from '../../../gateway/request/records/settings.ts'
 import type { TraceSettings } from '../../../gateway/request/tracing/settings.ts'
 import { Tracer } from '../../../gateway/request/tracing/tracer.ts'
 import { TicketKeyMaker, type TicketMemory } from '../../../gateway/downstream/tls/ticket-keys.ts'
-import { EndedTable, makeEndedMemory } from '../../../plugins/auth/oidc/ended-table.ts'
-import { Nonces } from '../../../plugins/auth/hmac/nonces.ts'
 import { TlsAcceptor } from '../../../gateway/downstream/tls/tls-acceptor.ts'
 import { makeAffinityMemory, type AffinityMemory } from '../../../gateway/base/affinity-key.ts'
-import { McpSessions } from '../../../plugins/mcp/sessions.ts'
 import { Tunnels } from '../../../gateway/request/forward/tunnels.ts'
 import { RequestHold } from '../../../gateway/request/request-hold.ts'
 import { RequestIds } from '../../../gateway/request/request-id.ts'
-import { Scripts } from '../../../plugins/script/sandbox/scripts.ts'
 import { Secrets } from '../../../gateway/callers/secrets/secrets.ts'
 import { Discovery, type Discover } from '../../../gateway/upstream/discovery/discovery.ts'
 import { activeChecks } from '../../../gateway/upstream/health/health-checks.ts'
@@ -64,8 +62,11 @@ import { Connections } from '../../../gateway/upstream/connections/connections.t
 import { targetProbe } from '../../../gateway/upstream/health/probes.ts'
 import { OneConsumerStore } from './one-consumer-store.ts'
 import { OPEN_GUARD } from './open-guard.ts'
-
-const MIB = 1_048_576
+import type { PluginService } from '../../../gateway/request/phases/plugin.ts'
+import { SILENT } from '../../../shared/logger.ts'
+import { SupervisorServices } from '../../../gateway/process/supervisor-services.ts'
+import { WorkerServices } from '../../../gateway/request/phases/worker-services.ts'
+import { subrequests } from '../../../gateway/request/forward/subrequest.ts'
 
 /** A worker in this thread, with real sockets. Tests can reach all parts. */
 export type OneWorker = {
@@ -82,7 +83,8 @@ export type OneWorker = {
   readonly warnings: readonly object[]
   /** Lines for the log that are written each time. */
   readonly logged: readonly object[]
-  readonly cacheMemory: ReturnType<typeof makeCacheMemory>
+  /** What the services of plugins share, by the name of the plugin. */
+  readonly shared: Readonly<Record<string, unknown>>
   readonly connections: Connections
   readonly upstreams: LiveUpstreams
   readonly usage: UsageBook
@@ -129,6 +131,7 @@ export async function startImpatientWorker(
     readonly guard?: TargetGuard
     /** Replaces the code of the plugins, to plant faults. */
     readonly pluginCode?: PluginCode
+    readonly pluginServices?: ReadonlyMap<string, PluginService>
   },
   ...definitions: readonly DefinitionInput[]
 ): Promise<OneWorker> {
@@ -145,6 +148,7 @@ export async function startImpatientWorker(
     shedding = null,
     guard = OPEN_GUARD,
     pluginCode = await loadPluginCode(),
+    pluginServices = await loadPluginServices(),
     trusted,
     proxyProtocol,
     http2: http2Mode = 'on',
@@ -196,46 +200,51 @@ export async function startImpatientWorker(
   const { consumers } = consumerStore
   const secrets = new Secrets(sealKeys)
   const counters = new Counters(makeCounterMemory(limitCounters, 1, [1, 2]), 0)
-  const attemptCounters = new Counters(makeCounterMemory(limitCounters, 1, [1, 2]), 0)
   const usage = new UsageBook(counters.seed)
-  const passwords = new Passwords()
   const sharedCounts = new SharedCounts(counters.seed)
-  const counting = { counters, attemptCounters, sharedCounts, limitStore, usage }
-  const cacheMemory = makeCacheMemory(MIB, [1, 2])
-  const cache = new WorkerCache(cacheMemory, 0, ({ port }) => port.close(), epochMs)
-  const nonces = new Nonces(makeCounterMemory(1_024, 1, [1, 2]), 0)
-  const endedSessions = new EndedTable(makeEndedMemory(1), 0)
-  const renewals = new RenewalTable()
-  const keys = { sealKeys, passwords, nonces, endedSessions }
+  const counting = { counters, sharedCounts, limitStore, usage }
   const warnings: object[] = []
   const logged: object[] = []
   const warn = (fields: object, message: string): void => void warnings.push({ ...fields, message })
   const log = (level: string, fields: object, message: string): void =>
     void logged.push({ level, ...fields, message })
-  const scripts = new Scripts({ upstreams, current, secrets, after, now, warn, log })
-  const plugins = new Plugins(
-    {
-      adoptions: new Adoptions(({ port }) => port.close()),
-      renewals: async (call) => renewals.apply(call, epochMs()),
-      consumers,
-      secrets,
-      scripts,
-      guard,
-      ...keys,
-      current,
-      ...counting,
-      metrics,
-      after,
-      random,
-      shedding,
-      tls,
-      cache,
-      epochMs,
-      steadyMs: epochMs,
-      warn,
-    },
-    pluginCode,
+  const supervisor = new SupervisorServices(1)
+  await supervisor.start(pluginServices, (_plugin, provided) => ({
+    ...provided,
+    counters: (size) => provided.counters(Math.min(size, limitCounters)),
+    workers: 1,
+    // It does not exist, so nothing is stored.
+    dataDir: join(tmpdir(), `raftway-absent-${randomUUID()}`, 'data'),
+    options: { 'cache-memory-mib': 1, 'cache-disk-mib': 0 },
+    logger: SILENT,
+    warn,
+    guard,
+    node: null,
+    now: epochMs,
+    exchangeCounts: () => () => {},
+    sendToWorker: () => false,
+  }))
+  const clocks = { after, now, epochMs, steadyMs: epochMs, sharedClockMs: epochMs }
+  const own = {
+    affinityKey,
+    consumers,
+    current,
+    guard,
+    log,
+    metrics,
+    random,
+    sealKeys,
+    secrets,
+    shedding,
+    tls,
+    warn,
+  }
+  const services = new WorkerServices(
+    pluginServices,
+    { ...own, ...clocks, ...counting, subrequest: subrequests({ ...clocks, upstreams }) },
+    { worker: 0, shared: supervisor.shared, call: (...args) => supervisor.call(...args) },
   )
+  const plugins = new Plugins(services.services, pluginCode)
   const callers = new RevocationCheck({ consumers, plugins, epochMs })
   const routeDrain = new RouteDrain(current, { deadlines, drainMs: routeDrainMs, callers })
   const tunnels = new Tunnels(deadlines, routeDrain)
@@ -251,7 +260,6 @@ export async function startImpatientWorker(
     tracer,
     tls,
     requestIds,
-    mcpSessions: new McpSessions(affinityKey),
   }
   const hold = new RequestHold()
   const parts = { ...kept, hold, shedding, random, now, after, warn }
@@ -284,6 +292,7 @@ export async function startImpatientWorker(
     const unusable = tls?.certificates.adopt(texts, []) ?? []
     const closed = secrets.adopt(texts, [])
     const quarantined = [...adopter.adopt(texts, []), ...unusable, ...closed]
+    services.onConfig(texts)
     routeDrain.look()
     if (quarantined.length > 0) throw new Error(JSON.stringify(quarantined))
   }
@@ -303,7 +312,7 @@ export async function startImpatientWorker(
     },
     warnings,
     logged,
-    cacheMemory,
+    shared: supervisor.shared,
     connections,
     upstreams,
     usage,
@@ -325,7 +334,8 @@ export async function startImpatientWorker(
     },
     stop: async ({ quietMs = 0, drainMs = settingsWith({}).drainMs } = {}) => {
       await drainTraffic({ http: listener, https, tunnels }, { quietMs, drainMs })
-      await scripts.close()
+      await services.close()
+      await supervisor.close()
       upstreams.close()
       await connections.close()
       deadlines.close()

@@ -20,6 +20,7 @@ import { errorReply } from '../../../gateway/http/reply.ts'
 import { RequestContext } from '../../../gateway/request/context.ts'
 import { OneConsumerStore } from '../../gateway/support/one-consumer-store.ts'
 import { consumer, golden, pluginBench } from '../support.ts'
+import type { Exchange } from '../../../gateway/http/exchange.ts'
 
 function hashed(password: string, { memory = 64, passes = 1 } = {}): string {
   const nonce = Buffer.from('0123456789abcdef')
@@ -111,17 +112,10 @@ describe('a comparison', () => {
 
   /** Calls the plugin directly: a promise shows that a password was verified. */
   function asking(consumers: Consumers) {
-    const parts = { consumers, passwords: new Passwords() }
-    const { authenticate } = basicAuth({}, parts)
+    const { authenticate } = basicAuth({}, { consumers })
     return (password: string, lockout: Lockout = () => null) => {
       const exchange = { header: () => basic('ada', password).slice('Authorization: '.length) }
-      return authenticate(
-        Object.assign(Object.create(RequestContext.prototype) as RequestContext, {
-          dropped: null,
-          exchange,
-        }),
-        lockout,
-      )
+      return authenticate(new RequestContext(exchange as unknown as Exchange, 0), lockout)
     }
   }
 

@@ -27,6 +27,7 @@ import {
 } from '../../gateway/support/tokens.ts'
 import { until } from '../../gateway/support/until.ts'
 import { consumer, golden, plan, pluginBench, T0, type PluginBench } from '../support.ts'
+import type { Exchange } from '../../../gateway/http/exchange.ts'
 
 const ISSUER = 'https://id.example'
 const NOW = T0 / 1_000
@@ -602,9 +603,9 @@ describe('keys at a URL', () => {
     }
     const { authenticate } = jwt({ keys: [{ jwks: issuer.url }] }, parts, { leavesOpaque: false })
     const field = `Bearer ${token(rsa, CLAIMS)}`
-    const context: RequestContext = Object.assign(
-      Object.create(RequestContext.prototype) as RequestContext,
-      { dropped: null, exchange: { query: '', header: () => field } },
+    const context: RequestContext = new RequestContext(
+      { query: '', header: () => field } as unknown as Exchange,
+      0,
     )
     const waited: boolean[] = []
     for (let times = 0; times < 4; times++) {

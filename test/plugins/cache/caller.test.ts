@@ -11,8 +11,8 @@ function identity(key: string, claims: Record<string, unknown> = {}, told = ''):
 }
 
 function caller(...identities: readonly Identity[]): string | null {
-  const [first = null, ...otherIdentities] = identities
-  return callerOf({ identity: first, otherIdentities })
+  const [first = null, ...others] = identities
+  return callerOf({ identity: first, access: { others } })
 }
 
 test('a request without credentials has no caller', () => {

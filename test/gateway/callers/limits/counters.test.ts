@@ -12,7 +12,7 @@ import {
   type CounterMemory,
 } from '../../../../gateway/callers/limits/counter-memory.ts'
 import { Counters, PAGE_FULL, releaseWorker } from '../../../../gateway/callers/limits/counters.ts'
-import { KeyHash } from '../../../../gateway/base/key-hash.ts'
+import { KeyHash } from '../../../../shared/callers/key-hash.ts'
 import type { Rule } from '../../../../gateway/callers/limits/rules.ts'
 import { isMadeUp } from '../../../../shared/made-up-keys.ts'
 

@@ -54,7 +54,7 @@ test('only subscribed events are collected, up to a limit', () => {
   const refuse = (times: number): void => {
     for (let at = 0; at < times; at++) {
       const exchange = { clientAddress: `10.0.${at >> 8}.${at & 255}` }
-      events.add({ code: 'API_KEY_INVALID', route: null, shown: null, exchange })
+      events.add({ code: 'API_KEY_INVALID', route: null, access: { presented: null }, exchange })
     }
   }
   refuse(1)

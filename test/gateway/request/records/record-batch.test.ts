@@ -3,9 +3,10 @@ import {
   RECORD_BYTES_WAITING_MAX,
   type Recorder,
 } from '../../../../gateway/request/records/recorder.ts'
-import type { RequestContext } from '../../../../gateway/request/context.ts'
+import { RequestContext } from '../../../../gateway/request/context.ts'
 import { RECORD_BATCH_BYTES } from '../../../../gateway/request/records/record-lines.ts'
 import { recorderWith } from './support.ts'
+import type { Exchange } from '../../../../gateway/http/exchange.ts'
 
 /** A batch whose clock and output the test controls. */
 function batchOf(sample: number): {
@@ -29,12 +30,8 @@ function batchOf(sample: number): {
   return { batch, sent, timers, counts }
 }
 
-// The parts of a request that a record needs.
-const ended = {
-  exchange: { method: 'GET', path: '/x', query: '', header: () => undefined },
-  route: null,
-  fields: null,
-} as unknown as RequestContext
+const exchange = { method: 'GET', path: '/x', query: '', header: () => undefined }
+const ended = new RequestContext(exchange as unknown as Exchange, 0)
 
 test('records are sent together after some time, each once', () => {
   const { batch, sent, timers } = batchOf(1)

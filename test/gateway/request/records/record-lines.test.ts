@@ -4,13 +4,14 @@
  */
 import { expect, test } from 'vitest'
 import { LogFormat } from '../../../../gateway/request/records/log-format.ts'
-import { requestRecord } from '../../../../gateway/request/records/request-record.ts'
+import { requestRecord, type Recorded } from '../../../../gateway/request/records/request-record.ts'
 import { recordedQuery } from '../../../../gateway/request/records/masks.ts'
 import { RecordLines } from '../../../../gateway/request/records/record-lines.ts'
 import type { RecordSettings } from '../../../../gateway/request/records/settings.ts'
 import type { RequestContext } from '../../../../gateway/request/context.ts'
 import { Random } from '../../../../shared/random.ts'
 import { referenceJson, referenceMillis, referenceShown } from './reference-format.ts'
+import type { Identity } from '../../../../gateway/callers/consumers/identity.ts'
 
 const SEED = Number(process.env['RAFTWAY_RECORDS_SEED'] ?? 1)
 const RECORDS = Number(process.env['RAFTWAY_RECORDS'] ?? 5_000)
@@ -71,19 +72,21 @@ function requestOf(random: Random): RequestContext {
     firstTokenMs: orNull(random, numberOf(random) / 999),
     cost: numberOf(random) / 1e9,
   }
-  const context: Partial<RequestContext> = {
+  const context: Recorded = {
     exchange: exchange as RequestContext['exchange'],
     route: orNull(random, route as RequestContext['route']),
-    shown: orNull(random, shown as RequestContext['shown']),
+    access: { presented: orNull(random, shown as Identity) },
     requestId: orNull(random, textOf(random)),
     status: random.below(2) * (100 + random.below(500)),
     code: orNull(random, 'UPSTREAM_TIMEOUT'),
-    target: orNull(random, 'http://[::1]:9001'),
-    attempts: random.below(12),
-    requestBytes: numberOf(random),
-    responseBytes: numberOf(random),
-    upstreamMs: orNull(random, (numberOf(random) - 1_000) / 999),
-    fields: orNull(random, ofPlugins),
+    attempt: {
+      target: orNull(random, 'http://[::1]:9001'),
+      count: random.below(12),
+      upstreamMs: orNull(random, (numberOf(random) - 1_000) / 999),
+    },
+    outgoing: { bytes: numberOf(random) },
+    response: { bytes: numberOf(random) },
+    internal: { trace: null, fields: orNull(random, ofPlugins) },
   }
   return context as RequestContext
 }
@@ -105,10 +108,11 @@ test('lines of random requests equal those of a plain implementation, byte for b
     json.writeRequest(lines, record, context.exchange)
     expected += referenceJson(settings, context, timing)
     template.writeRequest(lines, record, context.exchange)
-    const { exchange, upstreamMs } = context
+    const { exchange } = context
+    const { upstreamMs } = context.attempt
     expected +=
       `${referenceShown(context.requestId)}é${referenceShown(exchange.path)} ` +
-      `"${referenceShown(exchange.header('referer'))}" ${context.responseBytes} ` +
+      `"${referenceShown(exchange.header('referer'))}" ${context.response.bytes} ` +
       `${referenceMillis(durationMs)} ${upstreamMs === null ? '-' : referenceMillis(upstreamMs)}\n`
     if (at % 7 !== 0) continue
     expect(Buffer.from(lines.take()).toString(), `seed ${SEED}, record ${at}`).toBe(expected)

@@ -98,7 +98,7 @@ test('a record has exactly the fields that the reference lists', async () => {
   expect(Date.parse(String(record['time']))).toBeLessThanOrEqual(Date.now())
   expect(record['upstreamMs']).toBeLessThanOrEqual(record['durationMs'] as number)
   const page = readPage('docs/reference/access-records.md')
-  const [, table = ''] = page.split('| field | what it tells |')
+  const [, table = ''] = page.split('| field | description |')
   const listed = [...(table.split('\n\n')[0] ?? '').matchAll(/^\| `(\w+)`/gm)].map(
     ([, name]) => name,
   )

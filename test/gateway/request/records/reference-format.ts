@@ -11,14 +11,16 @@ export function referenceJson(
   context: RequestContext,
   { startedAtMs, durationMs }: Timing,
 ): string {
-  const { exchange, fields, route, shown } = context
+  const { exchange, route } = context
+  const { fields } = context.internal
+  const shown = context.access.presented
   const referer = exchange.header('referer')
   const firstTokenMs = fields?.firstTokenMs ?? null
   const members: readonly (readonly [string, string])[] = [
     ['time', value(new Date(Math.trunc(startedAtMs)).toISOString())],
     ['gateway', value(gateway)],
     ['requestId', value(context.requestId)],
-    ['traceId', value(context.trace?.traceId ?? null)],
+    ['traceId', value(context.internal.trace?.traceId ?? null)],
     ['client', value(exchange.clientAddress)],
     ['consumer', value(shown?.consumer?.name ?? null)],
     ['credential', value(shown?.credential ?? null)],
@@ -33,12 +35,15 @@ export function referenceJson(
     ['api', value(route?.api ?? null)],
     ['route', value(route?.id ?? null)],
     ['upstream', value(fields?.upstream ?? route?.upstreamKey ?? null)],
-    ['target', value(context.target)],
-    ['attempts', String(context.attempts)],
-    ['requestBytes', String(context.requestBytes)],
-    ['responseBytes', String(context.responseBytes)],
+    ['target', value(context.attempt.target)],
+    ['attempts', String(context.attempt.count)],
+    ['requestBytes', String(context.outgoing.bytes)],
+    ['responseBytes', String(context.response.bytes)],
     ['durationMs', referenceMillis(durationMs)],
-    ['upstreamMs', context.upstreamMs === null ? 'null' : referenceMillis(context.upstreamMs)],
+    [
+      'upstreamMs',
+      context.attempt.upstreamMs === null ? 'null' : referenceMillis(context.attempt.upstreamMs),
+    ],
     ['referer', value(referer === undefined ? null : recordedReferer(referer, query))],
     ['userAgent', value(exchange.header('user-agent') ?? null)],
     ['cache', value(fields?.cache ?? null)],

@@ -4,9 +4,9 @@ import { join } from 'node:path'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { CacheFiles, clearFiles, filePlaceOf } from '../../../../plugins/cache/store/cache-files.ts'
 import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
-import { releaseCache } from '../../../../plugins/cache/store/release-cache.ts'
 import { until } from '../../../gateway/support/until.ts'
 import { normalizedMs } from '../../../processor-time.ts'
+import { releaseCache } from '../../../../plugins/cache/service.ts'
 
 const MIB = 1_048_576
 

@@ -1,0 +1,120 @@
+// The plugin API. Built-in plugins import this file, and operators' plugins import the same names from `raftway/plugin`.
+// CONTRIBUTING.md explains how to write a plugin. The rest of the gateway does not import this file.
+
+// Defining a plugin
+export {
+  defineService,
+  namedUpstream,
+  type Authenticated,
+  type Authenticator,
+  type CompilePlugin,
+  type CompiledPlugin,
+  type Lockout,
+  type PluginServices,
+  type PluginSite,
+} from './request/phases/plugin.ts'
+export type { ServiceLink, SupervisorHost } from './request/phases/service.ts'
+export {
+  RequestContext,
+  RequestState,
+  allowsOrigin,
+  effectsOf,
+  markAsPersonal,
+  type Check,
+  type ChosenAddress,
+  type Effects,
+  type Fetching,
+  type Forwarder,
+  type HeadEdits,
+  type Metering,
+} from './request/context.ts'
+export type { FetchHandler, FetchedHead } from './request/fetch-handler.ts'
+export type {
+  BodyFilter,
+  StreamedBody,
+  TakeBytes,
+  WholeBody,
+} from './request/phases/body-filter.ts'
+export { errorOf } from './request/phases/error-of.ts'
+export type {
+  ClientCertificateFacts,
+  CutOff,
+  Exchange,
+  ExchangeHandler,
+  ResponseWriter,
+} from './http/exchange.ts'
+export type { Subrequest, Subresponse } from './request/forward/subrequest.ts'
+
+// Replies
+export {
+  BODY_TOO_LARGE,
+  JSON_LINE,
+  MISDIRECTED,
+  NOT_FOUND,
+  errorReply,
+  messageReply,
+  replyLines,
+  withIssues,
+  type Reply,
+  type ResponseHandler,
+  type StageResult,
+} from './http/reply.ts'
+export { replyFor } from './request/forward/upstream-replies.ts'
+export { httpsRedirect, httpsUrl } from './request/https-redirect.ts'
+export { retryAfterLines, withRetryAfter } from './request/limits/retry-after.ts'
+
+// Reading and changing messages
+export {
+  dropCookies,
+  dropFields,
+  dropParameter,
+  fieldLine,
+  fieldText,
+} from './request/phases/header-edits.ts'
+export { without } from './http/hop-by-hop.ts'
+export { httpDate } from './http/http-date.ts'
+export {
+  HEADER_VALUE_CHARS_MAX,
+  UNUSABLE_SECRET,
+  compileValue,
+  variableValue,
+  type Value,
+} from './request/phases/template-value.ts'
+export { boundedBody } from './request/phases/body-filters.ts'
+export { bodyRules, type BodyRules } from './request/phases/body-rules.ts'
+export { isSignedForTarget } from './request/phases/signed-request.ts'
+export { Preparation, whenReady, type Awaitable } from './request/phases/preparation.ts'
+export { attachGuarded } from './request/phases/guarded-plugin.ts'
+export { assignRequestId } from './request/request-id.ts'
+export { allowedUpgrade } from './request/rewrite.ts'
+export { withAddress } from './request/target-address.ts'
+export { requiredUpgrade, rewriteResponse } from './request/forward/rewrite-response.ts'
+export { namesAddresses } from './request/forward/translate-addresses.ts'
+
+// Callers, credentials and Secrets
+export type { Consumer } from './callers/consumers/consumer.ts'
+export { Consumers, type HmacSecret, type KnownKey } from './callers/consumers/consumers.ts'
+export { isStricterFor, mayCall, type Entitlements } from './callers/consumers/grants.ts'
+export { Identity, validityFor, type Validity } from './callers/consumers/identity.ts'
+export { Referers } from './callers/consumers/referers.ts'
+export { IDENTITY_FIELDS, removeForged } from './request/identity-fields.ts'
+export { refuseAmbiguousPath } from './request/ambiguous-path.ts'
+export { RequestSecrets, secretsOf } from './callers/secrets/request-secrets.ts'
+export { Authorities, clientFactsOf } from './downstream/tls/authorities.ts'
+export type { AffinityMemory } from './base/affinity-key.ts'
+export { nameOfText } from './base/definition-text.ts'
+export { AUTHENTICATION, AUTHENTICATORS } from '../plugins/list.ts'
+
+// Counters, limits and quotas
+export type { CounterMemory } from './callers/limits/counter-memory.ts'
+export { Counters, PAGE_FULL } from './callers/limits/counters.ts'
+export type { StoreCharge } from './callers/limits/limit-store.ts'
+export type { Rule } from './callers/limits/rules.ts'
+export { StoreKey } from './callers/limits/store-key.ts'
+export type { QuotaOwner } from './callers/quotas/usage-book.ts'
+export { countByGroups, hashGroup } from './request/limits/client-groups.ts'
+export { networkText, type CompiledLimit } from './request/limits/compiled-limit.ts'
+export { placeOf } from './request/limits/limit-place.ts'
+export { MergedLimits } from './request/limits/merged-limits.ts'
+export { holds, mergedQuotas, ownerOf, type MergedQuota } from './request/limits/merged-quotas.ts'
+export { rateLimit } from './request/limits/rate-limit.ts'

@@ -1,0 +1,228 @@
+import { parseAddress } from '../../../shared/addresses/ip-address.ts'
+import { Networks } from '../../../shared/addresses/networks.ts'
+import { countsTokens, isForModels } from '../../../shared/callers/model-counts.ts'
+import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
+import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
+import type { CountedLimit, CounterName } from '../../../shared/protocols/reading-protocol.ts'
+import { claimText } from '../../../shared/callers/claims.ts'
+import type { RequestContext } from '../context.ts'
+import { KeyHash, type KeyParts } from '../../../shared/callers/key-hash.ts'
+import { isFor } from './limit-scope.ts'
+import type { Rule } from '../../callers/limits/rules.ts'
+
+/** A limit, compiled for requests. */
+export type CompiledLimit = {
+  readonly name: string
+  readonly rule: Rule
+  readonly isOpen: boolean
+  readonly isShown: boolean
+  readonly scope: 'worker' | 'gateway' | 'cluster'
+  /** Whether the limit applies to a request. */
+  readonly concerns: (context: RequestContext) => boolean
+  /** Hash prefix of all keys of this limit. */
+  readonly beginning: readonly [number, number]
+  /**
+   * Hashes the key that a request counts under. False: the request lacks a part of the key, and the limit does not
+   * apply.
+   */
+  readonly hashKey: (context: RequestContext, key: KeyParts) => boolean
+  /** What the limit counts of calls to models. Null: it applies to all requests. */
+  readonly ofModels: Counted | null
+  /** 0 for tokens: they count when the call has ended. */
+  readonly costOf: (context: RequestContext) => number
+  /** The limit's part of the RateLimit-Policy field. */
+  readonly policy: string
+}
+
+/** Where a limit counts. `bucket` is the default for limits that name none. */
+export type LimitPlace = {
+  readonly bucket: string
+  /** Separates counters with scope `worker` from those of other workers. */
+  readonly worker: number
+  readonly seed: readonly [number, number]
+  /** Hash prefix for limits that all gateways share. */
+  readonly sharedSeed: readonly [number, number]
+}
+
+/** Compiles a limit of a definition. Returns null if it is unlimited. */
+export function compileLimit(spec: RateLimitSpec, place: LimitPlace): CompiledLimit | null {
+  if (spec.unlimited === true) return null
+  const rule = ruleOf(spec)
+  const scope = spec.scope ?? 'gateway'
+  const concerns = concernOf(spec)
+  const bucket = spec.bucket ?? place.bucket
+  const beginning = beginningOf(spec, rule, { ...place, bucket })
+  return {
+    name: spec.name,
+    rule,
+    isOpen: spec.onFailure !== 'closed',
+    isShown: spec.shown === true,
+    scope,
+    concerns:
+      spec.only === undefined ? concerns : (context) => isFor(spec, context) && concerns(context),
+    beginning,
+    hashKey: hasherOf(spec, beginning),
+    ofModels: isForModels(spec) ? spec : null,
+    costOf: costOf(countsTokens(spec) ? 0 : (spec.cost ?? 1)),
+    policy: policyOf(spec.name, rule) + (countsTokens(spec) ? ';qu="tokens"' : ''),
+  }
+}
+
+/** Finds a counter by name, without a request. Returns its rule and the function that hashes its key. */
+export function namedCounter(
+  { limit, bucket, key }: CounterName,
+  place: Omit<LimitPlace, 'bucket'>,
+): { readonly rule: Rule; readonly hashKey: (parts: KeyParts) => void } {
+  const rule = ruleOf(limit)
+  const [a, b] = beginningOf(limit, rule, { ...place, bucket })
+  return {
+    rule,
+    hashKey: (parts) => {
+      parts.start(a, b)
+      for (const text of key) parts.text(text)
+    },
+  }
+}
+
+function ruleOf({
+  algorithm = 'sliding-window',
+  limit = 0,
+  windowMs = 1,
+  burst,
+}: CountedLimit): Rule {
+  // A limit of 0 never refills, so a burst would never be forgotten.
+  return { algorithm, limit, windowMs, burst: limit === 0 ? 0 : (burst ?? limit) }
+}
+
+/** A structured field of draft-ietf-httpapi-ratelimit-headers-10. */
+function policyOf(name: string, { algorithm, limit, windowMs, burst }: Rule): string {
+  if (algorithm === 'concurrency') return `"${name}";q=${limit};qu="concurrent-requests"`
+  const quota = algorithm === 'token-bucket' ? burst : limit
+  return `"${name}";q=${quota};w=${Math.ceil(windowMs / 1_000)}`
+}
+
+/** Whether the client is authenticated, not anonymous. */
+function isKnown({ identity }: RequestContext): boolean {
+  return identity !== null && identity.key !== ''
+}
+
+function concernOf({ authenticated, exempt }: RateLimitSpec): CompiledLimit['concerns'] {
+  const skipsKnown = authenticated === 'skip'
+  if (exempt === undefined) return (context) => !(skipsKnown && isKnown(context))
+  const consumers = new Set(exempt.consumers)
+  const networks = exempt.networks === undefined ? null : new Networks(exempt.networks)
+  const { roles = [] } = exempt
+  const labels = Object.entries(exempt.labels ?? {})
+  return (context) => {
+    if (skipsKnown && isKnown(context)) return false
+    const { exchange, identity } = context
+    const { entitlements } = context.access
+    const consumer = identity?.consumer ?? null
+    if (networks !== null && networks.hasText(exchange.clientAddress)) return false
+    if (entitlements !== null && roles.some((role) => entitlements.roles.has(role))) return false
+    if (consumer === null) return true
+    return !(
+      consumers.has(consumer.name) || labels.some(([key, value]) => consumer.labels[key] === value)
+    )
+  }
+}
+
+/** Returns a request's value for one part of the key. Null if it has none. */
+type PartOf = (context: RequestContext) => string | null
+
+function hasherOf(
+  spec: RateLimitSpec,
+  [a, b]: CompiledLimit['beginning'],
+): CompiledLimit['hashKey'] {
+  const by = spec.by === undefined ? ['consumer' as const] : [spec.by].flat()
+  const parts = by.map(partOf)
+  const skips = spec.absent === 'skip'
+  const isByModel = by.includes('model')
+  const isMadeUp = by.some(
+    (part) => part === 'ip' || part === 'model' || (typeof part === 'object' && 'header' in part),
+  )
+  return (context, key) => {
+    if (isByModel && (context.metering?.name ?? null) === null) return false
+    key.start(a, b)
+    if (isMadeUp) key.madeUp()
+    for (const part of parts) {
+      const text = part(context)
+      if (text !== null) {
+        key.text(text)
+        continue
+      }
+      if (skips) return false
+      // Separates a missing part from a value that reads the same.
+      key.number(-1)
+      key.text(addressText(context))
+      key.madeUp()
+    }
+    return true
+  }
+}
+
+/** Returns the hash prefix that all counters of a limit share. */
+function beginningOf(spec: CountedLimit, rule: Rule, place: LimitPlace): readonly [number, number] {
+  const hash = new KeyHash()
+  hash.start(...(spec.scope === 'cluster' ? place.sharedSeed : place.seed))
+  hash.text(place.bucket)
+  hash.text(spec.name)
+  hash.text(JSON.stringify([spec.by ?? 'consumer', rule.algorithm, rule.windowMs]))
+  if (spec.scope === 'worker') hash.number(place.worker)
+  return [hash.a, hash.b]
+}
+
+function partOf(part: 'consumer' | 'key' | 'ip' | 'route' | 'api' | 'model' | object): PartOf {
+  if (part === 'consumer') {
+    return (context) => {
+      const { identity } = context
+      return identity !== null && isKnown(context)
+        ? (identity.consumer?.name ?? identity.key)
+        : null
+    }
+  }
+  if (part === 'key')
+    return (context) => (isKnown(context) ? (context.identity?.key ?? null) : null)
+  if (part === 'ip') return addressText
+  if (part === 'route') return ({ route }) => route?.id ?? null
+  if (part === 'api') return ({ route }) => route?.api ?? null
+  if (part === 'model') return ({ metering }) => metering?.name ?? null
+  if (typeof part === 'object' && 'label' in part) {
+    const label = String(part.label)
+    return ({ identity }) => {
+      const labels = identity?.consumer?.labels ?? NO_LABELS
+      return Object.hasOwn(labels, label) ? (labels[label] ?? null) : null
+    }
+  }
+  if (typeof part === 'object' && 'header' in part) {
+    const name = String(part.header).toLowerCase()
+    return ({ exchange }) => exchange.header(name) ?? null
+  }
+  const claim = typeof part === 'object' && 'claim' in part ? String(part.claim) : ''
+  return ({ identity }) => claimText(identity?.claims ?? null, claim)
+}
+
+const NO_LABELS: Readonly<Record<string, string>> = {}
+
+/** An IPv6 client usually owns its whole /64, so the /64 counts as one address. */
+function addressText({ exchange: { clientAddress } }: RequestContext): string {
+  return networkText(clientAddress)
+}
+
+/** Returns the /64 of an IPv6 address, or a larger network of `bytes` bytes. Other texts are returned unchanged. */
+export function networkText(address: string, bytes = 8): string {
+  if (!address.includes(':')) return address
+  const parsed = parseAddress(address.split('%', 1)[0] ?? '')
+  return parsed === null || parsed.length === 4 ? address : parsed.subarray(0, bytes).join('.')
+}
+
+function costOf(cost: NonNullable<RateLimitSpec['cost']>): CompiledLimit['costOf'] {
+  if (typeof cost === 'number') return () => cost
+  const { header, max, default: usual = 1 } = cost
+  const name = header.toLowerCase()
+  return ({ exchange }) => {
+    const text = exchange.header(name)
+    if (text === undefined || !/^[0-9]{1,15}$/.test(text)) return usual
+    return Math.min(max, Math.max(1, Number(text)))
+  }
+}

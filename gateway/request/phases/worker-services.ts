@@ -1,0 +1,76 @@
+import { describeError } from '../../../shared/errors.ts'
+import { sharedScope } from './plugin-scope.ts'
+import type { PluginService, PluginServices } from './plugin.ts'
+import type { WorkerEvents } from './service.ts'
+
+/** The supervisor, as a worker's services see it. */
+export type Supervised = {
+  readonly worker: number
+  /** `shared` of each service, by the name of its plugin. */
+  readonly shared: Readonly<Record<string, unknown>>
+  readonly call: (plugin: string, name: string, ...args: readonly unknown[]) => Promise<unknown>
+}
+
+type Running = {
+  readonly part: WorkerEvents | undefined
+  /** Runs code of the service. An exception is reported, also one in a callback. */
+  readonly run: <T>(code: () => T) => T | undefined
+  readonly report: (error: unknown) => void
+}
+
+/** The parts of plugins' services that run in one worker. */
+export class WorkerServices {
+  /** What plugins are compiled with. */
+  readonly services: PluginServices
+  readonly #byPlugin = new Map<string, Running>()
+
+  constructor(
+    definitions: ReadonlyMap<string, PluginService>,
+    common: Omit<PluginServices, 'service'>,
+    { worker, shared, call }: Supervised,
+  ) {
+    const parts = new Map<unknown, unknown>()
+    this.services = {
+      ...common,
+      service: (definition) => {
+        if (!parts.has(definition)) throw new Error('the service of this plugin has not started')
+        return parts.get(definition) as never // Each definition has the part that it has created.
+      },
+    }
+    for (const [plugin, definition] of definitions) {
+      const report = (error: unknown): void => {
+        common.metrics.count('pluginFailures')
+        const fields = { plugin, phase: 'service', reason: describeError(error) }
+        common.warn(fields, 'a plugin threw an error')
+      }
+      const scope = sharedScope(report)
+      const run: Running['run'] = (code) => {
+        try {
+          return scope.runInAsyncScope(code)
+        } catch (error) {
+          return void report(error)
+        }
+      }
+      const link = { worker, shared: shared[plugin], call: call.bind(null, plugin) }
+      const part = run(() => definition.inWorker(this.services, link))
+      if (part !== undefined) parts.set(definition, part)
+      this.#byPlugin.set(plugin, { part, run, report })
+    }
+  }
+
+  onConfig(definitions: readonly string[]): void {
+    for (const { part, run } of this.#byPlugin.values()) run(() => part?.onConfig?.(definitions))
+  }
+
+  onMessage(plugin: string, ...args: readonly unknown[]): void {
+    const running = this.#byPlugin.get(plugin)
+    running?.run(() => running.part?.onMessage?.(...(args as never[])))
+  }
+
+  /** Never rejects. */
+  async close(): Promise<void> {
+    for (const { part, run, report } of this.#byPlugin.values()) {
+      await Promise.resolve(run(() => part?.close?.())).catch(report)
+    }
+  }
+}

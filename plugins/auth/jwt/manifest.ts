@@ -1,0 +1,24 @@
+import type { JwtOptions } from './options.ts'
+import type { NamedSecret, PluginManifest } from '../../../shared/plugins/manifest.ts'
+
+/** The definition rules of the plugin `jwt`. */
+export const manifest = {
+  definition: {
+    secrets: ({ keys = [] }: JwtOptions): readonly NamedSecret[] => {
+      const all: readonly (Partial<Record<'secret' | 'jwks' | 'issuer', string | undefined>> & {
+        token?: { secret: string } | undefined
+      })[] = keys
+      return [
+        ...all.map(({ issuer, jwks, token }, at) => ({
+          path: `keys.${at}.token`,
+          secret: token?.secret,
+          sentTo: {
+            path: `keys.${at}.${jwks === undefined ? 'issuer' : 'jwks'}`,
+            url: jwks ?? issuer,
+          },
+        })),
+        ...all.map(({ secret }, at) => ({ path: `keys.${at}`, secret })),
+      ]
+    },
+  },
+} as const satisfies PluginManifest

@@ -1,0 +1,166 @@
+import {
+  SCRIPT_CALLS_MAX,
+  SCRIPT_LOG_LINES_MAX,
+  SLOW_SCRIPT_CPU_MS,
+  SLOW_SCRIPT_MS,
+  SCRIPT_BODY_BYTES_MAX,
+  SCRIPT_FETCH_MS_MAX,
+} from './sandbox/bounds.ts'
+import type { ScriptCall, ScriptRequest } from './sandbox/protocol.ts'
+import type { ScriptFunction } from './sandbox/sandbox.ts'
+import { ScriptRunner, type CallResult, type Fetched } from './sandbox/script-runner.ts'
+import {
+  defineService,
+  namedUpstream,
+  errorReply,
+  fieldLine,
+  RequestSecrets,
+  type PluginServices,
+} from '../../gateway/plugin.ts'
+import { tcpTargetAt } from '../../shared/routing/compile/tcp-targets.ts'
+
+const SCRIPT = { plugin: 'script', reply: errorReply('PLUGIN_UNUSABLE.secret') }
+
+/** The threads that run the scripts of one worker. */
+export const service = defineService({ inWorker: (services) => new Scripts(services) })
+
+/** A script of a route. */
+export type Script = {
+  readonly id: number
+  /** Name of the Api, for logs. */
+  readonly api: string
+  readonly source: string
+  /** Null until `ready`. */
+  functions: ReadonlySet<ScriptFunction> | null
+  /** Why it can never be called. Null: it can. */
+  fault: string | null
+  /** Until then it runs with other slow scripts. */
+  slowUntilMs: number
+}
+
+/** `busy`: too many calls of the script wait. */
+export type ScriptResult = CallResult | { readonly type: 'busy' }
+
+/** Runs the scripts of a worker's routes, in threads of their own. */
+export class Scripts {
+  readonly #services: PluginServices
+  readonly #usual: ScriptRunner
+  /** For scripts that take long, so that the others need not wait for them. */
+  readonly #slow: ScriptRunner
+  #last = 0
+  /** Lines that scripts have logged in this second. */
+  #logged: { readonly second: number; readonly lines: Map<number, number> } = {
+    second: 0,
+    lines: new Map(),
+  }
+
+  constructor(services: PluginServices) {
+    this.#services = services
+    const parts: ConstructorParameters<typeof ScriptRunner>[0] = {
+      fetch: (request) => fetchForScript(request, services),
+      log: ({ script, api, level, text }) => {
+        const line = this.#lineOf(script)
+        const more =
+          line === SCRIPT_LOG_LINES_MAX ? { note: 'the rest of this second is left out' } : {}
+        if (line <= SCRIPT_LOG_LINES_MAX)
+          services.log(level === 'warn' ? 'warn' : 'info', { api, text, ...more }, 'a script says')
+      },
+      warn: services.warn,
+    }
+    this.#slow = new ScriptRunner(parts)
+    this.#usual = new ScriptRunner(parts, this.#slow)
+  }
+
+  /** Registers a script. The thread compiles it at once. */
+  open(source: string, api: string): { readonly script: Script; readonly ready: Promise<void> } {
+    this.#last += 1
+    const script: Script = {
+      id: this.#last,
+      api,
+      source,
+      functions: null,
+      fault: null,
+      slowUntilMs: 0,
+    }
+    return { script, ready: this.#compile(script) }
+  }
+
+  /** `requestId` is for the log. */
+  async call(
+    script: Script,
+    given: Omit<ScriptCall, 'script' | 'api' | 'source'>,
+    requestId: string,
+  ): Promise<ScriptResult> {
+    const nowMs = this.#services.now()
+    const runner = nowMs < script.slowUntilMs ? this.#slow : this.#usual
+    if (runner.callsOf(script.id) >= SCRIPT_CALLS_MAX) return { type: 'busy' }
+    const { id, api, source } = script
+    const result = await runner.call({ ...given, script: id, api, source })
+    if (result.cpuMs > SLOW_SCRIPT_CPU_MS) script.slowUntilMs = nowMs + SLOW_SCRIPT_MS
+    if (result.type === 'failed' && this.#lineOf(script.id) <= SCRIPT_LOG_LINES_MAX) {
+      this.#services.log('warn', { api, reason: result.reason, requestId }, 'a script failed')
+    }
+    return result
+  }
+
+  /** Starts the thread when definitions with a script arrive, so that their first request need not wait for it. */
+  onConfig(definitions: readonly string[]): void {
+    if (definitions.some((text) => text.includes('"script":{"source":'))) this.#usual.warm()
+  }
+
+  async close(): Promise<void> {
+    await Promise.all([this.#usual.close(), this.#slow.close()])
+  }
+
+  async #compile(script: Script): Promise<void> {
+    const result = await this.#usual.compile(script.id, script.source)
+    if (result.type === 'compiled') {
+      script.functions = new Set(result.functions)
+      return
+    }
+    script.functions = new Set()
+    script.fault = result.reason
+    this.#services.warn({ api: script.api, reason: result.reason }, 'a script cannot be used')
+  }
+
+  /** Counts a line of a script's log: from 1 in each second. */
+  #lineOf(script: number): number {
+    const second = Math.floor(this.#services.now() / 1_000)
+    if (second !== this.#logged.second) this.#logged = { second, lines: new Map() }
+    const line = (this.#logged.lines.get(script) ?? 0) + 1
+    this.#logged.lines.set(script, line)
+    return line
+  }
+}
+
+/** Sends a request of a script to an Upstream. Never rejects: the script gets a failure as an error. */
+async function fetchForScript(request: ScriptRequest, services: PluginServices): Promise<Fetched> {
+  const { id, method, path, upstream: name } = request
+  const refused = (reason: string): Fetched => ({
+    answer: JSON.stringify({ id, error: `fetch: ${reason}` }),
+    body: null,
+  })
+  const upstream = namedUpstream(services, name)
+  if (upstream === null)
+    return refused(`there is no Upstream "${name}": scripts reach only Upstreams, by name`)
+  if (tcpTargetAt(upstream.spec) !== -1) return refused(`"${name}" speaks no HTTP`)
+  const secrets = new RequestSecrets(services)
+  for (const [placeholder, value] of request.secrets) secrets.add(value, SCRIPT, placeholder)
+  const response = await services.subrequest({
+    upstream,
+    method,
+    path,
+    lines: request.headers.map(([field, value]) => fieldLine(field, value)).join(''),
+    body: Buffer.from(request.body ?? ''),
+    secrets,
+    timeoutMs: SCRIPT_FETCH_MS_MAX,
+    responseBytesMax: SCRIPT_BODY_BYTES_MAX,
+  })
+  if ('failure' in response) return refused(response.failure)
+  const { body, fields, status } = response
+  const headers = Array.from({ length: fields.count }, (_, at) => [
+    fields.nameAt(at),
+    fields.valueAt(at),
+  ])
+  return { answer: JSON.stringify({ id, status, headers }), body }
+}

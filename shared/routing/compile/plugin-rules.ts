@@ -1,0 +1,54 @@
+import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
+import { isForModels } from '../../callers/model-counts.ts'
+import type { ApiSpec } from '../../definitions/api.ts'
+import type { Report } from '../types.ts'
+import { RULES, withRules } from '../../plugins/manifests.ts'
+
+/** The plugins that count tokens. */
+const METERING = [...RULES].filter(([, { countsTokens }]) => countsTokens).map(([name]) => name)
+
+/** Whether a route with these plugins needs an upstream. */
+export function needsUpstream(plugins: PluginSet | null): boolean {
+  return withRules(plugins).every(({ rules, options }) => rules.needsUpstream?.(options) ?? true)
+}
+
+/** Lists the Upstreams that some plugins call. `at` is the path of the plugins. */
+export function upstreamsOfPlugins(
+  plugins: PluginsOrOff | undefined,
+  at: string,
+): readonly { readonly path: string; readonly upstream: string }[] {
+  return withRules(plugins).flatMap(({ name, rules, options }) =>
+    (rules.upstreams?.(options) ?? []).map(({ path, upstream }) => ({
+      path: `${at}.${name}.${path}`,
+      upstream,
+    })),
+  )
+}
+
+/** Reports limits and quotas for models on routes where no plugin counts tokens. They would never count. */
+export function checkModelLimits({ plugins, routes }: ApiSpec, report: Report): void {
+  const hasModel = (own: PluginsOrOff | undefined): boolean => {
+    const all: Readonly<Record<string, unknown>> = { ...plugins, ...own }
+    return METERING.some((name) => all[name])
+  }
+  const check = (own: PluginsOrOff, path: string, isServed: () => boolean): void => {
+    const { quota, 'rate-limit': rateLimit } = own
+    const lists = {
+      'rate-limit.limits': rateLimit ? rateLimit.limits : undefined,
+      'quota.quotas': quota ? quota.quotas : undefined,
+    }
+    for (const [name, list] of Object.entries(lists)) {
+      const at = list?.findIndex(isForModels) ?? -1
+      if (at >= 0 && !isServed()) report(`${path}.${name}.${at}`, NO_PLUGIN)
+    }
+  }
+  if (plugins !== undefined) {
+    check(plugins, 'plugins', () => routes.some((route) => hasModel(route.plugins)))
+  }
+  for (let at = 0; at < routes.length; at++) {
+    const own = routes[at]?.plugins
+    if (own !== undefined) check(own, `routes.${at}.plugins`, () => hasModel(own))
+  }
+}
+
+const NO_PLUGIN = `is for calls to models, and would never count: add the plugin \`${METERING.join('` or `')}\``

@@ -1,0 +1,119 @@
+import { isUtf8 } from 'node:buffer'
+import { sizeOfJson, type JsonSize } from '../json-schema/json-size.ts'
+import { setOwn } from './canonical-json.ts'
+
+/** Nesting depth of a JSON body. @limit Request validation */
+const VALIDATED_DEPTH_MAX = 100
+/** Arrays and objects in a JSON body. @limit Request validation */
+export const VALIDATED_LISTS_MAX = 10_000
+/** Properties of one object in a JSON body. @limit Request validation */
+const VALIDATED_NAMES_MAX = 10_000
+/** Properties of all objects in a JSON body. @limit Request validation */
+const VALIDATED_NAMES_IN_ALL_MAX = 50_000
+
+/** A JSON text as targets may read it, or why it cannot be one. */
+export type JsonBody =
+  | {
+      /** One value. Two, if some object has a name twice: parsers take either the last value or the first. */
+      readonly values: readonly [unknown, ...unknown[]]
+    }
+  | { readonly fault: string }
+
+/** The second reading takes twenty times as long. Hardly any client repeats a name. */
+const REPEATING_BYTES_MAX = 128 * 1024
+
+/** Parses a body. Its levels, lists and names are counted first, because they decide how long the rest takes. */
+export function parseJsonBody(bytes: Buffer): JsonBody {
+  const size = sizeOfJson(bytes)
+  const { names } = size
+  const fault = tooMuchOf(size)
+  if (fault !== null) return { fault }
+  if (!isUtf8(bytes)) return { fault: 'is not UTF-8' }
+  const text = bytes.toString('utf8')
+  try {
+    const value: unknown = JSON.parse(text)
+    const known = countNames(value)
+    // `1e999` would pass as a number, and be another value for the target.
+    if (!Number.isFinite(known)) return { fault: 'has a number that is too large' }
+    if (known === names) return { values: [value] }
+    if (bytes.length > REPEATING_BYTES_MAX) return { fault: 'has a name twice in one object' }
+    return { values: [value, new FirstWins(text).value()] }
+  } catch {
+    return { fault: 'is not well-formed JSON' }
+  }
+}
+
+function tooMuchOf({ levels, lists, names, namesInOne }: JsonSize): string | null {
+  if (levels > VALIDATED_DEPTH_MAX)
+    return `has more than ${VALIDATED_DEPTH_MAX} levels (VALIDATED_DEPTH_MAX)`
+  if (lists > VALIDATED_LISTS_MAX)
+    return `has more than ${VALIDATED_LISTS_MAX} lists and objects (VALIDATED_LISTS_MAX)`
+  if (names > VALIDATED_NAMES_IN_ALL_MAX)
+    return `has more than ${VALIDATED_NAMES_IN_ALL_MAX} names (VALIDATED_NAMES_IN_ALL_MAX)`
+  return namesInOne > VALIDATED_NAMES_MAX
+    ? `has an object with more than ${VALIDATED_NAMES_MAX} names (VALIDATED_NAMES_MAX)`
+    : null
+}
+
+/** Counts the names in a value. Infinity if a number in it is infinite. */
+function countNames(value: unknown): number {
+  if (typeof value === 'number') return Number.isFinite(value) ? 0 : Infinity
+  if (value === null || typeof value !== 'object') return 0
+  let count = 0
+  if (!Array.isArray(value)) {
+    for (const name in value) count += 1 + countNames((value as Record<string, unknown>)[name])
+    return count
+  }
+  for (let at = 0; at < value.length; at++) {
+    const element: unknown = value[at]
+    // A body may have half a million numbers, and a call for each takes time.
+    if (typeof element !== 'number' || !Number.isFinite(element)) count += countNames(element)
+  }
+  return count
+}
+
+/** A bracket, comma or colon, or a text, number or word. */
+const TOKEN = /\s*([[\]{},:]|"[^"\\]*(?:\\.[^"\\]*)*"|[^\s[\]{},:"]+)/y
+
+/** Reads a well-formed JSON text, in which the first value of a name counts. */
+class FirstWins {
+  readonly #text: string
+  #at = 0
+
+  constructor(text: string) {
+    this.#text = text
+  }
+
+  value(token = this.#next()): unknown {
+    if (token === '[') return this.#list()
+    if (token === '{') return this.#object()
+    return JSON.parse(token)
+  }
+
+  #list(): readonly unknown[] {
+    const list: unknown[] = []
+    for (let token = this.#next(); token !== ']'; token = this.#next()) {
+      if (token !== ',') list.push(this.value(token))
+    }
+    return list
+  }
+
+  #object(): object {
+    const members = {}
+    for (let token = this.#next(); token !== '}'; token = this.#next()) {
+      if (token === ',') continue
+      const name = String(JSON.parse(token))
+      this.#next()
+      const value = this.value()
+      if (!Object.hasOwn(members, name)) setOwn(members, name, value)
+    }
+    return members
+  }
+
+  #next(): string {
+    TOKEN.lastIndex = this.#at
+    const token = TOKEN.exec(this.#text)?.[1] ?? ''
+    this.#at = TOKEN.lastIndex
+    return token
+  }
+}

@@ -1,0 +1,117 @@
+/**
+ * Goal: a counter that is named without a request is the one that requests use. Method: a worker with real sockets
+ * counts. The names follow from the definitions alone, as in a node.
+ */
+import { expect, test } from 'vitest'
+import { makeCounterMemory } from '../../../../gateway/callers/limits/counter-memory.ts'
+import { namedCounter } from '../../../../gateway/request/limits/compiled-limit.ts'
+import { Counters } from '../../../../gateway/callers/limits/counters.ts'
+import { KeyHash } from '../../../../shared/callers/key-hash.ts'
+import { readCounters } from '../../../../gateway/request/limits/readings.ts'
+import type { ApiSpec } from '../../../../shared/definitions/api.ts'
+import type { ConsumerSpec } from '../../../../shared/definitions/consumers/consumer.ts'
+import type { PlanSpec } from '../../../../shared/definitions/consumers/plan.ts'
+import { entitledOf } from '../../../../shared/callers/entitlements.ts'
+import { HeldLimits } from '../../../../control-plane/fleet/held-limits.ts'
+import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '../../../plugins/support.ts'
+import { needs } from '../../../skips/needs.ts'
+import { limitsOf, RedisServer } from '../../support/redis-server.ts'
+
+const HOUR = { limit: 100, windowMs: 3_600_000 }
+
+/** `NAME BUCKET LEFT` of all limits for ada. */
+async function readingsOf(
+  { worker }: PluginBench,
+  { api, ada, gold }: { api: Partial<ApiSpec>; ada: ConsumerSpec; gold: PlanSpec },
+): Promise<string[]> {
+  const held = new HeldLimits(
+    { name: 'ada', spec: ada },
+    entitledOf(ada, new Map([['gold', gold]])),
+  )
+  held.addApi('shop', { routes: [{ path: '/' }], ...api }, null)
+  const asked = held
+    .all()
+    .flatMap(({ limit, bucket, counters }) =>
+      (counters ?? []).map(({ key }) => ({ limit, bucket, key })),
+    )
+  const readings = await worker.readCounters(asked)
+  return asked.map(({ limit, bucket }, at) => {
+    const left = readings[at]?.map((each) => each.left).join()
+    return `${limit.name} ${bucket} ${left}`
+  })
+}
+
+test('the limits of clients and routes can be read, whatever they count by', async () => {
+  const ada: ConsumerSpec = {
+    ...withKey('k'),
+    plans: ['gold'],
+    limits: [
+      { ...HOUR, name: 'key', by: 'key' },
+      { ...HOUR, name: 'route', by: ['consumer', 'route'], scope: 'cluster' },
+      { ...HOUR, name: 'get', only: [{ api: 'shop', methods: ['GET'] }] },
+    ],
+  }
+  const gold: PlanSpec = {
+    limits: [
+      { ...HOUR, name: 'api', limit: 50, scope: 'worker', algorithm: 'fixed-window' },
+      { ...HOUR, name: 'own', algorithm: 'token-bucket', limit: 1, burst: 20 },
+    ],
+  }
+  const rateLimit = (...names: readonly string[]) => ({
+    'rate-limit': { limits: names.map((name) => ({ ...HOUR, name })) },
+  })
+  const api = {
+    routes: [{ path: '/' }, { path: '/own', plugins: rateLimit('own', 'mine') }],
+    plugins: { 'key-auth': {}, ...rateLimit('api', 'get') },
+  }
+  const bench = await benchOf(api, {}, [consumer('ada', ada), plan('gold', gold)])
+  for (let times = 0; times < 3; times++) await bench.get('X-Api-Key: k')
+  await bench.ask('GET /own HTTP/1.1\r\nX-Api-Key: k\r\n')
+  await bench.ask('POST / HTTP/1.1\r\nX-Api-Key: k\r\nContent-Length: 0\r\n')
+  const readings = [
+    'key * 95',
+    'route * 96',
+    'route * 99',
+    'get * 96',
+    'api shop 46',
+    'api * 49',
+    'own * 16',
+    'own shop/1 19',
+    'get shop 99',
+    'mine shop/1 99',
+  ]
+  for (const _ of 'twice') expect(await readingsOf(bench, { api, ada, gold })).toEqual(readings)
+})
+
+test('limits per worker are read from each worker', async () => {
+  const memory = makeCounterMemory(64, 3, [1, 2])
+  const name = {
+    limit: { ...HOUR, name: 'own', scope: 'worker' },
+    bucket: '*',
+    key: ['ada'],
+  } as const
+  const place = { seed: memory.seed, sharedSeed: [3, 4] } as const
+  const counters = new Counters(memory, 0)
+  const { rule, hashKey } = namedCounter(name, { ...place, worker: 1 })
+  const hash = new KeyHash()
+  hashKey(hash)
+  counters.countElsewhere(rule, 7, hash, T0)
+  const parts = { ...place, counters, workers: 3, limitStore: null, steadyMs: () => T0 }
+  const [readings] = await readCounters([name], parts)
+  expect(readings?.map(({ left }) => left)).toEqual([100, 93, 100])
+})
+
+test('what a Redis counts is read there, while it responds', needs('redis-server'), async () => {
+  const redis = await RedisServer.open()
+  const { limits: limitStore } = await limitsOf(redis.settings)
+  const all = { ...HOUR, name: 'all', algorithm: 'fixed-window', scope: 'cluster' } as const
+  const slow = { name: 'slow', limit: 2, algorithm: 'concurrency', scope: 'cluster' } as const
+  const ada: ConsumerSpec = { ...withKey('k'), limits: [{ ...all, windowMs: 86_400_000 }, slow] }
+  const api = { plugins: { 'key-auth': {} } }
+  const bench = await benchOf(api, { limitStore, epochMs: Date.now }, [consumer('ada', ada)])
+  await bench.get('X-Api-Key: k')
+  expect(await readingsOf(bench, { api, ada, gold: {} })).toEqual(['all * 99', 'slow * '])
+  await redis.close()
+  expect(await readingsOf(bench, { api, ada, gold: {} })).toEqual(['all * ', 'slow * '])
+  limitStore.close()
+})

@@ -10,7 +10,7 @@ import { UsageError, offline } from '../failures.ts'
 import { printJson } from '../output.ts'
 import { CONFIRMATION, explainRecovery, isTyped, tellRecovery } from '../recovery.ts'
 import { ADMIN_TOKEN_OPTION, adminTokenTaker } from '../start/admin-token-file.ts'
-import { boundHeap } from '../start/heap.ts'
+import { configureHeap } from '../start/heap.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'
 import { flagsOf, readFlags, refuseOptions } from '../start/option-values.ts'
 import {
@@ -62,7 +62,7 @@ const START = defineCommand({
     await warnOfReaders([sealKeyFile, joinToken, apiKey, openId?.clientSecret], logger)
     return runUntilStopped(terminal, logger, async () => {
       let server = await startNode(options)
-      boundHeap(() => server.announcePause())
+      configureHeap(() => server.announcePause())
       // Without certificate files to reload, SIGHUP keeps its default effect. `reload` never rejects.
       if (options.apiCert) terminal.onHangUp(() => void server.reload())
       if (!options.rejoin) return server

@@ -160,6 +160,22 @@ export const ANALYTICS = defineContracts('Analytics', {
     response: recordsSchema,
     errors: ['ANALYTICS_OFF', 'OVERLOADED'],
   },
+  listRecordFields: {
+    route: 'GET /v1/analytics/fields',
+    need: { right: 'observe' },
+    summary:
+      'List the record fields to offer for grouping, and the totals that plugins add to rows',
+    response: z.strictObject({
+      groups: z.array(z.strictObject({ name: z.string(), title: z.string() })),
+      totals: z.array(
+        z.strictObject({
+          name: z.string(),
+          title: z.string(),
+          type: z.enum(['count', 'amount', 'millis']),
+        }),
+      ),
+    }),
+  },
   exportRequests: {
     route: 'GET /v1/analytics/export',
     need: { right: 'observe' },
@@ -215,6 +231,8 @@ export const ANALYTICS = defineContracts('Analytics', {
   },
 })
 
+/** The fields that a node knows, including those of operators' plugins. */
+export type RecordFields = ResponseOf<typeof ANALYTICS.listRecordFields>
 /** Counts by group. */
 export type Totals = ResponseOf<typeof ANALYTICS.getAnalytics>
 /** A row of counts, with the values of its group. */

@@ -234,7 +234,7 @@ export const GATEWAY_OPTIONS = {
 }
 
 /** The values of the options that plugins declare, by flag. */
-export type PluginOptionValues = Readonly<Record<string, string | number | boolean | null>>
+type PluginOptionValues = Readonly<Record<string, string | number | boolean | null>>
 
 /** Options of a gateway, from the command line or a test. */
 export type GatewayOptions = OptionsOf<typeof GATEWAY_OPTIONS> & {

@@ -18,7 +18,7 @@ export const DENIED_NETWORKS: readonly string[] = [
 ]
 
 /** Whether `deniedNetworks` accepts the text. */
-export function isDeniedNetwork(text: string): boolean {
+function isDeniedNetwork(text: string): boolean {
   return text === 'default' || text === 'none' || isNetwork(text)
 }
 

@@ -45,7 +45,7 @@ export type NamedSecret = {
 }
 
 /** An error that a plugin responds with. */
-export type PluginError = {
+type PluginError = {
   /** 400 to 599. */
   readonly status: number
   /** The message for clients. */
@@ -90,7 +90,7 @@ export type PluginMetric = {
 }
 
 /** An option of the gateway process. Without a default, its value is null or false. An integer's minimum defaults to 0. */
-export type PluginOption = { readonly description: string } & (
+type PluginOption = { readonly description: string } & (
   | { readonly type: 'text'; readonly default?: string }
   | {
       readonly type: 'integer'

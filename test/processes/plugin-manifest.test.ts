@@ -6,6 +6,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call, Fleet } from './processes.ts'
 
 const MANIFEST = {
+  options: { 'shop-size': { type: 'integer', max: 9, description: 'a size' } },
   fields: {
     tenant: { type: 'text', cardinality: 'low', description: 'the tenant' },
     order: { type: 'count', description: 'a word of SQL' },
@@ -85,6 +86,9 @@ test('declared fields reach the access log and analytics, and declared metrics r
   await expect
     .poll(async () => (await call(`${analytics}?by=tenant&filter=tenant:ac*`)).body['rows'])
     .toMatchObject([{ tenant: 'acme', order: 200, lookupP50Ms: expect.closeTo(20, -0.5) }])
+  const { body } = await call(`${analytics}/fields`)
+  expect(body['groups']).toContainEqual({ name: 'tenant', title: 'tenant' })
+  expect(body['totals']).toContainEqual({ name: 'lookupP50Ms', title: 'lookupMs', type: 'millis' })
 })
 
 test('a node that does not know the fields stores the records without them', async () => {
@@ -102,10 +106,17 @@ test.for([
   [{ fields: { useragent: TEXT } }, 'fields.useragent: Raftway uses this name'],
   [{ fields: { team: TEXT } }, 'fields.team: the plugin "model" uses this name'],
   [{ metrics: { a: { ...COUNTER, name: 'requests_total' } } }, 'Raftway reserves the name'],
+  [{ options: { 'data-dir': { type: 'text', description: 'a' } } }, 'this flag exists already'],
   [{ errors: { A: { status: 200, message: 'a' } } }, 'errors.A: status must be 400 to 599'],
 ] as const)('a gateway does not start with the manifest %j', async ([manifest, reason]) => {
   const gateway = await fleet.gateway(await pluginWith(manifest))
   await expect.poll(() => gateway.exitCode).toBeGreaterThan(0)
   expect(gateway.output).toContain('PLUGIN_UNUSABLE: the manifest of the plugin "shop" is invalid')
   expect(gateway.output).toContain(reason)
+})
+
+test('a declared option becomes a flag of the gateway, and is validated', async () => {
+  const gateway = await fleet.gateway([...(await pluginWith(MANIFEST)), '--shop-size', '10'])
+  await expect.poll(() => gateway.exitCode).toBe(2)
+  expect(gateway.output).toContain('--shop-size: must be at most 9')
 })

@@ -1,11 +1,15 @@
 import { mergeRecords } from '../store/merge-records.ts'
 import { mergeTotals } from '../store/merge-totals.ts'
-import type {
-  PartialTotals,
-  RecordsQuery,
-  Selection,
-  ShownRecord,
-  TotalsQuery,
+import {
+  GROUP_FIELDS,
+  percentileName,
+  STORED_FIELDS,
+  TOTAL_FIELDS,
+  type PartialTotals,
+  type RecordsQuery,
+  type Selection,
+  type ShownRecord,
+  type TotalsQuery,
 } from '../store/traffic-query.ts'
 import { runInSlices } from '../../../shared/process/slices.ts'
 import {
@@ -20,7 +24,7 @@ import { streamResponse } from '../../../control-plane/api/response.ts'
 import { sameFor, visibleApis } from './scope.ts'
 import { momentOf, selectionOf } from './selection.ts'
 import { trafficOf } from './traffic.ts'
-import { ANALYTICS, ROWS_MAX, type TotalsRow } from '../contracts.ts'
+import { ANALYTICS, ROWS_MAX, type RecordFields, type TotalsRow } from '../contracts.ts'
 import { invalidParameter } from '../../../control-plane/api/input.ts'
 
 /** Calls about the requests that gateways have served. */
@@ -34,6 +38,7 @@ export const ANALYTICS_CALLS: readonly Call[] = [
     )
   }),
   rawCall(ANALYTICS.listRequests, showRecords),
+  localCall(ANALYTICS.listRecordFields, recordFields),
   localCall(
     ANALYTICS.forgetConsumer,
     async ({ api, request, params: { name: consumer }, query }) => {
@@ -95,6 +100,23 @@ async function showRecords(call: RecordsCall): Promise<void> {
     time: new Date(Number(record.time)).toISOString(),
   }))
   await sendLong(call, 'items', { ...shownRange(query), cursor, missing, items: shown })
+}
+
+/** Of the gateway's own fields, only those with a title are offered. A duration's total is its median. */
+function recordFields(): RecordFields {
+  const groups = STORED_FIELDS.filter(
+    ({ name, title, plugin }) => GROUP_FIELDS.includes(name) && (title ?? plugin) !== null,
+  )
+  return {
+    groups: groups
+      .map(({ name, title = name }) => ({ name, title }))
+      .toSorted((a, b) => a.title.localeCompare(b.title, 'en')),
+    totals: TOTAL_FIELDS.map(({ name, title = name, type }) =>
+      type === 'count' || type === 'amount'
+        ? { name, title, type }
+        : { name: percentileName(name, 50), title, type: 'millis' },
+    ),
+  }
 }
 
 function shownRange({ fromMs, toMs }: Selection): { readonly from: string; readonly to: string } {

@@ -1,28 +1,20 @@
 import { colours } from '../../../cli/render/colour.ts'
 import { renderTable } from '../../../cli/render/table.ts'
-import { percentileName, TOTAL_FIELDS } from '../store/traffic-query.ts'
-import type { Totals } from '../contracts.ts'
+import type { RecordFields, Totals } from '../contracts.ts'
 
 type Row = Totals['rows'][number]
 
-/** A column for each number of a plugin. Durations show their median. */
-const PLUGIN_COLUMNS = TOTAL_FIELDS.map(({ name, type, title = wordsOf(name) }) =>
-  type === 'millis'
-    ? { key: percentileName(name, 50), head: `${title.split(' ')[0]} ms`, text: durationText }
-    : { key: name, head: title, text: type === 'count' ? String : amountText },
-)
+const TEXTS = { count: String, amount: amountText, millis: durationText }
 
 /** A table of counts by group. `seconds`: shows rates over this time in place of counts. */
 export function renderTotals(
   { rows }: Pick<Totals, 'rows'>,
   by: readonly string[],
-  { hasColour, seconds, width }: RenderOptions,
+  { hasColour, seconds, width, totals = [] }: RenderOptions,
 ): string {
   const { red, dim } = colours({ hasColour })
   const hasTime = rows.some(({ time }) => time !== undefined)
-  const more = PLUGIN_COLUMNS.filter(
-    ({ key }) => seconds === null && rows.some((row) => key in row),
-  )
+  const more = totals.filter(({ name }) => rows.some((row) => name in row))
   const head = [
     ...(hasTime ? ['TIME'] : []),
     ...by.map((field) => wordsOf(field).toUpperCase()),
@@ -32,7 +24,9 @@ export function renderTotals(
     'P95 MS',
     'P99 MS',
     'SENT',
-    ...more.map((column) => column.head.toUpperCase()),
+    ...more.map(({ title, type }) =>
+      (type === 'millis' ? `${title.split(' ')[0]} ms` : title).toUpperCase(),
+    ),
   ]
   const cells = rows.map((row) => [
     ...(hasTime ? [(row.time ?? '').replace(/\.000Z$/, 'Z')] : []),
@@ -44,7 +38,8 @@ export function renderTotals(
     durationText(row.p99Ms),
     bytesText(row.responseBytes),
     ...more.map(
-      ({ key, text }) => (typeof row[key] === 'number' ? text(row[key]) : null) ?? dim('-'),
+      ({ name, type }) =>
+        (typeof row[name] === 'number' ? TEXTS[type](row[name]) : null) ?? dim('-'),
     ),
   ])
   return renderTable(head, cells, width)
@@ -53,6 +48,8 @@ export function renderTotals(
 export type RenderOptions = {
   readonly hasColour: boolean
   readonly seconds: number | null
+  /** The totals of plugins. Each gets a column if a row has it. */
+  readonly totals?: RecordFields['totals']
   /** Width of the terminal. Omitted: as it is. */
   readonly width?: number
 }

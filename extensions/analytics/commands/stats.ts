@@ -38,8 +38,14 @@ export const STATS_COMMANDS = [
       const every =
         args.every === undefined ? undefined : readDuration('--every', args.every) / 1_000
       const query = { ...selectionQuery(args), by, every, limit }
-      const totals = await withClient(args, terminal, (client) =>
-        client.call(ANALYTICS.getAnalytics, { query }),
+      const [totals, known] = await withClient(
+        args,
+        terminal,
+        async (client) =>
+          [
+            await client.call(ANALYTICS.getAnalytics, { query }),
+            await client.call(ANALYTICS.listRecordFields, {}),
+          ] as const,
       )
       if (args.output === 'json') {
         printJson(terminal, totals)
@@ -48,9 +54,9 @@ export const STATS_COMMANDS = [
       const note = missingNote(totals.missing)
       if (note !== null) terminal.say(note)
       const fields = by.split(',').filter((field) => field !== '')
+      const options = { hasColour: terminal.hasColour, seconds: null, totals: known.totals }
       if (totals.rows.length === 0) terminal.say('no requests in this time')
-      else
-        terminal.out(renderTotals(totals, fields, { hasColour: terminal.hasColour, seconds: null }))
+      else terminal.out(renderTotals(totals, fields, options))
       if (totals.more === true) terminal.say(`there are more; show them with --limit`)
       return EXIT.ok
     },

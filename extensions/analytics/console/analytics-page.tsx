@@ -13,13 +13,13 @@ import { Breakdown } from './breakdown.tsx'
 import { Filters, setTimes } from './filters.tsx'
 import { Requests } from './requests.tsx'
 import { callQuery, pointsOf, viewOf, type View } from './view.ts'
-import type { Totals, TotalsRow } from '../contracts.ts'
+import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
 const REFRESH_MS = 5_000
 
 /** Who calls what, how often, and what fails. The address holds the whole view. */
 export function AnalyticsPage({ query }: PageProps) {
-  const view = viewOf(query)
+  const view = viewOf(query, useApi<RecordFields>('v1/analytics/fields').data)
   const path = `v1/analytics?${callQuery(view)}&every=${view.everySeconds}`
   const { data, error } = useApi<Totals>(path, { everyMs: REFRESH_MS })
   const isOff = error?.code === 'ANALYTICS_OFF'

@@ -10,8 +10,8 @@ import { Table, type Column } from '../../../console/components/table.tsx'
 import { useApi } from '../../../console/shell/api.ts'
 import { setQuery } from '../../../console/shell/router.ts'
 import { setFilters } from './filters.tsx'
-import { callQuery, FIELDS, type View } from './view.ts'
-import type { Totals, TotalsRow } from '../contracts.ts'
+import { callQuery, titleOf, type View } from './view.ts'
+import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
 const GROUPS_MAX = 500
 const REFRESH_MS = 5_000
@@ -22,8 +22,8 @@ export function Breakdown({ view }: { readonly view: View }) {
   const path = `v1/analytics?${callQuery(view)}&by=${by}&limit=${GROUPS_MAX}`
   const { data, error } = useApi<Totals>(path, { everyMs: REFRESH_MS })
   const columns = useMemo(
-    () => columnsOf(by, (filter) => setFilters([...filters, filter]), data?.rows ?? []),
-    [by, filters.join(), data],
+    () => columnsOf(view, (filter) => setFilters([...filters, filter]), data?.rows ?? []),
+    [by, filters.join(), data, view.fields],
   )
   return (
     <section class="group">
@@ -35,8 +35,8 @@ export function Breakdown({ view }: { readonly view: View }) {
           value={by}
           onChange={({ currentTarget }) => setQuery({ by: currentTarget.value })}
         >
-          {FIELDS.map(({ id, title }) => (
-            <option key={id} value={id}>
+          {view.fields.groups.map(({ name, title }) => (
+            <option key={name} value={name}>
               {title}
             </option>
           ))}
@@ -59,15 +59,16 @@ export function Breakdown({ view }: { readonly view: View }) {
 }
 
 function columnsOf(
-  by: string,
+  view: View,
   filter: (text: string) => void,
   rows: readonly TotalsRow[],
 ): readonly Column<TotalsRow>[] {
+  const { by, fields } = view
   const most = rows.reduce((highest, { requests }) => Math.max(highest, requests), 1)
   return [
     {
       id: 'group',
-      title: FIELDS.find(({ id }) => id === by)?.title ?? by,
+      title: titleOf(by, view),
       cell: (row) => {
         const value = row[by] ?? ''
         return (
@@ -119,22 +120,23 @@ function columnsOf(
       isNumber: true,
       isWide: true,
     },
-    ...(rows.some(({ inputTokens }) => inputTokens !== undefined) ? MODEL_COLUMNS : []),
+    ...fields.totals.filter(({ name }) => rows.some((row) => name in row)).map(totalColumn),
   ]
 }
 
-const MODEL_COLUMNS: readonly Column<TotalsRow>[] = (
-  [
-    ['inputTokens', 'Tokens in', formatShort],
-    ['outputTokens', 'Tokens out', formatShort],
-    ['firstTokenP50Ms', 'First token', formatMs],
-    ['cost', 'Cost', (cost: number) => cost.toFixed(cost >= 1 ? 2 : 6)],
-  ] as const
-).map(([id, title, format]) => ({
-  id,
-  title,
-  cell: ({ [id]: value }) => (typeof value === 'number' ? format(value) : ''),
-  sort: (row) => row[id] ?? 0,
-  isNumber: true,
-  isWide: id !== 'cost',
-}))
+const FORMATS = {
+  count: formatShort,
+  millis: formatMs,
+  amount: (amount: number) => amount.toFixed(amount >= 1 ? 2 : 6),
+}
+
+function totalColumn({ name, title, type }: RecordFields['totals'][number]): Column<TotalsRow> {
+  return {
+    id: name,
+    title,
+    cell: ({ [name]: value }) => (typeof value === 'number' ? FORMATS[type](value) : ''),
+    sort: (row) => row[name] ?? 0,
+    isNumber: true,
+    isWide: type !== 'amount',
+  }
+}

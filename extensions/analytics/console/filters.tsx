@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import { setQuery } from '../../../console/shell/router.ts'
-import { FIELDS, filterText, RANGES, type View } from './view.ts'
+import { filterText, RANGES, type View } from './view.ts'
 
 /** Changes the filters in the address. */
 export function setFilters(filters: readonly string[]): void {
@@ -19,16 +19,16 @@ export function Filters({ view }: { readonly view: View }) {
   return (
     <div class="analytics-filters">
       <Range view={view} />
-      <AddFilter filters={filters} />
+      <AddFilter view={view} />
       {filters.map((filter) => (
         <button
           key={filter}
           type="button"
           class="chip"
-          aria-label={`Remove the filter: ${filterText(filter)}`}
+          aria-label={`Remove the filter: ${filterText(filter, view)}`}
           onClick={() => setFilters(filters.filter((each) => each !== filter))}
         >
-          {filterText(filter)} <span aria-hidden="true">×</span>
+          {filterText(filter, view)} <span aria-hidden="true">×</span>
         </button>
       ))}
     </div>
@@ -90,12 +90,12 @@ function Moment({ label, iso, onChange }: MomentProps) {
   )
 }
 
-function AddFilter({ filters }: { readonly filters: readonly string[] }) {
+function AddFilter({ view }: { readonly view: View }) {
   const [field, setField] = useState('status')
   const [value, setValue] = useState('')
   const add = (event: Event): void => {
     event.preventDefault()
-    setFilters([...filters, `${field}:${value}`])
+    setFilters([...view.filters, `${field}:${value}`])
     setValue('')
   }
   return (
@@ -105,8 +105,8 @@ function AddFilter({ filters }: { readonly filters: readonly string[] }) {
         value={field}
         onChange={({ currentTarget }) => setField(currentTarget.value)}
       >
-        {FIELDS.map(({ id, title }) => (
-          <option key={id} value={id}>
+        {view.fields.groups.map(({ name, title }) => (
+          <option key={name} value={name}>
             {title}
           </option>
         ))}

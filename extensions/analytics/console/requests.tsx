@@ -7,7 +7,7 @@ import { Table, type Column } from '../../../console/components/table.tsx'
 import { call, useApi } from '../../../console/shell/api.ts'
 import { href } from '../../../console/shell/router.ts'
 import { setFilters } from './filters.tsx'
-import { callQuery, FIELDS, type View } from './view.ts'
+import { callQuery, type View } from './view.ts'
 import type { ANALYTICS } from '../contracts.ts'
 
 type Page = ResponseOf<typeof ANALYTICS.listRequests>
@@ -63,7 +63,7 @@ export function Requests({ view }: { readonly view: View }) {
         </div>
       )}
       {shown === null ? null : (
-        <RecordDialog record={shown} filters={view.filters} onClose={() => setShown(null)} />
+        <RecordDialog record={shown} view={view} onClose={() => setShown(null)} />
       )}
     </section>
   )
@@ -113,16 +113,16 @@ function shortTime(time: string): string {
 
 type RecordDialogProps = {
   readonly record: AccessRecord
-  readonly filters: readonly string[]
+  readonly view: View
   readonly onClose: () => void
 }
 
 /** All fields of a record. Those that can be filtered lead to similar requests. */
-function RecordDialog({ record, filters, onClose }: RecordDialogProps) {
+function RecordDialog({ record, view, onClose }: RecordDialogProps) {
   const { method, scheme, host, path, api } = record
   const url = `${scheme}://${host}${path}`
   const only = (field: string): void => {
-    setFilters([...filters, `${field}:${record[field]}`])
+    setFilters([...view.filters, `${field}:${record[field]}`])
     onClose()
   }
   const known = Object.entries(record).filter(([, value]) => value !== null && value !== '')
@@ -133,7 +133,7 @@ function RecordDialog({ record, filters, onClose }: RecordDialogProps) {
           <div key={field}>
             <dt>{field}</dt>
             <dd>
-              {FIELDS.some(({ id }) => id === field) ? (
+              {view.fields.groups.some(({ name }) => name === field) ? (
                 <button
                   type="button"
                   class="plain"

@@ -1,5 +1,5 @@
 import { filtersOf } from './link.ts'
-import type { Totals, TotalsRow } from '../contracts.ts'
+import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
 /** What the address says: the time, the filters, and what the table groups by. */
 export type View = {
@@ -11,6 +11,8 @@ export type View = {
   /** As the API takes them: `api:petstore`. */
   readonly filters: readonly string[]
   readonly by: string
+  /** Empty until they are loaded. */
+  readonly fields: RecordFields
 }
 
 /** Times to choose from. */
@@ -22,35 +24,12 @@ export const RANGES = [
   { id: '30d', title: '30 days', seconds: 2_592_000 },
 ] as const
 
-/** Fields to group and filter by, with words for people. */
-export const FIELDS: readonly { readonly id: string; readonly title: string }[] = [
-  { id: 'api', title: 'Api' },
-  { id: 'route', title: 'Route' },
-  { id: 'consumer', title: 'Consumer' },
-  { id: 'credential', title: 'Key' },
-  { id: 'status', title: 'Status' },
-  { id: 'code', title: 'Error code' },
-  { id: 'method', title: 'Method' },
-  { id: 'path', title: 'Path' },
-  { id: 'host', title: 'Host' },
-  { id: 'client', title: 'Address' },
-  { id: 'country', title: 'Country' },
-  { id: 'userAgent', title: 'User agent' },
-  { id: 'gateway', title: 'Gateway' },
-  { id: 'target', title: 'Target' },
-  { id: 'cache', title: 'Cache' },
-  { id: 'operation', title: 'MCP call' },
-  { id: 'model', title: 'Model' },
-  { id: 'providerModel', title: 'Provider’s model' },
-  { id: 'team', title: 'Team' },
-]
-
 /** Lengths of a point in the charts, in seconds. */
 const STEPS = [1, 5, 10, 15, 30, 60, 300, 900, 1_800, 3_600, 7_200, 14_400, 28_800, 86_400]
 const POINTS_MAX = 120
 
 /** Reads the address. What it does not say, or says wrongly, has its default. */
-export function viewOf(query: Readonly<Record<string, string>>): View {
+export function viewOf(query: Readonly<Record<string, string>>, fields: RecordFields | null): View {
   const { from = '', to = '', range = '', by = '' } = query
   const span = { from: Date.parse(from), to: to === '' ? Date.now() : Date.parse(to) }
   const isFixed = span.from < span.to
@@ -61,7 +40,8 @@ export function viewOf(query: Readonly<Record<string, string>>): View {
     to: isFixed ? to : '',
     everySeconds: STEPS.find((step) => seconds / step <= POINTS_MAX) ?? 86_400,
     filters: filtersOf(query),
-    by: FIELDS.some(({ id }) => id === by) ? by : 'api',
+    by: (fields?.groups.some(({ name }) => name === by) ?? by !== '') ? by : 'api',
+    fields: fields ?? { groups: [], totals: [] },
   }
 }
 
@@ -86,9 +66,14 @@ export function pointsOf(
 }
 
 /** `status is 5xx`, `client is not 10.0.0.1` */
-export function filterText(filter: string): string {
+export function filterText(filter: string, view: View): string {
   const isNot = filter.startsWith('!')
   const [name = '', value = ''] = filter.slice(isNot ? 1 : 0).split(/:(.*)/s)
-  const title = FIELDS.find(({ id }) => id === name)?.title ?? name
+  const title = titleOf(name, view)
   return `${title} ${isNot ? 'is not' : 'is'} ${value === '' ? 'unknown' : value}`
+}
+
+/** The label of a field. */
+export function titleOf(field: string, { fields }: View): string {
+  return fields.groups.find(({ name }) => name === field)?.title ?? field
 }

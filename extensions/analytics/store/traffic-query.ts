@@ -70,7 +70,7 @@ export type TotalsQuery = Selection & {
 }
 
 /** Where a page of records ends: the next one begins with older records. */
-export type RecordPlace = { readonly timeMs: number; readonly requestId: string }
+type RecordPlace = { readonly timeMs: number; readonly requestId: string }
 
 /** Asks for single records, newest first. */
 export type RecordsQuery = Selection & {

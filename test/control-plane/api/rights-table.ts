@@ -53,6 +53,7 @@ export const MAY: Readonly<Record<string, readonly Role[] | 'open'>> = {
   'GET /v1/analytics': READERS,
   'GET /v1/analytics/partial': READERS,
   'GET /v1/analytics/requests': READERS,
+  'GET /v1/analytics/fields': READERS,
   'GET /v1/analytics/export': READERS,
   'DELETE /v1/analytics/consumers/{name}': NOBODY_ELSE,
   'GET /v1/consumers/{name}/usage': READERS,

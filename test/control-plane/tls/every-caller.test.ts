@@ -109,6 +109,7 @@ const OF_NO_KIND = [
   'analytics',
   'analytics/partial',
   'analytics/requests',
+  'analytics/fields',
   'analytics/export',
 ].map((name) => `GET /v1/${name}`)
 

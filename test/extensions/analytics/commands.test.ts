@@ -89,3 +89,17 @@ test('top fits a terminal of 80 columns, and q ends it', async () => {
   for (const line of pages[0]?.split('\n') ?? []) expect(stringWidth(line)).toBeLessThanOrEqual(80)
   expect((await run('top')).out).toContain('requests a second')
 })
+
+test('stats has a column for each total of a plugin that the rows contain', async () => {
+  // Outside the hour that the other tests look at.
+  const time = Date.now() - 2 * 3_600_000
+  const used = { model: 'small', inputTokens: 7, outputTokens: 3, firstTokenMs: 500, cost: 0.25 }
+  await call(running.url(0), 'POST /v1/gateways/gw1/records', {
+    text: Buffer.from(encodeRecords([accessRecord({ time, ...used })])),
+    headers: { 'raftway-batch': 'b' },
+  })
+  const { out } = await run('stats --by model --since 3h')
+  expect(out).toMatch(/SENT +TOKENS IN +TOKENS OUT +FIRST MS +COST\n/)
+  expect(out).toMatch(/^small .* 7 +3 +\d{3} +0\.250000$/m)
+  expect(out).toMatch(/^- .* - +- +- +-$/m)
+})

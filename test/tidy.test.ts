@@ -171,6 +171,8 @@ const PURE = [
   'control-plane/access/',
   'control-plane/raft/',
   'control-plane/state-machine/',
+  'control-plane/base/stored-definition.ts',
+  'control-plane/base/framing.ts',
   'gateway/request/errors/',
   'gateway/downstream/forwarded.ts',
   'gateway/http/proxy-protocol/',
@@ -338,6 +340,16 @@ test('the request context has at most 20 members', () => {
     (name) => name !== 'constructor',
   )
   expect([...Object.keys(context), ...methods].length).toBeLessThanOrEqual(20)
+})
+
+test('admin calls are declared only in their contracts, of which the console imports only types', () => {
+  const paths = sources.filter(({ path }) => /^(cli|extensions\/[^/]+\/commands)\//.test(path))
+  expect(paths.filter(({ text }) => /['`](\w+ )?\/v1\/\w/.test(withoutComments(text)))).toEqual([])
+  const loaded = sources
+    .filter(({ path }) => /^(extensions\/[^/]+\/)?console\//.test(path))
+    .flatMap(valuesOf)
+    .filter(({ target }) => /^shared\/api\/|\/contracts\.ts$/.test(target))
+  expect(loaded).toEqual([])
 })
 
 test('no file imports itself through others, types included', () => {

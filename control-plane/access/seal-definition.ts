@@ -18,7 +18,7 @@ import {
   mapSecrets,
   type SecretPath,
 } from '../../shared/definitions/secrets/secret-values.ts'
-import type { MarkOfHash } from '../../shared/definitions/secrets/redact.ts'
+import type { MarkOfHash } from './redact.ts'
 import type { Issue } from '../../shared/errors.ts'
 
 /** A definition with its secrets sealed, or the issues that prevent it. Issues never contain any part of a secret. */

@@ -1,5 +1,5 @@
 import { createHmac } from 'node:crypto'
-import type { MarkOfHash } from '../../shared/definitions/secrets/redact.ts'
+import type { MarkOfHash } from './redact.ts'
 
 /** Shown for every hash until the cluster has a secret. No real hash has this mark. */
 const NO_MARK = '0'.repeat(32)

@@ -15,7 +15,7 @@ import type { GatewayRegistry } from '../fleet/gateway-registry.ts'
 import type { Metrics } from './metrics.ts'
 import type { ReadingService } from '../fleet/readings.ts'
 import type { RolloutBoard } from '../fleet/rollout.ts'
-import type { Strangers } from '../../shared/process/strangers.ts'
+import type { Strangers } from '../base/strangers.ts'
 import type { UsageRelay } from './gateways/usage-relay.ts'
 import type { WatchHub } from './watch/watch-hub.ts'
 

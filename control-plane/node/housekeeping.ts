@@ -4,7 +4,7 @@ import type { DiskRoom } from '../ports.ts'
 import { compactionPoint } from '../storage/history/retention.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { Applier } from './applier.ts'
-import { ConfirmedTime } from '../../shared/confirmed-time.ts'
+import { ConfirmedTime } from '../base/confirmed-time.ts'
 import type { UsageService } from './usage-service.ts'
 
 /** How often a leader looks for unused counts, and how many owners it checks each time. */

@@ -1,5 +1,5 @@
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
-import type { StoredDefinition } from '../../shared/definitions/stored.ts'
+import type { StoredDefinition } from '../base/stored-definition.ts'
 import {
   explainStream,
   type StreamExplanation,

@@ -1,5 +1,5 @@
 import type { DefinitionInput, Kind } from '../../shared/definitions/kinds.ts'
-import type { UnreadInput } from '../../shared/definitions/stored.ts'
+import type { UnreadInput } from '../base/stored-definition.ts'
 import type { FleetCommand } from './fleet.ts'
 import type { NodeAddress } from './members.ts'
 import type { UsageCommand } from './usage.ts'

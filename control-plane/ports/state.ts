@@ -1,6 +1,6 @@
 import type { DefinitionChange } from '../../shared/changes.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
-import type { StoredDefinition } from '../../shared/definitions/stored.ts'
+import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StreamExplanation, StreamView } from '../../shared/routing/match/explain-stream.ts'
 import type { Explanation, ExplainedRequest } from '../../shared/routing/types.ts'
 import type { NodeId } from '../raft/messages.ts'

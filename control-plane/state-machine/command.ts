@@ -1,6 +1,6 @@
 import { assert } from '../../shared/assert.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
-import { UnreadInput } from '../../shared/definitions/stored.ts'
+import { UnreadInput } from '../base/stored-definition.ts'
 import { inputText } from '../../shared/definitions/text.ts'
 import { describeError, RaftwayError } from '../../shared/errors.ts'
 import { LEAST_LEVEL, OWN_RELEASE } from '../../shared/features.ts'

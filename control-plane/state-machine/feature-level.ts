@@ -1,6 +1,6 @@
 import { unreachable } from '../../shared/assert.ts'
-import { readInput } from '../../shared/definitions/stored.ts'
-import { levelOfDefinition } from '../../shared/definitions/definition-level.ts'
+import { readInput } from '../base/stored-definition.ts'
+import { levelOfDefinition } from './definition-level.ts'
 import { FEATURES } from '../../shared/features.ts'
 import { runToEnd } from '../../shared/steps.ts'
 import type { Command, LoggedOperation } from '../ports.ts'

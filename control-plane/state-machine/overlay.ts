@@ -1,6 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import { KIND_NAMES, type Definition, type Kind } from '../../shared/definitions/kinds.ts'
-import type { StoredDefinition } from '../../shared/definitions/stored.ts'
+import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { StoredChange } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
 

@@ -7,7 +7,7 @@ import {
   unpackText,
 } from '../../shared/callers/consumer-text.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
-import { NameTable } from '../../shared/name-table.ts'
+import { NameTable } from './name-table.ts'
 import { TextStore, type TextView } from './text-store.ts'
 
 /** Added or removed names before the order is rebuilt, which takes some milliseconds for a million. */

@@ -1,5 +1,5 @@
 import type { Definition } from '../../shared/definitions/kinds.ts'
-import type { StoredDefinition } from '../../shared/definitions/stored.ts'
+import type { StoredDefinition } from '../base/stored-definition.ts'
 import type { SnapshotView } from '../ports.ts'
 
 /** The definitions of one kind at one moment, sorted by name. */

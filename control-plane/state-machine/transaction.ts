@@ -1,6 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import type { Kind } from '../../shared/definitions/kinds.ts'
-import { StoredDefinition } from '../../shared/definitions/stored.ts'
+import { StoredDefinition } from '../base/stored-definition.ts'
 import type {
   LoggedOperation,
   OperationResult,

@@ -1,6 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import { ConfigHash } from '../../shared/config-hash.ts'
-import type { StoredDefinition } from '../../shared/definitions/stored.ts'
+import type { StoredDefinition } from '../base/stored-definition.ts'
 import type {
   AppliedBatch,
   AppliedRecord,

@@ -1,5 +1,5 @@
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import type { Frame } from '../../shared/protocols/framing.ts'
+import type { Frame } from '../base/framing.ts'
 import { PEER_CALLS_MAX } from '../limits.ts'
 import type { PeerIdentity, PeerNote, Transport } from '../ports.ts'
 import { malformed } from './bytes.ts'

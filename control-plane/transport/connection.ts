@@ -1,6 +1,6 @@
 import type { Duplex } from 'node:stream'
 import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { FRAME_BYTES_MAX, FrameDecoder, type Frame } from '../../shared/protocols/framing.ts'
+import { FRAME_BYTES_MAX, FrameDecoder, type Frame } from '../base/framing.ts'
 import { FRAME, PING } from './wire.ts'
 
 export const PEER_HELLO_BYTES_MAX = 8 * 1024

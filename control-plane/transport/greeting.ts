@@ -1,5 +1,5 @@
 import { describeError, isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import type { Frame } from '../../shared/protocols/framing.ts'
+import type { Frame } from '../base/framing.ts'
 import { PEER_HELLO_MS_MAX } from '../limits.ts'
 import type { NodeId, PeerIdentity, Proof } from '../ports.ts'
 import { malformed } from './bytes.ts'

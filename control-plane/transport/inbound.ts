@@ -1,5 +1,5 @@
 import { RaftwayError } from '../../shared/errors.ts'
-import type { Frame } from '../../shared/protocols/framing.ts'
+import type { Frame } from '../base/framing.ts'
 import { PEER_CONNECTIONS_MAX, REFUSAL_LOG_MS } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type {

@@ -1,6 +1,6 @@
 import { AssertionError } from '../../shared/assert.ts'
 import { isRaftwayError, levelOfFailure, RaftwayError } from '../../shared/errors.ts'
-import { encodeFrame, type Frame } from '../../shared/protocols/framing.ts'
+import { encodeFrame, type Frame } from '../base/framing.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { PeerHandler, PeerIdentity } from '../ports.ts'
 import type { MessageOf } from '../raft/messages.ts'

@@ -1,4 +1,4 @@
-import { encodeFrame, FRAME_HEAD_BYTES, sealFrame } from '../../shared/protocols/framing.ts'
+import { encodeFrame, FRAME_HEAD_BYTES, sealFrame } from '../base/framing.ts'
 import type { OutgoingSnapshot } from '../ports.ts'
 import type { MessageOf } from '../raft/messages.ts'
 import { malformed } from './bytes.ts'

@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { assert } from '../../shared/assert.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import { isSameRelease } from '../../shared/features.ts'
-import { FRAME_HEAD_BYTES, sealFrame } from '../../shared/protocols/framing.ts'
+import { FRAME_HEAD_BYTES, sealFrame } from '../base/framing.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { Random } from '../../shared/random.ts'
 import type {

@@ -16,7 +16,7 @@ import {
 } from '../limits.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
-import { Strangers } from '../../shared/process/strangers.ts'
+import { Strangers } from '../base/strangers.ts'
 import { takeTurn } from '../../shared/process/turns.ts'
 import {
   ignoreHere,

@@ -130,7 +130,7 @@ export const KINDS = {
     summary: 'What gateways have to drop from their HTTP caches; written by `raftway cache purge`.',
     writtenBy: 'POST /v1/cache/purge',
   },
-  ...(Object.fromEntries(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),
+  ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),
 } as const satisfies Record<string, KindSpec>
 
 export type Kind = keyof typeof KINDS

@@ -10,7 +10,7 @@ const CI = [
   ['nginx', 'nsenter', 'openssl', 'pkill', 'promtool', 'rpmbuild', 'script', 'unshare', 'wrk'],
   // Tools.
   ['actionlint', 'docker-compose', 'h2spec', 'helm', 'kubernetes-validate', 'mcp-go'],
-  ['old-node', 'python-sdks', 'redis-server'],
+  ['old-node', 'openapi-python-client', 'python-sdks', 'redis-server'],
   // Servers.
   ['clickhouse-engine', 'kafka', 'opensearch', 'postgres', 's3', 'syslog'],
 ].flat()

@@ -25,6 +25,12 @@ export const TOOLS: readonly Tool[] = [
     programs: { 'kubernetes-validate': 'env/bin/kubernetes-validate' },
   },
   {
+    name: 'openapi-python-client',
+    version: '0.29.1',
+    steps: [pip('openapi-python-client==0.29.1')],
+    programs: { 'openapi-python-client': 'env/bin/python' },
+  },
+  {
     name: 'jupyter-server',
     version: '2.21.3',
     steps: [pip('jupyter-server==2.21.3')],

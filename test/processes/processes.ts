@@ -160,6 +160,8 @@ export class Fleet {
   readonly nodes: Process[] = []
   readonly gateways: (Process & { traffic: string })[] = []
   readonly #targets: Server[] = []
+  /** The command that new nodes and gateways run. */
+  launcher = RAFTWAY
   #peers: string[] = []
 
   private constructor(dir: string) {
@@ -199,6 +201,7 @@ export class Fleet {
     const args = ['server', 'start', '--name', name, '--data-dir', dataDir]
     args.push('--api', api, '--peer', peer, ...options)
     const node = new Process(name, `${scheme}://${api}`, dataDir, args, env)
+    node.launcher = this.launcher
     this.nodes.push(node)
     return node
   }
@@ -243,6 +246,7 @@ export class Fleet {
       new Process(name, `http://127.0.0.1:${status}`, dataDir, args, env),
       {
         traffic: `http://127.0.0.1:${http}`,
+        launcher: this.launcher,
       },
     )
     this.gateways.push(gateway)

@@ -12,7 +12,7 @@ import {
   NAME_CHARS_MAX,
   TICK_MS_DEFAULT,
 } from '../../shared/limits.ts'
-import { FRAME_BYTES_MAX } from '../../shared/protocols/framing.ts'
+import { FRAME_BYTES_MAX } from '../../control-plane/base/framing.ts'
 
 test('a follower misses five heartbeats before it starts an election', () => {
   expect(ELECTION_MS_DEFAULT).toBeGreaterThanOrEqual(5 * HEARTBEAT_MS_DEFAULT)

@@ -9,7 +9,7 @@ import {
   type Kind,
 } from '../../../shared/definitions/kinds.ts'
 import { parseDefinitionInSteps } from '../../../shared/definitions/parse.ts'
-import { StoredDefinition } from '../../../shared/definitions/stored.ts'
+import { StoredDefinition } from '../../base/stored-definition.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { sendResponse } from '../response.ts'
 import { type Call, type Incoming, rawCall, sendLong } from '../calls.ts'

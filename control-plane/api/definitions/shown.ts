@@ -1,5 +1,5 @@
 import type { Definition, Kind } from '../../../shared/definitions/kinds.ts'
-import { redact } from '../../../shared/definitions/secrets/redact.ts'
+import { redact } from '../../access/redact.ts'
 import { isInScope } from '../../../shared/definitions/token-scope.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import { mayRead, missingRight } from '../../access/rights.ts'

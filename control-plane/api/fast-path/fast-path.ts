@@ -5,7 +5,7 @@ import { isForwarded } from '../cluster/forward.ts'
 import { FastConnection } from './connection.ts'
 import type { FastRequest } from './request.ts'
 import type { FastResponse } from './response.ts'
-import type { Strangers } from '../../../shared/process/strangers.ts'
+import type { Strangers } from '../../base/strangers.ts'
 import { takeTurn } from '../../../shared/process/turns.ts'
 
 /** Pipelined requests of one connection. A client that sends more is disconnected. */

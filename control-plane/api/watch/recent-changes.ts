@@ -1,6 +1,6 @@
 import { encodeLine, type WatchLine } from '../../../shared/protocols/watch-protocol.ts'
 import type { DefinitionChange } from '../../../shared/changes.ts'
-import { holdsSecrets, redact } from '../../../shared/definitions/secrets/redact.ts'
+import { holdsSecrets, redact } from '../../access/redact.ts'
 import { markFor, type WatchView } from './snapshot-text.ts'
 import type { AppliedChange, StateReader } from '../../ports.ts'
 

@@ -1,7 +1,7 @@
 import type { ApiBounds } from '../bounds.ts'
 import type { DefinitionChange } from '../../../shared/changes.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
-import { StoredDefinition } from '../../../shared/definitions/stored.ts'
+import { StoredDefinition } from '../../base/stored-definition.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { HistoryChange, StateReader, StoredChange } from '../../ports.ts'
 import { encodeChange, lineInView, type ConfigPoint } from './recent-changes.ts'

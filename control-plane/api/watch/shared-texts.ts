@@ -1,5 +1,5 @@
 import { KIND_NAMES } from '../../../shared/definitions/kinds.ts'
-import { holdsSecrets } from '../../../shared/definitions/secrets/redact.ts'
+import { holdsSecrets } from '../../access/redact.ts'
 import type { Clock } from '../../clock.ts'
 import type { StateReader } from '../../ports.ts'
 import { ReplayText, type ReplayBounds } from './replay-text.ts'

@@ -1,5 +1,5 @@
 import { deflateRawSync } from 'node:zlib'
-import { redact, type MarkOfHash } from '../../../shared/definitions/secrets/redact.ts'
+import { redact, type MarkOfHash } from '../../access/redact.ts'
 import type { LinkLine } from '../../../shared/protocols/link-protocol.ts'
 import { marksOf } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'

@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
-import { encodeFrame, FrameDecoder, type Frame } from '../../../shared/protocols/framing.ts'
+import { encodeFrame, FrameDecoder, type Frame } from '../../base/framing.ts'
 
 // A backup is one snapshot of the replicated state in a file, in the frames that nodes exchange: a header as JSON, then the
 // chunks of `snapshot-stream.ts`. Each frame has a checksum, and the snapshot knows where it ends.

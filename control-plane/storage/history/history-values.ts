@@ -1,5 +1,5 @@
 import type { Definition } from '../../../shared/definitions/kinds.ts'
-import type { StoredDefinition } from '../../../shared/definitions/stored.ts'
+import type { StoredDefinition } from '../../base/stored-definition.ts'
 import type { HistoryChange, HistoryRecord } from '../../ports.ts'
 
 // Format of a revision in the history. It consists of one value, or of several if it is large. Each value is lines of

@@ -8,7 +8,11 @@ import {
 } from '../../../control-plane/state-machine/command.ts'
 import type { WriteCommand } from '../../../control-plane/ports.ts'
 import { levelOfCommand } from '../../../control-plane/state-machine/feature-level.ts'
-import { readInput, StoredDefinition, UnreadInput } from '../../../shared/definitions/stored.ts'
+import {
+  readInput,
+  StoredDefinition,
+  UnreadInput,
+} from '../../../control-plane/base/stored-definition.ts'
 import { OWN_RELEASE } from '../../../shared/features.ts'
 import { ENTRY_BYTES_MAX } from '../../../shared/limits.ts'
 import { api, del, put, write } from './samples.ts'

@@ -10,7 +10,7 @@ import type {
 } from '../../../control-plane/ports.ts'
 import { ConfigHash } from '../../../shared/config-hash.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
-import { readInput } from '../../../shared/definitions/stored.ts'
+import { readInput } from '../../../control-plane/base/stored-definition.ts'
 import { api, restoredOf, upstream } from './samples.ts'
 import { commands } from './random-commands.ts'
 

@@ -1,6 +1,10 @@
 import { expect, test } from 'vitest'
 import { encodeChange, RecentChanges } from '../../../../control-plane/api/watch/recent-changes.ts'
-import { readChange, StoredDefinition, UnreadInput } from '../../../../shared/definitions/stored.ts'
+import {
+  readChange,
+  StoredDefinition,
+  UnreadInput,
+} from '../../../../control-plane/base/stored-definition.ts'
 import { encodeLine } from '../../../../shared/protocols/watch-protocol.ts'
 import { Random } from '../../../../shared/random.ts'
 import type { AppliedChange } from '../../../../control-plane/ports.ts'

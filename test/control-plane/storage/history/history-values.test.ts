@@ -8,7 +8,7 @@ import {
   historyTexts,
 } from '../../../../control-plane/storage/history/history-values.ts'
 import type { Definition } from '../../../../shared/definitions/kinds.ts'
-import { StoredDefinition } from '../../../../shared/definitions/stored.ts'
+import { StoredDefinition } from '../../../../control-plane/base/stored-definition.ts'
 import { api } from '../../state-machine/samples.ts'
 
 type Numbers = Pick<Definition, 'revision' | 'createdRevision'>

@@ -1,5 +1,9 @@
-import { hashPathsOf, secretPathsOf, type Definition } from '../kinds.ts'
-import { fingerprintOf, isSealed, mapSecrets } from './secret-values.ts'
+import { hashPathsOf, secretPathsOf, type Definition } from '../../shared/definitions/kinds.ts'
+import {
+  fingerprintOf,
+  isSealed,
+  mapSecrets,
+} from '../../shared/definitions/secrets/secret-values.ts'
 
 /** Shown in place of a secret that was never sealed. No such value is ever stored. */
 const UNSEALED = { redacted: '0'.repeat(32) }

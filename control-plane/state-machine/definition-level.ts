@@ -1,6 +1,6 @@
-import { declarationOf } from '../plugins/declared.ts'
-import { FEATURES } from '../features.ts'
-import { KINDS, type DefinitionInput, type KindSpec } from './kinds.ts'
+import { declarationOf } from '../../shared/plugins/declared.ts'
+import { FEATURES } from '../../shared/features.ts'
+import { KINDS, type DefinitionInput, type KindSpec } from '../../shared/definitions/kinds.ts'
 
 /**
  * The feature level that a node or gateway needs to understand a definition: the highest of its kind and its plugins.

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
-import { ConfirmedTime } from '../../shared/confirmed-time.ts'
-import { ManualClock } from '../control-plane/manual-clock.ts'
+import { ConfirmedTime } from '../../../control-plane/base/confirmed-time.ts'
+import { ManualClock } from '../manual-clock.ts'
 
 test('a clock is trusted after the start, and after a jump forwards, only when it has lasted', () => {
   const clock = new ManualClock()

@@ -8,7 +8,7 @@ import {
   FrameDecoder,
   sealFrame,
   type Frame,
-} from '../../../shared/protocols/framing.ts'
+} from '../../../control-plane/base/framing.ts'
 import { normalizedMs, processorMs } from '../../processor-time.ts'
 
 const frames = fc.array(

@@ -1,0 +1,72 @@
+// A temporary copy of the checkout, in which parts can be deleted or added.
+import { execFileSync } from 'node:child_process'
+import {
+  cpSync,
+  existsSync,
+  mkdtempSync,
+  readFileSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { call, type Fleet } from '../processes/processes.ts'
+
+const ROOT = join(import.meta.dirname, '../..')
+
+/** A copy of the files that git does not ignore. Disposing it deletes it. */
+export class Checkout {
+  readonly dir = mkdtempSync(join(tmpdir(), 'raftway-checkout-'))
+  /** The command of this copy. */
+  readonly launcher = join(this.dir, 'bin/raftway.js')
+
+  constructor() {
+    const listed = execFileSync('git', ['ls-files', '-coz', '--exclude-standard'], { cwd: ROOT })
+    for (const file of listed.toString().split('\0').slice(0, -1)) {
+      if (existsSync(join(ROOT, file))) cpSync(join(ROOT, file), join(this.dir, file))
+    }
+    symlinkSync(join(ROOT, 'node_modules'), join(this.dir, 'node_modules'))
+  }
+
+  /** Deletes a part such as `plugins/cache` or `extensions/analytics`, its tests, and its lines in the list. */
+  remove(part: string): void {
+    const [folder = '', ...below] = part.split('/')
+    rmSync(join(this.dir, part), { recursive: true })
+    for (const tests of [part, `${part}.test.ts`])
+      rmSync(join(this.dir, 'test', tests), { recursive: true, force: true })
+    const list = join(this.dir, folder, 'list.ts')
+    // An entry of PLUGINS with its comments, on one line or several. Or any other line.
+    const pieces = /(?:^ {2}\/[/*].*\n)*^ {2}\S+: (?:.*,|.*\{\n(?: {4}.*\n)* {2}\}\)?,)\n|^.*\n/gm
+    const mention = `'./${below.join('/')}/`
+    writeFileSync(
+      list,
+      readFileSync(list, 'utf8').replace(pieces, (piece) => (piece.includes(mention) ? '' : piece)),
+    )
+  }
+
+  /** Type-checks the product, the console and the tests. Prints the errors, and throws if there are any. */
+  checkTypes(): void {
+    for (const project of ['.', 'test/console'])
+      execFileSync(join(ROOT, 'node_modules/.bin/tsc'), ['-p', project], {
+        cwd: this.dir,
+        stdio: 'inherit',
+      })
+  }
+
+  [Symbol.dispose](): void {
+    rmSync(this.dir, { recursive: true, force: true })
+  }
+}
+
+/** Adds an Api, and sends a request through the gateway. Returns the status. */
+export async function proxyOnce(fleet: Fleet): Promise<number> {
+  const spec = {
+    routes: [{ path: '/' }],
+    upstream: { targets: [{ url: await fleet.target('a') }] },
+  }
+  await call(`${fleet.nodes[0]?.url}/v1/apis/a?wait=applied&timeoutMs=30000`, 'PUT', { spec })
+  const response = await fetch(`${fleet.gateways[0]?.traffic}/`)
+  await response.arrayBuffer()
+  return response.status
+}

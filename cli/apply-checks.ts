@@ -7,7 +7,7 @@ import type { PlannedChange } from './plan.ts'
 import type { WaitArguments } from './rollout.ts'
 
 /** What `raftway apply` has written. `definitions`: all definitions, followed by the new versions of changed ones. */
-export type AppliedChanges = {
+type AppliedChanges = {
   readonly revisions: readonly number[]
   readonly changed: readonly PlannedChange[]
   readonly definitions: readonly Comparable[]

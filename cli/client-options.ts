@@ -1,5 +1,6 @@
 import type { ArgumentsOf, OptionSpecs, Terminal } from './command.ts'
-import { ControlClient } from './client.ts'
+import type { Contract, ResponseOf } from '../shared/api/contract.ts'
+import { ControlClient, type CallInput } from './client.ts'
 import { UsageError } from './failures.ts'
 import { readTrust } from './trust.ts'
 import { readToken, TOKEN_OPTIONS } from './token-option.ts'
@@ -53,6 +54,16 @@ export async function withClient<T>(
   } finally {
     client.close()
   }
+}
+
+/** Makes one call with a client of its own. Throws as `withClient` and the client do. */
+export function callOnce<C extends Contract>(
+  args: ClientArguments,
+  terminal: Terminal,
+  contract: C,
+  input?: CallInput<C>,
+): Promise<ResponseOf<C>> {
+  return withClient(args, terminal, (client) => client.call(contract, input))
 }
 
 /** Parses the URLs of `--control`, or of `given`. `HOST:PORT` alone means http. Throws UsageError. */

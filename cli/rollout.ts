@@ -4,6 +4,7 @@ import type { Rollout, WriteContract } from '../shared/api/common.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
 import type { ControlClient, CallInput } from './client.ts'
 import type { ArgumentsOf, OptionSpecs, Terminal } from './command.ts'
+import { withClient, type ClientArguments } from './client-options.ts'
 import { EXIT, type ExitCode } from './exit-codes.ts'
 import { UsageError } from './failures.ts'
 import { printable } from './render/table.ts'
@@ -41,6 +42,18 @@ export async function writeAndWait<C extends WriteContract>(
   return context.terminal.progress.during(
     () => lookAtGateways(context.client),
     () => context.client.call(contract, { ...input, query, waitMs: timeoutMs }),
+  )
+}
+
+/** Like `writeAndWait`, with a client of its own. */
+export function writeOnce<C extends WriteContract>(
+  args: ClientArguments & WaitArguments,
+  terminal: Terminal,
+  contract: C,
+  input: CallInput<C>,
+): Promise<ResponseOf<C>> {
+  return withClient(args, terminal, (client) =>
+    writeAndWait({ client, terminal }, contract, input, args),
   )
 }
 

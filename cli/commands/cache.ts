@@ -1,9 +1,9 @@
 import { CONFIG } from '../../shared/api/config.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { UsageError } from '../failures.ts'
 import { printJson } from '../output.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeOnce } from '../rollout.ts'
 
 /** `raftway cache purge`. */
 export const CACHE_COMMANDS = [
@@ -37,9 +37,9 @@ export const CACHE_COMMANDS = [
       if (isNamed === (args.all === true)) {
         throw new UsageError('say what to purge: --api, --prefix and --tag, or --all')
       }
-      const done = await withClient(args, terminal, (client) =>
-        writeAndWait({ client, terminal }, CONFIG.purgeCache, { body: { api, prefix, tag } }, args),
-      )
+      const done = await writeOnce(args, terminal, CONFIG.purgeCache, {
+        body: { api, prefix, tag },
+      })
       if (args.output === 'json') printJson(terminal, done)
       else terminal.say(`purged at revision ${done.revision}`)
       return reportRollout(done.rollout, terminal)

@@ -2,7 +2,7 @@ import { setTimeout as pause } from 'node:timers/promises'
 import { CLUSTER, type Cluster } from '../../shared/api/cluster.ts'
 import { GATEWAYS } from '../../shared/api/gateways.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../../shared/limits.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, withClient, callOnce } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
 import { inspectCluster } from '../cluster/inspect.ts'
 import { renderMembers, renderStatus } from '../cluster/render-status.ts'
@@ -57,9 +57,7 @@ const MEMBERS = defineCommand({
   positionals: {},
   options: OPTIONS,
   run: async (args, terminal) => {
-    const { members } = await withClient(args, terminal, (client) =>
-      client.call(CLUSTER.getCluster),
-    )
+    const { members } = await callOnce(args, terminal, CLUSTER.getCluster)
     if (args.output === 'json') printJson(terminal, { members })
     else terminal.out(renderMembers(members))
     return EXIT.ok
@@ -73,9 +71,7 @@ const LEADER = defineCommand({
   positionals: {},
   options: OPTIONS,
   run: async (args, terminal) => {
-    const { leader, members, term } = await withClient(args, terminal, (client) =>
-      client.call(CLUSTER.getCluster),
-    )
+    const { leader, members, term } = await callOnce(args, terminal, CLUSTER.getCluster)
     if (leader === null) throw new CommandFailure(EXIT.unavailable, 'NO_LEADER: nobody leads now')
     const api = members.find(({ name }) => name === leader)?.api ?? null
     if (args.output === 'json') printJson(terminal, { leader, api, term })
@@ -92,12 +88,10 @@ const ADD = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     readHostPort('PEER', args.peer)
-    const answer = await withClient(args, terminal, (client) =>
-      client.call(CLUSTER.addMember, {
-        body: { peer: args.peer },
-        waitingFor: `${args.peer} to join`,
-      }),
-    )
+    const answer = await callOnce(args, terminal, CLUSTER.addMember, {
+      body: { peer: args.peer },
+      waitingFor: `${args.peer} to join`,
+    })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${answer.member.name} added\n`)
     return EXIT.ok
@@ -113,9 +107,9 @@ const REMOVE = defineCommand({
   positionals: { name: { describe: 'the member', required: true } },
   options: OPTIONS,
   run: async (args, terminal) => {
-    const answer = await withClient(args, terminal, (client) =>
-      client.call(CLUSTER.removeMember, { params: { name: args.name } }),
-    )
+    const answer = await callOnce(args, terminal, CLUSTER.removeMember, {
+      params: { name: args.name },
+    })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${args.name} removed\n`)
     return EXIT.ok
@@ -131,9 +125,9 @@ const PROMOTE = defineCommand({
   positionals: { name: { describe: 'the learner', required: true } },
   options: OPTIONS,
   run: async (args, terminal) => {
-    const answer = await withClient(args, terminal, (client) =>
-      client.call(CLUSTER.promoteMember, { params: { name: args.name } }),
-    )
+    const answer = await callOnce(args, terminal, CLUSTER.promoteMember, {
+      params: { name: args.name },
+    })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${args.name} promoted\n`)
     return EXIT.ok
@@ -153,12 +147,10 @@ const TRANSFER = defineCommand({
   options: OPTIONS,
   run: async (args, terminal) => {
     if (args.name === '') throw new UsageError('name a voter, or leave the name out')
-    const answer = await withClient(args, terminal, (client) =>
-      client.call(CLUSTER.transferLeadership, {
-        body: { name: args.name },
-        waitingFor: `${args.name ?? 'another voter'} to lead`,
-      }),
-    )
+    const answer = await callOnce(args, terminal, CLUSTER.transferLeadership, {
+      body: { name: args.name },
+      waitingFor: `${args.name ?? 'another voter'} to lead`,
+    })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`${answer.leader} leads\n`)
     return EXIT.ok

@@ -8,6 +8,7 @@ import {
   CONTROL_OPTION,
   OUTPUT_OPTION,
   withClient,
+  callOnce,
   type ClientArguments,
 } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
@@ -17,7 +18,7 @@ import { readKind } from '../parse/kind-argument.ts'
 import { printJson, printYaml } from '../output.ts'
 import { definitionTable } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait, type WaitArguments } from '../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeOnce, type WaitArguments } from '../rollout.ts'
 
 /** A table for people, YAML for editing, or JSON for programs. */
 export const SHOW_OPTIONS = {
@@ -119,9 +120,9 @@ export const EXPORT_COMMANDS = [
       },
     },
     run: async (args, terminal) => {
-      const config = await withClient(args, terminal, (client) =>
-        client.call(CONFIG.getConfig, { query: { revision: args.revision } }),
-      )
+      const config = await callOnce(args, terminal, CONFIG.getConfig, {
+        query: { revision: args.revision },
+      })
       const writable = config.definitions.filter(({ kind }) => !UNWRITABLE.has(kind))
       const selected = writable.filter(selectionOf(args))
       const named = kindsOf(args)
@@ -190,9 +191,7 @@ export async function deleteByName(
     query: { dryRun: isDry },
     headers: guard === undefined ? {} : { 'If-Match': `"${guard}"` },
   } as const
-  const answer = await withClient(args, terminal, (client) =>
-    writeAndWait({ client, terminal }, definitionContracts(kind).delete, call, args),
-  )
+  const answer = await writeOnce(args, terminal, definitionContracts(kind).delete, call)
   if (args.output === 'json') printJson(terminal, answer)
   else terminal.out(`${kind}/${args.name} deleted${isDry ? ' (dry run)' : ''}\n`)
   return reportRollout(answer.rollout, terminal)

@@ -14,7 +14,7 @@ import { fieldSeparator } from '../../shared/text/cookies.ts'
 import { isInternalHost } from '../../shared/routing/match/hosts.ts'
 import { explain } from '../../shared/routing/table.ts'
 import type { ExplainedRequest } from '../../shared/routing/types.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, withClient, callOnce } from '../client-options.ts'
 import { defineCommand, type Terminal } from '../command.ts'
 import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '../exit-codes.ts'
@@ -62,9 +62,7 @@ export const EXPLAIN_COMMANDS = [
       const request = readRequest(args.method, args.url, args.header ?? [])
       const explanation =
         args.file === undefined
-          ? await withClient(args, terminal, (client) =>
-              client.call(EXPLAIN_REQUEST, { query: queryOf(request) }),
-            )
+          ? await callOnce(args, terminal, EXPLAIN_REQUEST, { query: queryOf(request) })
           : explain(
               compileLoaded(await loadDefinitions(args.file, terminal, args)),
               viewOf(request),
@@ -91,9 +89,7 @@ async function explainConnection(
   const { url } = args
   const explanation =
     args.file === undefined
-      ? await withClient(args, terminal, (client) =>
-          client.call(EXPLAIN_STREAM, { query: { url } }),
-        )
+      ? await callOnce(args, terminal, EXPLAIN_STREAM, { query: { url } })
       : explainStream(compileLoaded(await loadDefinitions(args.file, terminal, args)), question)
   if (args.output === 'json') printJson(terminal, explanation)
   else terminal.out(renderStream(url, explanation, colours(terminal)))
@@ -242,7 +238,7 @@ function destination(matched: Matched): string {
 
 function mcpText({ method, name, repeatable, allowed }: NonNullable<Matched['mcp']>): string {
   const call = name === undefined ? method : `${method} ${name}`
-  const retries = repeatable === true ? 'sent again after a failure' : 'never sent twice'
+  const retries = repeatable ? 'sent again after a failure' : 'never sent twice'
   if (allowed === undefined) return `MCP ${call}: ${retries}`
   return `MCP ${call}: ${retries}, allowed for ${allowed.join(', ') || 'nobody'}`
 }

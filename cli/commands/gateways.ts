@@ -1,5 +1,5 @@
 import { GATEWAYS, type GatewayList } from '../../shared/api/gateways.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, callOnce } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { printJson } from '../output.ts'
@@ -22,9 +22,9 @@ export const GATEWAYS_COMMANDS = [
     positionals: { name: { describe: 'the gateway', required: true } },
     options: OPTIONS,
     run: async (args, terminal) => {
-      const answer = await withClient(args, terminal, (client) =>
-        client.call(GATEWAYS.forgetGateway, { params: { name: args.name } }),
-      )
+      const answer = await callOnce(args, terminal, GATEWAYS.forgetGateway, {
+        params: { name: args.name },
+      })
       if (args.output === 'json') printJson(terminal, answer)
       else terminal.out(`${args.name} forgotten\n`)
       return EXIT.ok
@@ -39,9 +39,7 @@ export const GATEWAYS_COMMANDS = [
     positionals: {},
     options: OPTIONS,
     run: async (args, terminal) => {
-      const gateways = await withClient(args, terminal, (client) =>
-        client.call(GATEWAYS.listGateways),
-      )
+      const gateways = await callOnce(args, terminal, GATEWAYS.listGateways)
       if (args.output === 'json') printJson(terminal, gateways)
       else if (gateways.items.length === 0) terminal.say('no gateway has connected yet')
       else terminal.out(render(gateways, colours(terminal)))

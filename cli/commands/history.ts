@@ -1,6 +1,6 @@
 import { CONFIG, type History, type Regained } from '../../shared/api/config.ts'
 import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, callOnce } from '../client-options.ts'
 import { defineCommand, type Terminal } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { UsageError } from '../failures.ts'
@@ -8,7 +8,7 @@ import { readKind } from '../parse/kind-argument.ts'
 import { printJson } from '../output.ts'
 import { regainedText } from '../render/regained.ts'
 import { printable, renderTable } from '../render/table.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeOnce } from '../rollout.ts'
 
 /** `raftway history`. */
 export const HISTORY_COMMANDS = [
@@ -39,9 +39,9 @@ export const HISTORY_COMMANDS = [
         throw new UsageError(`--limit must be 1 to ${PAGE_ITEMS_MAX} (PAGE_ITEMS_MAX)`)
       }
       const kind = args.kind === undefined ? undefined : readKind(args.kind)
-      const history = await withClient(args, terminal, (client) =>
-        client.call(CONFIG.getHistory, { query: { kind, name, limit, before } }),
-      )
+      const history = await callOnce(args, terminal, CONFIG.getHistory, {
+        query: { kind, name, limit, before },
+      })
       if (args.output === 'json') printJson(terminal, history)
       else if (history.items.length === 0) terminal.say('nothing has changed yet')
       else terminal.out(historyTable(history))
@@ -86,22 +86,15 @@ export const ROLLBACK_COMMANDS = [
     run: async (args, terminal) => {
       const revision = readRevision(args.revision)
       const isDry = args['dry-run'] === true
-      const answer = await withClient(args, terminal, (client) =>
-        writeAndWait(
-          { client, terminal },
-          CONFIG.rollBack,
-          {
-            query: { dryRun: isDry },
-            body: {
-              revision,
-              access: args.access,
-              message: args.message,
-              ifConfigRevision: args['if-revision'],
-            },
-          },
-          args,
-        ),
-      )
+      const answer = await writeOnce(args, terminal, CONFIG.rollBack, {
+        query: { dryRun: isDry },
+        body: {
+          revision,
+          access: args.access,
+          message: args.message,
+          ifConfigRevision: args['if-revision'],
+        },
+      })
       if (args.output === 'json') {
         printJson(terminal, answer)
       } else {

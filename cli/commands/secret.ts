@@ -1,5 +1,5 @@
 import { CONFIG } from '../../shared/api/config.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, callOnce } from '../client-options.ts'
 import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { printJson } from '../output.ts'
@@ -20,9 +20,10 @@ export const SECRET_COMMANDS = [
     },
     run: async (args, terminal) => {
       const isDry = args['dry-run'] === true
-      const answer = await withClient(args, terminal, (client) =>
-        client.call(CONFIG.reseal, { query: { dryRun: isDry }, body: {} }),
-      )
+      const answer = await callOnce(args, terminal, CONFIG.reseal, {
+        query: { dryRun: isDry },
+        body: {},
+      })
       const count = answer.results.length
       if (args.output === 'json') printJson(terminal, answer)
       else if (count === 0) terminal.out(`nothing to do: all is sealed with key ${answer.keyId}\n`)

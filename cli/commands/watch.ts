@@ -1,6 +1,6 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import type { z } from 'zod'
-import { CONFIG } from '../../shared/api/config.ts'
+import type { CONFIG } from '../../shared/api/config.ts'
 import type { Frozen } from '../../shared/api/contract.ts'
 import { CLIENT_RETRY_MS, WATCH_LINE_BYTES_MAX } from '../../shared/limits.ts'
 import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'

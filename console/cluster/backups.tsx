@@ -10,7 +10,7 @@ export function Backups() {
   const { data, error } = useApi<Cluster>('v1/cluster', { everyMs: 10_000 })
   const mayOperate = useMay('operate')
   if (data === null) return <Waiting error={error} />
-  const scheduled = data.members.filter(({ backup = null }) => backup !== null)
+  const scheduled = data.members.filter(({ backup }) => backup !== null)
   return (
     <>
       {scheduled.length === 0 ? (

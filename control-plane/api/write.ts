@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { BodyOf, Contract, ResponseOf, FieldsOf } from '../../shared/api/contract.ts'
-import { type WriteContract, WRITE } from '../../shared/api/common.ts'
+import type { WriteContract, WRITE } from '../../shared/api/common.ts'
 import { definitionKey } from '../../shared/changes.ts'
 import { unreachable } from '../../shared/assert.ts'
 import { writerOf, type DefinitionInput, type Kind } from '../../shared/definitions/kinds.ts'

@@ -11,8 +11,8 @@ import { COUNTERS_READ_MAX } from '../../shared/limits.ts'
 import { EVERYWHERE } from '../../shared/callers/merge-limits.ts'
 import type { GatewayReadings } from '../../shared/protocols/reading-protocol.ts'
 import { sliced } from '../../shared/process/slices.ts'
-import { GatewayRegistry } from './gateway-registry.ts'
-import { ReadingService } from './readings.ts'
+import type { GatewayRegistry } from './gateway-registry.ts'
+import type { ReadingService } from './readings.ts'
 
 type Consumer = Extract<Definition, { kind: 'Consumer' }>
 

@@ -4,7 +4,7 @@ import { replaceFile } from '../../shared/process/files.ts'
 import {
   CONTROL_OPTION,
   OUTPUT_OPTION,
-  withClient,
+  callOnce,
   type ClientArguments,
 } from '../../cli/client-options.ts'
 import { defineCommand, type Terminal } from '../../cli/command.ts'
@@ -176,9 +176,9 @@ export function checkImported(definitions: readonly ImportedDefinition[]): reado
 /** Refuses an import of Defaults if the cluster has some, because they would be replaced. */
 async function refuseSecond(args: ClientArguments, terminal: Terminal): Promise<void> {
   try {
-    await withClient(args, terminal, (client) =>
-      client.call(definitionContracts('Defaults').get, { params: { name: 'default' } }),
-    )
+    await callOnce(args, terminal, definitionContracts('Defaults').get, {
+      params: { name: 'default' },
+    })
   } catch (error) {
     if (!(error instanceof ApiProblem)) throw error
     if (error.status === 404) return

@@ -3,7 +3,7 @@ import { adoptionSchema } from '../protocols/adoption-protocol.ts'
 import { countsReportSchema } from '../protocols/count-protocol.ts'
 import { readingsResponseSchema } from '../protocols/reading-protocol.ts'
 import { renewalCallSchema, renewalStateSchema } from '../protocols/renewal-protocol.ts'
-import { usageReportSchema } from '../protocols/usage-protocol.ts'
+import { usageReportSchema, usageResponseSchema } from '../protocols/usage-protocol.ts'
 import { alarmsSchema, gatewayReportSchema } from '../protocols/watch-protocol.ts'
 import { revisionSchema } from './common.ts'
 import { GATEWAYS_MAX, HOST_CHARS_MAX } from '../limits.ts'
@@ -41,17 +41,6 @@ const gatewaysSchema = z.strictObject({
         .string()
         .nullable()
         .describe('Host and port on which it takes requests, as this cluster sees it.'),
-    }),
-  ),
-})
-
-const totalsSchema = z.strictObject({
-  totals: z.array(
-    z.strictObject({
-      consumer: z.string(),
-      quota: z.string(),
-      startMs: z.int(),
-      used: z.int(),
     }),
   ),
 })
@@ -123,7 +112,7 @@ export const GATEWAYS = defineContracts('Gateways', {
     isFrequent: true,
     summary: 'Gateways say what was used of quotas, and get the totals',
     body: usageReportSchema,
-    response: totalsSchema,
+    response: usageResponseSchema,
     errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
   },
   relayUsage: {
@@ -133,7 +122,7 @@ export const GATEWAYS = defineContracts('Gateways', {
     isFrequent: true,
     summary: 'Nodes pass the usage reports of many gateways to the leader',
     body: z.strictObject({ reports: z.array(usageReportSchema).max(GATEWAYS_MAX) }),
-    response: z.strictObject({ responses: z.array(totalsSchema) }),
+    response: z.strictObject({ responses: z.array(usageResponseSchema) }),
     errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
   },
   adoptKey: {

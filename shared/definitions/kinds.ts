@@ -130,6 +130,7 @@ export const KINDS = {
     summary: 'What gateways have to drop from their HTTP caches; written by `raftway cache purge`.',
     writtenBy: 'POST /v1/cache/purge',
   },
+  // oxlint-disable-next-line typescript/no-generated-empty-object-type -- empty until an extension adds a kind
   ...(Object.fromEntries<KindSpec>(EXTENSION_KINDS) as Record<ExtensionKind, KindSpec>),
 } as const satisfies Record<string, KindSpec>
 
@@ -159,6 +160,7 @@ export type DefinitionInput =
   | Named<'Token', TokenSpec>
   | Named<'Revocation', RevocationSpec>
   | Named<'Purge', PurgeSpec>
+  // oxlint-disable-next-line typescript/no-redundant-type-constituents -- never, until an extension adds a kind
   | { [K in ExtensionKind]: Named<K, Readonly<Record<string, unknown>>> }[ExtensionKind]
 
 /**

@@ -32,12 +32,17 @@ export type UsageReport = z.infer<typeof usageReportSchema>
 export type UsageCount = UsageReport['counts'][number]
 
 /** The cluster's total of a quota in the period that began at `startMs`. */
-export type UsageTotal = {
-  readonly consumer: string
-  readonly quota: string
-  readonly startMs: number
-  readonly used: number
-}
+export type UsageTotal = Readonly<z.infer<typeof totalSchema>>
+
+const totalSchema = z.strictObject({
+  consumer: z.string(),
+  quota: z.string(),
+  startMs: z.int(),
+  used: z.int(),
+})
+
+/** See `UsageResponse`. */
+export const usageResponseSchema = z.strictObject({ totals: z.array(totalSchema) })
 
 /** The response to a report: a total for each count in it, for the calendar period that the count names. */
 export type UsageResponse = { readonly totals: readonly UsageTotal[] }

@@ -1,9 +1,9 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION } from '../../client-options.ts'
 import { defineCommand } from '../../command.ts'
 import { tellSecret } from '../../consumers/options.ts'
 import { printJson } from '../../output.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const
 
@@ -26,9 +26,7 @@ const CREATE = defineCommand({
   },
   run: async (args, terminal) => {
     const input = { params: { name: args.consumer }, body: { keyId: args['key-id'] } }
-    const made = await withClient(args, terminal, (client) =>
-      writeAndWait({ client, terminal }, CONSUMERS.createHmacSecret, input, args),
-    )
+    const made = await writeOnce(args, terminal, CONSUMERS.createHmacSecret, input)
     if (args.output === 'json') printJson(terminal, made)
     else tellSecret(terminal, made.secret ?? '', `secret for keyId ${made.hmac.keyId}`)
     return reportRollout(made.rollout, terminal)
@@ -43,9 +41,7 @@ const REVOKE = defineCommand({
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
     const params = { name: args.consumer, keyId: args['key-id'] }
-    const answer = await withClient(args, terminal, (client) =>
-      writeAndWait({ client, terminal }, CONSUMERS.revokeHmacSecret, { params }, args),
-    )
+    const answer = await writeOnce(args, terminal, CONSUMERS.revokeHmacSecret, { params })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`secret ${args['key-id']} of ${args.consumer} revoked\n`)
     return reportRollout(answer.rollout, terminal)

@@ -1,12 +1,12 @@
 import { type ApiKey, CONSUMERS } from '../../../shared/api/consumers.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, callOnce } from '../../client-options.ts'
 import { defineCommand } from '../../command.ts'
 import { keyState, keyText } from '../../consumers/keys.ts'
 import { readEnd, readSeconds, tellSecret } from '../../consumers/options.ts'
 import { EXIT } from '../../exit-codes.ts'
 import { printJson } from '../../output.ts'
 import { renderTable } from '../../render/table.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose key', required: true } } as const
 const KEY = { ...CONSUMER, key: { describe: 'its name', required: true } } as const
@@ -32,14 +32,10 @@ const CREATE = defineCommand({
   },
   run: async (args, terminal) => {
     const body = { name: args.name, ...endOf(args) }
-    const made = await withClient(args, terminal, (client) =>
-      writeAndWait(
-        { client, terminal },
-        CONSUMERS.createKey,
-        { params: { name: args.consumer }, body },
-        args,
-      ),
-    )
+    const made = await writeOnce(args, terminal, CONSUMERS.createKey, {
+      params: { name: args.consumer },
+      body,
+    })
     if (args.output === 'json') printJson(terminal, made)
     else tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
     return reportRollout(made.rollout, terminal)
@@ -69,14 +65,10 @@ const ROTATE = defineCommand({
   run: async (args, terminal) => {
     const overlapSeconds = readSeconds('--overlap', args.overlap)
     const body = { name: args.name, overlapSeconds, ...endOf(args) }
-    const made = await withClient(args, terminal, (client) =>
-      writeAndWait(
-        { client, terminal },
-        CONSUMERS.rotateKey,
-        { params: { name: args.consumer, key: args.key }, body },
-        args,
-      ),
-    )
+    const made = await writeOnce(args, terminal, CONSUMERS.rotateKey, {
+      params: { name: args.consumer, key: args.key },
+      body,
+    })
     if (args.output === 'json') printJson(terminal, made)
     else {
       tellSecret(terminal, made.secret ?? '', `key ${made.key?.name} of ${args.consumer}`)
@@ -93,14 +85,9 @@ const REVOKE = defineCommand({
   positionals: KEY,
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const answer = await withClient(args, terminal, (client) =>
-      writeAndWait(
-        { client, terminal },
-        CONSUMERS.revokeKey,
-        { params: { name: args.consumer, key: args.key } },
-        args,
-      ),
-    )
+    const answer = await writeOnce(args, terminal, CONSUMERS.revokeKey, {
+      params: { name: args.consumer, key: args.key },
+    })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`key ${args.key} of ${args.consumer} revoked\n`)
     return reportRollout(answer.rollout, terminal)
@@ -114,9 +101,9 @@ const LIST = defineCommand({
   positionals: CONSUMER,
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const found = await withClient(args, terminal, (client) =>
-      client.call(CONSUMERS.listKeys, { params: { name: args.consumer } }),
-    )
+    const found = await callOnce(args, terminal, CONSUMERS.listKeys, {
+      params: { name: args.consumer },
+    })
     if (args.output === 'json') printJson(terminal, found)
     else if (found.items.length > 0) terminal.out(keyTable(found.items, Date.now()))
     else terminal.say(`${args.consumer} has no key`)

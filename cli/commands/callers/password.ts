@@ -1,11 +1,11 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import { PASSWORD_CHARS_MAX } from '../../../shared/limits.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION } from '../../client-options.ts'
 import { defineCommand, type Terminal } from '../../command.ts'
 import { tellSecret } from '../../consumers/options.ts'
 import { UsageError } from '../../failures.ts'
 import { printJson } from '../../output.ts'
-import { reportRollout, WAIT_OPTIONS, writeAndWait } from '../../rollout.ts'
+import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const
 
@@ -29,9 +29,7 @@ const SET = defineCommand({
     const { consumer, username = consumer } = args
     const given = args.generate === true ? {} : { password: await readPassword(terminal) }
     const input = { params: { name: consumer }, body: { username, ...given } }
-    const made = await withClient(args, terminal, (client) =>
-      writeAndWait({ client, terminal }, CONSUMERS.setPassword, input, args),
-    )
+    const made = await writeOnce(args, terminal, CONSUMERS.setPassword, input)
     if (args.output === 'json') printJson(terminal, made)
     else if (made.password === undefined) terminal.say(`password of ${username} set`)
     else tellSecret(terminal, made.password, `password of ${username}`)
@@ -47,9 +45,7 @@ const REVOKE = defineCommand({
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
     const params = { name: args.consumer, username: args.username }
-    const answer = await withClient(args, terminal, (client) =>
-      writeAndWait({ client, terminal }, CONSUMERS.revokePassword, { params }, args),
-    )
+    const answer = await writeOnce(args, terminal, CONSUMERS.revokePassword, { params })
     if (args.output === 'json') printJson(terminal, answer)
     else terminal.out(`password of ${args.username} revoked\n`)
     return reportRollout(answer.rollout, terminal)

@@ -1,4 +1,4 @@
-import { CONFIG } from '../../../shared/api/config.ts'
+import type { CONFIG } from '../../../shared/api/config.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import { withAccessOf } from '../../../shared/definitions/consumers/consumer-access.ts'
 import {

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { CONFIG, type Regained } from '../../../shared/api/config.ts'
+import type { CONFIG, Regained } from '../../../shared/api/config.ts'
 import { getsInAgain, getsInNoMore } from '../../../shared/definitions/consumers/consumer-access.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 import { withOpenSecrets } from '../../access/seal-definition.ts'

@@ -15,7 +15,7 @@ import { Forgetting } from './forgetting.ts'
 const NODE_MS_MAX = 10_000
 
 /** What all nodes answered. `missing`: names of the nodes that did not. */
-export type Gathered<T> = { readonly parts: readonly T[]; readonly missing: readonly string[] }
+type Gathered<T> = { readonly parts: readonly T[]; readonly missing: readonly string[] }
 
 type TrafficOptions = NodeCallsOptions & {
   readonly logger: Logger

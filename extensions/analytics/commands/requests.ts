@@ -2,7 +2,7 @@ import { createWriteStream } from 'node:fs'
 import { rename, rm } from 'node:fs/promises'
 import { extname } from 'node:path'
 import { pipeline } from 'node:stream/promises'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../../cli/client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, withClient, callOnce } from '../../../cli/client-options.ts'
 import { defineCommand } from '../../../cli/command.ts'
 import { EXIT } from '../../../cli/exit-codes.ts'
 import { UsageError } from '../../../cli/failures.ts'
@@ -62,9 +62,9 @@ const FORGET = defineCommand({
   positionals: { consumer: { describe: 'name of the Consumer', required: true } },
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
-    const forgotten = await withClient(args, terminal, (client) =>
-      client.call(ANALYTICS.forgetConsumer, { params: { name: args.consumer } }),
-    )
+    const forgotten = await callOnce(args, terminal, ANALYTICS.forgetConsumer, {
+      params: { name: args.consumer },
+    })
     const { later } = forgotten
     if (args.output === 'json') printJson(terminal, forgotten)
     else terminal.out(`the records of ${args.consumer} are deleted\n`)
@@ -89,9 +89,7 @@ const LIST = defineCommand({
   },
   run: async (args, terminal) => {
     const query = { ...selectionQuery(args), limit: args.limit }
-    const found = await withClient(args, terminal, (client) =>
-      client.call(ANALYTICS.listRequests, { query }),
-    )
+    const found = await callOnce(args, terminal, ANALYTICS.listRequests, { query })
     if (args.output === 'json') {
       printJson(terminal, found)
       return EXIT.ok

@@ -1,3 +1,4 @@
+import type { MessagePort } from 'node:worker_threads'
 import type { WorkerCache } from '../store/worker-cache.ts'
 import { isStreamType } from '../../../shared/text/type-patterns.ts'
 import { errorOf } from '../../../gateway/plugin.ts'

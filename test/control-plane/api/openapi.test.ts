@@ -29,7 +29,7 @@ test('the public document has servers, and no call that only gateways and nodes 
   const { text, body } = await call(running.url(0), 'GET /openapi.json')
   expect(body.servers).toContainEqual(expect.objectContaining({ url: '.' }))
   const internal = [...GATEWAY_CALLS, 'POST /v1/usage-reports', 'POST /v1/enrolments']
-  expect(internal.filter((route) => route.split(' ')[1]! in body.paths)).toEqual([])
+  expect(internal.filter((route) => Object.hasOwn(body.paths, route.split(' ')[1]!))).toEqual([])
   expect(text).not.toMatch(/"name":"(gateway|label\.\*)","in"|x-component|isInternal/)
 })
 

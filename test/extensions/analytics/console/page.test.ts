@@ -1,11 +1,17 @@
 // Goal: from a chart down to the one request that failed. Method: records as gateways send them, a real node and browser.
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
-import { encodeRecords } from '../../shared/records/codec.ts'
-import { Fleet } from '../processes/processes.ts'
-import { accessRecord } from '../shared/records/access-record.ts'
-import { needs } from '../skips/needs.ts'
-import { errorsOf, expectAccessible, expectFits, shoot, useBrowser } from './support/browser.ts'
+import { encodeRecords } from '../../../../shared/records/codec.ts'
+import { Fleet } from '../../../processes/processes.ts'
+import { accessRecord } from '../../../shared/records/access-record.ts'
+import { needs } from '../../../skips/needs.ts'
+import {
+  errorsOf,
+  expectAccessible,
+  expectFits,
+  shoot,
+  useBrowser,
+} from '../../../console/support/browser.ts'
 
 const browser = useBrowser()
 let fleet: Fleet

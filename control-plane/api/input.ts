@@ -149,7 +149,7 @@ function queryValue(given: URLSearchParams, name: string, wrapped: z.ZodType): u
   if (schema instanceof z.ZodArray) return texts
   if (texts.length > 1) return new Unreadable('is given more than once')
   if (schema instanceof z.ZodNumber) {
-    const value = /^-?\d{1,16}$/.test(text) ? Number(text) : Number.NaN
+    const value = /^(\d|-[1-9])\d{0,15}$/.test(text) ? Number(text) : Number.NaN
     if (schema.safeParse(value).success) return value
     return new Unreadable(`must be an integer from ${schema.minValue} to ${schema.maxValue}`)
   }

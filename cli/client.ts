@@ -3,7 +3,6 @@ import type { IncomingMessage } from 'node:http'
 import { hostname, userInfo } from 'node:os'
 import { setTimeout as pause } from 'node:timers/promises'
 import { z } from 'zod'
-import { CONFIG } from '../shared/api/config.ts'
 import {
   type Contract,
   type InputOf,
@@ -153,6 +152,7 @@ export class ControlClient {
    * revision.
    */
   async openWatch(from: number | null, signal: AbortSignal): Promise<AsyncIterable<Uint8Array>> {
+    const { CONFIG } = await import('../shared/api/config.ts')
     const call = callOf(CONFIG.watch, { query: { from: from ?? undefined } })
     const answer = await this.#request(call, CLIENT_REQUEST_MS, signal)
     if (answer.statusCode !== 200) throw problemOf(statusOf(answer), await this.#read(answer))

@@ -1,4 +1,3 @@
-import { GATEWAYS } from '../shared/api/gateways.ts'
 import type { ResponseOf } from '../shared/api/contract.ts'
 import type { Rollout, WriteContract } from '../shared/api/common.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
@@ -75,6 +74,8 @@ export function reportRollout(rollout: Rollout | undefined, terminal: Terminal):
 
 /** Describes how many gateways have the change, and which do not. */
 async function lookAtGateways(client: ControlClient): Promise<string> {
+  // Loaded only here, so that commands that do not wait start faster.
+  const { GATEWAYS } = await import('../shared/api/gateways.ts')
   const { items } = await client.call(GATEWAYS.listGateways)
   const connected = items.filter((gateway) => gateway.connected)
   const behind = connected.filter(

@@ -500,6 +500,7 @@ test.each([
   // Half the processor time of a command that only prints something.
   ['raftway get runs', 'the schemas of definitions', './spec-schemas.ts', GET],
   ['raftway get runs', 'other parsers', '(saxes|jsonc-parser|csv-parse/sync)', GET],
+  ['raftway get runs', 'the protocols of gateways', '../protocols/watch-protocol.ts', GET],
   ['raftway get runs', 'YAML', 'yaml', GET],
   ['raftway get runs', 'a second HTTP client', 'undici', GET],
   ['raftway get runs', 'a WebSocket client', 'node:http', GET],

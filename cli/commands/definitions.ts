@@ -1,4 +1,3 @@
-import { CONFIG } from '../../shared/api/config.ts'
 import { type DefinitionContracts, definitionContracts } from '../../shared/api/definitions.ts'
 import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { InputOf } from '../../shared/api/contract.ts'
@@ -120,6 +119,8 @@ export const EXPORT_COMMANDS = [
       },
     },
     run: async (args, terminal) => {
+      // Loaded only here, so that `raftway get` starts faster.
+      const { CONFIG } = await import('../../shared/api/config.ts')
       const config = await callOnce(args, terminal, CONFIG.getConfig, {
         query: { revision: args.revision },
       })

@@ -6,15 +6,15 @@ import { Supervisor, type GatewayPorts } from './process/supervisor.ts'
 
 /** A gateway running in this process. */
 export type RunningGateway = GatewayPorts & {
-  /** Serves on for `stopDelayMs`. Then it stops accepting, finishes requests within `drainMs`, and releases everything. */
+  /** Keeps serving for `stopDelayMs`. Then it stops accepting, finishes requests within `drainMs`, and releases everything. */
   stop(): Promise<void>
   /** Reopens the access log after another program has renamed it. */
   reopenRecords(): void
 }
 
 /**
- * Starts a gateway. Resolves when all ports listen, without waiting for a config. Without a logger, it logs JSON lines
- * to stderr. Throws INVALID_REQUEST for invalid options, and the system's error if a port is taken.
+ * Starts a gateway. Resolves when all ports listen, without waiting for a config. Without a logger, it logs JSON lines to stderr.
+ * Throws INVALID_REQUEST for invalid options, and the system's error if a port is in use.
  */
 export async function startGateway(
   options: GatewayOptions,

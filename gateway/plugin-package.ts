@@ -1,8 +1,8 @@
-// What operators' own plugins import from `raftway/plugin`.
+// The exports of `raftway/plugin`, for operators' plugins.
 
 export * from './plugin.ts'
 export { z } from 'zod'
-/** The schema of an option that names a Secret: `{secret: NAME}`. `services.secrets` returns its text. */
+/** The schema of an option that references a Secret: `{secret: NAME}`. `services.secrets` returns its text. */
 export { secretNameSchema } from '../shared/definitions/token-checks.ts'
 export { declarePlugin, type PluginDeclaration } from '../shared/plugins/declare.ts'
 export type { PluginManifest } from '../shared/plugins/manifest.ts'

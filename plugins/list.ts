@@ -158,7 +158,7 @@ export const PLUGINS = {
     manifest: headers,
     refuses: false,
   },
-  // Its 410 protects nothing, so other spellings of a path need no care.
+  // Its 410 protects nothing, so other spellings of a path need no check.
   deprecation: {
     declared: () => import('./deprecation/options.ts'),
     code: () => import('./deprecation/plugin.ts'),
@@ -204,7 +204,7 @@ type PluginLine = {
   readonly knowsCallers?: true
 }
 
-/** A fixed 403 protects a path as much as a check does, and a fixed 503 closes it. Redirects and mocks protect nothing. */
+/** A fixed 403 protects a path as well as a check does, and a fixed 503 closes it. Redirects and mocks protect nothing. */
 function isRefusal(options: unknown): boolean {
   const { status = 200 } = options as { readonly status?: number }
   return (status >= 400 && status < 500) || status === 503
@@ -227,7 +227,7 @@ export const WITH_CALLERS: readonly string[] = [AUTHENTICATION, LIMITER, 'quota'
 /** Plugins of Defaults that also apply to a request that matches no route. */
 export const WITHOUT_ROUTE: readonly string[] = ['cors', 'headers']
 
-/** From this plugin on, plugins count requests or report counts. */
+/** This plugin and all later ones count requests or report counts. */
 export const FIRST_TO_COUNT: PluginName = 'usage'
 
 /** The plugins that authenticate clients, in the order in which they handle a request. */
@@ -247,7 +247,7 @@ export const REFUSING: readonly string[] = [
   ...OWN_NAMES,
 ]
 
-/** Returns the options of a plugin if it may refuse requests with them. Undefined: it is not there, or never refuses. */
+/** Returns the options of a plugin if it may refuse requests with them. Undefined: it is absent, or never refuses. */
 export function refusalOf(set: Readonly<Record<string, unknown>>, name: string): unknown {
   const options = set[name]
   const isRefusing = options !== undefined && (CONDITIONS.get(name)?.(options) ?? true)

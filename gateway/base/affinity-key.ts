@@ -17,8 +17,8 @@ export function makeAffinityMemory(): AffinityMemory {
 }
 
 /**
- * The key that signs which target a client's session belongs to. Nodes tell all gateways of a cluster the same one. A gateway
- * without nodes makes its own. The key is kept in the data directory, if there is one, so that sessions survive a restart.
+ * The key that signs a client's session affinity. Nodes send the same key to all gateways of a cluster. A gateway without nodes
+ * generates its own. The key is kept in the data directory, if there is one, so that sessions survive a restart.
  */
 export class AffinityKey {
   readonly memory = makeAffinityMemory()
@@ -42,7 +42,7 @@ export class AffinityKey {
     }
   }
 
-  /** A node told the key of its cluster. Never rejects. */
+  /** Adopts the cluster's key, as received from a node. Never rejects. */
   async learn(text: string): Promise<void> {
     const key = readAffinityKey(text)
     if (key === null || key.equals(Buffer.from(new Uint8Array(this.memory)))) return

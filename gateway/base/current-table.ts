@@ -12,7 +12,7 @@ export class CurrentTable {
   table: RoutingTable = EMPTY_TABLE
   /** Whether the gateway ever had a config. An empty config counts. */
   hasConfig = false
-  /** Whether a target could read some path as that of a stricter route. */
+  /** Whether a target could interpret some path as belonging to a stricter route. */
   hasGuards = false
 
   /** Whether a route with this id exists now. */

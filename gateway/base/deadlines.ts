@@ -1,10 +1,10 @@
-/** Deadlines of connections pass up to this late. */
+/** Connection deadlines fire up to this late. */
 export const DEADLINE_STEP_MS = 20
 
 /** Called when a deadline has passed. */
 type DeadlineOwner = { onDeadline(): void }
 
-/** Longest time of a timer in Node. */
+/** Longest timer delay that Node supports. */
 const TIMER_MS_MAX = 2 ** 31 - 1
 
 /** Creates the deadlines of a worker's connections. */
@@ -17,7 +17,7 @@ export class Deadlines {
     this.now = now
   }
 
-  /** After `close`, no deadline passes any more. */
+  /** After `close`, no deadline fires. */
   get isClosed(): boolean {
     return this.#isClosed
   }
@@ -33,13 +33,13 @@ export class Deadlines {
 }
 
 /**
- * One deadline. It can be set any number of times. Nearly every request moves one further out, which only writes a number:
- * the timer looks at it when it fires. Passes up to DEADLINE_STEP_MS late, never early.
+ * A reusable deadline. Nearly every request extends one, which only writes a number that the timer checks when it fires. Expires up to
+ * DEADLINE_STEP_MS late, never early.
  */
 export class Deadline {
   readonly #deadlines: Deadlines
   readonly #owner: DeadlineOwner
-  /** When it passes. Infinity while it is not set. */
+  /** Expiry time. Infinity while it is not set. */
   #at = Number.POSITIVE_INFINITY
   #timer: NodeJS.Timeout | null = null
   #firesAt = Number.POSITIVE_INFINITY
@@ -49,12 +49,11 @@ export class Deadline {
     this.#owner = owner
   }
 
-  /** Whether it is set. */
   get isSet(): boolean {
     return this.#at !== Number.POSITIVE_INFINITY
   }
 
-  /** Passes in `ms`, unless it is set again or cleared before. */
+  /** Expires in `ms`, unless it is reset or cleared first. */
   set(ms: number): void {
     this.#at = this.#deadlines.now() + ms
     if (this.#at < this.#firesAt) this.#start(ms)

@@ -2,7 +2,7 @@ import type { Logger } from '../../shared/logger.ts'
 
 /** At start with a saved config: how long to wait for a node's first response. */
 const FIRST_RESPONSE_MS_MAX = 1_000
-/** How long requests may wait in all for a missed config, until the gateway has caught up once. */
+/** Total time that requests may wait for a missed config, until the gateway has caught up once. */
 const CATCH_UP_MS_MAX = 5_000
 
 export type CatchUpParts = {
@@ -47,8 +47,8 @@ export class CatchUp {
   }
 
   /**
-   * A node responded. `revision` is its newest one, or null if it does not say. `isAstray`: the gateway's config does
-   * not exist in the cluster.
+   * A node responded. `revision` is its newest one, or null if it reports none. `isAstray`: the gateway's config does not exist in the
+   * cluster.
    */
   answered(revision: number | null, isAstray: boolean): void {
     const served = this.#served

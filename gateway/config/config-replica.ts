@@ -182,7 +182,7 @@ export class ConfigReplica {
     this.consumerStore.abandon()
   }
 
-  /** Loads a complete config at once. */
+  /** Loads a complete config in one call. */
   snapshot(whole: {
     readonly revision: number
     readonly hash: string

@@ -101,7 +101,7 @@ export class CountReporter {
     this.#linked = null
   }
 
-  /** On a link the node sends by itself, so a gateway without counts is mostly silent. */
+  /** On a link the node pushes updates, so a gateway without counts is mostly silent. */
   #askIfDue(): void {
     this.#addSources()
     if (this.#linked === null || this.#linked.isRenewalDue || this.#sum.size > 0) this.#ask()
@@ -131,7 +131,7 @@ export class CountReporter {
     this.#seedTimer.unref()
   }
 
-  /** Counts stay in the sum while the link cannot take them. */
+  /** Counts accumulate while the link is congested. */
   #send(linked: LinkedCounts): void {
     if (!linked.link.isOpen || linked.link.isCongested) return
     this.#addSources()

@@ -31,9 +31,9 @@ export type DirectoryConfig = {
 }
 
 /**
- * Reads the config from a directory of definitions or a single file, instead of a node. Nodes or people write the
- * files, in the format of `raftway apply -f`. Any change reloads everything. If one file is invalid, the old config
- * stays, and the log lists every issue.
+ * Reads the config from a directory of definitions or a single file, instead of a node. Nodes or operators write the files, in the
+ * format of `raftway apply -f`. Any change reloads everything. If one file is invalid, the old config stays, and the log lists every
+ * issue.
  */
 export class DefinitionsDirectory {
   readonly #path: string
@@ -56,8 +56,8 @@ export class DefinitionsDirectory {
   }
 
   /**
-   * Reads the directory, then reloads it on every change. Resolves after the first reading. Throws if that fails:
-   * UnreadableInput, or INVALID_DEFINITION with every issue.
+   * Reads the directory, then reloads it on every change. Resolves after the first load. Throws if that fails: UnreadableInput, or
+   * INVALID_DEFINITION with every issue.
    */
   async start(): Promise<void> {
     await this.#read()
@@ -88,7 +88,7 @@ export class DefinitionsDirectory {
   }
 
   async #readAgain(): Promise<void> {
-    // Two concurrent readings could finish in the wrong order.
+    // Two concurrent loads could finish in the wrong order.
     while (this.#reading !== null) await this.#reading
     this.#reading = this.#read()
       .catch((error: unknown) => this.#refuse(error))
@@ -169,7 +169,7 @@ function refusalOf(issues: readonly PlacedIssue[]): RaftwayError {
   return new RaftwayError('INVALID_DEFINITION', lines.join('\n'), { issues })
 }
 
-/** Returns the revisions that a node wrote into a definition. Files by people have none. */
+/** Returns the revisions that a node wrote into a definition. Hand-written files have none. */
 function numbersOf(value: unknown): {
   readonly revision: number
   readonly createdRevision: number
@@ -186,7 +186,7 @@ async function readRevision(root: string): Promise<number | null> {
     const revision = Number((await readFile(join(root, 'REVISION'), 'utf8')).trim())
     return Number.isSafeInteger(revision) && revision >= 0 ? revision : null
   } catch {
-    // Directories by people have none.
+    // Hand-written directories have none.
     return null
   }
 }

@@ -39,14 +39,11 @@ export type FollowerSink = {
   onDelta(delta: Delta, isTrusted: boolean): void
   /** A watch opened, or the last one ended. `link` is null if the watch has none. */
   onConnection(status: ConnectionStatus, link: NodeLink | null): void
-  /**
-   * New requests must wait, because a node has changes that this gateway may lack, or need not wait any longer.
-   * Optional.
-   */
+  /** Holds new requests while a node has changes that this gateway may lack, or releases them. Optional. */
   onHold?(isHeld: boolean): void
   /** No node can be watched. The gateway keeps trying. Optional. */
   onAlone?(): void
-  /** The key of the cluster for sessions of clients. Optional. */
+  /** The cluster's session affinity key. Optional. */
   onAffinityKey?(key: string): void
   /** The watched node asks for the values of counters. Optional. */
   onAsked?(request: ReadingRequest): void
@@ -66,7 +63,7 @@ export type ConnectionStatus = {
   readonly reason: string | null
 }
 
-/** After this many rounds of failed attempts, an earlier link no longer proves that upgrades arrive. */
+/** After this many rounds of failed attempts, an earlier link no longer proves that upgrades get through. */
 const LINK_ROUNDS_MAX = 3
 
 const SILENT_WATCH =
@@ -99,7 +96,7 @@ export class ConfigFollower {
   #needsSnapshot = false
   /** Why the watched node may miss changes. Null while it follows the cluster. */
   #stale: string | null = null
-  /** Start of the last absence of all nodes that was logged as a warning. */
+  /** Start of the last outage of all nodes that was logged as a warning. */
   #absence: number | null = null
   #isStopped = false
   #status: ConnectionStatus
@@ -124,7 +121,7 @@ export class ConfigFollower {
     this.#reporter = new Reporter({ name, access: this.#access }, (failure) => {
       const { reason, isSilence } = failure
       logger.debug({ url: this.#status.url, reason }, 'a report did not arrive')
-      // The watch of a frozen node, or behind a cut cable, looks like one without news.
+      // A watch on a frozen node or a broken network looks like an idle one.
       if (isSilence) this.#heardStale(`it does not respond to reports: ${reason}`)
     })
     this.#search = new ReadyNodeSearch({
@@ -159,7 +156,7 @@ export class ConfigFollower {
     this.#catchUp.listening()
   }
 
-  /** Tells the node that this gateway has stopped serving, then stops. */
+  /** Notifies the node that this gateway has stopped serving, then stops. */
   async leave(): Promise<void> {
     await this.#reporter.sayStopped()
     this.stop()
@@ -366,7 +363,7 @@ export class ConfigFollower {
     const nodes = this.#urls.length
     if (isConnected || this.#failures >= nodes) this.#catchUp.alone()
     if (this.#failures >= nodes) this.#sink.onAlone?.()
-    // A proxy may have come between this gateway and the node.
+    // A proxy may have been added between this gateway and the node.
     if (this.#failures > LINK_ROUNDS_MAX * nodes) this.#linked.delete(url)
     const { fleetSize } = this.#reporter
     const failed = { failures: this.#failures, nodes, isRefused, fleetSize, chance: Math.random() }
@@ -394,7 +391,7 @@ export class ConfigFollower {
 
   #tellFailure(url: string, { reason, isRefused }: WatchEnd): void {
     const { logger, name } = this.#options
-    // A refusal lasts until somebody acts, so log it as a warning.
+    // A refusal lasts until an operator acts, so log it as a warning.
     if (!isRefused || this.#refusals.has(reason)) {
       logger.debug({ url, reason }, 'a node cannot be watched')
       return

@@ -17,8 +17,8 @@ export type WorkerChange = {
 }
 
 /**
- * Stands in for Defaults that the schemas refuse. Workers cannot use it either, and so take no new versions of Apis,
- * which may rely on the protection of the real ones.
+ * Stands in for Defaults that the schemas refuse. Workers cannot use it either, so they accept no new versions of APIs, which may rely
+ * on the real Defaults for protection.
  */
 const UNUSABLE_DEFAULTS = JSON.stringify({
   kind: 'Defaults',
@@ -58,10 +58,7 @@ export class ServedConfig {
     return [...refused, ...this.#consumers.closed, ...uncompiled]
   }
 
-  /**
-   * Shows the Consumers of a saved config to workers from a step on. `check` validates them if another version wrote
-   * the file.
-   */
+  /** Publishes the Consumers of a saved config to workers, starting at a step. `check` validates them if another version wrote the file. */
   restoreConsumers(loaded: LoadedConfig, check: CheckText | null, step: number): void {
     this.#consumers.restore(step, loaded, check)
   }
@@ -189,10 +186,7 @@ export class ServedConfig {
     }
   }
 
-  /**
-   * Returns the config for the last-good file, or null without one. The maps are shared: read them at once, or copy
-   * them.
-   */
+  /** Returns the config for the last-good file, or null without one. The maps are shared: read them immediately, or copy them. */
   saved(): SavedConfig | null {
     const { clusterId, revision, hash, texts, consumerStore } = this.replica
     if (revision === null) return null

@@ -45,8 +45,8 @@ export class ServedConsumers {
   }
 
   /**
-   * Shows all Consumers of a saved config from a step on, except refused ones. Those were refused when it was saved, or
-   * are refused by `check`.
+   * Publishes all Consumers of a saved config, starting at a step, except refused ones. Those were refused when it was saved, or are
+   * refused by `check`.
    */
   restore(
     step: number,
@@ -73,7 +73,7 @@ export class ServedConsumers {
     }
   }
 
-  /** Shows the changes of a step to workers. `reasons`: key → why a definition cannot be used. */
+  /** Publishes the changes of a step to workers. `reasons`: key → why a definition cannot be used. */
   step(
     step: number,
     { added, removed }: ConsumerDelta,

@@ -11,7 +11,7 @@ export type LineResult =
   /** The node has sent everything it has. `stale`: why the cluster may have more, or null. */
   | { readonly type: 'alive'; readonly stale: string | null }
   | { readonly type: 'nothing' }
-  /** The node asks a question. */
+  /** The node requests counter values. */
   | { readonly type: 'asked'; readonly request: ReadingRequest }
   /** The node has more than its share of gateways. */
   | { readonly type: 'crowded' }
@@ -43,7 +43,7 @@ export class WatchReader {
     replica.abandon()
   }
 
-  /** Reads a line without its end. The bytes are copied where needed. */
+  /** Reads a line without its terminator. The bytes are copied where needed. */
   read(bytes: Buffer): LineResult {
     // Definitions of a snapshot are not parsed here. They are parsed where they are used.
     if (this.#incoming !== null && isDefinition(bytes)) {

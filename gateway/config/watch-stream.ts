@@ -19,7 +19,7 @@ import { isRefusedFor, refusalText } from '../control/node-responses.ts'
 
 /** How long a gateway waits for a first response to its upgrade. Then it asks for a plain watch. */
 const LINK_UPGRADE_MS_MAX = 5_000
-/** How long a node may send nothing before the gateway leaves it. Nodes send a bookmark every BOOKMARK_MS. */
+/** How long a node may send nothing before the gateway disconnects. Nodes send a bookmark every BOOKMARK_MS. */
 export const WATCH_SILENCE_MS_MAX = 25_000
 
 /** Events of a stream: `onOpen`, then lines, then `onEnd` once. Or only `onEnd`. Nothing follows `close`. */
@@ -30,7 +30,7 @@ export type WatchStreamHandler = {
   onEnd(end: WatchEnd): void
 }
 
-/** What a node's response headers say about it. Null: nothing. */
+/** Node metadata from the response headers. Null: not reported. */
 export type WatchedNode = {
   readonly clusterId: string | null
   readonly version: string | null
@@ -40,7 +40,7 @@ export type WatchedNode = {
   readonly affinityKey: string | null
   /** See FLEET_SIZE_HEADER. Not validated. */
   readonly fleetSize: unknown
-  /** The way back to the node, if it has upgraded the connection. */
+  /** The return channel to the node, if it has upgraded the connection. */
   readonly link: NodeLink | null
 }
 

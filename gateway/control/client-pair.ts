@@ -11,12 +11,12 @@ export type ClientPair = {
   readonly cert: string
   /** Name of the gateway. */
   readonly name: string
-  /** The token that the certificate was issued for. Null if the certificate does not say. */
+  /** The token that the certificate was issued for. Null if the certificate does not specify one. */
   readonly token: TokenMark | null
   /** Milliseconds since 1970. */
   readonly validFromMs: number
   readonly validToMs: number
-  /** When two thirds of its lifetime are over. */
+  /** When two thirds of its lifetime have passed. */
   readonly renewAtMs: number
 }
 

@@ -16,7 +16,7 @@ export type AccessParts = {
   readonly dataDir: string
   /** An API token or join token. Null for none. */
   readonly token: string | null
-  /** CA for https, in PEM. Null: the CA named by the token, or else the system's CAs. */
+  /** CA for https, in PEM. Null: the CA pinned by the token, or else the system's CAs. */
   readonly ca: string | null
   readonly logger: Logger
   /** Default: alarms that are only logged. */
@@ -29,12 +29,12 @@ const RESPONSE_BYTES_MAX = 64 * 1_024
 const RETRY_MS = 3_000
 
 /**
- * The gateway's credentials for nodes, and the CA that nodes must prove. An API token is sent with every request. A
- * join token (`rwj_`) is sent once, over https, to get a certificate, which the gateway then renews by itself. It is
- * sent again if the token was replaced, or if a node refuses the certificate.
+ * The gateway's credentials for nodes, and the CA that verifies them. An API token is sent with every request. A join token (`rwj_`)
+ * is sent once, over https, to get a certificate, which the gateway then renews automatically. It is sent again if the token was
+ * replaced, or if a node refuses the certificate.
  *
- * The previous certificate is kept. One that was issued while the clocks were wrong is useless once they are corrected,
- * and by then the token may have expired.
+ * The previous certificate is kept. One that was issued while the clocks were wrong is useless once they are corrected, and by then
+ * the token may have expired.
  */
 export class ControlAccess {
   readonly #parts: AccessParts
@@ -107,7 +107,7 @@ export class ControlAccess {
     if (this.#timer !== null) clearTimeout(this.#timer)
   }
 
-  /** If no pair is valid by this clock, the node decides about the newest. */
+  /** If no pair is valid by the local clock, offer the newest and let the node decide. */
   get #pair(): ClientPair | null {
     return this.#pairs.find((pair) => isValid(pair, Date.now())) ?? this.#pairs[0] ?? null
   }
@@ -142,7 +142,7 @@ export class ControlAccess {
     this.#isRefused = false
     this.#isShown = true
     try {
-      // The certificate proves that this gateway may take its name from the old token to this one.
+      // The certificate proves that this gateway may move its name from the old token to this one.
       await this.#enrol(origin, { pair: standing, token: this.#parts.token })
     } catch (error) {
       if (standing === null) throw error

@@ -6,8 +6,8 @@ import { http } from '../base/node-http.ts'
 /** How long a gateway waits for a TCP connection to a node. */
 export const WATCH_CONNECT_MS_MAX = 3_000
 /**
- * How long it then waits for the TLS handshake. When a fleet starts, hundreds wait in the node's backlog. If they left
- * before their turn, the node would spend all its time on handshakes with nobody.
+ * How long it then waits for the TLS handshake. When a fleet starts, hundreds wait in the node's backlog. If they gave up before their
+ * turn, the node would spend all its time on abandoned handshakes.
  */
 export const WATCH_HANDSHAKE_MS_MAX = 20_000
 

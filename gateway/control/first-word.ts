@@ -11,7 +11,7 @@ export type FirstWordParts = {
   hasConfig(): boolean
 }
 
-/** Warns if no node has responded since the start. Each reason is logged once. */
+/** The startup warning: logged if no node has responded since the start. Each reason is logged once. */
 export class FirstWord {
   readonly #parts: FirstWordParts
   readonly #timer: NodeJS.Timeout

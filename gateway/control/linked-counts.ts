@@ -6,7 +6,7 @@ import type { NodeLink } from './node-link.ts'
 
 /** Counts in one notice. The longest ones still fit into LINK_LINE_BYTES_MAX. */
 const NOTICE_COUNTS_MAX = 500
-/** How often a gateway without counts tells the node that it still listens. */
+/** How often a gateway without counts notifies the node that it is still listening. */
 const RENEW_MS = COUNTS_FORGOTTEN_MS / 4
 
 /** Exchanges shared counts on one link. The node sends the sum of all gateways, so this class subtracts its own part. */
@@ -23,7 +23,7 @@ export class LinkedCounts {
     link.onCounts = ({ seed, counts }, own) => onOthers({ seed, counts: this.#less(counts, own) })
   }
 
-  /** Whether the node must hear from this gateway soon, or it stops sending. */
+  /** Whether this gateway must send a notice soon. Otherwise the node stops sending. */
   get isRenewalDue(): boolean {
     return performance.now() - this.#sentAtMs >= RENEW_MS
   }

@@ -38,7 +38,7 @@ export class NodeLink {
     return this.#socket.writable
   }
 
-  /** Whether the node has not taken everything that was written. */
+  /** Whether written data is still waiting for the node to read it. */
   get isCongested(): boolean {
     return this.#socket.writableLength > 0
   }
@@ -86,7 +86,7 @@ export class NodeLink {
   }
 
   #unpack(packed: string, onWatchLine: (line: Buffer) => boolean): boolean {
-    // Few bytes hold many definitions, so other work gets a turn before the next bytes.
+    // A few compressed bytes hold many definitions, so yield to other work before reading more.
     if (!this.#socket.isPaused()) setImmediate(() => this.#socket.resume())
     this.#socket.pause()
     const text = inflated(Buffer.from(packed, 'base64'))

@@ -33,7 +33,7 @@ export function readLinkLine(line: unknown): LinkLine | null {
   return isValid ? { link, own: [after, through], body: sum } : null
 }
 
-/** Reads the number of gateways from a header or a member. Null if there is none. Waits grow with it, so it is bounded. */
+/** Reads the number of gateways from a header or a JSON field. Null if there is none. Waits grow with it, so it is bounded. */
 export function readFleetSize(value: unknown): number | null {
   const size = typeof value === 'string' ? Number(value) : value
   return isAtLeast(size, 0) ? Math.min(GATEWAYS_MAX, Number(size)) : null
@@ -64,7 +64,7 @@ export function parsed(text: string): unknown {
   }
 }
 
-/** Reads a node's question about counters. Null if it is invalid, or if this release does not know such counters. */
+/** Reads a node's request for counters. Null if it is invalid, or if this release does not know such counters. */
 export function readReadingRequest(line: unknown): ReadingRequest | null {
   const { type, ask, counters } = membersOf(line)
   return type === 'read-counters' &&

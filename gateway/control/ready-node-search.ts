@@ -14,7 +14,7 @@ export type NodeCluster = { readonly clusterId: string; readonly revision: numbe
  * once.
  */
 const ASK_MS = 500
-/** Without a leader all gateways ask, each time on new connections. A large fleet must not keep nodes from electing one. */
+/** Without a leader, all gateways poll, each time on new connections. A large fleet must not prevent an election. */
 const SPREADS_BETWEEN_ASKS = 4
 const RESPONSE_MS_MAX = 1_000
 
@@ -42,9 +42,7 @@ export class ReadyNodeSearch {
     this.#parts = parts
   }
 
-  /**
-   * Asks the other nodes repeatedly, because the watched node no longer follows the cluster. `watched` is its index.
-   */
+  /** Polls the other nodes repeatedly, because the watched node no longer follows the cluster. `watched` is its index. */
   begin(watched: number): void {
     if (this.#search?.needsRoom === false) return
     this.end()
@@ -61,7 +59,7 @@ export class ReadyNodeSearch {
     this.#search = search
   }
 
-  /** Asks the other nodes once, because the watched node has too many gateways. Accepts only a node with room. */
+  /** Queries the other nodes once, because the watched node has too many gateways. Accepts only a node with spare capacity. */
   lookForRoom(watched: number): void {
     if (this.#search !== null) return
     const search: Search = { needsRoom: true, timer: setTimeout(() => this.end(), RESPONSE_MS_MAX) }
@@ -74,7 +72,7 @@ export class ReadyNodeSearch {
     this.#search = null
   }
 
-  /** Asks one node, which needs no credentials. Calls `onReady` only if the node is ready. */
+  /** Queries one node, which needs no credentials. Calls `onReady` only if the node is ready. */
   ask(origin: string, onReady: (node: ReadyNode) => void): void {
     const agent = this.#parts.agent(origin)
     const request = controlRequest({

@@ -3,13 +3,13 @@ import { reconnectSpreadMs } from '../../shared/protocols/watch-format.ts'
 
 const WATCH_RECONNECT_MS_MIN = 50
 const WATCH_RECONNECT_MS_MAX = 2_000
-/** Longest retry delay while every node refuses this gateway's credentials. Only people can fix that. */
+/** Longest retry delay while every node refuses this gateway's credentials. Only an operator can fix that. */
 const WATCH_REFUSED_MS_MAX = 30_000
 
 /**
- * Returns the delay before the next node is tried, after `failures` in a row. The gateways of a node lose it together,
- * so each first waits a random time, longer in a larger fleet. It then tries the other nodes at once. Each further round
- * waits longer. `chance` is a random number from 0 to 1.
+ * Returns the delay before the next node is tried, after `failures` in a row. The gateways of a node lose it together, so each first
+ * waits a random time, longer in a larger fleet. It then tries the other nodes immediately. Each further round waits longer. `chance`
+ * is a random number from 0 to 1.
  */
 export function reconnectMs(failed: {
   readonly failures: number

@@ -33,8 +33,8 @@ type WatchedNode = {
 type Done = (failure: ReportFailure | null) => void
 
 /**
- * Reports the applied config to the watched node: at once, and every REPORT_MS. Only one report is sent at a time. Of
- * those that wait, only the newest matters. On a link, a change of the config takes one short line without a response.
+ * Reports the applied config to the watched node: immediately, and every REPORT_MS. Only one report is sent at a time. Of those that
+ * wait, only the newest matters. On a link, a change of the config takes one short line without a response.
  */
 export class Reporter {
   readonly #path: string
@@ -65,12 +65,12 @@ export class Reporter {
     this.#timer.unref()
   }
 
-  /** Number of gateways in the cluster, as a node said last. 0 if none did. */
+  /** Number of gateways in the cluster, as last reported by a node. 0 if unknown. */
   get fleetSize(): number {
     return this.#fleetSize
   }
 
-  /** Takes the size of the fleet from a node's response, if it is there. */
+  /** Records the fleet size from a node's response, if present. */
   noteFleetSize(value: unknown): void {
     this.#fleetSize = readFleetSize(value) ?? this.#fleetSize
   }
@@ -88,7 +88,7 @@ export class Reporter {
             confirmed: null,
           }
     this.#isUnderWay = false
-    // Nobody waits for a report to the old node.
+    // A pending report to the old node no longer matters.
     old?.agent.destroy()
     this.#send()
   }
@@ -104,7 +104,7 @@ export class Reporter {
     })
   }
 
-  /** Tells the node that this gateway has stopped. Resolves when the node has responded, or after a short time. */
+  /** Notifies the node that this gateway has stopped. Resolves when the node has responded, or after a short time. */
   async sayStopped(): Promise<void> {
     if (this.#node === null || this.#latest === null) return
     this.#latest = { ...this.#latest, status: 'stopped' }

@@ -23,7 +23,7 @@ import { free, FREED_BYTES_MIN } from './read-memory.ts'
 import { readTargetFor, type Scheme } from './request-target.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
 
-/** How long a client may wait after closing its sending side. We cannot tell it from a client that is gone. */
+/** How long a client may wait after closing its sending side. We cannot distinguish it from a disconnected client. */
 const CLIENT_HALF_CLOSED_MS = 3_000
 
 /** `serving`: a request is in progress. `gone`: the socket is closed or was handed over. */
@@ -39,8 +39,8 @@ type ConnectionOwner = {
 const UNCLEAR = errorMessage('BAD_REQUEST')
 
 /**
- * One client connection, plain or TLS. Serves one request after the other. Pipelined requests wait: at most one read of
- * them here, the rest in the client's send buffer.
+ * One client connection, plain or TLS. Serves requests sequentially. Pipelined requests wait: at most one read of them here, the rest
+ * in the client's send buffer.
  */
 export class ClientConnection {
   readonly head: RequestHead
@@ -51,7 +51,7 @@ export class ClientConnection {
   readonly tls: TlsFacts | null
   readonly hostCache: HostCache
   readonly #parts: ConnectionParts & ConnectionOwner
-  /** Null: do not trust what the peer says about its clients. */
+  /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
   /** The scheme that an absolute request target may have. */
   readonly #scheme: Scheme
@@ -64,19 +64,16 @@ export class ClientConnection {
   #step: Step = 'head'
   #exchange: Http1Exchange | null = null
   #requests = 0
-  /**
-   * Bytes that wait: for the end of the current request, for a consumer of the body, or until the client reads its
-   * responses.
-   */
+  /** Buffered bytes that wait for the current request to end, for a body consumer, or for the client to read its responses. */
   #held: Buffer | null = null
   #isConsuming = false
   /** Until the first bytes are complete, the client may still turn out to speak HTTP/2. */
   #isFirst = true
   #isBodyWanted = false
   #isBodyPaused = false
-  /** Body bytes that the client must send before its idle timeout starts again. */
+  /** Body bytes that the client must send before its idle timeout is reset. */
   #owed = 0
-  /** The response said `Connection: close`. */
+  /** The response contained `Connection: close`. */
   #closes = false
   #isHalfClosed = false
   #isStalled = false
@@ -124,8 +121,8 @@ export class ClientConnection {
   }
 
   /**
-   * Decides whether the connection closes after this response, and returns the header lines that say so. Call it before
-   * the response head is sent.
+   * Decides whether the connection closes after this response, and returns the matching header lines. Call it before the response head
+   * is sent.
    */
   persistenceLines(mustClose: boolean): string {
     this.#closes =
@@ -137,12 +134,12 @@ export class ClientConnection {
     return this.#closes ? CLOSE_LINE : this.#parts.keepAlive.lines
   }
 
-  /** Whether so much of a refused body is left that a new connection costs the client less. */
+  /** Whether so much of a refused body remains that reconnecting is cheaper for the client. */
   get owesMuch(): boolean {
     return (this.#body.bytesLeft ?? 0) > CLIENT_DROPPED_BYTES_MAX
   }
 
-  /** Whether everything that came was taken. */
+  /** Whether all received bytes were consumed. */
   get #isAllTaken(): boolean {
     return this.#held === null && !this.#isConsuming
   }
@@ -194,7 +191,7 @@ export class ClientConnection {
     this.#stopListening()
     socket.pause()
     if (held === null) return socket
-    // A socket takes no bytes back after its end.
+    // Bytes cannot be pushed back into a socket after it has ended.
     if (socket.readableEnded) return withLastBytes(socket, held)
     socket.unshift(held)
     return socket
@@ -206,16 +203,14 @@ export class ClientConnection {
     breakOff(this.#socket)
   }
 
-  /**
-   * The drain time is over. Aborts the request in progress. If the response is complete, the client may still read it.
-   */
+  /** The drain time has elapsed. Aborts the request in progress. If the response is complete, the client may still read it. */
   cutOff(): void {
     const handler = this.#exchange?.handler ?? null
     if (handler !== null) handler.onCutOff('GATEWAY_STOPPING')
     else if (this.#step === 'head' && !this.#isWriting) this.destroy()
   }
 
-  /** Closes the connection at once. */
+  /** Closes the connection immediately. */
   destroy(): void {
     this.#leave()
     this.#socket.destroy()
@@ -240,7 +235,7 @@ export class ClientConnection {
     if (this.#step !== 'gone' && bytes.length >= FREED_BYTES_MIN) free(bytes)
   }
 
-  /** Takes received bytes. Parts that are kept are copied. */
+  /** Handles received bytes. Parts that are kept are copied. */
   onBytes(bytes: Buffer, end: number): void {
     const held = this.#held
     this.#held = null
@@ -253,7 +248,7 @@ export class ClientConnection {
   #isHttp1(bytes: Buffer, end: number): boolean {
     const { speakHttp2 } = this.#parts
     const socket = this.#socket
-    // RFC 9113 3.2: once TLS has agreed on HTTP/2, a wrong preface is an error of HTTP/2.
+    // RFC 9113 3.2: once TLS has negotiated HTTP/2, a wrong preface is an HTTP/2 error.
     const isAgreed = 'alpnProtocol' in socket && socket.alpnProtocol === 'h2'
     const preface = isAgreed ? 'whole' : prefaceIn(bytes, end)
     this.#isFirst = preface === 'part' && speakHttp2 !== null
@@ -427,13 +422,13 @@ export class ClientConnection {
     exchange?.onGone()
   }
 
-  /** Notes whether the client has taken what was written. Returns `isFree`: false to wait for a drain. */
+  /** Records whether the client has consumed the output. Returns `isFree`: false means wait for a drain. */
   noteRoom(isFree: boolean): boolean {
     if (!isFree && !this.#isStalled) {
       this.#isStalled = true
       this.#deadline.set(this.#parts.bounds.idleMs)
     } else if (isFree && this.#isHalfClosed) {
-      // While a response is being sent, writing detects a client that is gone.
+      // While a response is being sent, writing detects a disconnected client.
       this.#deadline.set(CLIENT_HALF_CLOSED_MS)
     }
     return isFree
@@ -460,7 +455,7 @@ export class ClientConnection {
   #onInputEnd(): void {
     const exchange = this.#exchange
     if (this.#step === 'serving' && this.#body.isDone && exchange !== null) {
-      // The client may be waiting for its response or be gone. Both look the same.
+      // The client may be waiting for its response, or may have disconnected. The two are indistinguishable.
       this.#deadline.set(CLIENT_HALF_CLOSED_MS)
       return
     }
@@ -477,7 +472,7 @@ export class ClientConnection {
     exchange?.onGone()
   }
 
-  /** Removes our listeners: the socket belongs to somebody else now. */
+  /** Removes our listeners: the socket has a new owner. */
   #stopListening(): void {
     if (this.#reads !== null) this.#reads.taker = null
     this.#socket.removeAllListeners('data')

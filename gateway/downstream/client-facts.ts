@@ -2,7 +2,7 @@ import type { HostCache } from './host-cache.ts'
 import type { TrustedProxies } from './trusted-proxies.ts'
 import type { TlsFacts } from '../http/exchange.ts'
 
-/** What is known about the client of a connection. */
+/** Facts about the client of a connection. */
 export type ClientFacts = {
   /** IP address. IPv4 addresses are not mapped to IPv6. */
   readonly address: string
@@ -10,13 +10,13 @@ export type ClientFacts = {
   readonly tls: TlsFacts | null
 }
 
-/** The client's side of a connection, and whether it is trusted to name its own clients. */
+/** The client's side of a connection, and whether it is trusted to identify its own clients. */
 export type ConnectionFacts = {
   readonly clientAddress: string
   readonly localAddress: string
   readonly localPort: number
   readonly tls: TlsFacts | null
-  /** Null: do not trust what the peer says about its clients. */
+  /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
   readonly hostCache: HostCache
 }

@@ -14,7 +14,7 @@ export type KeepAlive = {
   readonly lines: string
 }
 
-/** What the connections of one listener share. */
+/** The dependencies that the connections of one listener share. */
 export type ConnectionParts = {
   readonly serve: ServeExchange
   /** Returns an id for a request that never reached the pipeline. */
@@ -28,7 +28,7 @@ export type ConnectionParts = {
   readonly headBounds: HeadBounds
   /** Body bytes that a client must send per `idleMs` while the gateway waits for it. At least 1. */
   readonly bodyBytesMin: number
-  /** Null: no peer is trusted to name a client's address. */
+  /** Null: no peer is trusted to report a client's address. */
   readonly trusted: TrustedProxies | null
   readonly keepAlive: KeepAlive
 }

@@ -9,7 +9,7 @@ const READ_BYTES = 64 * 1024
  */
 const READ_BUFFER = Buffer.allocUnsafeSlow(READ_BYTES)
 
-/** Takes the first `size` bytes. The buffer is reused afterwards. */
+/** A read handler: consumes the first `size` bytes. The buffer is reused afterwards. */
 export type ReadTaker = { onBytes(bytes: Buffer, size: number): void }
 
 /** A socket and the way to read it. `reads` is null if the socket emits `data` events. */

@@ -2,8 +2,8 @@ import type { Socket } from 'node:net'
 import type { Deadline, Deadlines } from '../base/deadlines.ts'
 
 /**
- * Result of a look at the first bytes. Undecided: look again once `needed` bytes are there in all. Decided: the first
- * `taken` bytes are consumed.
+ * Result of inspecting the first bytes. Undecided: try again once `needed` bytes have arrived in total. Decided: the first `taken`
+ * bytes are consumed.
  */
 type Look =
   | { readonly isDecided: false; readonly needed: number }
@@ -13,11 +13,11 @@ type FirstBytesParts = {
   readonly deadlines: Deadlines
   /** Time limit for the decision. */
   readonly withinMs: number
-  /** Looks at all bytes received so far. Must limit `needed`. */
+  /** Inspects all bytes received so far. Must limit `needed`. */
   readonly look: (bytes: Buffer) => Look
-  /** Decided. The socket is paused, and first returns the bytes that were not taken. */
+  /** Decided. The socket is paused, and first returns the bytes that were not consumed. */
   readonly onDecided: () => void
-  /** Not decided: the client left, closed its side, or was too slow. The socket belongs to the owner again. */
+  /** Not decided: the client disconnected, closed its side, or was too slow. The socket belongs to the owner again. */
   readonly onGivenUp: (reason: 'gone' | 'late') => void
 }
 

@@ -5,13 +5,13 @@ import type { Networks } from '../../shared/addresses/networks.ts'
 /** Addresses that are read from X-Forwarded-For or Forwarded, starting with the last. @limit Clients */
 export const FORWARDED_HOPS_MAX = 32
 
-/** Header fields in which proxies name their client. */
+/** Header fields in which proxies report their client. */
 export type ClientField = 'x-forwarded-for' | 'forwarded'
 
 /**
- * Finds the client behind a trusted peer, from the value of `field`. Goes from the last address to the first. The first
- * one that is not a trusted proxy is the client: it may have made up everything before that. An unreadable address ends
- * the search, and the last readable one is the client.
+ * Finds the client behind a trusted peer, from the value of `field`. Scans from the last address to the first. The first one that is
+ * not a trusted proxy is the client: it may have forged everything before that. An unreadable address ends the search, and the last
+ * readable one is the client.
  */
 export function clientBehind(
   peer: string,

@@ -50,7 +50,7 @@ export class Http1Exchange implements Exchange {
   readonly wantsUpgrade: boolean
   readonly #connection: ExchangeConnection
   #handler: ExchangeHandler | null = null
-  /** The exchange is over: no further events, and all calls are ignored. */
+  /** The exchange has ended: no further events, and all calls are ignored. */
   #isOver = false
   #isStarted = false
   #isReplied = false
@@ -88,7 +88,7 @@ export class Http1Exchange implements Exchange {
     this.wantsUpgrade = head.wantsUpgrade
   }
 
-  /** Null once the exchange is over. */
+  /** Null once the exchange has ended. */
   get handler(): ExchangeHandler | null {
     return this.#isOver ? null : this.#handler
   }
@@ -194,7 +194,7 @@ export class Http1Exchange implements Exchange {
     else this.#connection.destroy()
   }
 
-  /** The client left or sent a malformed message. */
+  /** The client disconnected or sent a malformed message. */
   onGone(): void {
     if (this.#isOver) return
     this.#isOver = true

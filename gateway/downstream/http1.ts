@@ -17,16 +17,16 @@ import { Http2Connection } from './http2-connection.ts'
 import type { Http2Parts } from './http2-parts.ts'
 import { ListeningPort, type ListenAddress } from './listening-port.ts'
 
-/** Clients learn that their connections will close after 1/DRAIN_TELL_SHARE of that time. */
+/** Clients are notified that their connections will close after 1/DRAIN_TELL_SHARE of that time. */
 const DRAIN_TELL_SHARE = 10
 /** How long a client has to receive its last response after the drain time. */
 const DRAIN_LAST_REPLY_MS = 1_000
 /** How much longer a connection stays open than the client was told. */
 const KEEP_ALIVE_MARGIN_MS = 1_000
-/** Listening sockets of a worker. It accepts as many connections in a turn. */
+/** Listening sockets per worker, and so the number of connections that it accepts per event loop turn. */
 const SOCKETS_A_PORT = 16
 
-/** What a listener needs from its owner. */
+/** The dependencies of a listener. */
 export type ListenerParts = {
   readonly serve: ServeExchange
   /** Returns an id for a request that never reached the pipeline. */
@@ -40,11 +40,11 @@ export type ListenerParts = {
   readonly bounds: ClientBounds
   /** Counts the connections of all listeners. */
   readonly clients: ClientCount
-  /** Called when a connection was closed at once because there were too many. */
+  /** Called when a connection was closed immediately because there were too many. */
   readonly onTooMany: () => void
   /** Null: the listener speaks only HTTP/1.1. */
   readonly http2: Http2Parts | null
-  /** Peers that may name a client's address. Default: none. */
+  /** Peers that may report a client's address. Default: none. */
   readonly trusted?: TrustedProxies | null
   /** Default `off`. */
   readonly proxyProtocol?: ProxyProtocol
@@ -70,7 +70,7 @@ export class Http1Listener {
   readonly #http2 = new Map<ClientConnection, Http2Connection>()
   readonly #perAddress = new Map<string, number>()
   readonly #proxyProtocol: ProxyProtocol
-  /** Connections that still owe their PROXY header. */
+  /** Connections that have not sent their PROXY header yet. */
   readonly #beginning = new Set<Socket>()
   readonly #keepAlive: KeepAlive
 
@@ -108,12 +108,12 @@ export class Http1Listener {
   }
 
   /**
-   * Stops accepting, and resolves when every connection is closed. Responses start to say `Connection: close` shortly
-   * after the port closes. Clients reconnect at once, and by then the other workers have closed the port too. Idle
-   * connections whose client was not told stay open for `quietMs`: a request may already be on its way.
+   * Stops accepting, and resolves when every connection is closed. Responses start to include `Connection: close` shortly after the
+   * port closes. Clients reconnect immediately, and by then the other workers have closed the port too. Idle connections whose client
+   * was not told stay open for `quietMs`: a request may already be in flight.
    */
   async drain({ quietMs, drainMs }: DrainTimes): Promise<void> {
-    // The header keeps its longer time. With `timeout=1`, undici reconnects at once, while the port is closing.
+    // The header keeps its longer time. With `timeout=1`, undici reconnects immediately, while the port is closing.
     this.#keepAlive.ms = Math.min(this.#keepAlive.ms, quietMs)
     const timers = [
       setTimeout(() => this.#announceEnd(), quietMs / DRAIN_TELL_SHARE),
@@ -140,7 +140,7 @@ export class Http1Listener {
     for (const connection of this.#http2.values()) if (connection.isIdle) connection.close()
   }
 
-  /** Tells busy HTTP/2 clients now. They still have a moment to send their next requests elsewhere. */
+  /** Notifies busy HTTP/2 clients now. They still have a moment to send their next requests elsewhere. */
   #lastCall(): void {
     for (const connection of this.#http2.values()) connection.announceEnd()
   }
@@ -150,7 +150,7 @@ export class Http1Listener {
     for (const connection of this.#http2.values()) connection.cutOff()
   }
 
-  /** A client that has not read its whole response by now gets a reset, so that the part does not look complete. */
+  /** A client that has not read its whole response by now gets a reset, so that the partial response does not look complete. */
   #closeAll(): void {
     for (const connection of this.#http2.values()) connection.destroy()
     for (const connection of this.#connections) connection.reset()
@@ -193,7 +193,7 @@ export class Http1Listener {
     })
   }
 
-  /** Closes without a response: writing one costs what the limit is there to save. */
+  /** Closes without a response: writing one would use the resources that the limit protects. */
   #turnAway(socket: Socket): void {
     this.#onTooMany()
     socket.destroy()

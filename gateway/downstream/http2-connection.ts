@@ -90,7 +90,7 @@ export class Http2Connection implements EngineEvents {
     return this.#engine.scheduler.sentBytes
   }
 
-  /** Takes received bytes. Parts that are kept are copied. */
+  /** Handles received bytes. Parts that are kept are copied. */
   onBytes(bytes: Buffer, size: number): void {
     this.#isHeard = true
     this.#frames.onBytes(bytes, size)
@@ -98,8 +98,8 @@ export class Http2Connection implements EngineEvents {
   }
 
   /**
-   * Closes the connection as soon as it is idle. GOAWAY is not sent earlier: some clients abort their open requests on
-   * it (httpx, Java's HttpClient, undici). A new connection stays open, because its first request may be on its way.
+   * Closes the connection as soon as it is idle. GOAWAY is not sent earlier: some clients abort their open requests on it (httpx,
+   * Java's HttpClient, undici). A new connection stays open, because its first request may be in flight.
    */
   endSoon(): void {
     if (this.#step !== 'open') return
@@ -112,7 +112,7 @@ export class Http2Connection implements EngineEvents {
     this.#engine.announceEnd()
   }
 
-  /** The drain time is over. Every request gets an error response or is reset. */
+  /** The drain time has elapsed. Every request gets an error response or is reset. */
   cutOff(): void {
     for (const { handler } of this.#engine.streams()) {
       if (handler instanceof Http2Exchange) handler.cutOff()
@@ -234,9 +234,8 @@ export class Http2Connection implements EngineEvents {
   }
 
   /**
-   * Checks whether a silent client is still there. A client that waits for a response need not send anything, so it
-   * gets a PING first (RFC 9113 6.7). Any received byte counts as a sign of life: on a slow line, earlier data comes
-   * before the PING response.
+   * Checks whether a silent client is still connected. A client that waits for a response need not send anything, so it gets a PING
+   * first (RFC 9113 6.7). Any received byte counts as a sign of life: on a slow line, earlier data comes before the PING response.
    */
   #look(): void {
     if (this.#isHeard) {

@@ -16,7 +16,7 @@ import { clientOf, isSecure, proxiedPort } from './trusted-proxies.ts'
 /** The field of a 101 response that has no meaning on HTTP/2 (RFC 8441 5). */
 const NO_ACCEPT = 'sec-websocket-accept'
 
-/** What an exchange uses of its connection. */
+/** The part of the connection that an exchange uses. */
 type StreamConnection = {
   readonly client: ConnectionFacts
   readonly deadlines: Deadlines
@@ -62,11 +62,11 @@ export class Http2Exchange implements Exchange, StreamHandler {
   #isBodyWhole: boolean
   /** Set when the body is read. */
   #isGrpc = false
-  /** Body bytes that the client must send before its idle timeout starts again. */
+  /** Body bytes that the client must send before its idle timeout is reset. */
   #owed = 0
   /** How many bytes of the request body may still be dropped after the response. */
   #droppable = CLIENT_DROPPED_BYTES_MAX
-  /** Made only if the exchange has to wait for its client. Most never do. */
+  /** Created only if the exchange has to wait for its client. Most never do. */
   #deadline: Deadline | null = null
   /** `sentBytes` of the connection when the deadline was set. */
   #sentBytes = 0
@@ -212,7 +212,7 @@ export class Http2Exchange implements Exchange, StreamHandler {
     this.#stream.reset(ERROR.REFUSED_STREAM)
   }
 
-  /** The drain time is over. */
+  /** The drain time has elapsed. */
   cutOff(): void {
     if (!this.#isOver) this.#handler?.onCutOff('GATEWAY_STOPPING')
   }

@@ -4,7 +4,7 @@ import type { Counter, CounterSink } from '../base/metrics/counters.ts'
 /** The values of `--http2`: the listeners that speak HTTP/2. */
 export type Http2Mode = 'on' | 'off' | 'http-only' | 'https-only'
 
-/** What the HTTP/2 connections of a worker's clients share. */
+/** The dependencies that a worker's HTTP/2 client connections share. */
 export type Http2Parts = {
   /** Called when a bound ends a stream or a connection. */
   readonly onAbuse: (abuse: Abuse) => void
@@ -21,7 +21,7 @@ const ABUSE_COUNTERS: Readonly<Record<Abuse, Counter>> = {
   'unread-bytes': 'http2Evictions',
 }
 
-/** Returns the parts for both listeners of a worker. Null: that listener speaks only HTTP/1.1. */
+/** Returns the dependencies for both listeners of a worker. Null: that listener speaks only HTTP/1.1. */
 export function http2PartsOf(
   mode: Http2Mode,
   counts: CounterSink,

@@ -73,12 +73,12 @@ export function readHttp2Request(
   }
 }
 
-/** A wrong field makes a request malformed (RFC 9113 8.2). Too many fields do not. */
+/** An invalid field makes a request malformed (RFC 9113 8.2). Too many fields do not. */
 export function refusalOfFields(refusal: Refusal): Http2Refusal {
   return { refusal, isMalformed: refusal.code === 'BAD_REQUEST' }
 }
 
-/** Returns what the access record says of a refused head. A part that is not safe to print is empty. */
+/** Returns the access record's values for a refused head. A part that is not safe to print is empty. */
 export function requestLineOf(raw: RawFields): {
   readonly protocol: 'HTTP/2'
   readonly method: string
@@ -106,7 +106,7 @@ type PseudoFields = {
   path: string | null
   authority: string | null
   protocol: string | null
-  /** Each is known, occurs once, and stands before all other fields (RFC 9113 8.3). */
+  /** Each is known, occurs once, and precedes all other fields (RFC 9113 8.3). */
   isInOrder: boolean
 }
 
@@ -158,8 +158,7 @@ function targetOf(pseudo: PseudoFields, fields: Fields, cache: HostCache): Reque
   if (authority === '') return NO_HOST
   // RFC 9113 8.3.1: readers of either field must see the same host.
   if (host !== undefined && host.toLowerCase() !== authority.toLowerCase()) return TWO_HOSTS
-  // An extended CONNECT acts like a GET of HTTP/1.1. The scheme of the head is ignored: some proxies always write
-  // https.
+  // An extended CONNECT acts like an HTTP/1.1 GET. The scheme of the head is ignored: some proxies always write https.
   const line = { target: pseudo.path ?? '', host: authority }
   return readTargetFor(method === 'CONNECT' ? 'GET' : method, line, 'any', cache)
 }

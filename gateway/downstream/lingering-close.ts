@@ -9,9 +9,9 @@ import { free } from './read-memory.ts'
 export const CLIENT_LINGER_MS_MAX = 30_000
 
 /**
- * Closes a connection after its last response. First closes our side, then reads and drops what the client still sends.
- * An immediate reset could delete a response that the client reads only after its upload. Waits a moment after each
- * piece, and for a bounded time in all.
+ * Closes a connection after its last response. First closes our side, then reads and drops what the client still sends. An immediate
+ * reset could delete a response that the client reads only after its upload. Waits a moment after each piece, and for a limited time
+ * in total.
  */
 export class LingeringClose {
   readonly #socket: Socket
@@ -53,7 +53,7 @@ export class LingeringClose {
   }
 
   onDeadline(): void {
-    // If the client has not read the whole response, reset: a part must not look complete.
+    // If the client has not read the whole response, reset: a partial response must not look complete.
     if (this.#socket.writableLength > 0) breakOff(this.#socket)
     else this.#socket.destroy()
   }

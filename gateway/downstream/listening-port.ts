@@ -13,7 +13,7 @@ export type ListenAddress = {
 }
 
 /**
- * One worker's part of a TCP port. Node accepts one connection for each listening socket and turn of the event loop
+ * One worker's part of a TCP port. Node accepts one connection per listening socket per event loop turn
  * (findings/node-one-accept-a-turn.sh). A busy worker has few turns, so it opens several sockets.
  */
 export class ListeningPort {
@@ -66,7 +66,7 @@ export class ListeningPort {
     } while (seen !== this.#accepted && performance.now() < endMs)
   }
 
-  /** Stops accepting at once. Resolves when every accepted connection is closed. */
+  /** Stops accepting immediately. Resolves when every accepted connection is closed. */
   async close(): Promise<void> {
     await Promise.all(this.#servers.splice(0).map((server) => once(server.close(), 'close')))
   }
@@ -77,7 +77,7 @@ export class ListeningPort {
       this.#accepted += 1
       this.#onAccepted(socket)
     })
-    // Later errors concern single connections. Without this listener they would end the worker.
+    // Later errors concern individual connections. Without this listener they would end the worker.
     server.on('error', () => {})
     this.#servers.push(server)
     return server

@@ -11,7 +11,7 @@ export type ProxyIntakeParts = {
   readonly deadlines: Deadlines
   /** Whether a connection may start without a header. */
   readonly isOptional: boolean
-  /** The header was read. Null: it names no addresses, or is absent. */
+  /** The header was read. Null: it contains no addresses, or is absent. */
   readonly onTaken: (endpoints: ProxyEndpoints | null) => void
   /** The header is missing, malformed or late: close the connection. */
   readonly onRefused: () => void

@@ -2,8 +2,8 @@
 export const FREED_BYTES_MIN = 16_384
 
 /**
- * Frees the memory of a read at once. Node allocates new memory for every read. If that were left to the garbage
- * collector, an upload would hold some 50 MB (test/processes/large-bodies.test.ts).
+ * Frees the memory of a read immediately. Node allocates new memory for every read. If that were left to the garbage collector, an
+ * upload would hold some 50 MB (test/processes/large-bodies.test.ts).
  */
 export function free(bytes: Buffer): void {
   const { buffer } = bytes

@@ -33,7 +33,7 @@ const BAD_HOST = errorMessage('BAD_REQUEST.host')
 /** The scheme of the connection. `any`: the peer is a trusted proxy, and its client may have used either. */
 export type Scheme = 'http' | 'https' | 'any'
 
-/** The parts of a request head that name the target. */
+/** The parts of a request head that identify the target. */
 type Line = {
   readonly target: string
   /** Null: HTTP/1.0 may omit it. */

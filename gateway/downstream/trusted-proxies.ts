@@ -3,7 +3,7 @@ import type { Networks } from '../../shared/addresses/networks.ts'
 import type { TlsFacts } from '../http/exchange.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 
-/** The peers that may name a client's address, and the header field in which they do. */
+/** The peers that may report a client's address, and the header field in which they do. */
 export type TrustedProxies = { readonly networks: Networks; readonly field: ClientField }
 
 /**
@@ -16,25 +16,25 @@ export type ProxyProtocol = 'off' | 'accept' | 'require'
 type Peer = {
   readonly clientAddress: string
   readonly tls: TlsFacts | null
-  /** Null: do not trust what the peer says about its clients. */
+  /** Null: the peer is not trusted to report client addresses. */
   readonly trusted: TrustedProxies | null
 }
 
-/** Returns the client's address: the one that a trusted peer names, or the peer's own. */
+/** Returns the client's address: the one that a trusted peer reports, or the peer's own. */
 export function clientOf({ clientAddress, trusted }: Peer, fields: Fields): string {
   const value = trusted === null ? undefined : fields.get(trusted.field)
   if (trusted === null || value === undefined) return clientAddress
   return clientBehind(clientAddress, { field: trusted.field, value }, trusted.networks)
 }
 
-/** Whether the client used TLS: as a trusted peer says, or with the gateway itself. */
+/** Whether the client used TLS, either with the gateway or as reported by a trusted peer. */
 export function isSecure({ tls, trusted }: Peer, fields: Fields): boolean {
   const isTls = tls !== null
   const said = trusted === null ? undefined : fields.get('x-forwarded-proto')
   return said === undefined ? isTls : (saysHttps(said) ?? isTls)
 }
 
-/** The port that a trusted peer says its client called. Null: the peer is not trusted, or names none. */
+/** The port that the client called, as reported by a trusted peer. Null: the peer is not trusted, or reports none. */
 export function proxiedPort({ trusted }: Peer, fields: Fields): number | null {
   if (trusted === null) return null
   const said = fields.get('x-forwarded-port') ?? ''

@@ -3,7 +3,7 @@ import type { Duplex } from 'node:stream'
 import type { ErrorCode } from '../../shared/errors.ts'
 import type { Fields } from '../../shared/http1/fields.ts'
 
-/** A two-way stream of bytes, for another protocol than HTTP. */
+/** A bidirectional byte stream, for a protocol other than HTTP. */
 export type ByteStream = Duplex
 
 /** Results of a TLS handshake. */
@@ -81,7 +81,7 @@ export type Exchange = {
    * until `startBody`.
    */
   attach(handler: ExchangeHandler): void
-  /** The attached handler. Null: there is none, or the exchange is over. */
+  /** The attached handler. Null: there is none, or the exchange has ended. */
   readonly handler: ExchangeHandler | null
   /** HTTP/1: makes the response the last one on its connection, as for any malformed request. Call it before `start`. */
   closeAfterResponse?(): void
@@ -93,8 +93,8 @@ export type Exchange = {
   inform(status: number, lines: string): void
   /**
    * Starts the response. `lines` are header lines, each with its CRLF, one character per byte, without hop-by-hop fields and
-   * Content-Length. `length` is that of the body; for HEAD and 304, of the body that is left out. Null: unknown until its end.
-   * The head may be buffered until `flush` or `end`. Call it once.
+   * Content-Length. `length` is that of the body; for HEAD and 304, of the body that is omitted. Null: unknown until its end. The head
+   * may be buffered until `flush` or `end`. Call it once.
    */
   start(status: number, lines: string, length: number | null): void
   /** Sends a piece of the response body. If it returns false, wait for `onDrain`. The caller may reuse the bytes afterwards. */
@@ -110,16 +110,16 @@ export type Exchange = {
    * bytes that the client sent after its head. Ends the exchange.
    */
   switchProtocols(lines: string): ByteStream
-  /** Closes the connection, so that the client cannot take a partial response for a complete one. After `endResponse`, like `end`. */
+  /** Closes the connection, so that the client cannot mistake a partial response for a complete one. After `endResponse`, like `end`. */
   abort(): void
 }
 
-/** Receives a response: the exchange, or what changes the response before it. */
+/** Receives a response: the exchange, or a filter in front of it. */
 export type ResponseWriter = Pick<
   Exchange,
   'start' | 'write' | 'flush' | 'endResponse' | 'end' | 'abort'
 > & {
-  /** Drops a response whose body a plugin still gathers, so that a reply can replace it. Returns false if there is none. */
+  /** Drops a response whose body a plugin is still buffering, so that a reply can replace it. Returns false if there is none. */
   withdraw?(): boolean
 }
 
@@ -132,7 +132,7 @@ export type ExchangeHandler = {
   onBodyData(bytes: Buffer, from: number, to: number): boolean
   /** The request body is complete. `trailers` is null if there are none. */
   onBodyEnd(trailers: Fields | null): void
-  /** No more of the request body for now. Flush what was received. */
+  /** No more request body is available for now. Flush what was received. */
   onBodyPause(): void
   /** The response may continue after `write` returned false. */
   onDrain(): void

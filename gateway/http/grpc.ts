@@ -91,7 +91,7 @@ export function grpcStatusOf(httpStatus: number): number {
 }
 
 /**
- * The header lines with the gRPC status of an error. They end a response without a body, or stand in the trailers. `given`: the
+ * The header lines with the gRPC status of an error. They end a response without a body, or appear in the trailers. `given`: the
  * status, if the code does not determine it.
  */
 export function grpcLines(code: ErrorCode, message: string, given?: number): string {

@@ -23,8 +23,8 @@ export function isHopByHop(id: FieldId): boolean {
 }
 
 /**
- * Adds the lower-case names in a Connection field to `before`. They are hop-by-hop too. Null: none so far, because the usual
- * values `keep-alive` and `close` name no field.
+ * Adds the lower-case names in a Connection field to `before`. They are hop-by-hop too. Null: none so far, because the usual values
+ * `keep-alive` and `close` list no field.
  */
 export function namedByConnection(
   value: string,
@@ -36,8 +36,8 @@ export function namedByConnection(
 }
 
 /**
- * Removes the end-to-end fields that a request's Connection field names. The target will not get them, so routes, plugins and
- * the cache must not see them either.
+ * Removes the end-to-end fields that a request's Connection field lists. The target will not receive them, so routes, plugins and the
+ * cache must not see them either.
  */
 export function removeNamedByConnection(fields: Fields): void {
   const named = namedByConnection(fields.get('connection') ?? '', null) ?? []

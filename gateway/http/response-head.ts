@@ -12,7 +12,7 @@ import {
   VERSION_BYTES,
 } from '../../shared/http1/head-reader.ts'
 
-/** What is wrong with a response, for the operator of the target. Clients only see UPSTREAM_BAD_RESPONSE. */
+/** A fault in a response, for the operator of the target. Clients only see UPSTREAM_BAD_RESPONSE. */
 export type ResponseFault = { readonly message: string }
 
 const NO_LINE: ResponseFault = { message: 'the status line is malformed' }
@@ -23,7 +23,7 @@ const TOO_LONG: ResponseFault = { message: 'the status line is too long' }
 /** Which responses to accept from a target. */
 export type ResponseRules = {
   readonly bounds: HeadBounds
-  /** Whether to refuse everything that two parsers could read in two ways, even where RFC 9112 says how to read it. */
+  /** Whether to refuse anything that two parsers could interpret differently, even where RFC 9112 says how to read it. */
   readonly isStrict: boolean
 }
 
@@ -48,7 +48,7 @@ export class ResponseHead implements HeadSink<ResponseFault> {
   minor = 1
   /** OPTION bits of the Connection fields. */
   options = 0
-  /** How many seconds the target keeps an unused connection. Null if it does not say. */
+  /** How many seconds the target keeps an idle connection. Null if unspecified. */
   keepAliveSeconds: number | null = null
   /** Whether the target allows the connection to be reused. The caller must also check how the body ends. */
   isPersistent = true

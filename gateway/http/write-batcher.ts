@@ -17,7 +17,7 @@ const due: Batch[] = []
 
 /** After this many turns in a row with only one batch, the thread is quiet. Waiting for other output then gains nothing. */
 const QUIET_TURNS = 4
-/** Messages that a quiet thread sends at once. Then it batches again, to see whether it is still quiet. */
+/** Messages that a quiet thread sends immediately. Then it batches again, to see whether it is still quiet. */
 const SENT_AT_ONCE_MAX = 60
 let lonelyTurns = 0
 let atOnceLeft = 0
@@ -34,7 +34,7 @@ export class WriteBatcher {
   #text = ''
   #isDue = false
 
-  /** `onFull`: the system did not take a write at the end of a turn. A `drain` event follows. */
+  /** `onFull`: the system did not accept a write at the end of a turn. A `drain` event follows. */
   constructor(socket: Socket, onFull: () => void) {
     this.#socket = socket
     this.#onFull = onFull
@@ -54,7 +54,7 @@ export class WriteBatcher {
     return this.#text.length > GATHERED_CHARS_MAX ? this.write() : !this.#socket.writableNeedDrain
   }
 
-  /** Sends the collected output at the end of this turn, or at once if there is much. False: wait for `drain`. */
+  /** Sends the collected output at the end of this turn, or immediately if it is large. False: wait for `drain`. */
   flush(): boolean {
     if (this.#text.length > GATHERED_CHARS_MAX) return this.write()
     if (!this.#isDue && this.#text !== '') {
@@ -64,7 +64,7 @@ export class WriteBatcher {
     return !this.#socket.writableNeedDrain
   }
 
-  /** Like `flush`, for the end of a message. A quiet thread sends it at once, which saves a tenth of a lone request. */
+  /** Like `flush`, for the end of a message. A quiet thread sends it immediately, which saves a tenth of a lone request's time. */
   finish(): void {
     if (atOnceLeft === 0 || this.#isDue) this.flush()
     else {
@@ -103,7 +103,7 @@ export class WriteBatcher {
   }
 }
 
-/** Calls `batch.onDue` once: at the end of this turn, or at once if many sockets wait. */
+/** Calls `batch.onDue` once: at the end of this turn, or immediately if many sockets are waiting. */
 export function writeAtEndOfTurn(batch: Batch): void {
   if (due.length === 0) setImmediate(writeDue)
   due.push(batch)

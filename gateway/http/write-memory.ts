@@ -10,10 +10,10 @@ const spare: Buffer[][] = []
 let spareBytes = 0
 
 /**
- * Returns a buffer of at least `size` bytes, with old content. Fill it, and give it to `writeAndReuse`.
+ * Returns a buffer of at least `size` bytes, with old content. Fill it, and pass it to `writeAndReuse`.
  *
- * A TLS socket finishes no write at once, so one buffer for all writes is not enough. A new buffer for each write makes
- * V8 collect the whole heap many times a second (test/bench/proxy.ts, TLS).
+ * A TLS socket never finishes a write synchronously, so one buffer for all writes is not enough. A new buffer for each write makes V8
+ * collect the whole heap many times per second (test/bench/proxy.ts, TLS).
  */
 export function takeWriteBuffer(size: number): Buffer {
   const steps = Math.ceil(size / STEP_BYTES)

@@ -77,7 +77,7 @@ export class RecordFile {
     this.#run()
   }
 
-  /** Writes what waits, for a bounded time, and closes the file. */
+  /** Writes pending batches for a limited time, and closes the file. */
   async close(): Promise<void> {
     const { promise: late, resolve } = Promise.withResolvers<void>()
     const timer = setTimeout(resolve, RECORD_CLOSE_MS_MAX)
@@ -180,7 +180,7 @@ export class RecordFile {
   }
 }
 
-/** The group may read a new file, for programs that ship logs. An existing file keeps its mode. */
+/** New files are group-readable, for log shippers. An existing file keeps its mode. */
 async function openLog(path: string): Promise<FileHandle> {
   try {
     const file = await open(path, 'ax')

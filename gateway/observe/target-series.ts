@@ -37,10 +37,7 @@ const FAMILIES: readonly {
   },
 ]
 
-/**
- * Returns the Prometheus text for targets. Beyond TARGET_SERIES_MAX, the rest is summed up in one series with the label
- * `other`.
- */
+/** Returns the Prometheus text for targets. Beyond TARGET_SERIES_MAX, the rest is summed in one series with the label `other`. */
 export function targetSeries(upstreams: readonly UpstreamReport[]): string {
   const all = upstreams.flatMap(({ upstream, targets }) =>
     targets.map((target): Series => ({ labels: labelsOf(upstream, target.url), target })),

@@ -2,7 +2,7 @@ import { statfs } from 'node:fs/promises'
 import type { Alarms } from '../../shared/alarms.ts'
 
 const CHECK_MS = 1_000
-/** The alarm is raised below this, and cleared at twice as much. */
+/** The alarm is raised below this value, and cleared at twice this value. */
 const FREE_BYTES_MIN = 1024 * 1024
 
 /** Raises the alarm `disk` while the file system of a gateway's data directory is full. Returns a function that stops it. */

@@ -222,7 +222,7 @@ const OWN_OPTIONS = {
   },
 } as const satisfies OptionTable
 
-/** Flags of `raftway gateway start` that have no row, because the command reads them itself. */
+/** Flags of `raftway gateway start` that are not in the options table, because the command reads them itself. */
 const COMMAND_FLAGS = /^(token|token-file|ca|seal-key|plugins|log-level|help|version)$/
 
 /** The options of a gateway. `pluginOptions` contains those of all manifests, by flag. */
@@ -240,7 +240,7 @@ type PluginOptionValues = Readonly<Record<string, string | number | boolean | nu
 export type GatewayOptions = OptionsOf<typeof GATEWAY_OPTIONS> & {
   /** Token for nodes. Null for control planes without authentication. Never logged. */
   readonly token?: string | null
-  /** CA for https, in PEM. Null: the CA named by the token, or else the system's CAs. */
+  /** CA for https, in PEM. Null: the CA pinned by the token, or else the system's CAs. */
   readonly ca?: string | null
   /** Keys that decrypt the private keys of Certificates. Default: none. */
   readonly sealKeys?: SealKeys
@@ -269,7 +269,7 @@ export type GatewaySettings = Omit<
   readonly blocks: BlockSettings
   readonly recordsDiskBytes: number
   readonly traces: TraceSettings | null
-  /** What definitions may not reach. */
+  /** Addresses that definitions may not reach. */
   readonly denied: {
     readonly networks: readonly string[]
     readonly allowedFolders: readonly string[]
@@ -303,7 +303,7 @@ export function readGatewayOptions(options: GatewayOptions): GatewaySettings {
   }
 }
 
-/** These run even if single options are invalid, so a setting may be an `Invalid`. */
+/** These run even if individual options are invalid, so a setting may be an `Invalid`. */
 function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[] {
   const { controlUrls, definitionsDir, labels, network, clients } = settings
   const texts = Object.entries(labels).flat()

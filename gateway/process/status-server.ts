@@ -11,9 +11,9 @@ const UNREADY = {
   GATEWAY_STOPPING: 'the gateway is stopping',
 } as const
 
-/** What the status port reports. */
+/** The data source of the status port. */
 export type StatusSource = {
-  /** Why no requests should come. Null: the gateway serves a config with a known revision. */
+  /** Why the gateway is not ready. Null: it serves a config with a known revision. */
   readonly unready: () => keyof typeof UNREADY | null
   /** The document of `GET /status`. */
   readonly status: () => Promise<object>
@@ -56,7 +56,7 @@ export class StatusServer {
     )
   }
 
-  /** Resolves with the port. Rejects if it is taken. */
+  /** Resolves with the port. Rejects if it is in use. */
   listen(address: Address): Promise<number> {
     return new Promise((resolve, reject) => {
       this.#server.once('error', reject)

@@ -23,7 +23,7 @@ export class SupervisorServices {
     this.#workers = workers
   }
 
-  /** What each worker gets at its start, by the name of the plugin. */
+  /** The data that each worker receives at startup, by plugin name. */
   get shared(): Readonly<Record<string, unknown>> {
     return Object.fromEntries([...this.#parts].map(([plugin, { part }]) => [plugin, part.shared]))
   }

@@ -46,7 +46,7 @@ import { loadPluginServices } from '../request/phases/code.ts'
 
 /** How long a stopping gateway may take to send its last usage report. */
 const USAGE_FLUSH_MS_MAX = 3_000
-/** Definitions to validate before other work gets a turn. */
+/** Definitions to validate before yielding to other work. */
 const CHECKS_PER_TURN = 200
 /** How long a gateway that never had a config waits for one before it opens its ports. */
 const FIRST_CONFIG_MS_MAX = 5_000
@@ -114,7 +114,7 @@ export class Supervisor {
   #step = 0
   #swaps = 0
   #applied: Applied | null = null
-  /** Resolves when there is a config, or no node to give one. */
+  /** Resolves when there is a config, or no node can provide one. */
   readonly #begun = Promise.withResolvers<void>()
   #source: ConfigSource
   /** Load balancers should send requests elsewhere. */
@@ -202,7 +202,7 @@ export class Supervisor {
     try {
       const { status } = this.#settings
       const statusPort = await this.#status.listen(status)
-      // Before the workers start, because they get this list then.
+      // Before the workers start, because they receive this list at startup.
       this.#ownPorts.push({ ...status, port: statusPort, name: 'the status port of this gateway' })
       this.#stopDiskWatch = watchDisk(this.#settings.dataDir, this.#alarms)
       await this.#records?.open()
@@ -258,7 +258,7 @@ export class Supervisor {
     clearTimeout(timer)
   }
 
-  /** Reports that the gateway is not ready, and serves on until load balancers have noticed. */
+  /** Reports that the gateway is not ready, and keeps serving until load balancers have noticed. */
   async announceStop(): Promise<void> {
     this.#isStopping = true
     const { stopDelayMs } = this.#settings

@@ -13,7 +13,7 @@ import type {
 import { startWorkerThread } from './worker-thread.ts'
 import { type Remote, connectThread } from '../base/rpc.ts'
 
-/** What the pool does for a worker. */
+/** The pool's handlers for a worker. */
 export type LinkHandler = Omit<SupervisorCalls, 'applied'> & {
   /** `isNewStep` is false if only the details of the applied step have changed. */
   onApplied(details: WorkerDetails, isNewStep: boolean): void
@@ -27,8 +27,8 @@ export type WholePart = Omit<WorkerChange, 'puts'> & {
 }
 
 /**
- * The supervisor's side of a worker thread. Only one change is sent at a time, and changes that come meanwhile are
- * merged. So a slow worker gets one larger change instead of an endless queue.
+ * The supervisor's side of a worker thread. Only one change is sent at a time, and changes that arrive meanwhile are merged. So a slow
+ * worker gets one larger change instead of an endless queue.
  */
 export class WorkerLink {
   readonly index: number

@@ -114,7 +114,7 @@ export class WorkerPool {
   #isHeld = false
   #recordsBlocks = false
   #restarts = 0
-  /** Deaths in a row without a successful start. */
+  /** Consecutive worker deaths without a successful start. */
   #failures = 0
   #details: WorkerDetails = { routes: 0, quarantined: [] }
   #appliedStep = 0
@@ -185,7 +185,7 @@ export class WorkerPool {
     return link === undefined ? null : within(link.calls.readCounters(counters), READINGS_MS_MAX)
   }
 
-  /** Starts the threads, which do not listen yet. Throws if a port is taken. */
+  /** Starts the threads, which do not listen yet. Throws if a port is in use. */
   async start(): Promise<void> {
     const { addresses, logger } = this.#parts
     const { http, https } = addresses

@@ -29,13 +29,13 @@ export type WorkerStart = {
   readonly metrics: MetricsMemory
   /** For rate limits. */
   readonly counters: CounterMemory
-  /** What the services of plugins share, by the name of the plugin. */
+  /** The shared data of plugin services, by plugin name. */
   readonly services: Readonly<Record<string, unknown>>
   readonly affinityKey: AffinityMemory
   readonly consumerStore: ConsumerMemory
   /** Null: no access records. */
   readonly records: RecordSettings | null
-  /** For analytics and Sinks. `isOn`: somebody wants them. */
+  /** For analytics and Sinks. `isOn`: a destination needs them. */
   readonly blocks: BlockSettings & { readonly isOn: boolean }
   /** Which request events a Webhook needs. */
   readonly events: Int32Array
@@ -54,7 +54,7 @@ export type WorkerStart = {
   readonly ownPorts: readonly number[]
   /** How long requests may take when the gateway stops. */
   readonly drainMs: number
-  /** A worker sheds load if its event loop is later than this. 0: never. */
+  /** A worker sheds load if its event-loop delay exceeds this. 0: never. */
   readonly shedLateMs: number
   /** How long a request may continue after its route was deleted. */
   readonly routeDrainMs: number
@@ -81,7 +81,7 @@ export type Change = {
   readonly isPartial: boolean
 }
 
-/** What a worker reports about the config that it serves. */
+/** A worker's report on the config that it serves. */
 export type WorkerDetails = {
   readonly routes: number
   readonly quarantined: readonly Quarantined[]

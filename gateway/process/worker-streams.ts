@@ -11,7 +11,7 @@ import type { LiveUpstreams } from '../upstream/live-upstreams.ts'
 import type { Applied, Ports, WorkerStart, SupervisorCalls } from './worker-protocol.ts'
 import { StreamPorts } from '../downstream/streams/stream-ports.ts'
 
-/** What the worker provides for its Streams. */
+/** The dependencies of a worker's Streams. */
 export type WorkerStreamsParts = {
   readonly start: WorkerStart
   readonly current: CurrentTable
@@ -23,8 +23,8 @@ export type WorkerStreamsParts = {
 }
 
 /**
- * The Streams of a worker thread, and their reports to the supervisor. A config step is reported as applied only when
- * every port was tried. So a client that waits for the step can rely on the ports, or learns why one is closed.
+ * The Streams of a worker thread, and their reports to the supervisor. A config step is reported as applied only when every port was
+ * tried. So a client that waits for the step can rely on the ports, or is told why one is closed.
  */
 export class WorkerStreams {
   readonly #parts: WorkerStreamsParts
@@ -85,7 +85,7 @@ export class WorkerStreams {
     this.#metrics.look((name) => streams.has(name))
   }
 
-  /** A config step was adopted. Reports it to the supervisor, at once or when the ports were tried. */
+  /** A config step was adopted. Reports it to the supervisor, immediately or after the ports were tried. */
   applied(step: Applied, quarantined: readonly Quarantined[]): void {
     this.#quarantined = quarantined
     this.#untold = step

@@ -4,8 +4,8 @@ import { MessageChannel, type MessagePort, Worker } from 'node:worker_threads'
 import type { WorkerStart } from './worker-protocol.ts'
 
 /**
- * Memory for the young objects of a worker, in MiB. V8 grows to it only under load. With a quarter of it, hundreds of
- * requests in flight outlive two collections, and a request over HTTP/2 costs a sixth more (test/bench/proxy.ts).
+ * Size of a worker's young generation, in MiB. V8 grows to it only under load. At a quarter of this size, hundreds of requests in
+ * flight survive two collections, and an HTTP/2 request costs a sixth more (test/bench/proxy.ts).
  */
 const WORKER_YOUNG_MIB_MAX = 24
 
@@ -52,7 +52,7 @@ function newThread(): Waiting {
     transferList: [port2],
     name: 'raftway worker',
     resourceLimits: { maxYoungGenerationSizeMb: WORKER_YOUNG_MIB_MAX },
-    // A thread uses the compile cache only if its environment names the parent directory.
+    // A thread uses the compile cache only if its environment specifies the parent directory.
     env: cache === undefined ? process.env : { ...process.env, NODE_COMPILE_CACHE: dirname(cache) },
   })
   return { thread, startPort }

@@ -68,9 +68,7 @@ import type { RequestServices } from '../request/services.ts'
 
 /** How often a worker reports usage. */
 export const USAGE_REPORT_MS = 100
-/**
- * How often workers otherwise look for series of removed names, and in how many looks in a row a name must be missing.
- */
+/** How often workers check for series of removed names, and for how many consecutive checks a name must be missing. */
 const SERIES_LOOK_MS = 60_000
 
 const { startPort } = workerData as WorkerThreadData // Only `startWorkerThread` starts this file.
@@ -86,7 +84,7 @@ type Optional = {
   readonly pluginServices: ReadonlyMap<string, PluginService>
 }
 
-/** Creates the parts of a worker thread. */
+/** Creates the components of a worker thread. */
 function makeWorker(optional: Optional) {
   const { index, metrics: memory, sealKeys, affinityKey } = start
   const deadlines = new Deadlines(now)
@@ -152,7 +150,7 @@ function makeWorker(optional: Optional) {
 
 type Parts = ReturnType<typeof makeWorker>
 
-/** Requests that last longer than a config change. */
+/** Requests that outlive a config change. */
 function heldRequests(parts: {
   readonly consumers: Consumers
   readonly plugins: Plugins
@@ -310,7 +308,7 @@ async function listen(
         ? null
         : ((await https?.listen({ ...addresses.https, isShared })) ?? null)
     const ports = { http: httpPort, https: httpsPort }
-    // A ready gateway has the ports of its Streams too. So the gateway that had them before may now be stopped.
+    // A ready gateway also has its Stream ports open, so the gateway that had them before can now be stopped.
     await streams.open(ports, isShared)
     setImmediate(() => {
       flushCompileCache()
@@ -364,7 +362,7 @@ function epochMs(): number {
   return Date.now()
 }
 
-/** Bound, not wrapped: each request asks seven times. */
+/** Bound, not wrapped: each request calls it seven times. */
 const now = performance.now.bind(performance)
 
 function after(ms: number, run: () => void): () => void {

@@ -26,7 +26,7 @@ function runChecks(checks: readonly Check[], context: RequestContext, from: numb
     const result = checks[at]?.(context)
     if (result === undefined) continue
     if (!(result instanceof Promise)) return result
-    // A client that did not wait must not be counted, nor held against others.
+    // A client that has disconnected must not be counted or use up the limits of others.
     return result.then((reply) =>
       context.isOver ? reply : (reply ?? runChecks(checks, context, at + 1)),
     )

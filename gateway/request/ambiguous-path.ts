@@ -20,8 +20,8 @@ const MAY_NAME_METHOD = /method|%[67]/
 const OVERRIDES_MAX = 4
 
 /**
- * Refuses a request whose target could read the path as that of a stricter route: 400 AMBIGUOUS_PATH. The Api of the stricter
- * route decides whether it is refused, only counted, or let pass.
+ * Refuses a request whose target could read the path as that of a stricter route: 400 AMBIGUOUS_PATH. The API of the stricter route
+ * decides whether it is refused, only counted, or allowed.
  */
 export function refuseAmbiguousPath(
   { exchange, route }: RequestContext,
@@ -40,7 +40,7 @@ export function refuseAmbiguousPath(
 }
 
 /**
- * Refuses a request whose method override names a method that has no route, or a stricter one: 400 AMBIGUOUS_PATH. Other overrides
+ * Refuses a request whose method override specifies a method that has no route, or a stricter one: 400 AMBIGUOUS_PATH. Other overrides
  * pass, because protocols such as tus depend on them.
  */
 export function refuseMethodOverride(

@@ -124,7 +124,7 @@ export class RequestContext {
   }
 }
 
-/** What authentication has found, in addition to the identity. */
+/** The result of authentication, in addition to the identity. */
 type Access = {
   /** Null without an identity. */
   entitlements: Entitlements | null
@@ -142,7 +142,7 @@ type Access = {
 
 /** The tokens that a request uses. Limits and quotas read them when it has ended. */
 export type Metering = {
-  /** What limits select with `models`, and count by with `by: model`. Null: not known, so these limits do not apply. */
+  /** The model name that limits select with `models` and count by with `by: model`. Null: unknown, so these limits do not apply. */
   readonly name: string | null
   readonly inputTokens: number
   readonly outputTokens: number
@@ -215,7 +215,7 @@ type OutgoingResponse = {
   isLive: boolean
 }
 
-/** Is notified when a request has ended. */
+/** Notified when a request has ended. */
 type RequestWatcher = { requestOver(): void }
 
 type Internal = {
@@ -240,7 +240,7 @@ type Internal = {
   /** The response while plugins work on it. */
   filteredResponse: { refuse(reply: Reply): void } | null
   trace: Trace | null
-  /** Set for a request of the gateway itself, which is not counted or recorded. */
+  /** Set for a request that the gateway originates, which is not counted or recorded. */
   fetch: {
     /** The fields are reused afterwards. `stickyLine` starts a sticky session for one client. */
     takeHead(fields: Fields, stickyLine: string): void
@@ -265,7 +265,7 @@ export class RequestState<T> {
   }
 }
 
-/** Tells the APIs that have called this one that the response may be for this caller only. */
+/** Marks the response as private to this caller in all calling APIs. */
 export function markAsPersonal({ calledBy }: RequestContext): void {
   for (let each = calledBy; each !== null; each = each.calledBy) each.response.isPersonal = true
 }
@@ -311,7 +311,7 @@ export type HeadEdits = {
 /** Checks a request. Returns a reply to end it, or `undefined` to continue. Returns a promise only if it must wait. */
 export type Check = (context: RequestContext) => StageResult
 
-/** A request of the gateway itself. */
+/** A request that the gateway originates. */
 export type Fetching = {
   readonly context: RequestContext
   /** Continues after `onData` returned false. */
@@ -398,7 +398,7 @@ export type PluginPhases = {
   readonly ownError?: (context: RequestContext, reply: Reply) => Reply
   /** The request has ended, successfully or not. Its access record is written afterwards. */
   readonly done?: (context: RequestContext) => void
-  /** Whether web pages of the request's Origin may call this route. With this phase, preflights take the route that they announce. */
+  /** Whether web pages of the request's Origin may call this route. With this phase, preflights match the route that they announce. */
   readonly allowsOrigin?: (context: RequestContext) => boolean
 }
 
@@ -406,7 +406,7 @@ export type PluginPhases = {
 export type Effects = {
   /** The names of the response headers that it adds. */
   readonly responseHeaders?: readonly string[]
-  /** JSON that differs whenever it would tell the target something else. Default for an operator's plugin: its options. */
+  /** JSON that differs whenever it would send the target different data. Default for an operator's plugin: its options. */
   readonly requestEdits?: unknown
   /** Its edits may depend on anything in the request. Default for an operator's plugin: true. */
   readonly runsCode?: boolean

@@ -10,7 +10,7 @@ import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import type { Exchange } from '../http/exchange.ts'
 import { bareAuthority } from './forward/translate-addresses.ts'
 
-/** Scheme, host and path of an absolute URL or path, without white space, which would separate two of them. */
+/** Scheme, host and path of an absolute URL or path, without whitespace, which would separate two of them. */
 const DESTINATION = /^(?:(https?):\/\/([^\s/\\?#@]+))?(\/[^\s?#]*)(?:\?\S*)?$/i
 
 /**
@@ -35,7 +35,7 @@ export function allowsDestination(
   if (readings.some((each) => isStricter(each, route, table.defaults))) return false
   const { rewritePath } = route.traits
   if (rewritePath === KEEP_PATH.rewritePath) return true
-  // A URL of another host is not translated, so the target would take its path for one of its own.
+  // A URL of another host is not translated, so the target would mistake its path for one of its own.
   const isOwn =
     authority === undefined ||
     bareAuthority(authority, scheme.toLowerCase() === 'https') ===

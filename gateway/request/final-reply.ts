@@ -94,10 +94,10 @@ function withHeaders(lines: string, headers: ApiErrors['headers']): string {
 
 const UTF_8 = '; charset=utf-8'
 
-/** RFC 9110 12.5.5: a cache must not give the page for a browser to a program. */
+/** RFC 9110 12.5.5: a cache must not serve a browser's error page to an API client. */
 const VARY_LINE = 'Vary: Accept\r\n'
 
-/** Compiles the error templates of an Api once. Routes of the Api share the result. */
+/** Compiles the error templates of an API once. Routes of the API share the result. */
 function compiledOf(errors: ApiErrors): CompiledErrors {
   let compiled = COMPILED.get(errors)
   if (compiled === undefined) {

@@ -15,7 +15,7 @@ export function httpsUrl(
 
 /**
  * Redirects a request to https. Methods other than GET and HEAD get 308, after which clients must repeat method and body (RFC 9110
- * 15.4.9). After 301 many make a GET of a POST.
+ * 15.4.9). After 301 many change a POST to a GET.
  */
 export function httpsRedirect(exchange: Exchange, port: number | null): Reply {
   const { method } = exchange

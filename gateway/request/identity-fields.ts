@@ -1,18 +1,18 @@
 import type { RequestContext } from './context.ts'
 import { dropFields } from './phases/header-edits.ts'
 
-/** Lower-case names of the fields that tell a target by default who the caller is. */
+/** Lower-case names of the default fields that identify the caller to a target. */
 export const IDENTITY_FIELDS = ['x-consumer-name', 'x-consumer-credential', 'x-consumer-roles']
 
 /**
- * Removes identity fields on routes without authentication. The target may trust these fields, because another route
- * sets them. In an internal Api, the calling Api has set them.
+ * Removes identity fields on routes without authentication. The target may trust these fields, because another route sets them. In an
+ * internal API, the calling API has set them.
  */
 export function dropForged(context: RequestContext): undefined {
   if (context.calledBy === null) removeForged(context, IDENTITY_FIELDS)
 }
 
-/** Hides the fields from the target, and from later plugins too: a template or a script would take them for the caller. */
+/** Hides the fields from the target, and from later plugins too: a template or a script would trust them as the caller's identity. */
 export function removeForged(context: RequestContext, names: readonly string[]): void {
   // This also covers trailers.
   dropFields(context, names)

@@ -22,10 +22,7 @@ import { allowsDots, hasDotSegment } from './dot-segments.ts'
 import { branchKey } from './forward/choose-branch.ts'
 import { refuseAmbiguousPath, refuseMethodOverride } from './ambiguous-path.ts'
 
-/**
- * Finds the route and its upstream in the table of this moment: 404 NOT_FOUND, 503 NO_CONFIG, 400 AMBIGUOUS_PATH,
- * 413 BODY_TOO_LARGE.
- */
+/** Finds the route and its upstream in the current table: 404 NOT_FOUND, 503 NO_CONFIG, 400 AMBIGUOUS_PATH, 413 BODY_TOO_LARGE. */
 export function matchStage(context: RequestContext, services: RequestServices): StageResult {
   const { exchange } = context
   const { current, plugins, random } = services
@@ -80,9 +77,9 @@ function refuseDots({ exchange }: RequestContext, { metrics }: RequestServices):
 }
 
 /**
- * The route of an OPTIONS request. A CORS preflight (Fetch, CORS-preflight) takes the route of the request that it asks
- * about, if a plugin of that route has `allowsOrigin`. Where a header of that request would choose the route, such as a version, the preflight takes
- * the first one that allows the request.
+ * The route of an OPTIONS request. A CORS preflight (Fetch, CORS-preflight) uses the route of the request that it announces, if a
+ * plugin of that route has `allowsOrigin`. Where a header of that request would choose the route, such as a version, the preflight
+ * uses the first one that allows the request.
  */
 function routeOfOptions(
   context: RequestContext,

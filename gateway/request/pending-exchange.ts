@@ -2,10 +2,10 @@ import type { Fields } from '../../shared/http1/fields.ts'
 import type { RequestContext } from './context.ts'
 import type { CutOff, ExchangeHandler } from '../http/exchange.ts'
 
-/** Is notified when the client has disconnected, or when the request must end now. */
+/** Notified when the client has disconnected, or when the request must end now. */
 type PendingExchangeOwner = Pick<ExchangeHandler, 'onAbort' | 'onCutOff'>
 
-/** Handles an exchange while a stage waits. Takes the body only if a plugin needs it whole. */
+/** Handles an exchange while a stage waits. Reads the body only if a plugin needs it whole. */
 export class PendingExchange implements ExchangeHandler {
   readonly #context: RequestContext
   readonly #owner: PendingExchangeOwner

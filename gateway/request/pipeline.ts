@@ -59,7 +59,7 @@ export class Pipeline {
     services.upstreams.serveApis((api) => apiConnection(api, this.#serveCall))
   }
 
-  /** Serves a request that another Api has sent to an internal one. */
+  /** Serves a request that another API has sent to an internal one. */
   readonly #serveCall: ServeCall = (exchange, caller) => {
     const { current, metrics, now } = this.#services
     metrics.requestBegan()

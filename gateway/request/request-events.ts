@@ -22,7 +22,7 @@ export type RequestEvent = {
   readonly count: number
 }
 
-/** Events since the last call, and how many were dropped for lack of room. */
+/** Events since the last call, and how many were dropped because the buffer was full. */
 export type GatheredEvents = { readonly events: readonly RequestEvent[]; readonly dropped: number }
 
 /** The events that a Webhook needs, in memory that all workers read. One bit each, in the order of EVENT_NAMES. */

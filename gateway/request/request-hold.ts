@@ -1,6 +1,6 @@
 /** Holds new requests until the worker has received the config. */
 export class RequestHold {
-  /** Resolves when new requests may go on. Null: they need not wait. */
+  /** Resolves when new requests may continue. Null: they need not wait. */
   ended: Promise<undefined> | null = null
   #end: ((value: undefined) => void) | null = null
 

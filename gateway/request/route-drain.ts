@@ -29,9 +29,9 @@ type Hold = {
 }
 
 /**
- * Drains long requests when their route is removed or their credential is revoked. A revoked credential ends them at once.
- * A removed route ends them after `drainMs`, unless the route comes back. A route counts as removed when the same request
- * would no longer reach the same upstream. Checks run every ROUTE_CHECK_MS.
+ * Drains long requests when their route is removed or their credential is revoked. A revoked credential ends them immediately. A
+ * removed route ends them after `drainMs`, unless the route comes back. A route counts as removed when the same request would no
+ * longer reach the same upstream. Checks run every ROUTE_CHECK_MS.
  */
 export class RouteDrain {
   readonly #current: CurrentTable

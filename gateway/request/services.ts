@@ -9,7 +9,7 @@ import type { RequestHold } from './request-hold.ts'
 import type { RequestIds } from './request-id.ts'
 import type { RouteDrain } from './route-drain.ts'
 
-/** What the requests of one worker share. The worker makes it once. */
+/** The services that the requests of one worker share. Created once per worker. */
 export type RequestServices = SharedServices & {
   readonly plugins: Pick<Plugins, 'of' | 'ofNoRoute' | 'ofUpstream' | 'withUpstream'>
   readonly upstreams: LiveUpstreams
@@ -17,7 +17,7 @@ export type RequestServices = SharedServices & {
   readonly routeDrain: RouteDrain
   readonly records: Recorder
   readonly events: RequestEvents
-  /** Null: the gateway makes no spans. */
+  /** Null: tracing is off. */
   readonly tracer: Tracer | null
   readonly requestIds: RequestIds
   readonly hold: Pick<RequestHold, 'ended'>

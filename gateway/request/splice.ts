@@ -31,7 +31,7 @@ export class Splice {
     this.#carry('target', this.#target, this.#client)
   }
 
-  /** Resets both sides, so that neither takes a partial message for a whole one. */
+  /** Resets both sides, so that neither mistakes a partial message for a whole one. */
   breakOff(): void {
     breakOff(this.#client)
     breakOff(this.#target)

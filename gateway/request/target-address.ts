@@ -14,7 +14,7 @@ const MALFORMED = errorReply('BAD_REQUEST.target')
 const NO_VALUE = errorReply('BAD_REQUEST.address')
 const TOO_LONG = errorReply('TARGET_LINE_TOO_LONG.rewrite')
 
-/** Sets the method, path and query for the target. Returns a reply if there is no address that it may get. */
+/** Sets the method, path and query for the target. Returns a reply if there is no valid address for it. */
 export function addressTarget(context: RequestContext): Reply | undefined {
   const { route } = context
   const { address: chosenAddress } = context.outgoing
@@ -68,7 +68,7 @@ function rewriteAll(
 
 function setAddress(context: RequestContext, path: string, query: string): Reply | undefined {
   const { exchange } = context
-  // A `?` without a query passes if nobody has edited the query.
+  // A `?` without a query passes if the query was not edited.
   const isEdited = query !== exchange.query || context.outgoing.query !== null
   const isBare = query === '' && (isEdited || !exchange.hasQuery)
   context.outgoing.path = isBare ? path : `${path}?${query}`

@@ -3,7 +3,7 @@ import type { Random } from '../../shared/random.ts'
 import type { Balance } from '../../shared/definitions/upstreams/upstream.ts'
 import type { TargetState } from './target-state.ts'
 
-/** What the balance reads of one target. */
+/** The properties of a target that load balancing uses. */
 export type Candidate = {
   /** A target of weight 0 is never chosen. During a slow start this is less than the configured weight. */
   readonly weight: number
@@ -93,8 +93,8 @@ function leastConnections<T extends Candidate>(targets: readonly T[]): T | null 
 }
 
 /**
- * Weighted rendezvous hashing: each target gets a score for the client, and the highest score wins. A client moves only
- * when its target goes or when a new target scores higher. Source: Thaler and Ravishankar 1998; weights by -w / ln(u).
+ * Weighted rendezvous hashing: each target gets a score for the client, and the highest score wins. A client moves only when its
+ * target is removed or when a new target scores higher. Source: Thaler and Ravishankar 1998; weights by -w / ln(u).
  */
 function byKey<T extends Candidate>(targets: readonly T[], key: string): T | null {
   const client = hashText(key)
@@ -129,7 +129,7 @@ function drawByWeight<T extends Candidate>(
   let total = 0
   for (const target of targets) if (target !== except) total += target.weight
   if (total === 0) return null
-  // A whole number if all weights are whole.
+  // An integer if all weights are integers.
   let left = draw(random, total)
   for (const target of targets) {
     if (target === except) continue
@@ -139,7 +139,7 @@ function drawByWeight<T extends Candidate>(
   return null
 }
 
-/** A random number in 0 ≤ x < `total`, not always whole. */
+/** A random number in 0 ≤ x < `total`, not always an integer. */
 export function draw(random: Random, total: number): number {
   return (random.next() / 0x1_0000_0000) * total
 }

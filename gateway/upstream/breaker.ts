@@ -11,10 +11,10 @@ import type { BreakerOptions } from '../../shared/routing/types.ts'
  */
 export type BreakerState = 'closed' | 'open' | 'half-open'
 
-/** Outcome of a request. `none` says nothing about the targets: the client went away. */
+/** Outcome of a request. `none` says nothing about the targets: the client disconnected. */
 export type BreakerOutcome = 'good' | 'bad' | 'none'
 
-/** Returned instead of a permit when the request may not pass. Every other permit must be given back by `settle`. */
+/** Returned instead of a permit when the request may not pass. Every other permit must be returned with `settle`. */
 export const REFUSED = -1
 
 /** Buckets in the rolling window. */
@@ -33,7 +33,7 @@ export class Breaker {
   #goodSum = 0
   #badSum = 0
   #state: BreakerState = 'closed'
-  /** Goes up with every change of state, and is the permit. Outcomes with an older permit are ignored. */
+  /** Increments with every change of state, and is the permit. Outcomes with an older permit are ignored. */
   #stretch = 0
   #openUntilMs = 0
   /** How often the breaker opened since it was last closed. */
@@ -70,7 +70,7 @@ export class Breaker {
 
   /** How long a client should wait before the next attempt, at least 1 ms. */
   retryAfterMs(nowMs: number): number {
-    // Half open: a probe is in flight, and nobody knows when it ends.
+    // Half open: a probe is in flight, and its end time is unknown.
     return this.#state === 'open' ? Math.max(1, this.#openUntilMs - nowMs) : 1_000
   }
 

@@ -6,7 +6,7 @@ const REASON_CHARS_MAX = 500
 
 type FailingTarget = NonNullable<GatewayReport['failing']>[number]
 
-/** Returns the targets that get no requests because they failed, for people who look at an Api. */
+/** Returns the targets that get no requests because they failed, for display with an API. */
 export function failingTargets(upstreams: readonly UpstreamReport[]): readonly FailingTarget[] {
   const failing: FailingTarget[] = []
   for (const { upstream, targets } of upstreams) {
@@ -26,7 +26,7 @@ function reasonOf({ state, denied, lastCheck }: TargetReport): string {
   return lastCheck?.failure ?? 'the health check fails'
 }
 
-/** Looks at the targets every REPORT_MS, and tells when other ones fail. */
+/** Checks the targets every REPORT_MS, and reports when the set of failing ones changes. */
 export class FailingTargetWatch {
   readonly #timer: NodeJS.Timeout
   #latest: readonly FailingTarget[] = []
@@ -38,7 +38,7 @@ export class FailingTargetWatch {
       this.#latest = next
       if (!isSame) onChange()
     }
-    // A worker that does not respond in time is left out, so that this never rejects.
+    // A worker that does not respond in time is skipped, so that this never rejects.
     this.#timer = setInterval(() => void look(), REPORT_MS)
     this.#timer.unref()
   }

@@ -4,8 +4,8 @@ import type { Random } from '../../shared/random.ts'
 import { draw, hashText, load, mix, type Candidate, type Selection } from './balance.ts'
 import type { LoadOrder, TargetState } from './target-state.ts'
 
-// The balances of balance.ts for sets too large to scan on each request. Targets get the same shares, spread as
-// smoothly, but in a different order.
+// The algorithms of balance.ts for sets too large to scan on each request. Targets get the same shares, spread as smoothly, but in a
+// different order.
 
 /** Chooses from a fixed set of targets with fixed weights. No target has weight 0. */
 export type Picker<T> = {
@@ -188,7 +188,7 @@ class TwoChoices<T extends Candidate> implements Picker<T> {
     const total = this.#sums[this.#sums.length - 1] ?? 0
     const place = this.#search(draw(random, total))
     const first = at(this.#targets, place)
-    // Leaves out the share of the first target. The shares behind it move up.
+    // Skips the share of the first target. Later shares shift down.
     const begin = (this.#sums[place] ?? 0) - first.weight
     const left = draw(random, total - first.weight)
     const second = at(this.#targets, this.#search(left < begin ? left : left + first.weight))
@@ -211,8 +211,8 @@ class TwoChoices<T extends Candidate> implements Picker<T> {
 const TABLE_SIZES = [4_099, 16_411, 65_537] as const
 
 /**
- * Consistent hashing with a lookup table: one read per choice. When a target goes, the others share its slots. About 1
- * % of their own slots change hands too. Source: Maglev, Eisenbud and others 2016.
+ * Consistent hashing with a lookup table: one read per choice. When a target is removed, the others share its slots. About 1 % of
+ * their own slots change hands too. Source: Maglev, Eisenbud and others 2016.
  */
 class HashTable<T extends Candidate> implements Picker<T> {
   readonly #targets: readonly T[]

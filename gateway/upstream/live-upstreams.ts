@@ -53,10 +53,10 @@ type Mirroring = { underWay: number; dropped: number }
 /** Starts the active checks of an upstream. Returns a function that stops them. */
 export type WatchTargets = (live: LiveUpstream) => () => void
 
-/** Opens an internal Api by its name. */
+/** Opens an internal API by its name. */
 type OpenApi = (api: string) => UpstreamConnection
 
-/** What the worker provides to its live upstreams. */
+/** The dependencies of a worker's live upstreams. */
 export type LiveParts = {
   readonly random: Random
   /** Milliseconds of a monotonic clock. */
@@ -93,7 +93,7 @@ export class LiveUpstreams {
     this.#parts = parts
   }
 
-  /** Sets what opens internal Apis, which upstreams may have in place of targets. Call it before the first request. */
+  /** Sets the function that opens internal APIs, which upstreams may have in place of targets. Call it before the first request. */
   serveApis(open: OpenApi): void {
     this.#openApi = open
   }
@@ -105,7 +105,7 @@ export class LiveUpstreams {
     return live
   }
 
-  /** Whether a sticky session's token names a target of this upstream. */
+  /** Whether a sticky session's token references a target of this upstream. */
   knows(compiled: CompiledUpstream, token: string): boolean {
     const live = this.acquire(compiled)
     this.release(live)

@@ -43,7 +43,7 @@ type DiscoveryReport = {
 /** One live upstream. */
 export type UpstreamReport = {
   readonly upstream: string
-  /** Too few targets are healthy, so all of them take requests. */
+  /** Too few targets are healthy, so all of them receive requests. */
   readonly panic: boolean
   /** State of the breaker, the worst of all workers: closed, half-open, open. Null without a breaker. */
   readonly breaker: BreakerState | null

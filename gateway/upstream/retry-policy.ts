@@ -5,7 +5,7 @@ import type { CompiledRetry } from '../../shared/routing/types.ts'
 
 /** An attempt that failed before the client got any part of a response. */
 export type FailedAttempt = {
-  /** The request may reach a target twice: its method is idempotent, or its content says so. */
+  /** The request may reach a target twice: its method is idempotent, or its content allows it. */
   readonly isRepeatable: boolean
   readonly code: ErrorCode
   /** The connection was open and the head was sent, so the target may have acted on the request. */

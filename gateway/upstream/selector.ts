@@ -18,9 +18,9 @@ export type HealthCandidate = Candidate & {
 }
 
 /**
- * Chooses the target of each request by balance, active checks, ejection and slow start. Requests only read the set of
- * available targets. The set is rebuilt when a target changes or when an ejection or slow-start step ends. If too few
- * targets are healthy, all of them take requests (panic).
+ * Chooses the target of each request by balance, active checks, ejection and slow start. Requests only read the set of available
+ * targets. The set is rebuilt when a target changes or when an ejection or slow-start step ends. If too few targets are healthy, all
+ * of them receive requests (panic).
  */
 export class Selector<T extends HealthCandidate> {
   readonly #balance: Balance
@@ -65,7 +65,7 @@ export class Selector<T extends HealthCandidate> {
     return selectTarget(this.#balance, this.#choosable, selection)
   }
 
-  /** Whether this target takes requests. Sticky sessions ask this. */
+  /** Whether this target accepts requests. Used by sticky sessions. */
   mayChoose(target: T, nowMs: number): boolean {
     if (nowMs >= this.#dueAtMs) this.#settle(nowMs)
     return target.weight > 0

@@ -5,7 +5,7 @@
 export type TargetState = {
   /** Calls in flight. Only `callBegan` and `callEnded` change it. */
   inFlight: number
-  /** Credit in the smooth round robin. Only the balance changes it. */
+  /** Credit in the smooth round robin. Only the load balancer changes it. */
   credit: number
   /** Notified when `inFlight` changes. Null in small sets. */
   order: LoadOrder | null
@@ -17,7 +17,7 @@ export type TargetState = {
   requests: number
   failures: number
   failuresInRow: number
-  /** The target takes no requests before this time. 0 when it is not ejected. */
+  /** The target receives no requests before this time. 0 when it is not ejected. */
   ejectedUntilMs: number
   /** Ejections without a long quiet time between them. Each lasts twice as long as the one before. */
   ejections: number
@@ -33,11 +33,11 @@ export type TargetState = {
   badResponse: { readonly atMs: number; readonly reason: string } | null
   /** When a malformed response was last reported. LONG_AGO if never. */
   badResponseLoggedAtMs: number
-  /** Since when the target takes requests without a break. LONG_AGO if it was there from the start. */
+  /** Since when the target has continuously received requests. LONG_AGO if it was present from the start. */
   upSinceMs: number
 }
 
-/** An order of targets by load. It must hear of every change. */
+/** An order of targets by load. It must be notified of every change. */
 export type LoadOrder = {
   moved(state: TargetState): void
 }

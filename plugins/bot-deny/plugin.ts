@@ -30,6 +30,6 @@ function testOf(pattern: UserAgentPattern): (agent: string) => boolean {
     return (agent) => agent.toLowerCase().includes(text)
   }
   const compiled = compileRegex(pattern.regex)
-  // The definition was validated. If this version still cannot compile the pattern, it refuses everybody, not nobody.
+  // The definition was validated. If this version still cannot compile the pattern, it fails closed.
   return compiled.ok ? (agent) => compiled.regex.test(agent) : () => true
 }

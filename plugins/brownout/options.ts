@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { momentSchema } from '../../shared/definitions/common.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 
-/** Planned outages of an Api, and the message during one. */
+/** Planned outages of an API, and the length of their message. */
 const BROWNOUTS_MAX = 100
 const BROWNOUT_MESSAGE_CHARS_MAX = 1_024
 
@@ -22,7 +22,7 @@ const periodSchema = z
     message: 'must be later than `from`',
   })
 
-/** Switches an Api off for short periods before it ends, so that its remaining users notice in time. */
+/** Disables an API for short periods before its retirement, so that its remaining users notice in time. */
 const brownoutSchema = z.strictObject({
   periods: z
     .array(periodSchema)

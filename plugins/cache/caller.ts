@@ -7,7 +7,7 @@ import {
 } from '../../gateway/plugin.ts'
 import { digest } from './policy/variant.ts'
 
-/** Claims that change with each token of one caller, and tell a target nothing about who calls. */
+/** Claims that change with each token and do not identify the caller. */
 const OF_TOKEN = new Set(['exp', 'iat', 'jti', 'nbf'])
 
 type Known = { readonly told: string; readonly caller: string }
@@ -66,8 +66,8 @@ function ignoredBy(effects: readonly Effects[]): readonly string[] {
 }
 
 /**
- * What stands for the caller of a request, if the target is told who calls: the credential, what its headers say, and its claims,
- * which templates may pass on. Null: nobody was identified.
+ * Returns the cache's identifier for the caller, if the target receives the caller's identity. It covers the credential, its headers,
+ * and its claims, which templates may forward. Null: no caller was identified.
  */
 export function callerOf({
   identity,

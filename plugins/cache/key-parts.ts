@@ -22,8 +22,9 @@ export function routesOf(context: RequestContext): string {
 }
 
 /**
- * Lines that frameworks act on without naming them in Vary: method overrides, what a proxy says about the original request, and names
- * with `_`, which CGI servers read as another header. The client's address, and the host and scheme of the URL, are left out.
+ * Header lines that frameworks act on without listing them in Vary: method overrides, proxy headers that describe the original
+ * request, and names with `_`, which CGI servers read as another header. Excludes the client's address, and the host and scheme of the
+ * URL.
  */
 const OVERRIDES = new RegExp(
   `^(?:${METHOD_OVERRIDES.join('|')}|forwarded|x-forwarded-(?!for:|host:|proto:)[^:]*|[^:_]*_[^:]*):.*`,

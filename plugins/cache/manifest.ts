@@ -27,8 +27,8 @@ export const manifest = {
       type: 'counter',
       name: 'cache_requests_total',
       help: 'Requests to routes with `cache`, by what it did.',
-      // `validated`: the target confirmed a stored response. `joined`: the response to a concurrent, equal request.
-      // `miss`: the target's response, which is stored. `pass`: one that is not stored.
+      // `validated`: the target confirmed a stored response. `joined`: the response to a concurrent, identical request. `miss`: the
+      // target's response, which is stored. `pass`: one that is not stored.
       labels: { outcome: ['hit', 'stale', 'validated', 'joined', 'miss', 'pass'] },
     },
     notStored: {

@@ -3,7 +3,7 @@ import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
 import { typePatternsSchema } from '../../shared/text/type-patterns-schema.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 
-/** Times in the options of `cache`: a year. */
+/** Upper limit for durations in the options of `cache`: one year. */
 const CACHE_SECONDS_MAX = 31_536_000
 /** Templates in the key of `cache`. */
 const CACHE_KEY_PARTS_MAX = 16

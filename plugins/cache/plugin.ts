@@ -17,7 +17,7 @@ import { digest } from './policy/variant.ts'
 import { settingsOf, type CacheSettings } from './settings.ts'
 import { service } from './service.ts'
 
-/** Enough of a digest: there are few routes for one URL. */
+/** A short digest is enough, because few routes share a URL. */
 const TOLD_CHARS = 16
 
 /** Serves requests from the store that all workers share. */
@@ -58,8 +58,8 @@ export const compile: CompilePlugin<typeof declaration> = (given, services, { ap
 }
 
 /**
- * Identifies what plugins may tell the target besides the caller. Routes with the same URL may differ in it, and a target need not
- * list in Vary what clients do not send. Empty: nothing.
+ * Identifies the data, other than the caller, that plugins may send to the target. It can differ between routes with the same URL, and
+ * a target need not list headers in Vary that clients do not send. Empty: none.
  */
 function toldBy(effects: readonly Effects[]): string {
   const all = effects.map(({ requestEdits }) => requestEdits).filter((one) => one !== undefined)

@@ -44,7 +44,7 @@ export const service = defineService({
   },
 })
 
-/** Gives back what a dead worker held. The supervisor calls this before it starts a new one. */
+/** Releases what a dead worker held. The supervisor calls this before it starts a new one. */
 export function releaseCache(memory: CacheMemory, worker: number): void {
   const control = new Int32Array(memory.control)
   new PageLocks(control, worker + 1).free(LOCK, worker + 1)

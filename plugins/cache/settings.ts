@@ -2,10 +2,10 @@ import { typeMatcher } from '../../shared/text/type-patterns.ts'
 import type { CacheOptions } from './options.ts'
 import type { Effects } from '../../gateway/plugin.ts'
 
-/** The largest body that `cache` stores, and the largest that options may ask for. */
+/** The largest body that `cache` stores, and the largest that options may allow. */
 const CACHED_BODY_BYTES_DEFAULT = 10 * 1_024 * 1_024
 
-/** The options of the plugin, with the defaults for what they leave out. */
+/** The options of the plugin, with defaults applied. */
 export type CacheSettings = {
   readonly [Name in Exclude<keyof CacheOptions, 'statuses' | 'types'>]-?: NonNullable<
     CacheOptions[Name]

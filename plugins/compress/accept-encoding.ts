@@ -3,13 +3,13 @@ const CODINGS = ['zstd', 'br', 'gzip'] as const
 
 export type Coding = (typeof CODINGS)[number]
 
-/** Codings for clients that accept any (`*`) but name none. Every client knows gzip. */
+/** Codings for clients that accept any (`*`) but list none. Every client supports gzip. */
 const UNNAMED: readonly Coding[] = ['gzip', 'br', 'zstd']
 
-/** Weights by lower-case coding, as Accept-Encoding gives them (RFC 9110 12.5.3). */
+/** Weights by lower-case coding, from Accept-Encoding (RFC 9110 12.5.3). */
 export type AcceptedCodings = ReadonlyMap<string, number>
 
-/** Parses Accept-Encoding. A weight that is no number counts as 0. */
+/** Parses Accept-Encoding. A weight that is not a number counts as 0. */
 export function parseAcceptEncoding(field: string): AcceptedCodings {
   const weights = new Map<string, number>()
   for (const item of field.toLowerCase().split(',')) {
@@ -22,7 +22,7 @@ export function parseAcceptEncoding(field: string): AcceptedCodings {
   return weights
 }
 
-/** Whether the client named the coding, or accepts any. */
+/** Whether the client listed the coding, or accepts any. */
 export function accepts(accepted: AcceptedCodings, coding: string): boolean {
   return (accepted.get(coding) ?? accepted.get('*') ?? 0) > 0
 }

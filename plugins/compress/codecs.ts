@@ -36,7 +36,7 @@ const ZSTD: ZstdOptions = {
   },
 }
 
-/** Compresses a small body at once, on this thread. */
+/** Compresses a small body synchronously, on this thread. */
 export function compressWhole(coding: Coding, body: Buffer): Buffer {
   if (coding === 'gzip') return gzipSync(body, GZIP)
   return coding === 'br' ? brotliCompressSync(body, BROTLI) : zstdCompressSync(body, ZSTD)

@@ -12,7 +12,7 @@ import type { Fields } from '../../shared/http1/fields.ts'
 
 /** A streamed body is compressed in blocks of at least this size, unless the target pauses. */
 const CODED_BLOCK_BYTES = 32 * 1_024
-/** A response that is decompressed for a client ends if it is larger than this, and also so many times larger than it came. */
+/** Decompression for a client is aborted if the output exceeds both this size and this multiple of the compressed size. */
 export const UNPACKED_BYTES_FREE = 16 * 1_024 * 1_024
 const UNPACKED_RATIO_MAX = 200
 
@@ -137,7 +137,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     this.#out.flush()
   }
 
-  /** The codec takes more. The target may have sent its last piece for now while it did not. */
+  /** The codec accepts more data. The target may have paused while the codec was full. */
   #onTaken(): void {
     if (this.#ended !== 'none') return
     this.flush()
@@ -150,7 +150,7 @@ export class CodedBody implements BodyWriter, ExchangeHandler {
     else this.#out.endResponse(this.#trailers)
   }
 
-  /** The target's body is not in the coding that it names, or grows without end. */
+  /** The target's body does not match its declared coding, or exceeds the decompression limit. */
   #fail(): void {
     this.#codec.destroy()
     if (this.#ended !== 'exchange') this.#owner.onRefused(MALFORMED, true)

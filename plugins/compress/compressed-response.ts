@@ -9,12 +9,13 @@ import {
   type ResponsePlan,
 } from './response-plan.ts'
 
-/** Complete bodies up to this size are compressed at once. Larger ones are streamed through the thread pool. */
+/** Complete bodies up to this size are compressed synchronously. Larger ones are streamed through the thread pool. */
 const COMPRESSED_AT_ONCE_BYTES_MAX = 16 * 1_024
 
 /**
- * Compresses a response for its client, or decompresses it if the client does not accept the target's coding. A small body is gathered:
- * compressing it at once costs less than a stream, and the client gets its length. A body that comes in pieces is streamed.
+ * Compresses a response for its client, or decompresses it if the client does not accept the target's coding. A small body is
+ * buffered: compressing it in one call costs less than a stream, and the client gets its length. A body that arrives in pieces is
+ * streamed.
  */
 export class CompressedResponse implements ResponseWriter {
   readonly #context: RequestContext
@@ -24,7 +25,7 @@ export class CompressedResponse implements ResponseWriter {
   #plan: Extract<ResponsePlan, { type: 'compress' }> | null = null
   #status = 0
   #length: number | null = null
-  /** The client gets another body than the target sent. */
+  /** The client receives a different body than the target sent. */
   #isChanged = false
   /** Null until the head is sent. */
   #body: BodyWriter | null = null

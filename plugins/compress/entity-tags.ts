@@ -5,7 +5,7 @@
  */
 const OURS = /-raftway-(\w+)"/g
 
-/** The tag of a body in another coding. A weak tag stays: it holds for every coding. */
+/** The tag of a body in another coding. A weak tag is unchanged, because it applies to every coding. */
 export function tagWith(tag: string, coding: string): string {
   return tag.startsWith('"') && tag.endsWith('"') ? `${tag.slice(0, -1)}-raftway-${coding}"` : tag
 }
@@ -15,7 +15,7 @@ export function targetTags(field: string, isMeant: (coding: string) => boolean):
   return field.replace(OURS, (ours, coding: string) => (isMeant(coding) ? '"' : ours))
 }
 
-/** The tag of a 304 as the client knows it: the one in its If-None-Match that stands for the target's `tag`. */
+/** The tag of a 304 as the client knows it: the one in its If-None-Match that corresponds to the target's `tag`. */
 export function clientTag(tag: string, ifNoneMatch: string): string {
   const opaque = tag.replace(/^W\//, '')
   const sent = Array.from(ifNoneMatch.matchAll(/"[^"]*"/g), ([each]) => each)

@@ -24,7 +24,7 @@ const TYPES: readonly string[] = [
   'image/svg+xml',
 ]
 
-/** Compresses responses behind all body filters. */
+/** Compresses responses after all body filters. */
 export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = BYTES_MIN }) => {
   const rules = { isCompressible: compressibleTypes(types), bytesMin }
   return {
@@ -42,7 +42,7 @@ export const compile: CompilePlugin<typeof declaration> = ({ types, bytesMin = B
   }
 }
 
-/** Gives the target its own entity tags back. */
+/** Restores the target's original entity tags in the request. */
 function restoreTags(head: HeadEdits, { exchange }: RequestContext): void {
   const ifMatch = head.get('if-match')
   if (ifMatch !== undefined) restore(head, 'If-Match', ifMatch, () => true)
@@ -50,7 +50,7 @@ function restoreTags(head: HeadEdits, { exchange }: RequestContext): void {
   if (ifNoneMatch === undefined) return
   const given = exchange.header('accept-encoding')
   const accepted = given === undefined ? null : parseAcceptEncoding(given)
-  // A shared cache may ask with the tags of all its copies. A 304 must not choose one that this client cannot read.
+  // A shared cache may send the tags of all its copies. A 304 must not choose one that this client cannot read.
   restore(
     head,
     'If-None-Match',

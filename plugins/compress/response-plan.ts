@@ -7,7 +7,7 @@ const PACKED = ['gzip', 'br', 'zstd', 'deflate'] as const
 
 export type Packed = (typeof PACKED)[number]
 
-/** What to do with the body of a response. `lines` are the header lines that fit. */
+/** What to do with the body of a response. `lines` are the matching header lines. */
 export type ResponsePlan =
   | { readonly type: 'keep'; readonly lines: string }
   /** `plainLines` are for a body that turns out to be small. */
@@ -20,7 +20,7 @@ export type ResponsePlan =
   /** The client does not accept the coding of the target. */
   | { readonly type: 'decompress'; readonly coding: Packed; readonly lines: string }
 
-/** What the plan depends on. */
+/** The inputs of the plan. */
 export type PlanFacts = {
   readonly status: number
   /** Header lines as the client would get them, each with its CRLF. */
@@ -30,7 +30,7 @@ export type PlanFacts = {
   /** Null: the client sent no Accept-Encoding. It gets the body as the target sent it (RFC 9110 12.5.3). */
   readonly accepted: AcceptedCodings | null
   readonly ifNoneMatch: string | null
-  /** The client forbids changes of the body (RFC 9111 5.2.1.6). */
+  /** The client forbids changes to the body (RFC 9111 5.2.1.6). */
   readonly isFixed: boolean
 }
 
@@ -62,7 +62,7 @@ export function planResponse(facts: PlanFacts, rules: PlanRules): ResponsePlan {
     }
     return { type: 'decompress', coding, lines: changedLines(lines, fields, null) }
   }
-  // The client could not compare it any more. A trailer may bring it, too.
+  // The client could no longer verify the digest. It may also arrive in a trailer.
   const hasDigest =
     DIGESTS.some((name) => fields.has(name)) || /digest|md5/i.test(fields.get('trailer') ?? '')
   if (hasDigest || (length !== null && length < rules.bytesMin)) return keep
@@ -72,7 +72,7 @@ export function planResponse(facts: PlanFacts, rules: PlanRules): ResponsePlan {
   return { type: 'compress', coding, lines: changedLines(lines, fields, coding), plainLines }
 }
 
-/** Trailer lines that are still true of a changed body. */
+/** Trailer lines that remain valid for a changed body. */
 export function changedTrailers(trailers: string): string {
   return trailers === '' ? '' : without(trailers, DIGESTS)
 }
@@ -86,7 +86,7 @@ function changedLines(lines: string, fields: Fields, coding: Coding | null): str
   return kept + tagLine + (coding === null ? '' : `Content-Encoding: ${coding}\r\n`)
 }
 
-/** A 304 has the Vary of the 200, and the tag that the client sent. It mostly does not say its type. */
+/** A 304 has the Vary of the 200, and the tag that the client sent. It usually has no Content-Type. */
 function notModified(
   { ifNoneMatch, lines }: PlanFacts,
   fields: Fields,
@@ -100,7 +100,7 @@ function notModified(
   return known === tag ? varying : `${without(varying, ['etag'])}ETag: ${known}\r\n`
 }
 
-/** Adds Accept-Encoding to Vary, in one line with what the target names (RFC 9110 12.5.5). */
+/** Adds Accept-Encoding to Vary, merged into one line with the target's values (RFC 9110 12.5.5). */
 function withVary(lines: string, fields: Fields): string {
   const vary = fields.get('vary')
   if (vary === undefined) return `${lines}Vary: Accept-Encoding\r\n`

@@ -73,7 +73,7 @@ export const compile: CompilePlugin<typeof declaration> = (options) => {
       ]
       context.response.lines += permission + exposeLine(exposedOnly ? listed : names) + vary
     },
-    // Errors of the gateway have further headers, such as Retry-After and WWW-Authenticate.
+    // Gateway errors have additional headers, such as Retry-After and WWW-Authenticate.
     ownError(_context, reply) {
       if (exposedOnly) return reply
       const lines = reply.lines.replace(EXPOSE_LINE, (_line, names: string) =>

@@ -68,7 +68,7 @@ const EDITS: Readonly<Record<'replace' | 'set' | 'add' | 'default', Edit>> = {
 
 type Step = { readonly edit: Edit; readonly name: string; readonly valueOf: Value }
 
-/** Gives false when a Secret that a value needs cannot be used: the request must not go on without it. */
+/** Returns false if a value needs an unusable Secret. The request must not continue without it. */
 function compileEdits(
   options: HeaderEdits,
   services: PluginServices,
@@ -88,8 +88,8 @@ function compileEdits(
 }
 
 /**
- * `head.get` returns what was received. So whether an earlier step leaves a header is decided here: `default` stands in for an empty
- * value of `set`, and for what `remove` takes away.
+ * `head.get` returns the received value, so the effect of earlier steps is computed here: `default` applies after an empty value of
+ * `set`, and after `remove`.
  */
 function compileSteps(options: HeaderEdits, services: PluginServices): readonly Step[] {
   const stepsOf = (kind: keyof typeof EDITS): readonly Step[] =>

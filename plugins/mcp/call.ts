@@ -19,9 +19,9 @@ import type { McpSession, McpSessions } from './sessions.ts'
 
 /** Size of an MCP message that the gateway reads to decide whether it can be retried. @limit Other plugins */
 const MCP_READ_BYTES_MAX = 1024 * 1024
-/** Longest `server/discover` message that counts for no limit and no quota. */
+/** Longest `server/discover` message that is exempt from limits and quotas. */
 const MCP_FREE_BYTES_MAX = 16 * 1_024
-/** Longest method or name from an MCP message in an access record. The rest is cut off. */
+/** Longest method or name from an MCP message in an access record. Longer ones are truncated. */
 const MCP_NAME_CHARS_MAX = 256
 
 /** MCP clients open one stream for notifications, and never open a second one. It may be silent for days. */
@@ -32,7 +32,7 @@ const SESSION = 'mcp-session-id'
 const HEADERS_SINCE = '2026-07-28'
 const UNKNOWN: McpOperation = { method: null, name: null }
 
-/** No target has the session, or the one that had it is gone. MCP clients begin a new one after a 404. */
+/** No target has the session, or the one that had it was removed. MCP clients start a new one after a 404. */
 const LOST_SESSION = errorReply('NOT_FOUND.mcp-session')
 const UNREADABLE = errorReply('BAD_REQUEST.mcp-message')
 const OTHER_OPERATION = errorReply('BAD_REQUEST.mcp-method')
@@ -40,7 +40,7 @@ const OTHER_OPERATION = errorReply('BAD_REQUEST.mcp-method')
 /** Set for requests to an upstream with `mcp: true`. */
 export const CALLS = new RequestState<McpCall>()
 
-/** What the gateway knows of a request to an MCP server (Model Context Protocol, versions 2025-03-26 to 2026-07-28). */
+/** The state of a request to an MCP server (Model Context Protocol, versions 2025-03-26 to 2026-07-28). */
 export class McpCall {
   readonly session: McpSession | null
   /** Limits do not count it: a client that is rejected while it connects falls back to an old version permanently. */
@@ -62,11 +62,11 @@ export class McpCall {
     const { method, name } = operationOfHeaders(exchange)
     this.method = method
     this.name = name
-    // `reader` checks that the body says the same.
+    // `reader` checks that the body matches.
     this.isFree = method === 'server/discover' && this.#hasBodyUpTo(MCP_FREE_BYTES_MAX)
   }
 
-  /** Gives the target its own session id. Returns a reply if no target knows the session. */
+  /** Restores the target's own session id. Returns a reply if no target has the session. */
   enter(head: HeadEdits, { outgoing }: RequestContext): Reply | undefined {
     if (this.#isForeign) return LOST_SESSION
     if (this.session === null) return undefined
@@ -99,10 +99,10 @@ export class McpCall {
     return undefined
   }
 
-  /** Takes the messages from a plugin that has read the body. Returns a reply if the headers contradict them. */
+  /** Accepts the messages from a plugin that has read the body. Returns a reply if the headers contradict them. */
   learn(operations: readonly McpOperation[]): Reply | undefined {
     const { method, name } = operations.length === 1 ? (operations[0] ?? UNKNOWN) : UNKNOWN
-    // Routes may go by these headers, and servers of older versions do not compare them.
+    // Routes may match on these headers, and servers of older versions do not compare them.
     const isOther =
       (this.method !== null && this.method !== method) ||
       (this.name !== null && name !== null && this.name !== name)
@@ -119,7 +119,7 @@ export class McpCall {
     const { count: attempts } = context.attempt
     if (method === null) return
     context.record({ operation: name === null ? method : `${method} ${name}` })
-    // Rejected strangers get no series: they could fill the table with names of their choice.
+    // Rejected anonymous clients get no series: they could fill the table with arbitrary names.
     if (route === null || (identity === null && attempts === 0)) return
     const tool = method === 'tools/call' ? name || 'other' : ''
     const labels = { route: route.id, method: method || 'other', tool }

@@ -6,22 +6,22 @@ export type Header = (name: string) => string | undefined
 
 type Message = Readonly<Record<string, unknown>>
 
-/** A request body that all servers read in one way. */
+/** A request body that all servers interpret the same way. */
 type StrictBody = {
   /** One for each message. A batch has several. */
   readonly operations: readonly McpOperation[]
-  /** The same messages without repeated members, of which a server could take another one than we did. */
+  /** The same messages without duplicate members, which a server could resolve differently than we did. */
   readonly body: Buffer
   /** The id of the request, as parsed. Undefined for a batch or a notification. */
   readonly id: unknown
 }
 
-/** Members that decide what a server does. Some servers read them in any case. */
+/** Members that decide what a server does. Some servers match them case-insensitively. */
 const DECIDING = new Set(['method', 'params', 'name'])
 /** Lenient servers also parse forms and other character sets, and would find another method in the same bytes. */
 const JSON_TYPE = /^application\/json\s*(?:;\s*charset\s*=\s*"?utf-8"?\s*)?$/i
 
-/** Reads a JSON-RPC body whose content decides about access. Null: it is no such body, or a server could read it in another way. */
+/** Reads a JSON-RPC body whose content determines access. Null: it is not JSON-RPC, or a server could interpret it differently. */
 export function readStrictly(body: Buffer, header: Header): StrictBody | null {
   if (!isPlainJson(header)) return null
   const value = parseExactly(body.toString('utf8'))
@@ -32,8 +32,8 @@ export function readStrictly(body: Buffer, header: Header): StrictBody | null {
 }
 
 /**
- * Returns an error of the gateway as the JSON-RPC response to the request with this id. After a 403 with another body, the client for Go
- * ends its session, and the client for Python hides the reason.
+ * Returns a gateway error as the JSON-RPC response to the request with this id. After a 403 with any other body, the Go client ends
+ * its session, and the Python client hides the reason.
  */
 export function asResponseTo(id: unknown, reply: Reply): Reply {
   if (id === undefined) return reply
@@ -43,7 +43,7 @@ export function asResponseTo(id: unknown, reply: Reply): Reply {
   return { ...reply, body, isFormatted: true }
 }
 
-/** Reads what a body asks for, to name and to repeat it. Empty: it is no JSON. */
+/** Reads the operations in a body, for logging and retries. Empty: it is not JSON. */
 export function readOperations(body: Buffer): readonly McpOperation[] {
   try {
     const value: unknown = JSON.parse(body.toString('utf8'))
@@ -63,7 +63,7 @@ export function isEncoded(contentEncoding: string | undefined): boolean {
   return contentEncoding !== undefined && contentEncoding.toLowerCase() !== 'identity'
 }
 
-/** Parses JSON, and keeps numbers that are no JavaScript numbers as they are written. Undefined: it is no JSON. */
+/** Parses JSON, preserving the text of numbers that JavaScript cannot represent. Undefined: it is not JSON. */
 export function parseExactly(text: string): unknown {
   try {
     return JSON.parse(text, (_key, value: unknown, context?: { readonly source?: string }) => {

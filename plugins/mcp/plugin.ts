@@ -12,7 +12,7 @@ import { parseHost } from '../../shared/routing/match/hosts.ts'
 
 const ORIGIN_DENIED = errorReply('ORIGIN_DENIED')
 
-/** Keeps sessions with their target, retries calls that change nothing, and rejects requests of foreign web pages. */
+/** Keeps sessions with their target, retries calls that change nothing, and rejects requests from other origins. */
 export function compile(_options: unknown, services: PluginServices): CompiledPlugin {
   const sessions = new McpSessions(services.affinityKey)
   const callOf = (context: RequestContext): McpCall =>
@@ -45,7 +45,7 @@ function hasAllowedOrigin(context: RequestContext, table: RoutingTable): boolean
   const origin = context.exchange.header('origin')
   if (origin === undefined) return true
   const name = URL.parse(origin)?.hostname ?? ''
-  // An internal Api has no hosts, so the Apis that call it count too.
+  // An internal API has no hosts, so those of the calling APIs count too.
   for (let each: RequestContext | null = context; each !== null; each = each.calledBy) {
     const hosts = apiOf(table, each.route?.api ?? '')?.definition.spec.hosts ?? []
     if (hosts.some((host) => matches(host, name))) return true

@@ -1,15 +1,15 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
 import type { AffinityMemory } from '../../gateway/plugin.ts'
 
-/** What a client's `Mcp-Session-Id` says: the id that the target gave, and the token of that target. */
+/** The content of a client's `Mcp-Session-Id`: the id that the target issued, and that target's token. */
 export type McpSession = { readonly id: string; readonly token: string }
 
 const SIGNATURE_CHARS = 16
 const TAGGED = /^([!-~]+)\.([0-9a-z]{1,7})\.([\w-]{16})$/
 
 /**
- * Tells clients a session id with a tag, which names the target that made it. Every gateway reads the tag, without a shared table.
- * It is signed, so a client cannot choose its target.
+ * Gives clients a session id with a tag that identifies the issuing target. Every gateway can read the tag without a shared table. It
+ * is signed, so a client cannot choose its target.
  */
 export class McpSessions {
   readonly #key: Uint8Array
@@ -23,7 +23,7 @@ export class McpSessions {
     return `${id}.${token}.${this.#sign(id, token)}`
   }
 
-  /** Null: no gateway of this cluster has told this id. */
+  /** Null: no gateway of this cluster issued this id. */
   read(text: string): McpSession | null {
     const [, id, token, signature] = TAGGED.exec(text) ?? []
     if (id === undefined || token === undefined || signature === undefined) return null

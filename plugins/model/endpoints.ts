@@ -1,11 +1,11 @@
 import type { CompiledRoute } from '../../shared/routing/types.ts'
 
-/** Whose API a call speaks. */
+/** The provider API format of a call. */
 export type Format = 'openai' | 'anthropic'
 
 /** A call that the plugin serves. */
 export type Endpoint = {
-  /** How its path ends. */
+  /** The path suffix. */
   readonly path: string
   /** `chat`, `responses`, `messages`: it may stream. `free`: it uses no tokens. `list`: it has no body. */
   readonly type: 'chat' | 'responses' | 'messages' | 'embeddings' | 'free' | 'list'
@@ -35,7 +35,7 @@ export function endpointOf({ method, path }: Asked): Endpoint | null {
   return endpoints.find((endpoint) => path.endsWith(endpoint.path)) ?? null
 }
 
-/** The format that the client expects. Both APIs have `/models`: there the header of Anthropic's clients decides. */
+/** The format that the client expects. Both APIs have `/models`: for that path, the header that Anthropic's clients send decides. */
 export function formatOf(request: Asked): Format {
   const endpoint = endpointOf(request)
   const isAnthropic =
@@ -45,18 +45,18 @@ export function formatOf(request: Asked): Format {
   return isAnthropic ? 'anthropic' : 'openai'
 }
 
-/** Azure names the model in the path, and ignores the one in the body. */
+/** Azure specifies the model in the path, and ignores the one in the body. */
 const DEPLOYMENT = /(?<=\/deployments\/)[\w.-]+(?=\/)/i
 
 /** What clients may put between the route's path and the endpoint. */
 const BASE = /(?:\/openai)?(?:\/v1|\/deployments\/[\w.-]+)?$/
 
-/** Returns the deployment that a path names. Null: none. */
+/** Returns the deployment in a path, or null. */
 export function deploymentOf(path: string): string | null {
   return DEPLOYMENT.exec(path)?.[0] ?? null
 }
 
-/** Replaces the deployment that a path names, if any. */
+/** Replaces the deployment in a path, if any. */
 export function withDeployment(path: string, model: string): string {
   return path.replace(DEPLOYMENT, () => encodeURIComponent(model))
 }

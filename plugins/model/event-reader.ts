@@ -20,8 +20,8 @@ const LAST_RESPONSES = /^response\.(?:completed|incomplete|failed)$/
 const FINISH_REASON = /"finish_reason": ?"[^"]/
 
 /**
- * Reads the tokens of an event stream while it passes, line by line. It parses lines until the first token. After that it
- * parses only lines that name tokens: parsing all of them would cost several times as much as proxying them.
+ * Reads the tokens of an event stream while it passes, line by line. It parses lines until the first token. After that it parses only
+ * lines that mention token counts: parsing all of them would cost several times as much as proxying them.
  */
 export class EventReader {
   usage: Usage = NO_USAGE
@@ -32,7 +32,7 @@ export class EventReader {
   /** The beginning of a line whose end has not arrived. */
   #held: Buffer[] = []
   #heldBytes = 0
-  /** Bytes of a data line beside its text, as in the line of the first token. -1: no token yet. */
+  /** Bytes of a data line other than its text, measured on the first token's line. -1: no token yet. */
   #frameBytes = -1
   /** Data lines since the first token, and their bytes. */
   #lines = 0
@@ -181,7 +181,7 @@ const NEEDLE = Buffer.from('t_tokens"')
 const LAST = NEEDLE.length - 1
 const QUOTE = 34
 const LOWER_S = 115
-/** How far the search moves on, by the byte under the end of the needle (Horspool 1980). */
+/** How far the search advances, by the byte under the end of the needle (Horspool 1980). */
 const SKIPS = new Uint8Array(256).fill(NEEDLE.length)
 for (const [at, byte] of NEEDLE.subarray(0, -1).entries()) SKIPS[byte] = LAST - at
 

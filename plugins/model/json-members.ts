@@ -24,7 +24,7 @@ const OPEN_LIST = 0x5b
 const CLOSE_LIST = 0x5d
 
 const SPACES = tableOf(' \t\r\n')
-/** Outside of strings. Lenient parsers know comments and single quotes, and could find other members behind them. */
+/** Characters allowed outside strings. Lenient parsers accept comments and single quotes, which could hide other members. */
 const ALLOWED = tableOf(' \t\r\n{}[]:,"0123456789+-.Eetruefalsn')
 
 /**
@@ -54,7 +54,7 @@ export class JsonMembers {
     this.#isWanted = isWanted
   }
 
-  /** The place of the closing brace. -1: the bytes so far are not exactly one object. */
+  /** The offset of the closing brace. -1: the bytes so far are not exactly one object. */
   get endsAt(): number {
     return this.#place === 'after' ? this.#endsAt : -1
   }
@@ -70,7 +70,7 @@ export class JsonMembers {
     this.#offset = end
   }
 
-  /** Returns the place of the closing quote, or the end of the piece. */
+  /** Returns the offset of the closing quote, or the end of the piece. */
   #skipString(piece: Buffer, from: number): number {
     let at = this.#isEscaped ? from + 1 : from
     for (; at < piece.length; at++) {
@@ -134,7 +134,7 @@ export class JsonMembers {
     if (this.#kept.length > 0) this.#kept = []
   }
 
-  /** Whether the current part is needed, if it reaches until `end`. */
+  /** Whether the current part is needed, if it extends to `end`. */
   #isKept(end: number): boolean {
     const isWanted = this.#place === 'name' || (this.#place === 'value' && this.#name !== null)
     return isWanted && end - this.#partFrom <= VALUE_BYTES_MAX
@@ -152,7 +152,7 @@ export class JsonMembers {
   }
 }
 
-/** Undefined: the text is no JSON. */
+/** Undefined: the text is not JSON. */
 export function parseJson(text: string): unknown {
   try {
     return JSON.parse(text)
@@ -161,7 +161,7 @@ export function parseJson(text: string): unknown {
   }
 }
 
-/** Returns a member of an object. Undefined: it has none, or the value is no object. */
+/** Returns a member of an object. Undefined: it has none, or the value is not an object. */
 export function memberOf(value: unknown, name: string): unknown {
   return typeof value === 'object' && value !== null ? Reflect.get(value, name) : undefined
 }

@@ -31,7 +31,7 @@ import {
 } from './response-reader.ts'
 import { costOf, estimateInput, NO_USAGE } from './usage.ts'
 
-/** What all calls of one plugin share. */
+/** Settings shared by all calls of one plugin. */
 export type CallSettings = {
   readonly api: string
   readonly providers: Providers
@@ -46,7 +46,7 @@ const NO_BODY = Buffer.alloc(0)
 const KEY_REFUSED = errorReply('UPSTREAM_BAD_RESPONSE.provider-key')
 const NO_EVENTS = errorReply('UPSTREAM_BAD_RESPONSE.no-events')
 
-/** One call to a model: what it asks for, which provider has it, and the tokens that it used. */
+/** One call to a model: its request, its current provider, and the tokens that it used. */
 export class ModelCall implements Metering {
   name: string | null = null
   providerModel: string | null = null
@@ -66,7 +66,7 @@ export class ModelCall implements Metering {
   readonly #routeKey: string | null
   #body: CallBody | null = null
   #refusal: Reply | null = null
-  /** Who has not been tried yet. */
+  /** Providers not tried yet. */
   #choices: Choice[] = []
   #current: Choice | null = null
   /** The request as the route has prepared it, before a provider's key and path. */
@@ -86,7 +86,7 @@ export class ModelCall implements Metering {
     this.#settings = settings
   }
 
-  /** Reads the body, after the other plugins have changed it. `start` gives the refusal, so that limits count it first. */
+  /** Reads the body, after the other plugins have changed it. `start` returns any refusal, so that limits count it first. */
   read(): undefined {
     const { endpoint } = this
     if (endpoint === null || endpoint.type === 'list') return
@@ -99,7 +99,7 @@ export class ModelCall implements Metering {
       return
     }
     this.#body = body
-    // Clients must not fill records and counters with names that nobody serves.
+    // Clients must not fill records and counters with names that no provider serves.
     if (this.#choicesFor(body.model).length === 0) this.#refusal = NO_MODEL
     else this.name = body.model
   }
@@ -161,7 +161,7 @@ export class ModelCall implements Metering {
     const context = this.#context
     const body = this.#body
     this.#isDeclined = true
-    // The client would take it for a word about its own key, and the message may show a part of ours.
+    // The client would assume that its own key was rejected, and the message may reveal part of ours.
     if (status === 401 && this.#current?.provider.secret !== null) return KEY_REFUSED
     if (status >= 300 || body === null || this.endpoint?.type === 'free') return undefined
     const isStream = /^text\/event-stream\b/i.test(fields.get('content-type') ?? '')
@@ -214,7 +214,7 @@ export class ModelCall implements Metering {
     const context = this.#context
     const body = this.#body
     const reading = this.reader?.reading()
-    // A provider has begun to work on a call that its client left.
+    // The client disconnected after the provider received the request.
     const isLeft = context.status === 0 && context.attempt.count > 0 && !this.#isDeclined
     if (body === null || this.endpoint?.type === 'free' || (reading === undefined && !isLeft))
       return

@@ -23,10 +23,10 @@ const CODES: Readonly<Partial<Record<ErrorCode, string>>> = {
   OVER_QUOTA: 'insufficient_quota',
 }
 
-/** A refusal that says more than its code. */
+/** A refusal with more detail than its code. */
 export type ModelRefusal = Reply & { readonly openaiCode?: string }
 
-/** Writes an error of the gateway as a provider would. */
+/** Formats a gateway error as a provider would. */
 export function providerError(reply: ModelRefusal, format: Format, requestId: string): Reply {
   const { code, message = '', status } = reply
   const type = TYPES[status] ?? (status < 500 ? 'invalid_request_error' : 'api_error')
@@ -40,7 +40,7 @@ export function providerError(reply: ModelRefusal, format: Format, requestId: st
   return { ...reply, lines, body: Buffer.from(`${JSON.stringify(error)}\n`) }
 }
 
-/** Clients repeat 408, 409, 429 and 5xx. With Retry-After, the limit itself has said whether waiting helps. */
+/** Clients retry 408, 409, 429 and 5xx. With Retry-After, the limit has already indicated whether waiting helps. */
 function retryLine({ code, lines, status }: Reply): string {
   if (/^(?:retry-after|x-should-retry):/im.test(lines)) return ''
   const isCallers = status < 500 && status !== 408
@@ -49,7 +49,7 @@ function retryLine({ code, lines, status }: Reply): string {
   return isCallers || isFinal ? NO_RETRY_LINE : ''
 }
 
-/** The response to `GET /models`. The gateway does not know when a model was made. */
+/** The response to `GET /models`. The gateway does not know when a model was created. */
 export function modelList(names: readonly string[], format: Format): Reply {
   const list =
     format === 'openai'

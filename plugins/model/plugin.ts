@@ -12,7 +12,7 @@ import type { declaration } from './options.ts'
 import { providerError } from './own-responses.ts'
 import { callerFields, compileProviders } from './providers.ts'
 
-/** The largest request body of a model call, unless `bodyBytesMax` of the plugin says otherwise. */
+/** The default for the plugin's `bodyBytesMax`: the largest request body of a model call. */
 const MODEL_BODY_BYTES_DEFAULT = 32 * 1_024 * 1_024
 
 const CALLS = new RequestState<ModelCall>()
@@ -48,7 +48,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
     upstreamHead: (status, fields, context) => CALLS.get(context)?.accept(status, fields),
     attemptFailed: (context) => CALLS.get(context)?.next() ?? null,
     responseHead(status, head, context) {
-      // Clients repeat a call whose response broke off, and the model would work again.
+      // Clients retry a call whose response was aborted, and the model would run again.
       if (status < 300 && CALLS.get(context)?.reader) head.set('X-Should-Retry', 'false')
     },
     responseBody: (context) => CALLS.get(context)?.reader ?? null,

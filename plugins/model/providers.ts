@@ -17,19 +17,19 @@ import type { ModelOptions } from './options.ts'
 /** How long a provider may be silent, unless its upstream has `timeouts`. The providers' own clients wait as long. */
 const MODEL_SILENCE_MS_DEFAULT = 600_000
 
-/** Who serves calls. */
+/** A provider that serves calls. */
 export type Provider = {
-  /** Null: the route's upstream, with the path that the route gives. */
+  /** Null: the route's upstream, with the path that the route produces. */
   readonly named: { readonly upstreamKey: string; readonly path: string } | null
   /** Name of the Secret with its key. Null: none. */
   readonly secret: string | null
   readonly keyHeader: string | null
   readonly acceptsStreamOptions: boolean
-  /** Null: it speaks both. */
+  /** Null: it supports both. */
   readonly format: Format | null
 }
 
-/** A provider, and its name of the model. Null: the name that the client sent. */
+/** A provider, and its name for the model. Null: the name that the client sent. */
 export type Choice = { readonly provider: Provider; readonly model: string | null }
 
 /** The providers of one plugin. */
@@ -72,8 +72,8 @@ export function compileProviders(options: ModelOptions): Providers {
 }
 
 /**
- * Returns an upstream of the current table, with defaults for models. A provider knows only its own host name, and may think
- * for minutes. Null: the upstream is gone.
+ * Returns an upstream of the current table, with defaults for models. A provider accepts only its own host name, and may think for
+ * minutes. Null: the upstream was deleted.
  */
 export function providerUpstream(
   key: string,
@@ -97,7 +97,7 @@ export function providerUpstream(
 
 const FITTED = new WeakMap<CompiledUpstream, CompiledUpstream>()
 
-/** What a caller says about its own account. With our key, it could choose another project of ours. */
+/** Headers that select the caller's account. With our key, they could select another of our projects. */
 const OF_CALLER = [
   'authorization',
   'x-api-key',

@@ -4,7 +4,7 @@ import type { Endpoint } from './endpoints.ts'
 import type { Provider } from './providers.ts'
 import { JsonMembers, memberOf, type Member } from './json-members.ts'
 
-/** What the body of a call asks for. */
+/** The parsed body of a call. */
 export type CallBody = {
   readonly bytes: Buffer
   readonly model: string
@@ -28,8 +28,8 @@ const NO_MODEL = errorReply('BAD_REQUEST.model-name')
 const BACKGROUND = errorReply('BAD_REQUEST.model-background')
 
 /**
- * Reads the body of a call. `deployment` is the model that the path names, which overrides the body's. Returns a refusal if a
- * provider could read the body in another way, or if its tokens cannot be counted.
+ * Reads the body of a call. `deployment` is the model in the path, which overrides the body's. Returns a refusal if a provider could
+ * interpret the body differently, or if its tokens cannot be counted.
  */
 export function readBody(
   bytes: Buffer,
@@ -73,12 +73,12 @@ export function readBody(
   }
 }
 
-/** Servers in Go match names in any case, also with a long s. */
+/** Go servers match names case-insensitively, including the long s. */
 function folded(name: string): string {
   return name.toUpperCase().toLowerCase()
 }
 
-/** Servers in Python take `"stream": 1` for true. */
+/** Python servers treat `"stream": 1` as true. */
 function hasItsType({ name, value }: Member): boolean {
   if (name === 'model' || name === 'n' || name === 'prompt' || value === null) return true
   if (name === 'stream_options') return typeof value === 'object' && !Array.isArray(value)

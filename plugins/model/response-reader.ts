@@ -4,7 +4,7 @@ import { MODEL_READ_BYTES_MAX, EventReader } from './event-reader.ts'
 import { JsonMembers, memberOf, parseJson } from './json-members.ts'
 import { BYTES_PER_TOKEN, NO_USAGE, readUsage, type Usage } from './usage.ts'
 
-/** What a response has told until its end, or until it broke off. */
+/** The data read from a response until it ended or was aborted. */
 type Reading = {
   readonly usage: Usage
   /** Output tokens by the length of the response, if `usage` has none. */
@@ -15,7 +15,7 @@ type Reading = {
 
 /** A body filter that reads the tokens of a provider's response. */
 export type ResponseReader = StreamedBody & {
-  /** Call it when no more bytes come. */
+  /** Call it after the last byte. */
   readonly reading: () => Reading
 }
 
@@ -75,7 +75,7 @@ function outputOf(choice: unknown): string {
 }
 
 /**
- * Reads an event stream while it passes. A stream that ends without its last event is broken off: clients would take it for a
+ * Reads an event stream while it passes. A stream that ends without its last event is aborted, because clients would mistake it for a
  * complete one. `flush` sends what came before, which may be the provider's error.
  */
 export function streamReader(
@@ -105,8 +105,8 @@ export function streamReader(
 const DROP: TakeBytes = () => true
 
 /**
- * Reads a response that the provider compressed, although the gateway asked it not to. The bytes pass unchanged. `plain` gets
- * them unpacked at the end.
+ * Reads a response that the provider compressed, although the gateway asked it not to. The bytes pass unchanged. `plain` receives them
+ * decompressed at the end.
  */
 export function codedReader(coding: string, plain: ResponseReader): ResponseReader {
   const pieces: Buffer[] = []
@@ -130,7 +130,7 @@ export function codedReader(coding: string, plain: ResponseReader): ResponseRead
   }
 }
 
-/** Also unpacks a body that was cut off. Null: it is damaged or too large, or the coding is unknown. */
+/** Also decompresses a truncated body. Null: it is damaged or too large, or the coding is unknown. */
 function unpack(bytes: Buffer, coding: string): Buffer | null {
   const maxOutputLength = MODEL_READ_BYTES_MAX
   try {

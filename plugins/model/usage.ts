@@ -5,7 +5,7 @@ import type { Price } from './options.ts'
 /** The most tokens of one type that one call counts. */
 const MODEL_TOKENS_MAX = 1_000_000_000
 
-/** The tokens of a call. Null: the provider has not told. `input` includes `cacheRead` and `cacheWrite`. */
+/** The tokens of a call. Null: the provider did not report them. `input` includes `cacheRead` and `cacheWrite`. */
 export type Usage = {
   readonly input: number | null
   readonly output: number | null
@@ -18,7 +18,7 @@ export const NO_USAGE: Usage = { input: null, output: null, cacheRead: 0, cacheW
 /** The rule of thumb of OpenAI and Anthropic, for English text. */
 export const BYTES_PER_TOKEN = 4
 
-/** Reads a `usage` object of any of the formats. What it does not tell stays as in `before`. */
+/** Reads a `usage` object in any of the formats. Missing values are taken from `before`. */
 export function readUsage(usage: unknown, before: Usage): Usage {
   const own = readCounts(usage, before)
   const iterations = memberOf(usage, 'iterations')

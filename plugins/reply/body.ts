@@ -5,7 +5,7 @@ import { xmlFault } from '../../shared/text/xml-fault.ts'
 
 const REPLY_FILLED_CHARS_MAX = 1_024 * 1_024
 
-/** A variable in a body, and whether the text has quotation marks around it. */
+/** A variable in a body, and whether the text encloses it in quotes. */
 type Place = { readonly variable: Variable; readonly isQuoted: boolean }
 
 /** The parsed body of a reply. */
@@ -32,7 +32,7 @@ export function parseBody(text: string, headers: Headers): Body {
   return { type, escaping, parts }
 }
 
-/** Fills in a body. Values that are null give nothing, or null in JSON. Returns null if the body becomes too long. */
+/** Renders a body. Null values become empty, or null in JSON. Returns null if the body is too long. */
 export function fillBody(
   { escaping, parts }: Body,
   valueOf: (variable: Variable) => string | null,
@@ -81,7 +81,7 @@ function typeOf(text: string, headers: Headers): string {
     return /^text\/[^;]*$/i.test(given) ? `${given}; charset=utf-8` : given
   }
   const start = text.trimStart()
-  // `{{` begins a variable, and `[Closed]` is no list.
+  // `{{` begins a variable, and `[Closed]` is not a list.
   if (/^(\{(?!\{)|\[\s*[[{"\]\d-])/.test(start)) return 'application/json'
   if (start.startsWith('<?xml')) return 'application/xml'
   return start.startsWith('<') ? 'text/html; charset=utf-8' : 'text/plain; charset=utf-8'

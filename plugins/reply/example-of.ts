@@ -1,26 +1,23 @@
 import { deref } from '../../shared/openapi/document.ts'
 import { isObject, type Members } from '../../shared/openapi/json.ts'
 
-/** Deeper parts of an example are left out: a schema may contain itself. */
+/** Deeper parts of an example are omitted: a schema may contain itself. */
 const DEPTH_MAX = 16
 /** Characters that one example may have, roughly. A large example in a schema may be used many times. */
 const CHARS_MAX = 256 * 1_024
-/** What a made value counts for. */
+/** The size charged for each generated value. */
 const CHARS_EACH = 100
-/** Parts of schemas that are looked at for one example. Schemas that contain themselves many times would take seconds. */
+/** Subschemas visited for one example. Heavily recursive schemas would otherwise take seconds. */
 const PARTS_MAX = 10_000
 
-/**
- * Makes an example of a schema from the examples, defaults and constants in it. What has none becomes the simplest value of
- * its type.
- */
+/** Builds an example from the examples, defaults and constants in a schema. A part without any gets the simplest value of its type. */
 export function exampleOf(root: Members, schema: unknown): unknown {
   return new ExampleMaker(root).make(schema, 0)
 }
 
 class ExampleMaker {
   readonly #root: Members
-  /** The schemas that the current value is in, from the outside. */
+  /** The schemas that enclose the current value, outermost first. */
   readonly #around: Members[] = []
   #left = CHARS_MAX
   #parts = PARTS_MAX
@@ -46,13 +43,13 @@ class ExampleMaker {
     return value
   }
 
-  /** Whether a part stands in itself twice already, such as the parent of a parent. Then it is left out if it may be. */
+  /** Whether a part is already nested in itself twice, such as the parent of a parent. It is then omitted if it is optional. */
   #isRepeated(part: unknown): boolean {
     const schema = deref(this.#root, part)
     return this.#around.filter((each) => each === schema).length > 1
   }
 
-  /** Joins what several schemas say of one value. */
+  /** Merges several schemas for one value. */
   #whole(schema: Members, parts: readonly unknown[], depth: number): unknown {
     const { allOf: _, ...rest } = schema
     this.#parts -= parts.length
@@ -94,7 +91,7 @@ const TEXTS: Readonly<Record<string, string>> = {
   uuid: '3fa85f64-5717-4562-b3fc-2c963f66afa6',
 }
 
-/** The value that a schema itself gives. */
+/** The value that a schema itself specifies. */
 function saidIn(schema: Members): unknown {
   const { const: constant, default: usual, enum: values, example, examples } = schema
   const lists = [examples, values].map((list) => (Array.isArray(list) ? list[0] : undefined))

@@ -7,7 +7,7 @@ import { exampleOf } from './example-of.ts'
 /** RFC 9110 5.1. The document may have any text. */
 const NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 
-/** How the client chooses among the examples. Empty texts choose nothing. */
+/** The client's choice among the examples. An empty string means no preference. */
 export type Wanted = { readonly accept: string; readonly code: string; readonly example: string }
 
 export type ExampleResponse = {
@@ -40,7 +40,7 @@ export function exampleResponse(
   return { status, headers: [['Content-Type', sent], ...headers], body }
 }
 
-/** The wanted status, else the first success, else whatever the operation has. */
+/** The requested status, else the first success, else any status of the operation. */
 function keyFor(keys: readonly string[], code: string): string {
   const range = `${code.slice(0, 1)}xx`
   const found = [code, range, 'default'].find((each) =>
@@ -58,7 +58,7 @@ function statusOf(key: string, code: string): number {
   return /^[2-5]xx$/i.test(key) ? Number(key.slice(0, 1)) * 100 : 200
 }
 
-/** The first type that the client names, else JSON, else the first. */
+/** The first type that the client accepts, else JSON, else the first. */
 function typeFor(types: readonly string[], accept: string): string | undefined {
   for (const element of accept.toLowerCase().split(',')) {
     const [range = ''] = element.split(';')
@@ -70,13 +70,13 @@ function typeFor(types: readonly string[], accept: string): string | undefined {
   return types.find(isJsonType) ?? types[0]
 }
 
-/** A type for `application/*` and its like. */
+/** A concrete type for a range such as `application/*`. */
 function typeInRange(type: string): string {
   if (!type.endsWith('/*')) return type
   return type === 'text/*' ? 'text/plain' : 'application/json'
 }
 
-/** The example of a header or of a body in one type. Without one, it is made from the schema. */
+/** The example of a header or of a body in one type. Without one, it is generated from the schema. */
 function exampleText(root: Members, holder: Members, name: string, isJson: boolean): string {
   const examples = deref(root, holder['examples']) ?? {}
   const key = Object.hasOwn(examples, name) ? name : Object.keys(examples)[0]

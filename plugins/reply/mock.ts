@@ -12,12 +12,12 @@ import { exampleResponse, type ExampleResponse, type Wanted } from './example-re
 
 const WRONG_METHOD = errorReply('METHOD_NOT_ALLOWED.mock')
 
-/** Different responses of one document that are kept ready. */
+/** Number of distinct responses cached per document. */
 const READY_MAX = 1_000
 
 /**
- * Responds with the examples of an OpenAPI document. Like other mock servers, it takes `Prefer: code=404` and
- * `Prefer: example=NAME` from the client. Yields in between: a large document takes long to read.
+ * Responds with the examples of an OpenAPI document. Like other mock servers, it accepts `Prefer: code=404` and `Prefer: example=NAME`
+ * from the client. Yields periodically, because a large document is slow to read.
  */
 export function* compileMock(
   text: string,

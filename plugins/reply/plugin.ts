@@ -17,10 +17,10 @@ import { compileRedirect } from './redirect.ts'
 
 type Respond = (context: RequestContext) => Reply
 
-/** Routes share the options of their Api. */
+/** Routes share the options of their API. */
 const MOCKS = new WeakMap<ReplyOptions, Preparation<Respond>>()
 
-/** Browsers keep a 308 for good, also one that was a mistake. Both keep the method (RFC 9110 15.4.8, 15.4.9). */
+/** Browsers cache a 308 permanently, even a mistaken one. Both preserve the method (RFC 9110 15.4.8, 15.4.9). */
 const REDIRECT_STATUS = 307
 
 export const compile: CompilePlugin<typeof declaration> = (options, services) => {

@@ -4,8 +4,8 @@ import { parseValueTemplate } from '../../shared/text/value-template.ts'
 const HOST = /^(?:https?:\/\/[^/?#\\{}\s]+|\{\{\s*request\.origin\s*\}\})/i
 
 /**
- * Returns why an address is no good for a redirect, in one sentence. Null: it is. Clients send most values of variables, so
- * none may decide about the host.
+ * Returns why an address is invalid for a redirect, in one sentence, or null. Clients control most variables, so no variable may
+ * determine the host.
  */
 export function redirectFault(text: string): string | null {
   const parsed = parseValueTemplate(text)

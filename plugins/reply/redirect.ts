@@ -16,7 +16,7 @@ export function compileRedirect(text: string): (context: RequestContext) => stri
       address += typeof part === 'string' ? part : textOf(part, context)
       if (address.length > HEADER_VALUE_CHARS_MAX) return null
     }
-    // What follows `//` or `/\` is a host for browsers.
+    // Browsers treat the text after `//` or `/\` as a host.
     return isPath ? address.replace(/^[/\\]+/, '/') : address
   }
 }
@@ -35,6 +35,6 @@ function textOf(variable: Variable, context: RequestContext): string {
 }
 
 function sent(text: string): string {
-  // Each character is one byte, as it came.
+  // Each character is one byte, as received.
   return asTargetText(Buffer.from(text, 'latin1').toString()).replaceAll('\\', '%5C')
 }

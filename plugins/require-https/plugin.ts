@@ -46,7 +46,7 @@ function isMissing({ code }: Reply): boolean {
   return code === 'API_KEY_MISSING' || code === 'CREDENTIALS_MISSING'
 }
 
-/** Returns an error that names the https URL. */
+/** Returns an error that contains the https URL. */
 function refusal(exchange: Exchange, port: number | null): Reply {
   return errorReply('HTTPS_REQUIRED.url', { url: httpsUrl(exchange, port) })
 }

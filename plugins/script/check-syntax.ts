@@ -1,6 +1,6 @@
 import { Script } from 'node:vm'
 
-/** Says what is wrong with the syntax of a script, and where; null: nothing. Runs nothing of it. */
+/** Returns a script's syntax error and its location, or null. Does not run the script. */
 export function syntaxFault(source: string): string | null {
   try {
     // oxlint-disable-next-line no-new -- it only parses
@@ -12,7 +12,7 @@ export function syntaxFault(source: string): string | null {
   }
 }
 
-/** As the sandbox runs it. */
+/** The sandbox runs scripts in strict mode. */
 const STRICT = "'use strict';"
 
 /** V8 begins the stack with `script:LINE`, the line itself, and `^` below the column. */
@@ -21,7 +21,7 @@ function placeIn(stack: string, source: string): string {
   const line = Number(/^script:(\d+)$/.exec(place)?.[1] ?? 0)
   if (line === 0) return ''
   const marked = mark.indexOf('^') - (line === 1 ? STRICT.length : 0)
-  // Nothing is marked where the text ends too early.
+  // There is no marker for an unexpected end of input.
   const at = marked < 0 ? (source.split('\n')[line - 1] ?? '').length : marked
   return `line ${line}, column ${at + 1}: `
 }

@@ -8,7 +8,9 @@ import {
 import type { Changes, HeaderChange, ScriptOutput } from './sandbox/changes.ts'
 import type { ScriptBody } from './sandbox/sandbox.ts'
 
-/** Headers that are wrong for another body (RFC 9110 8.4 and 8.8, RFC 9530). Scripts read and write bodies without compression. */
+/**
+ * Headers that become invalid when the body changes (RFC 9110 8.4 and 8.8, RFC 9530). Scripts read and write bodies without compression.
+ */
 const OF_BODY = [
   'accept-ranges',
   'content-digest',
@@ -19,7 +21,7 @@ const OF_BODY = [
   'repr-digest',
 ]
 
-/** The gateway adds them to each response of its own. */
+/** The gateway adds these to every response that it generates. */
 const OF_GATEWAY = ['date', 'x-request-id']
 
 export function editHead(head: HeadEdits, change: HeaderChange): void {
@@ -27,7 +29,7 @@ export function editHead(head: HeadEdits, change: HeaderChange): void {
   else head[change[0]](change[1], change[2])
 }
 
-/** Changes finished lines, each with its CRLF. With a new body they lose what told of the old one. */
+/** Edits CRLF-terminated header lines. If the body changed, removes the headers that described the old one. */
 export function editLines(
   lines: string,
   changes: readonly HeaderChange[],
@@ -41,7 +43,7 @@ export function editLines(
   return edited
 }
 
-/** Path and query that a script has chosen, encoded. Each is null if the script has left it alone. A new path keeps the client's query. */
+/** Path and query that a script has chosen, encoded. Each is null if the script did not change it. A new path keeps the client's query. */
 export function chosenAddress(
   { path, query }: Changes,
   given: { readonly query: string },
@@ -56,7 +58,7 @@ export function chosenAddress(
   }
 }
 
-/** Encodes what cannot stand in a request line. What is encoded already stays as it is. */
+/** Encodes characters that are not allowed in a request line. Existing escapes are preserved. */
 function encoded(text: string): string {
   return encodeURI(text.toWellFormed()).replaceAll('%25', '%')
 }

@@ -6,13 +6,13 @@ import { codingOf, unpacked } from '../../shared/plugins/unpack.ts'
 /** Headers as scripts read them, in their order. */
 type Pairs = readonly (readonly [string, string])[]
 
-/** What a script is told of a request, beside its body. */
+/** The request as a script sees it, without its body. */
 export type RequestFacts = {
   readonly method: string
   readonly host: string
   /** As the client sent it, before `?`. */
   readonly path: string
-  /** Behind `?`. */
+  /** The part after `?`. */
   readonly query: string
   readonly clientAddress: string
   readonly isTls: boolean
@@ -24,17 +24,17 @@ export type RequestFacts = {
   readonly headers: Pairs
 }
 
-/** What a script is told of a response, beside its body. */
+/** The response as a script sees it, without its body. */
 export type ResponseFacts = {
   readonly status: number
-  /** Of the gateway's own error; null for a response of the target. */
+  /** The code of a gateway error. Null for a target's response. */
   readonly code?: string | null
   readonly headers: Pairs
 }
 
 /**
- * Returns a body as a script reads it: without its compression. `lines` are the headers that come with it. A body that cannot be
- * unpacked, or would be too large, stays as it is.
+ * Decompresses a body for a script. `lines` are its headers. A body that cannot be decompressed, or would be too large, is returned
+ * unchanged.
  */
 export async function plainBody(body: Buffer, lines: string, bytesMax: number): Promise<Buffer> {
   const field = pairsInLines(lines).find(([name]) => name.toLowerCase() === 'content-encoding')
@@ -42,7 +42,7 @@ export async function plainBody(body: Buffer, lines: string, bytesMax: number): 
   return coding === null ? body : ((await unpacked(body, coding, bytesMax)) ?? body)
 }
 
-/** Reads finished lines, each with its CRLF. */
+/** Parses CRLF-terminated header lines. */
 export function pairsInLines(lines: string): Pairs {
   const all = lines.split('\r\n').slice(0, -1)
   return all.map((line) => {
@@ -74,7 +74,7 @@ function pairsOf(fields: Fields): Pairs {
   ])
 }
 
-/** Header values have one character a byte. Most are ASCII, the others mostly UTF-8. */
+/** Header values have one character per byte. Most are ASCII, and the rest are usually UTF-8. */
 function textOf(value: string): string {
   if (/^[\t\x20-\x7e]*$/.test(value)) return value
   const bytes = Buffer.from(value, 'latin1')

@@ -1,15 +1,15 @@
 const SECRET = /\bsecret\(\s*(?:'([^'\\\n]+)'|"([^"\\\n]+)"|`([^`\\$\n]+)`)\s*\)/g
-/** The name ends before a path, or with the whole address. If the script adds to the text, the name is not known here. */
+/** The name ends at a path or at the end of the string. If the script appends to the string, the name is unknown here. */
 const FETCH = /\bfetch\(\s*['"`]https?:\/\/([^'"`/?#$\s]+)(?=[/?#]|['"`]\s*[,)])/gi
 const COMMENT = /^\s*(?:\/\/|\*).*$/gm
 
-/** The names of Secrets that a script reads: `secret('NAME')`, with the name as plain text. */
+/** The names of Secrets that a script reads: `secret('NAME')`, with the name as a string literal. */
 export function secretsInScript(source: string): readonly string[] {
   const names = [...source.matchAll(SECRET)].map(([, a, b, c]) => a ?? b ?? c ?? '')
   return [...new Set(names)]
 }
 
-/** The names of Upstreams that a script asks, as far as they stand in it as plain text: `fetch('http://NAME/path')`. */
+/** The names of Upstreams that a script calls with a string literal: `fetch('http://NAME/path')`. */
 export function upstreamsInScript(source: string): readonly string[] {
   const names = [...source.replaceAll(COMMENT, '').matchAll(FETCH)].map(([, name = '']) => name)
   return [...new Set(names)]

@@ -31,7 +31,7 @@ export const compile: CompilePlugin<typeof declaration> = (
       return undefined
     },
     requestHead(head, context) {
-      // The script reads text, and a part of a body is none.
+      // The script reads text, and a byte range may not be valid text.
       if (script.has('responseBody')) {
         head.set('Accept-Encoding', 'identity')
         head.remove('Range', 'If-Range')
@@ -50,7 +50,7 @@ export const compile: CompilePlugin<typeof declaration> = (
     done(context) {
       if (!script.has('done') || !script.hasBegun(context)) return
       const { code, status } = context
-      // Nobody waits for it.
+      // Not awaited.
       void script.call(context, ['done'], { response: { status, code, headers: [] } })
     },
   }

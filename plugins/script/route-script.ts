@@ -21,30 +21,30 @@ const FAILED = errorOf(manifest, 'SCRIPT_FAILED')
 const SCRIPT = { plugin: 'script', reply: FAILED }
 const BUSY = errorOf(manifest, 'SCRIPT_BUSY')
 
-/** What is kept of one request between its functions. */
+/** Per-request state, kept between function calls. */
 type Course = {
   readonly facts: RequestFacts
   state: unknown
-  /** What the target is to be told. Null: nothing new. */
+  /** Changes to the request for the target. Null: none. */
   changes: Changes | null
 }
 
-/** What functions are called with, beside the request. */
+/** The arguments of the functions, in addition to the request. */
 type Given = {
-  /** Null before there is one. */
+  /** Absent until there is a response. */
   readonly response?: ResponseFacts
-  /** Of the response if there is one, otherwise of the request. */
+  /** The response body if there is a response, otherwise the request body. */
   readonly body?: Buffer
 }
 
-/** What functions have changed, or the reply that they gave. `body` is null if it stays as it was. */
+/** The changes that the functions made, or the reply that they returned. `body` is null if it is unchanged. */
 export type Changed =
   | { readonly reply: Reply }
   | { readonly reply: null; readonly changes: Changes; readonly body: ScriptBody }
 
 const UNCHANGED: Changed = { reply: null, changes: { headers: [] }, body: null }
 
-/** The script of routes, called for one request after another. */
+/** A script on routes, reused across requests. */
 export class RouteScript {
   readonly bodies: BodyRules
   readonly #services: PluginServices
@@ -67,7 +67,7 @@ export class RouteScript {
     return this.#script.functions?.has(name) === true
   }
 
-  /** Whether the request came as far as the script. */
+  /** Whether the request has reached the script. */
   hasBegun(context: RequestContext): boolean {
     return this.#courses.get(context) !== undefined
   }
@@ -79,13 +79,13 @@ export class RouteScript {
     )
   }
 
-  /** Resolves when the script has been compiled. Gives the reply if it never can be. */
+  /** Resolves when the script has been compiled. Returns a reply if it cannot be compiled. */
   async ready(): Promise<Reply | null> {
     await this.#ready
     return this.#script.fault === null ? null : FAILED
   }
 
-  /** Calls those of the functions that the script has, in this order. Never rejects. */
+  /** Calls the listed functions that the script defines, in order. Never rejects. */
   async call(
     context: RequestContext,
     wanted: readonly ScriptFunction[],
@@ -121,7 +121,7 @@ export class RouteScript {
     return { reply: null, changes: output.changes ?? { headers: [] }, body: result.body }
   }
 
-  /** Those that there are. A script that reads another one fails. */
+  /** Only the Secrets that exist. A script that reads any other one fails. */
   #secrets(): Readonly<Record<string, string>> {
     const { secrets } = this.#services
     return Object.fromEntries(

@@ -23,7 +23,7 @@ type Parts = {
   readonly out: ResponseWriter
 }
 
-/** A response that a script may change. The client gets nothing of it before the script is done. */
+/** A response that a script may change. It is held back until the script has finished. */
 export class ScriptedResponse implements ResponseWriter {
   readonly #script: RouteScript
   readonly #context: RequestContext
@@ -54,7 +54,7 @@ export class ScriptedResponse implements ResponseWriter {
     )
     const isChanged = hasBody && isRead && !this.#context.isGrpc && this.#script.has('responseBody')
     const isHead = this.#context.exchange.method === 'HEAD'
-    // Only the new body would tell the length.
+    // The length is unknown without the new body.
     if (isChanged && isHead) this.#head = { status, lines, length: null }
     this.#isGathering = isChanged && !isHead
     if (!this.#isGathering) void this.#run(null)
@@ -129,7 +129,7 @@ export class ScriptedResponse implements ResponseWriter {
   }
 
   #replace(reply: Reply): void {
-    // While the target still sends, its call must end too.
+    // If the target is still sending, its call must be aborted too.
     if (this.#end === null) {
       this.#phase = 'closed'
       this.#owner.onRefused(reply, false)
@@ -152,7 +152,7 @@ export class ScriptedResponse implements ResponseWriter {
     else if (this.#end !== null) this.#out.endResponse(this.#end.trailers ?? '')
     else {
       this.#out.flush()
-      // The target was told to wait while the script ran.
+      // The target was paused while the script ran.
       if (mayContinue) this.#owner.onDrain()
     }
   }

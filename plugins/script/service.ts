@@ -27,25 +27,25 @@ export const service = defineService({ inWorker: (services) => new Scripts(servi
 /** A script of a route. */
 export type Script = {
   readonly id: number
-  /** Name of the Api, for logs. */
+  /** Name of the API, for logs. */
   readonly api: string
   readonly source: string
   /** Null until `ready`. */
   functions: ReadonlySet<ScriptFunction> | null
-  /** Why it can never be called. Null: it can. */
+  /** Why it cannot be called, or null. */
   fault: string | null
-  /** Until then it runs with other slow scripts. */
+  /** Until this time it runs on the thread for slow scripts. */
   slowUntilMs: number
 }
 
-/** `busy`: too many calls of the script wait. */
+/** `busy`: too many calls of the script are pending. */
 export type ScriptResult = CallResult | { readonly type: 'busy' }
 
-/** Runs the scripts of a worker's routes, in threads of their own. */
+/** Runs the scripts of a worker's routes, in dedicated threads. */
 export class Scripts {
   readonly #services: PluginServices
   readonly #usual: ScriptRunner
-  /** For scripts that take long, so that the others need not wait for them. */
+  /** For slow scripts, so that they do not delay the others. */
   readonly #slow: ScriptRunner
   #last = 0
   /** Lines that scripts have logged in this second. */
@@ -71,7 +71,7 @@ export class Scripts {
     this.#usual = new ScriptRunner(parts, this.#slow)
   }
 
-  /** Registers a script. The thread compiles it at once. */
+  /** Registers a script. The thread compiles it immediately. */
   open(source: string, api: string): { readonly script: Script; readonly ready: Promise<void> } {
     this.#last += 1
     const script: Script = {
@@ -123,7 +123,7 @@ export class Scripts {
     this.#services.warn({ api: script.api, reason: result.reason }, 'a script cannot be used')
   }
 
-  /** Counts a line of a script's log: from 1 in each second. */
+  /** Counts a script's log line, and returns its number within the current second, from 1. */
   #lineOf(script: number): number {
     const second = Math.floor(this.#services.now() / 1_000)
     if (second !== this.#logged.second) this.#logged = { second, lines: new Map() }
@@ -133,7 +133,7 @@ export class Scripts {
   }
 }
 
-/** Sends a request of a script to an Upstream. Never rejects: the script gets a failure as an error. */
+/** Sends a script's `fetch` to an Upstream. Never rejects: the script receives a failure as an error. */
 async function fetchForScript(request: ScriptRequest, services: PluginServices): Promise<Fetched> {
   const { id, method, path, upstream: name } = request
   const refused = (reason: string): Fetched => ({

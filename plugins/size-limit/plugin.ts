@@ -9,7 +9,7 @@ import type { declaration } from './options.ts'
 
 const LENGTH_REQUIRED = errorReply('LENGTH_REQUIRED')
 
-/** Limits request bodies. With a Content-Length at once, otherwise while they stream. */
+/** Limits request bodies: immediately if there is a Content-Length, otherwise while they stream. */
 export const compile: CompilePlugin<typeof declaration> = ({ bytes, consumers, requireLength }) => {
   const ofConsumers = new Map(Object.entries(consumers ?? {}))
   const needsLength = requireLength === true

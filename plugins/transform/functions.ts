@@ -4,14 +4,14 @@ import { jsonOf, xmlOf } from './write-data.ts'
 
 type Call = {
   readonly isXml: boolean
-  /** Counts characters that a function reads or makes. Throws if there were too many. */
+  /** Counts characters that a function reads or produces. Throws if there were too many. */
   readonly spend: (chars: number) => void
 }
 
 /** Calls a function of a template. The parser has checked the number of values. */
 export function callFunction(name: FunctionName, values: readonly unknown[], call: Call): unknown {
   const [first, second, third] = values
-  // An object becomes a text, too, which may be as long as the body.
+  // Objects are converted to text too, which may be as long as the body.
   const read = (value: unknown): string => {
     const text = textOf(value)
     call.spend(text.length)
@@ -61,10 +61,10 @@ export function callFunction(name: FunctionName, values: readonly unknown[], cal
   }
 }
 
-/** Writing XML takes so many times longer than writing JSON. */
+/** Writing XML takes this many times longer than writing JSON. */
 export const XML_COST = 4
 
-/** Below 0, 0 or above 0. Texts that are numbers count as numbers: XML and forms have no others. */
+/** Returns a negative number, 0 or a positive number. Numeric strings compare as numbers, because XML and forms have only strings. */
 function compare(a: string, b: string): number {
   if (a === b) return 0
   if (NUMBER.test(a) && NUMBER.test(b)) return Number(a) - Number(b)

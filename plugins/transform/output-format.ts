@@ -1,6 +1,6 @@
 import type { OutputFormat } from '../../shared/text/body-template/syntax.ts'
 
-/** What a body is when its options do not say. */
+/** The default content type of a body. */
 export const CONTENT_TYPE_DEFAULT = 'application/json'
 
 /** How values are escaped in a body of a content type. */

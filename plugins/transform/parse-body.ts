@@ -12,7 +12,7 @@ export function isReadable(contentType: string): boolean {
   return isJsonType(type) || isXmlType(type) || type === FORM
 }
 
-/** Parses a body by its content type, or says why it cannot, as the end of a sentence. */
+/** Parses a body by its content type, or returns why it cannot, as the end of a sentence. */
 export function parseBody(
   bytes: Buffer,
   contentType: string,
@@ -61,7 +61,7 @@ function parseForm(text: string): unknown {
   return members
 }
 
-/** The text of an XML document or a form. The content type counts before the declaration of XML (RFC 7303 3.2). */
+/** The text of an XML document or a form. The content type takes precedence over the XML declaration (RFC 7303 3.2). */
 function decoded(bytes: Buffer, contentType: string): string {
   const isMarked = bytes[0] === 0xff || bytes[0] === 0xfe
   const declared = /^<\?xml[^>]*\sencoding\s*=\s*["']([\w.-]+)["']/.exec(

@@ -24,7 +24,7 @@ import { isReadable, parseBody } from './parse-body.ts'
 
 const FAILED = errorOf(manifest, 'TRANSFORM_FAILED')
 
-/** Headers that are wrong for another body. */
+/** Headers that become invalid when the body changes. */
 const OF_OLD_BODY = [
   'Accept-Ranges',
   'Content-Digest',
@@ -164,7 +164,7 @@ function compileTransform(
   })
 }
 
-/** For HEAD: only the transformed body would tell the length. */
+/** For HEAD: the length is unknown without the transformed body. */
 function withoutLength(out: ResponseWriter): ResponseWriter {
   return {
     start: (status, lines) => out.start(status, lines, null),

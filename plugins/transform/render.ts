@@ -24,7 +24,7 @@ const BODY_TEMPLATE_STEPS_MAX = 250_000
 /** Length of the output of a `transform` template. @limit Other plugins */
 const BODY_TEMPLATE_CHARS_OUT_MAX = 4 * 1_024 * 1_024
 
-/** What a template is filled in with. */
+/** The input of a template. */
 export type TemplateInput = {
   readonly data: BodyData
   /** Returns a value of the request. Null: there is none. */
@@ -36,7 +36,7 @@ type Rendered =
   /** The reason, as the end of a sentence about the body. */
   | { readonly ok: false; readonly reason: string }
 
-/** Fills in a template. Fails if it takes too many steps, or becomes too long. */
+/** Renders a template. Fails if it takes too many steps, or becomes too long. */
 export function renderBodyTemplate(
   { format, nodes }: BodyTemplate,
   input: TemplateInput,
@@ -47,7 +47,7 @@ export function renderBodyTemplate(
     return { ok: true, text: renderer.text }
   } catch (error) {
     if (error instanceof TemplateStop) return { ok: false, reason: error.message }
-    // The call stack ends where a body is nested too deeply.
+    // The call stack overflows if a body is nested too deeply.
     if (error instanceof RangeError) return { ok: false, reason: 'is nested too deeply' }
     throw error
   }
@@ -127,7 +127,7 @@ class Renderer {
     }
   }
 
-  /** A value as the output has it. */
+  /** Formats a value for the output. */
   #written(value: unknown, isQuoted: boolean): string {
     const format = this.#format
     if (value instanceof RawText && value.format === format && !isQuoted) return value.text
@@ -163,5 +163,5 @@ class Renderer {
   }
 }
 
-/** Functions that read or make long texts cost a step for so many characters. */
+/** String functions cost one step per this many characters. */
 const CHARS_PER_STEP = 16

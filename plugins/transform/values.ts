@@ -1,12 +1,12 @@
 /** A parsed body. */
 export type BodyData = {
   readonly value: unknown
-  /** It was XML or a form: there, an element that comes once is no list, but may be one in the next body. */
+  /** It was XML or a form, where a single element is not a list, but may be one in the next body. */
   readonly isXml: boolean
 }
 
 declare global {
-  // Of ECMAScript 2026. TypeScript does not know it yet.
+  // Added in ECMAScript 2026. TypeScript has no types for it yet.
   // oxlint-disable-next-line consistent-type-definitions -- only an interface can be extended
   interface JSON {
     rawJSON(text: string): object
@@ -28,7 +28,7 @@ export class RawText {
   }
 }
 
-/** A template took too much. */
+/** A template exceeded a limit. */
 export class TemplateStop extends Error {
   override readonly name = 'TemplateStop'
 }
@@ -38,14 +38,14 @@ export function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null && !(value instanceof RawText)
 }
 
-/** A member of an object or array. Never one that it inherits. */
+/** An own member of an object or array, never an inherited one. */
 export function fieldOf(value: unknown, name: string, isXml: boolean): unknown {
   if (isXml && name === '0' && !Array.isArray(value)) return value
   if (!isObject(value) || !Object.hasOwn(value, name)) return undefined
   return Array.isArray(value) && name === 'length' ? undefined : Reflect.get(value, name)
 }
 
-/** What `range` goes through: keys and values. */
+/** The keys and values that `range` iterates over. */
 export function entriesOf(
   value: unknown,
   isXml: boolean,
@@ -56,7 +56,7 @@ export function entriesOf(
   return isObject(value) ? Object.entries(value) : []
 }
 
-/** False: nothing, 0, an empty text, list or object. */
+/** Missing values, 0, and empty strings, lists and objects are false. */
 export function isTrue(value: unknown): boolean {
   if (value instanceof RawText) return value.text !== ''
   return isObject(value) ? sizeOf(value) > 0 : Boolean(value)
@@ -88,5 +88,5 @@ export function textOf(value: unknown): string {
 /** The member with the text of an XML element that also has attributes or elements. */
 export const TEXT = '#text'
 
-/** Begins the names of members that stand for XML attributes. */
+/** Prefix of members that represent XML attributes. */
 export const ATTRIBUTE = '-'

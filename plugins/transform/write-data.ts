@@ -1,7 +1,7 @@
 import { escaped } from '../../shared/text/error-template.ts'
 import { ATTRIBUTE, isObject, RawText, TEXT, textOf } from './values.ts'
 
-/** A value as JSON. What is missing becomes null. */
+/** A value as JSON. Missing values become null. */
 export function jsonOf(value: unknown): string {
   if (value instanceof RawText)
     return value.format === 'json' ? value.text : JSON.stringify(value.text)

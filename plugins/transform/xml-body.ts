@@ -54,7 +54,7 @@ export function parseXmlBody(text: string): unknown {
   return root.members
 }
 
-/** Has no prototype, so that no name of an element can reach one. */
+/** Has no prototype, so that no element name can reach one. */
 function emptyMembers(): Members {
   return Object.create(null)
 }

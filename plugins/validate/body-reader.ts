@@ -29,7 +29,7 @@ export function bodyReaderFor(
   media: BodyMedia,
 ): BodyReader | 'passes' | null {
   if (media.schema === null && media.itemSchema === null) return 'passes'
-  // A target would read other characters than this gateway.
+  // A target would decode different characters than this gateway.
   if (!/^(utf-?8|us-ascii)?$/i.test(parameters.get('charset') ?? '')) return null
   if (isJsonType(type)) return { bytesMax: VALIDATED_BYTES_MAX, read: parseJsonBody }
   if (LINES.test(type)) return { bytesMax: VALIDATED_BYTES_MAX, read: readLines }
@@ -49,7 +49,7 @@ export function bodyReaderFor(
     }
     return { bytesMax: VALIDATED_FORM_BYTES_MAX, read }
   }
-  // JSON Schema knows nothing of other bytes than text.
+  // JSON Schema cannot describe binary data.
   if (media.schema === null || !mayBeText(typesOf(media.schema))) return null
   return type.startsWith('text/') ? TEXT : 'passes'
 }

@@ -7,8 +7,8 @@ const CALL = new Script('work()')
 let context: Context | null = null
 
 /**
- * Runs work that may take too long, and ends it by force after `ms` milliseconds. Returns null then. Node can only end
- * scripts with a context of their own, so one calls the work. That costs 0.2 ms.
+ * Runs work with a timeout of `ms` milliseconds, and returns null if it is aborted. Node can only interrupt scripts in a separate
+ * context, so such a script calls the work. That costs 0.2 ms.
  */
 export function withDeadline<T>(ms: number, work: () => T): { readonly result: T } | null {
   context ??= createContext({})
@@ -23,7 +23,7 @@ export function withDeadline<T>(ms: number, work: () => T): { readonly result: T
   }
 }
 
-/** The error belongs to the other context, so it is no `Error` of this one. */
+/** The error belongs to the other context, so it is not an instance of this context's `Error`. */
 function isTimeout(error: unknown): boolean {
   return memberOf(error, 'code') === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
 }

@@ -14,7 +14,7 @@ export type FormPart = {
   readonly name: string
   /** Not decoded yet. */
   readonly raw: string
-  /** The media type that the part itself names. Null: none. */
+  /** The media type that the part itself declares. Null: none. */
   readonly type: string | null
 }
 
@@ -28,7 +28,7 @@ export function splitForm(text: string): readonly FormPart[] {
   })
 }
 
-/** Returns the object that a form stands for, as its schema wants it. A value that must be JSON, and is not, is undefined. */
+/** Converts a form to an object according to its schema. A value that must be JSON and is not becomes undefined. */
 export function formValue(
   parts: readonly FormPart[],
   { schema, encoding }: BodyMedia,
@@ -87,7 +87,7 @@ function valueOfGroup(
     return valueOfTexts(property, splitValue(first.raw, given, 'list', true), run)
   }
   const values = group.map(valueOf)
-  // A name that is repeated without need is a list, which the schema refuses.
+  // An unexpectedly repeated name becomes a list, which the schema rejects.
   return shape === 'list' || values.length > 1 ? values : values[0]
 }
 

@@ -4,7 +4,7 @@ import type { FormPart } from './form-values.ts'
 /** Parts of a multipart form. @limit Request validation */
 const VALIDATED_PARTS_MAX = 1_000
 
-/** Names and file names stand in quotation marks. Only `filename*` (RFC 8187) does not. */
+/** Names and file names are quoted. Only `filename*` (RFC 8187) is not. */
 const DISPOSITION =
   /^form-data((?:; *(?:(?:file)?name="[^"\\]*"|filename\*=[\w!#$&+.^`|~%'-]+))+)$/i
 
@@ -35,7 +35,7 @@ export function splitMultipart(body: Buffer, boundary: string): readonly FormPar
   return null
 }
 
-/** `bytes` begins with the line break behind the boundary. */
+/** `bytes` begins with the line break after the boundary. */
 function partOf(bytes: Buffer): FormPart | null {
   const end = bytes.indexOf(HEAD_END)
   if (end < 0) return null

@@ -25,7 +25,7 @@ import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.t
 /** Issues listed in one response. @limit Request validation */
 const REQUEST_ISSUES_MAX = 20
 
-/** What the body of a request must be, once its head is valid. */
+/** The requirements for a request body, once its head is valid. */
 type ExpectedBody = {
   readonly reader: BodyReader
   readonly media: BodyMedia
@@ -36,15 +36,15 @@ type ExpectedBody = {
   readonly refusal: Reply | null
 }
 
-/** Bodies from this size on are parsed and checked in two turns of the event loop. */
+/** Bodies of at least this size are parsed and checked in two turns of the event loop. */
 const LARGE_BYTES = 64 * 1024
-/** A check with regular expressions that could take long is ended after this time. */
+/** A check with regular expressions that could be slow is aborted after this time. */
 const CHECK_MS_MAX = 30
 const BODY_REQUIRED: readonly Issue[] = [{ path: 'body', message: 'is required' }]
 const ANY_MEDIA: BodyMedia = { schema: null, itemSchema: null, encoding: {} }
 const UNKNOWN_CODING = errorReply('UNSUPPORTED_MEDIA_TYPE.coding')
 
-/** Routes share the options of their Api. */
+/** Routes share the options of their API. */
 const RULES = new WeakMap<ValidateOptions, Preparation<FindRules>>()
 
 export const compile: CompilePlugin<typeof declaration> = (options, services, site) => {
@@ -77,7 +77,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, si
   }
 }
 
-/** Reports the issues of the reading of the path that has the fewest. */
+/** Reports the issues of the path interpretation that has the fewest. */
 function checkParameters(
   context: RequestContext,
   { parameters, pathValues }: RequestRules,
@@ -96,7 +96,7 @@ function checkParameters(
   run.failWith(closest ?? [])
 }
 
-/** Decides by the head how the body is checked. Null: it passes. */
+/** Decides from the head how to check the body. Null: it passes. */
 function bodyFor({ exchange }: RequestContext, rules: BodyRules): ExpectedBody | Reply | null {
   const { isRequired, mediaFor } = rules
   if (mediaFor === null) return null

@@ -24,7 +24,7 @@ import type { BodyMedia } from '../../shared/openapi/request-body.ts'
 import { isOdd, mostLenient } from '../../shared/routing/match/normal-path.ts'
 import type { ValidateOptions } from './options.ts'
 
-/** What one request must have. */
+/** The requirements for one request. */
 export type RequestRules = {
   /** Must be done before the first check. */
   readonly preparation: Preparation<true>
@@ -38,13 +38,13 @@ type ParameterCheck = Pick<Parameter, 'check' | 'schema'>
 
 export type BodyRules = {
   readonly isRequired: boolean
-  /** Returns what a body of a media type must be. Undefined: such a body is not taken. Null: bodies are not checked. */
+  /** Returns the requirements for a body of a media type. Undefined: the type is not accepted. Null: bodies are not checked. */
   readonly mediaFor: ((type: string) => BodyMedia | undefined) | null
-  /** The media types that are taken, for people. */
+  /** The accepted media types, for error messages. */
   readonly types: readonly string[]
 }
 
-/** Finds the rules for a request, or the issue that makes it invalid at once. */
+/** Finds the rules for a request, or the issue that makes it invalid immediately. */
 export type FindRules = (context: RequestContext) => RequestRules | Issue
 
 const NO_VALUES: RequestRules['pathValues'] = [new Map()]
@@ -58,7 +58,7 @@ const NOTHING_DESCRIBED: RequestRules = {
   body: NO_BODY,
 }
 
-/** Yields in between: a large document takes long to read. */
+/** Yields periodically, because a large document is slow to read. */
 export function* compileRules(options: ValidateOptions): Generator<undefined, FindRules> {
   const { openapi, body, headers, query } = options
   if (openapi !== undefined) return yield* rulesOfText(openapi)
@@ -175,9 +175,9 @@ function* rulesOfText(text: string): Generator<undefined, FindRules> {
 }
 
 /**
- * Finds the operation by the path that the target gets, because the target acts by that. If the document does not have it,
- * finds it by the path that the client called: some documents describe an API as its clients see it. Null: a question for
- * the options of a path, which documents hardly ever describe.
+ * Finds the operation by the path that the target receives, because the target acts on that path. Falls back to the path that the
+ * client requested, since some documents describe an API as its clients see it. Null: an OPTIONS request, which documents rarely
+ * describe.
  */
 function operationOf(
   openApi: OpenApi,

@@ -1,6 +1,6 @@
 /**
- * Every counter without labels: its name and help in `GET /metrics`. Workers count with `metrics.count('retries')`; memory and text
- * follow from this table.
+ * The name and help text of every unlabeled counter in `GET /metrics`. Workers count with `metrics.count('retries')`. The memory
+ * layout and the output are derived from this table.
  */
 export const COUNTERS = {
   retries: ['retries_total', 'Attempts after the first.'],
@@ -71,5 +71,5 @@ export type Counter = keyof typeof COUNTERS
 /** Adds to the counters of a worker. */
 export type CounterSink = { count(counter: Counter, by?: number): void }
 
-/** In the order of the text. */
-export const COUNTER_NAMES = Object.keys(COUNTERS) as readonly Counter[] // The keys of a constant object are its names.
+/** In output order. */
+export const COUNTER_NAMES = Object.keys(COUNTERS) as readonly Counter[] // Safe: the object is constant.

@@ -76,7 +76,7 @@ function escaped(text: string): string {
   return text.replaceAll('\\', '\\\\').replaceAll('"', '\\"').replaceAll('\n', '\\n')
 }
 
-/** `petstore/0` belongs to the Api petstore. `other` and `none` belong to no Api. */
+/** `petstore/0` belongs to the API petstore. `other` and `none` belong to no API. */
 export function routeLabels(route: string): { readonly api: string; readonly route: string } {
   const slash = route.lastIndexOf('/')
   return { api: slash === -1 ? route : route.slice(0, slash), route }

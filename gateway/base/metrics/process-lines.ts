@@ -1,6 +1,6 @@
 import { Lines } from './lines.ts'
 
-/** Processor time and memory of the gateway, under the names that every program uses for Prometheus. */
+/** CPU time and memory of the gateway, under the standard Prometheus names. */
 export function processLines(): string {
   const lines = new Lines('process_')
   const { user, system } = process.cpuUsage()

@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/assert.ts'
 
-/** Room for a route id or upstream key. A multiple of 8. */
+/** Space for a route id or upstream key. A multiple of 8. */
 export const SERIES_NAME_BYTES_MAX = 80
 export const SERIES_GONE_LOOKS = 5
 
@@ -10,7 +10,7 @@ export type SeriesShape = { readonly seriesMax: number; readonly slots: number }
 /** Whether the name still exists. `place` is where its numbers begin. */
 type IsLive = (name: string, place: number) => boolean
 
-/** The series for all names that find no room. */
+/** The overflow series, for names that do not fit. */
 export const OTHER = 'other'
 
 /** Version of the names, number of series. */
@@ -58,7 +58,7 @@ export class SeriesTable {
     return this.#count === this.#shape.seriesMax
   }
 
-  /** Returns where the numbers of a series begin in `values`. Without room for a new series, those of `other`. */
+  /** Returns the offset of a series in `values`, or that of `other` if the table is full. */
   place(name: string): number {
     const known = this.#places.get(name)
     if (known !== undefined) return known
@@ -66,16 +66,14 @@ export class SeriesTable {
     return this.#take(this.#count, name)
   }
 
-  /** Makes room by dropping all series whose names no longer exist. */
+  /** Frees space by dropping all series whose names no longer exist. */
   forget(isLive: IsLive): void {
     for (const [name, place] of Array.from(this.#places)) {
       if (name !== OTHER && !isLive(name, place)) this.#remove(name)
     }
   }
 
-  /**
-   * Drops series whose names were gone for SERIES_GONE_LOOKS checks in a row. So their last numbers can still be read.
-   */
+  /** Drops series whose names were missing for SERIES_GONE_LOOKS consecutive checks. The delay lets their final values be scraped. */
   look(isLive: IsLive): void {
     const gone = new Map<string, number>()
     for (const [name, place] of Array.from(this.#places)) {
@@ -125,7 +123,7 @@ export class SeriesTable {
     const from = at * SERIES_NAME_BYTES_MAX
     this.#names.fill(0, from, from + SERIES_NAME_BYTES_MAX)
     for (let i = 0; i < name.length; i++) this.#names[from + i] = name.charCodeAt(i)
-    // Write the complete name before it counts.
+    // Write the complete name before incrementing the count.
     Atomics.store(this.#head, COUNT, at + 1)
   }
 

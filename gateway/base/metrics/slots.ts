@@ -28,7 +28,7 @@ export const UPSTREAM_ERRORS = [
   'UPSTREAM_DENIED',
 ] as const satisfies readonly ErrorCode[]
 
-/** What workers count in tables that they share: rate limits, and failed attempts to show credentials. */
+/** The counter tables that workers share: rate limits and failed authentication attempts. */
 export const COUNTER_TABLES = ['limits', 'attempts'] as const
 
 export type CounterTable = (typeof COUNTER_TABLES)[number]
@@ -36,16 +36,16 @@ export type CounterTable = (typeof COUNTER_TABLES)[number]
 /** A histogram: the sum, then the buckets. */
 export const HISTOGRAM = 1 + BUCKETS
 
-/** The slots behind the histograms, one for each counter without labels. */
+/** The slots after the histograms, one for each unlabeled counter. */
 const COUNTERS_AT = 15 + 2 * HISTOGRAM
 
 const COUNTER_SLOTS = Object.fromEntries(
   COUNTER_NAMES.map((counter, i) => [counter, COUNTERS_AT + i]),
-) as Readonly<Record<Counter, number>> // Made from all names.
+) as Readonly<Record<Counter, number>> // Built from all names.
 
-/** Where each counter of a worker lies in its slots. */
+/** Offset of each counter in a worker's slots. */
 export const SLOT = {
-  /** Responses by the first digit of the status, 1 to 5. 0 is for requests whose client went away first. */
+  /** Responses by the first digit of the status, 1 to 5. 0 is for requests whose client disconnected first. */
   statusClass: 0,
   upstreamErrors: 6,
   /** Requests in progress. */
@@ -60,7 +60,7 @@ export const SLOT = {
   ...COUNTER_SLOTS,
 } as const
 
-/** Where each counter of a route lies in its series. */
+/** Offset of each counter in a route's series. */
 export const ROUTE_SLOT = {
   statusClass: 0,
   requestBytes: 6,
@@ -69,26 +69,26 @@ export const ROUTE_SLOT = {
   duration: 9,
 } as const
 
-/** Where each counter of an upstream lies in its series: responses of targets, failed attempts. */
+/** Offset of each counter in an upstream's series: target responses and failed attempts. */
 export const UPSTREAM_SLOT = {
   statusClass: 0,
   errors: 6,
   firstByte: 6 + UPSTREAM_ERRORS.length,
 } as const
 
-/** Series by the ids of routes. */
+/** Series by route id. */
 export const ROUTE_SERIES: SeriesShape = {
   seriesMax: ROUTE_SERIES_MAX,
   slots: ROUTE_SLOT.duration + HISTOGRAM,
 }
 
-/** Series by the keys of upstreams. */
+/** Series by upstream key. */
 export const UPSTREAM_SERIES: SeriesShape = {
   seriesMax: UPSTREAM_SERIES_MAX,
   slots: UPSTREAM_SLOT.firstByte + HISTOGRAM,
 }
 
-/** What connections of Streams come to instead of bytes, each with a counter of its own. */
+/** Errors of Stream connections, each with its own counter. */
 export const STREAM_ERRORS = [
   'UPSTREAM_UNREACHABLE',
   'UPSTREAM_TIMEOUT',
@@ -102,10 +102,10 @@ export const STREAM_ERRORS = [
   'UPSTREAM_DENIED',
 ] as const satisfies readonly ErrorCode[]
 
-/** Where each counter of a Stream lies in its series. */
+/** Offset of each counter in a Stream's series. */
 export const STREAM_SLOT = { connections: 0, active: 1, received: 2, sent: 3, errors: 4 } as const
 
-/** Series by the names of Streams. */
+/** Series by Stream name. */
 export const STREAM_SERIES: SeriesShape = {
   seriesMax: STREAM_SERIES_MAX,
   slots: STREAM_SLOT.errors + STREAM_ERRORS.length,
@@ -114,10 +114,10 @@ export const STREAM_SERIES: SeriesShape = {
 /** Slots of one worker: one writer, read by the supervisor at any moment. */
 export const SLOTS_PER_WORKER = COUNTERS_AT + COUNTER_NAMES.length
 
-/** What is counted: everything, everything but routes and upstreams by name, or nothing. */
+/** What is counted: everything, totals only (no series per route or upstream), or nothing. */
 export type MetricsLevel = 'full' | 'totals' | 'off'
 
-/** The counters of all workers. Goes to every worker; each writes its own part. */
+/** The counters of all workers. Shared with every worker; each writes its own part. */
 export type MetricsMemory = {
   readonly workers: number
   readonly level: MetricsLevel

@@ -29,7 +29,7 @@ const NO_ROUTE = 'none'
 export type RequestEnd = {
   /** Id of the route. Null if none matched. */
   readonly route: string | null
-  /** 0 if the client left before the response. */
+  /** 0 if the client disconnected before the response. */
   readonly status: number
   readonly durationMs: number
   readonly requestBytes: number
@@ -55,7 +55,7 @@ export class WorkerMetrics {
   readonly #ofManifests = new WeakMap<PluginManifest, object>()
   #forgotAtMs = Number.NEGATIVE_INFINITY
 
-  /** Continues the counts of a dead worker. Its requests are over. */
+  /** Continues the counts of a dead worker. Its requests have ended. */
   constructor(memory: MetricsMemory, worker: number) {
     const isFull = memory.level === 'full'
     this.#isCounting = memory.level !== 'off'
@@ -137,7 +137,7 @@ export class WorkerMetrics {
     add(this.#slots, SLOT[counter], by)
   }
 
-  /** Counts a path that a target could read as that of this stricter route. */
+  /** Counts a path that a target could interpret as belonging to this stricter route. */
   pathWasAmbiguous(route: string): void {
     this.count('ambiguousPaths')
     if (this.#routes === null) return
@@ -169,7 +169,7 @@ function isRouteOf(names: Names): (id: string) => boolean {
   return (id) => id === NO_ROUTE || names.hasRoute(id)
 }
 
-/** Memory for the counters of so many workers, all 0. */
+/** Allocates zeroed counters for the given number of workers. */
 export function makeMetrics(workers: number, level: MetricsLevel): MetricsMemory {
   const bytes = SLOTS_PER_WORKER * Float64Array.BYTES_PER_ELEMENT
   return {

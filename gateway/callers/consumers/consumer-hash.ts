@@ -13,7 +13,7 @@ const KEY_DIGITS = 64
 type Member = { readonly length: number; readonly first: number; readonly last: number }
 
 const SHOWN: readonly ShownAs[] = ['name', 'hash', 'username', 'keyId', 'fingerprint', 'subject']
-/** Stands for a hidden hash or secret in a displayed definition. It is not searchable. */
+/** Placeholder for a redacted hash or secret in a displayed definition. It is not searchable. */
 const REDACTED = SHOWN.length
 const MEMBERS: readonly Member[] = [...SHOWN, 'redacted'].map((name) => ({
   length: name.length,

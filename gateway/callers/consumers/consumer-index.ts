@@ -27,14 +27,14 @@ export class ConsumerIndex {
     return this.#slots
   }
 
-  /** Makes room for this many more entries at once. */
+  /** Reserves capacity for this many more entries. */
   reserve(more: number): void {
     const wanted = this.#held + more
     if (this.#used + more > FILLED_MAX * (this.#slots.length / 2)) this.#renew(wanted)
   }
 
   insert(hash: number, id: number): void {
-    // Half as many again, so that the table is rarely copied.
+    // Grow by half, so that the table is rarely copied.
     if (this.#used + 1 > FILLED_MAX * (this.#slots.length / 2)) this.#renew(this.#held * 1.5 + 1)
     if (put(this.#slots, hash, id)) this.#used += 1
     this.#held += 1

@@ -33,7 +33,7 @@ export const FROM = 0
 export const UNTIL = 1
 export const ID = 2
 export const BYTES = 3
-/** A step that never comes. */
+/** A step that is never reached. */
 export const NEVER = 0x7fff_ffff
 
 const GROWTH_BYTES_MIN = 65_536
@@ -46,7 +46,7 @@ export function makeConsumerMemory(seed: number): ConsumerMemory {
   }
 }
 
-/** Returns views of the current size. V8 is slow with views that grow with their buffer, so ask again after it grew. */
+/** Returns views of the current size. V8 is slow with views that grow with their buffer, so call this again after growth. */
 export function recordsOf({ records }: ConsumerMemory): ConsumerRecords {
   const { byteLength } = records
   return {

@@ -81,14 +81,14 @@ export class ConsumerStore {
     return this.#table.slots
   }
 
-  /** Announces a number of definitions, any of which may be a Consumer. */
+  /** Announces how many definitions will follow. Any of them may be a Consumer. */
   expect(count: number): void {
     this.#expected = Math.min(count, DEFINITIONS_MAX)
   }
 
   /**
-   * Adds a Consumer of a complete new config, until `settle` or `abandon`. Its text is `bytes[from, to)`. Returns false
-   * if there is no room.
+   * Adds a Consumer of a complete new config, until `settle` or `abandon`. Its text is `bytes[from, to)`. Returns false if the store
+   * is full.
    */
   offer(bytes: Uint8Array, from: number, to: number): boolean {
     const length = this.#pack(bytes, from, to)
@@ -123,7 +123,7 @@ export class ConsumerStore {
     }
   }
 
-  /** Adds a version of a Consumer to the config. Returns its id, or 0 if there is no room. */
+  /** Adds a version of a Consumer to the config. Returns its id, or 0 if the store is full. */
   put(text: string): number {
     const bytes = Buffer.from(text)
     const id = this.#add(this.#pack(bytes, 0, bytes.length))
@@ -133,9 +133,7 @@ export class ConsumerStore {
     return id
   }
 
-  /**
-   * Replaces a Consumer that was never published, or removes it if `text` is null. Returns false if there is no room.
-   */
+  /** Replaces a Consumer that was never published, or removes it if `text` is null. Returns false if the store is full. */
   amend(name: string, text: string | null): boolean {
     const standing = this.standing(name)
     const id = text === null ? 0 : this.put(text)
@@ -187,13 +185,13 @@ export class ConsumerStore {
     return this.#withSecrets.has(id)
   }
 
-  /** Shows a record to workers from a step on. */
+  /** Makes a record visible to workers, starting at a step. */
   publish(id: number, step: number): void {
     assert(this.#head(id, FROM) === NEVER, 'it was not seen before')
     this.#set(id, FROM, step)
   }
 
-  /** Hides a record from workers from a step on. Its memory is freed when all workers have reached that step. */
+  /** Hides a record from workers starting at a step. Its memory is freed when all workers have reached that step. */
   retire(id: number, step: number): void {
     const wasSeen = this.#head(id, FROM) !== NEVER
     if (wasSeen) this.#set(id, UNTIL, step)
@@ -234,7 +232,7 @@ export class ConsumerStore {
     return true
   }
 
-  /** Creates a record from the text that was packed last. Workers do not see it yet. Returns 0 if there is no room. */
+  /** Creates a record from the text that was packed last. Workers do not see it yet. Returns 0 if the store is full. */
   #add(length: number): number {
     if (this.#expected > 0) {
       // Two hashes per Consumer (name and key), and a quarter more, so that the first changes do not fill the table.
@@ -251,8 +249,8 @@ export class ConsumerStore {
     this.#grow(id, place * PLACE_BYTES + HEAD_BYTES + length)
     this.#placeOf[id] = place
     this.#records.bytes.set(this.#packed.subarray(0, length), this.#textFrom(id))
-    // A worker may still hold this place for the record that was here before. It reads UNTIL first, and so does not
-    // take the new one for it.
+    // A worker may still hold this offset for the previous record. It reads UNTIL first, so it cannot mistake the new record for the
+    // old one.
     this.#set(id, FROM, NEVER)
     this.#set(id, UNTIL, NEVER)
     this.#set(id, ID, id)

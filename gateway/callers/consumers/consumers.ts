@@ -114,7 +114,7 @@ export class Consumers {
 
   /** Finds an API key by its text. */
   byApiKey(key: string): KnownKey | null {
-    // The usual request ends its lookup here.
+    // Most lookups end here.
     const known = this.#keys.get(key)
     if (known !== undefined) return known
     if (key.length > API_KEY_CHARS_MAX) return null
@@ -291,7 +291,7 @@ type Validities = {
   readonly ofCertificate: Validity
 }
 
-/** The ways in which `consumers` look a credential up again. */
+/** Returns the functions that revalidate each kind of credential against `consumers`. */
 function validitiesIn(consumers: Consumers): Validities {
   return {
     ofKey: (identity) => {

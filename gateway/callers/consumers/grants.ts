@@ -5,14 +5,14 @@ import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import type { RateLimitSpec } from '../../../shared/definitions/consumers/rate-limit.ts'
 import { entitledOf } from '../../../shared/callers/entitlements.ts'
 
-/** What a client gets from its Consumer and Plans together. */
+/** The combined entitlements of a client's Consumer and Plans. */
 export type Entitlements = {
   readonly roles: ReadonlySet<string>
   /** Names of its Plans that exist. */
   readonly plans: ReadonlySet<string>
   /** The highest priority of the Plans. 0 without Plans. */
   readonly priority: number
-  /** Access rules by Api. Null: full access. */
+  /** Access rules by API. Null: full access. */
   readonly access: ReadonlyMap<string, readonly AccessRule[]> | null
   /** Limits by name. The Consumer's own limit wins, then that of the Plan with the highest priority. */
   readonly limits: ReadonlyMap<string, RateLimitSpec>
@@ -74,7 +74,7 @@ function entitlementsOf(
   }
 }
 
-/** A route, as access rules name it. */
+/** A route, as access rules reference it. */
 type RouteRef = { readonly api: string; readonly path: string }
 
 /** Whether a client may send a request with this method to a route. */

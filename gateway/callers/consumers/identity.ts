@@ -3,8 +3,8 @@ import type { Consumer } from './consumer.ts'
 import { Grants, type Entitlements } from './grants.ts'
 
 /**
- * Who sent a request, and the credential that proves it. There is one object per credential, not per request. Results
- * for the credential are cached in it.
+ * The sender of a request, and the credential that proves it. There is one object per credential, not per request. It caches results
+ * for the credential.
  */
 export class Identity {
   /** Null: authenticated elsewhere, for example by a token issuer, but not a Consumer here. */
@@ -16,14 +16,14 @@ export class Identity {
   readonly claims: Readonly<Record<string, unknown>> | null
   /** When the credential was created, in milliseconds since 1970. Null if unknown. */
   readonly createdAtMs: number | null
-  /** Tells a secret from its successor with the same name. Null if `key` does that. */
+  /** Distinguishes a secret from its successor with the same name. Null if `key` already does. */
   readonly proof: string | null
   readonly validity: Validity
   readonly #grants: Grants
   /** The address from which it was last valid, and the `Attempts` object that recorded this. */
   goodFrom = ''
   goodFor: object | null = null
-  /** The last header lines for a target, and who created them. */
+  /** The most recent header lines for a target, and the plugin that created them. */
   told: IdentityLines | null = null
 
   constructor(parts: {
@@ -54,7 +54,7 @@ export class Identity {
   }
 }
 
-/** Header lines that tell a target who the client is. Valid for the given plugin options and entitlements. */
+/** Header lines that identify the client to a target. Valid for the given plugin options and entitlements. */
 export type IdentityLines = {
   readonly by: object
   readonly entitlements: Entitlements
@@ -64,14 +64,14 @@ export type IdentityLines = {
 const NOTHING = new Grants({})
 
 /**
- * Returns until when a valid credential stays valid, given the current Consumers. In milliseconds since 1970. 0: it is
- * no longer valid. Infinity: it never expires.
+ * Returns the expiry time of a valid credential, given the current Consumers. In milliseconds since 1970. 0: it is no longer valid.
+ * Infinity: it never expires.
  */
 export type Validity = (identity: Identity) => number
 
 /**
- * Returns the validity of a Consumer. `now` is the one that the credential belongs to now. If that is another Consumer
- * than before, the result is 0.
+ * Returns the validity of a Consumer. `now` is the one that the credential belongs to now. If that is a different Consumer, the result
+ * is 0.
  */
 export function validityFor(
   { consumer }: Pick<Identity, 'consumer'>,

@@ -59,7 +59,7 @@ type Pattern =
   | { readonly type: 'any-host'; readonly text: Parts }
   | {
       readonly type: 'host'
-      /** Scheme and host, as far as the pattern names them. */
+      /** Scheme and host, as far as the pattern specifies them. */
       readonly origin: Parts
       readonly hasAnyPort: boolean
       /** One of these must match. */

@@ -14,8 +14,8 @@ export type CounterMemory = {
 }
 
 /**
- * Layout of a page. First a lock and the times until which the page is full (for keys that clients make up, and for
- * others). Then the two halves of the counter keys, then the numbers of the counters.
+ * Layout of a page. First a lock and the times until which the page is full (for client-chosen keys, and for others). Then the two
+ * halves of the counter keys, then the numbers of the counters.
  *
  *     lock, 64 bit … │ 64 × 32 bit │ 64 × 32 bit │ 64 × 4 × 64 bit
  */
@@ -27,7 +27,7 @@ export const WORDS_PER_PAGE = PAGE_BYTES / 4
 /** Milliseconds since 1970. Until then no counter of the page expires. An index into numbers, like NUMBERS_AT. */
 export const FULL_AT = 1
 export const FULL_FOR_MADE_UP_AT = 2
-/** Keys that clients make up may only use the first half of each page. They can never fill the other half. */
+/** Client-chosen keys may only use the first half of each page. They can never fill the other half. */
 export const MADE_UP_PER_PAGE = COUNTERS_PER_PAGE / 2
 export const KEY_A_AT = LOCK_WORDS
 export const KEY_B_AT = KEY_A_AT + COUNTERS_PER_PAGE

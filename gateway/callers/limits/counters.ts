@@ -35,14 +35,14 @@ const GIVE_BACK_TRIES_MAX = 10
 export type Charge = {
   rule: Rule
   cost: number
-  /** If there is no room for the counter, the request passes. */
+  /** The request passes if no counter is free. */
   isOpen: boolean
   a: number
   b: number
   page: number
-  /** How many places of the page the key may use. */
+  /** How many slots of the page the key may use. */
   reach: number
-  /** Place of the counter in its page. -1: no room. */
+  /** Slot of the counter in its page. -1: the page is full. */
   place: number
   /** What is left of the limit. */
   remaining: number
@@ -52,15 +52,15 @@ export type Charge = {
   hold: number
 }
 
-/** Nothing was counted. A key that a client made up found no free counter, and must use a shared one. */
+/** Nothing was counted. A client-chosen key found no free counter, and must use a shared one. */
 export const PAGE_FULL = -2
 
 const NO_RULE: Rule = { algorithm: 'fixed-window', limit: 0, windowMs: 1, burst: 0 }
 
 /**
- * Exact counters that all workers of a gateway share. A request's charges are checked together, and counted only if
- * none is refused. Both happen under the locks of their pages. The key selects the page. A page full of active counters
- * accepts no new ones. Keys that clients make up (`isMadeUp`) can fill only half of each page.
+ * Exact counters that all workers of a gateway share. A request's charges are checked together, and counted only if none is refused.
+ * Both happen under the locks of their pages. The key selects the page. A page full of active counters accepts no new ones.
+ * Client-chosen keys (`isMadeUp`) can fill only half of each page.
  */
 export class Counters {
   readonly #words: Int32Array
@@ -101,7 +101,7 @@ export class Counters {
     return this.#waitMs
   }
 
-  /** How many charges of the last decision found no room. */
+  /** How many charges of the last decision found no free counter. */
   get uncounted(): number {
     return this.#uncounted
   }
@@ -136,7 +136,7 @@ export class Counters {
   }
 
   #name(charge: Charge, { a, b }: Pick<KeyHash, 'a' | 'b'>): void {
-    // 0 marks places that were never used.
+    // 0 marks slots that were never used.
     charge.a = a === 0 ? 1 : a
     charge.b = b
     charge.page = (b >>> 6) & (this.#pages - 1)
@@ -159,7 +159,7 @@ export class Counters {
     for (let i = 0; i < reach; i++) {
       const place = placeOf(b, i)
       const known = this.#words[keysA + place] ?? 0
-      // All places after an unused one are unused too.
+      // All slots after an unused one are unused too.
       if (known === 0) return false
       if (known === a && this.#words[keysB + place] === b) return true
     }
@@ -182,7 +182,7 @@ export class Counters {
     return refusing
   }
 
-  /** Like `decide`, but counts nothing. Each charge then says what is left. */
+  /** Like `decide`, but counts nothing. Each charge then reports the remainder. */
   peek(nowMs: number): number {
     this.#uncounted = 0
     this.#waitMs = 0
@@ -193,7 +193,7 @@ export class Counters {
     return refusing
   }
 
-  /** Adds what was counted elsewhere, even beyond the limit. Does nothing without room or without the lock. */
+  /** Adds what was counted elsewhere, even beyond the limit. Does nothing if the page is full or its lock is busy. */
   countElsewhere(rule: Rule, cost: number, key: Pick<KeyHash, 'a' | 'b'>, nowMs: number): void {
     this.clear()
     this.charge(rule, cost, key, true)
@@ -215,13 +215,13 @@ export class Counters {
   }
 
   /**
-   * Reverts the charges of an earlier decision, because another check refused the request. Each one then says what is
-   * left without it.
+   * Reverts the charges of an earlier decision, because another check refused the request. Each one then reports the remainder after
+   * the refund.
    */
   takeBack(counted: readonly Charge[], countedAtMs: number, nowMs: number): void {
     this.clear()
     for (const { rule, cost, isOpen, a, b } of counted) this.charge(rule, cost, { a, b }, isOpen)
-    // If the lock is busy, window counters expire by themselves. The supervisor releases holds when the worker exits.
+    // If the lock is busy, window counters expire automatically. The supervisor releases holds when the worker exits.
     if (!this.#lockAll()) return
     counted.forEach((each, i) => {
       const charge = this.at(i)
@@ -291,15 +291,14 @@ export class Counters {
     return hold
   }
 
-  /** Returns the place of a counter in its page, and creates the counter if necessary. -1: no room. */
+  /** Returns the slot of a counter in its page, and creates the counter if necessary. -1: the page is full. */
   #find(charge: Charge, nowMs: number): number {
     const { page, reach, a, b } = charge
     const words = page * WORDS_PER_PAGE
     const keysA = words + KEY_A_AT
     const keysB = words + KEY_B_AT
     const full = fullAt(charge)
-    // With more clients than room, many lookups fail. So when the page is full, compare only keys and skip the expiry
-    // times.
+    // With more clients than counters, many lookups fail. So when the page is full, compare only keys and skip the expiry times.
     const isFull = (this.#numbers[full] ?? 0) > nowMs
     let firstMs = Infinity
     let free = -1
@@ -315,7 +314,7 @@ export class Counters {
         firstMs = Math.min(firstMs, expiresMs === Infinity ? 0 : expiresMs)
         continue
       }
-      // All places after an unused one are unused too.
+      // All slots after an unused one are unused too.
       if (isSame && this.#expires(page, place) > nowMs) return place
       if (!isSame && free >= 0) break
       free = place
@@ -328,7 +327,7 @@ export class Counters {
     this.#words[keysA + free] = a
     this.#words[keysB + free] = b
     const at = numberAt(page, free)
-    // Keeps the place for this decision, until the charge is counted.
+    // Reserves the slot for this decision, until the charge is counted.
     this.#numbers[at] = nowMs + 1
     // A loop is faster than `fill` for so few numbers.
     for (let i = 1; i < NUMBERS_PER_COUNTER; i++) this.#numbers[at + i] = 0
@@ -416,7 +415,7 @@ function giveBack(locks: PageLocks, numbers: Float64Array, counter: number): boo
   return false
 }
 
-/** Returns the `i`th place for a key in its page, from 0. The half that all keys may use comes first. */
+/** Returns the `i`th slot for a key in its page, from 0. The half that all keys may use comes first. */
 function placeOf(b: number, i: number): number {
   return (i & MADE_UP_PER_PAGE) | ((b + i) & (MADE_UP_PER_PAGE - 1))
 }

@@ -35,8 +35,8 @@ const ALMOST = 1e-6
 export const SET_BACK_MS_MAX = 5_000
 
 /**
- * Milliseconds until the charge may pass, if nothing else is counted. 0: now. Infinity: never, because it exceeds the
- * limit by itself. Moves the counter into the current window.
+ * Milliseconds until the charge may pass, if nothing else is counted. 0: now. Infinity: never, because it exceeds the limit on its
+ * own. Moves the counter into the current window.
  */
 export function waitMs(
   charge: RuleCharge,
@@ -178,8 +178,8 @@ function overlapping(counter: Float64Array, at: number, windowMs: number, nowMs:
 }
 
 /**
- * Empties a counter that was written while the clock was far ahead, because it would not refill until then. The clock of
- * a Redis can jump, and the script there has the same rule.
+ * Empties a counter that was written while the clock was far ahead, because it would not refill until then. The Redis clock can jump,
+ * and the script there has the same rule.
  */
 function dropIfFuture(counter: Float64Array, at: number, aheadMs: number, windowMs: number): void {
   if (aheadMs > windowMs + SET_BACK_MS_MAX) counter.fill(0, at + A, at + NUMBERS_PER_COUNTER)

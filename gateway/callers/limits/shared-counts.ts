@@ -25,7 +25,7 @@ export class SharedCounts {
     return true
   }
 
-  /** Adds a charge under a key. A cost of 0 only asks for the counts of others. */
+  /** Adds a charge under a key. A cost of 0 only requests the counts of other gateways. */
   add(a: number, b: number, rule: Rule, cost: number): void {
     this.#isInUse = true
     const algorithm = SHARED_ALGORITHMS.findIndex((each) => each === rule.algorithm)

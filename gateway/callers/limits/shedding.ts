@@ -4,8 +4,8 @@ const SHED_STEP_UP = 4
 const SHED_STEP_DOWN = 1
 
 /**
- * Decides how many requests to refuse while a worker is overloaded. A timer that fires too late raises the share of
- * refused requests. Each timer in time lowers it, but more slowly. So the share settles where the worker keeps up.
+ * Decides how many requests to refuse while a worker is overloaded. A timer that fires too late raises the share of refused requests.
+ * Each timer that fires on time lowers it, but more slowly. So the share settles where the worker keeps up.
  *
  *     priority of the client   below 0   0 (unknown, or no Plan sets it)   above 0
  *     share that is refused    2 × s     s                                 2 × s − 1

@@ -27,10 +27,10 @@ export class StoreKey implements KeyParts {
   }
 
   madeUp(): void {
-    // An external store has room for all keys.
+    // An external store has capacity for all keys.
   }
 
-  /** Returns the key. `name` is for people who look into the store. */
+  /** Returns the key. `name` helps operators who inspect the store. */
   of(name: string): string {
     return `raftway:${name}:${hash('sha256', this.#text, 'base64url').slice(0, DIGEST_CHARS)}`
   }

@@ -19,7 +19,7 @@ export type QuotaOwner = {
   readonly name: string
 }
 
-/** A period of the calendar, in milliseconds since 1970. */
+/** A calendar period, in milliseconds since 1970. */
 type Period = { readonly startMs: number; readonly endMs: number }
 
 /** Usage that was reported but not yet confirmed by the cluster: the entries, and the amount of each. */
@@ -48,15 +48,14 @@ function lengthOf({ startMs, endMs }: Period): number {
 }
 
 /**
- * What one worker knows about quotas: the cluster's totals, and the use since then. Decides without waiting. So it
- * misses what other workers and gateways use meanwhile: reports are exchanged every USAGE_REPORT_MS. Each period of the
- * calendar has its own entry.
+ * One worker's view of quotas: the cluster's totals, and local usage since then. It decides without waiting, so it misses recent usage
+ * by other workers and gateways: reports are exchanged every USAGE_REPORT_MS. Each calendar period has its own entry.
  */
 export class UsageBook {
   readonly #table = new UsageTable()
   readonly #hash = new KeyHash()
   readonly #seed: readonly [number, number]
-  /** The last hash prefix. The next lookup mostly needs the same one. */
+  /** The last hash prefix. The next lookup usually needs the same one. */
   #beginning: Beginning = { name: '', startMs: Number.NaN, a: 0, b: 0, isShared: false }
   readonly #periods = new WeakMap<QuotaSpec, Period>()
   /** Entries with unreported use, and their owners. */
@@ -142,7 +141,7 @@ export class UsageBook {
     const counts: UsageCount[] = []
     const entries = this.#used
     const used = entries.map((at, i) => {
-      const owner = this.#owners[i] as QuotaOwner // Each entry has come with one.
+      const owner = this.#owners[i] as QuotaOwner // Every entry was added with an owner.
       const pending = this.#table.get(at, PENDING)
       counts.push(this.#countOf(at, owner, pending))
       this.#table.set(at, PENDING, 0)
@@ -175,11 +174,11 @@ export class UsageBook {
     return () => this.#curious.delete(heard)
   }
 
-  /** Takes the cluster's totals. They include all batches up to `through`. */
+  /** Applies the cluster's totals. They include all batches up to `through`. */
   learn(totals: readonly UsageTotal[], through: number): void {
     const table = this.#table
     while ((this.#handed[0]?.batch ?? Infinity) <= through) {
-      const { entries, used } = this.#handed.shift() as Handed // The condition has seen it.
+      const { entries, used } = this.#handed.shift() as Handed // Checked by the condition.
       entries.forEach((at, i) => table.add(at, HANDED, -(used[i] ?? 0)))
     }
     for (const { consumer, quota, startMs, used } of totals) {
@@ -214,7 +213,7 @@ export class UsageBook {
 
   #ask(counts: UsageCount[], nowMs: number): void {
     for (let place = 0; place < this.#watched.length; place++) {
-      const watched = this.#watched[place] as Watched // `place` is below their number.
+      const watched = this.#watched[place] as Watched // `place` is within bounds.
       if (!this.#isDue(watched, place, nowMs)) continue
       watched.askedAtMs = nowMs
       counts.push(this.#countOf(watched.at, watched.owner, 0))
@@ -223,7 +222,7 @@ export class UsageBook {
 
   /** Separate from its loop, which runs too rarely for V8 to optimise it well. */
   #isDue({ at, askedAtMs }: Watched, place: number, nowMs: number): boolean {
-    // Both times lie in the future if the clock was set back.
+    // Both times are in the future if the clock was set back.
     if (Math.abs(nowMs - askedAtMs) < USAGE_ASK_MS) return false
     if (this.#table.watchedAt(at) !== place + 1) return false
     return Math.abs(nowMs - this.#table.get(at, USED_AT)) < USAGE_KEPT_MS
@@ -231,13 +230,13 @@ export class UsageBook {
 
   #countOf(at: number, { consumer, name }: QuotaOwner, used: number): UsageCount {
     const everyMs = this.#table.get(at, EVERY)
-    // A period outside the calendar starts when the cluster first counts it.
+    // A non-calendar period starts when the cluster first counts it.
     if (everyMs > 0) return { consumer, quota: name, used, startMs: null, periodMs: everyMs }
     const startMs = this.#table.get(at, START)
     return { consumer, quota: name, used, startMs, periodMs: -everyMs }
   }
 
-  /** For periods outside the calendar: whether the entry's period has not ended. */
+  /** For non-calendar periods: whether the entry's period is still running. */
   #isCurrent(at: number, everyMs: number, nowMs: number): boolean {
     const startMs = this.#table.get(at, START)
     return this.#table.get(at, EVERY) === everyMs && (startMs < 0 || nowMs < startMs + everyMs)
@@ -252,7 +251,7 @@ export class UsageBook {
     return period
   }
 
-  /** `startMs` is -1 for periods outside the calendar. */
+  /** `startMs` is -1 for non-calendar periods. */
   #hashOf(consumer: string, name: string, startMs: number): void {
     let beginning = this.#beginning
     if (beginning.name !== name || beginning.startMs !== startMs) {

@@ -21,7 +21,7 @@ const WATCHED = 3
 export const USED_AT = 2
 /** Start of its period. -1 while that is unknown. */
 export const START = 3
-/** Length of its period. Negative for periods of the calendar. */
+/** Length of its period. Negative for calendar periods. */
 export const EVERY = 4
 /** The last total of the cluster. */
 export const KNOWN = 5
@@ -126,7 +126,7 @@ export class UsageTable {
     let foundMs = 0
     for (let looks = 0; looks < LOOKS; looks++) {
       this.#hand = this.#hand + 1 < this.#count ? this.#hand + 1 : 0
-      // The time lies in the future if the clock was set back.
+      // The time is in the future if the clock was set back.
       const unusedMs = Math.abs(nowMs - this.get(this.#hand, USED_AT))
       if (unusedMs <= foundMs) continue
       if (this.get(this.#hand, PENDING) + this.get(this.#hand, HANDED) > 0) continue

@@ -5,22 +5,20 @@ import { DECIDE, RENEW } from './scripts.ts'
 
 /** How long a worker waits for its first Redis connection before it serves. */
 const STORE_OPEN_MS_MAX = 1_000
-/** How long Redis counts a request as running without news from its gateway. Gateways renew three times as often. */
+/** How long Redis counts a request as in flight unless its gateway renews the lease. Gateways renew three times per lease. */
 const LEASE_MS = 15_000
 const LEASES_AT_ONCE_MAX = 1_000
 
 type RedisLimitsParts = {
   readonly link: Pick<RedisLink, 'run' | 'remove' | 'close'>
-  /** Prefix of this worker's leases. No other worker has the same. */
+  /** Unique prefix of this worker's leases. */
   readonly owner: string
-  /** Milliseconds since 1970. Null: use the clock of the Redis. */
+  /** Milliseconds since 1970. Null: use the Redis clock. */
   readonly epochMs: (() => number) | null
   readonly leaseMs?: number
 }
 
-/**
- * Opens limits that a Redis counts by its own clock, over a separate connection. Waits a short time for the connection.
- */
+/** Opens limits that Redis counts by its own clock, over a separate connection. Waits briefly for the connection. */
 export async function openRedisLimits(
   settings: RedisSettings,
   { owner, ...parts }: Pick<RedisLimitsParts, 'owner'> & LinkParts,
@@ -31,8 +29,8 @@ export async function openRedisLimits(
 }
 
 /**
- * Limits that a Redis counts for all its gateways. A request in progress has a lease in the Redis, which is renewed
- * until it ends. So the leases of a dead gateway expire by themselves.
+ * Limits that Redis counts for all its gateways. A request in flight holds a lease in Redis, which is renewed until the request ends.
+ * The leases of a dead gateway therefore expire automatically.
  */
 export class RedisLimits implements LimitStore {
   readonly #parts: RedisLimitsParts
@@ -64,7 +62,7 @@ export class RedisLimits implements LimitStore {
       args.push(algorithm, `${limit}`, `${windowMs}`, `${burst}`, `${cost}`, lease)
     }
     const decision = readDecision(await this.#parts.link.run(DECIDE, keys, args), charges.length)
-    // If the Redis counted but did not respond, the lease expires by itself.
+    // If Redis counted but did not respond, the lease expires automatically.
     if (leases.size === 0 || decision === null || decision.refusing >= 0) return decision
     for (const [lease, key] of leases) this.#leases.set(lease, key)
     return { ...decision, release: () => this.#release(leases) }
@@ -87,7 +85,7 @@ export class RedisLimits implements LimitStore {
     }
   }
 
-  /** Renews the leases. This also restores them in a Redis that lost its data. */
+  /** Renews the leases. This also restores them after Redis has lost its data. */
   async #renew(): Promise<void> {
     const all = [...this.#leases]
     for (let from = 0; from < all.length; from += LEASES_AT_ONCE_MAX) {

@@ -7,7 +7,7 @@ import type { Random } from '../../../shared/random.ts'
 import type { RedisSettings } from './redis-settings.ts'
 import type { Script } from './scripts.ts'
 
-/** Delay before reconnecting to Redis. It doubles each time, with jitter so that gateways do not return at once. */
+/** Delay before reconnecting to Redis. It doubles each time, with jitter so that gateways do not all reconnect together. */
 const STORE_RETRY_MS_MIN = 50
 const STORE_RETRY_MS_MAX = 2_000
 /** After this time without errors, Redis counts as available again. */
@@ -15,24 +15,21 @@ const STORE_STEADY_MS = 1_000
 
 export type LinkParts = {
   readonly random: Random
-  /**
-   * Called with the reason when the Redis becomes unavailable, and with null when it works again. Only called on
-   * changes.
-   */
+  /** Called with the reason when Redis becomes unavailable, and with null when it works again. Only called on changes. */
   readonly onTrouble: (reason: string | null) => void
 }
 
 const LATE = Symbol('late')
 
 /**
- * The connection of one worker to a Redis. No request waits for a lost connection. It reconnects in the background,
- * with growing delays, and until then every call fails at once.
+ * One worker's connection to Redis. No request waits for a lost connection: it reconnects in the background with backoff, and until
+ * then every call fails immediately.
  */
 export class RedisLink {
   readonly #redis: Redis
   readonly #parts: LinkParts
   readonly #answerMs: number
-  /** Runs while there was a recent error. */
+  /** Runs for a while after each error. */
   #steady: NodeJS.Timeout | null = null
   /** Ends the calls of this turn with a timeout. Null before the first call of a turn. */
   #asked: ((answer: typeof LATE) => void)[] | null = null
@@ -58,7 +55,7 @@ export class RedisLink {
       autoResendUnfulfilledCommands: false,
       maxRetriesPerRequest: 0,
       connectTimeout: CONNECT_MS_DEFAULT,
-      // Detects a Redis that accepts a connection but never responds. Once ready, `answerMs` detects it sooner.
+      // Detects a server that accepts a connection but never responds. Once ready, `answerMs` detects it sooner.
       socketTimeout: CONNECT_MS_DEFAULT,
       retryStrategy: (times) => this.#retryMs(times),
       // After a failover this server is a replica. The name now points to the new primary.
@@ -97,7 +94,7 @@ export class RedisLink {
     return null
   }
 
-  /** Removes a member from a sorted set, if the Redis is reachable. */
+  /** Removes a member from a sorted set, if Redis is reachable. */
   remove(key: string, member: string): void {
     this.#redis.zrem(key, member).catch((error: unknown) => this.#troubled(describeError(error)))
   }
@@ -116,7 +113,7 @@ export class RedisLink {
     try {
       return await this.#redis.evalsha(sha, keys.length, ...keys, ...args)
     } catch (error) {
-      // The Redis was restarted, or its scripts were flushed. EVAL loads the script again.
+      // Redis was restarted, or its scripts were flushed. EVAL loads the script again.
       if (!describeError(error).startsWith('NOSCRIPT')) throw error
       return this.#redis.eval(text, keys.length, ...keys, ...args)
     }

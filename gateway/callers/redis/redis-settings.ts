@@ -1,7 +1,7 @@
 import { URL_CHARS_MAX } from '../../../shared/limits.ts'
 import { Invalid } from '../../../shared/process/options.ts'
 
-/** Address and credentials of a Redis. */
+/** Address and credentials of a Redis server. */
 export type RedisSettings = {
   readonly host: string
   readonly port: number

@@ -1,6 +1,6 @@
 import type { Alarms } from '../../../shared/alarms.ts'
 
-/** Raises the alarm `redis` while any worker of a gateway cannot use its Redis. */
+/** Raises the alarm `redis` while any worker of a gateway cannot use Redis. */
 export class RedisTroubles {
   readonly #alarms: Alarms
   readonly #workers = new Set<number>()
@@ -9,7 +9,7 @@ export class RedisTroubles {
     this.#alarms = alarms
   }
 
-  /** Takes a worker's report. Null: its Redis works again. */
+  /** Records a worker's report. Null: its Redis connection works again. */
   heard(worker: number, trouble: string | null): void {
     if (trouble === null) return this.forget(worker)
     this.#workers.add(worker)

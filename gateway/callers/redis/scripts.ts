@@ -1,14 +1,14 @@
 import { createHash } from 'node:crypto'
 import { SET_BACK_MS_MAX } from '../limits/rules.ts'
 
-/** A Lua script for a Redis, with the hash that names it. */
+/** A Lua script for Redis, with the hash that identifies it. */
 export type Script = { readonly text: string; readonly sha: string }
 
 function script(text: string): Script {
   return { text, sha: createHash('sha1').update(text).digest('hex') }
 }
 
-/** Without a given time, use the clock of the Redis: all gateways share it. */
+/** Without a given time, use the Redis clock: all gateways share it. */
 const NOW = `
 local now = tonumber(ARGV[1])
 if not now then
@@ -19,17 +19,15 @@ local leaseMs = tonumber(ARGV[2])
 `
 
 /**
- * Decides about all limits of a request. This is `gateway/callers/limits/rules.ts` in Lua, with the same arithmetic in
- * the same order.
+ * Evaluates all limits of a request. This is `gateway/callers/limits/rules.ts` in Lua, with the same arithmetic in the same order.
  *
- *     KEYS    one per counter
- *     ARGV    now or '', milliseconds of a lease;
+ *     KEYS    one per counter\n    ARGV    now or '', milliseconds of a lease;
  *             for each counter: algorithm, limit, windowMs, burst, cost, lease id or 'spent', which is never refused
  *     result  which one refuses (0: none), milliseconds to wait (-1: forever);
  *             for each counter: what is left, milliseconds to its reset
  *
- * A counter has three numbers, `a`, `b` and `c` of `rules.ts`, and expires when it no longer matters. A concurrency
- * counter is a sorted set of leases with their expiry times.
+ * A counter has three numbers, `a`, `b` and `c` of `rules.ts`, and expires when it no longer matters. A concurrency counter is a
+ * sorted set of leases with their expiry times.
  */
 export const DECIDE = script(`${NOW}
 local floor, ceil, max = math.floor, math.ceil, math.max

@@ -28,8 +28,8 @@ export function secretsOf(
 }
 
 /**
- * The Secrets in one request. Plugins, the cache, records and internal Apis see only placeholders. Only
- * `callWithSecrets` inserts the values.
+ * The Secrets in one request. Plugins, the cache, records and internal APIs see only placeholders. Only `callWithSecrets` inserts the
+ * values.
  */
 export class RequestSecrets {
   readonly dependencies: Dependencies
@@ -41,7 +41,7 @@ export class RequestSecrets {
     this.dependencies = dependencies
   }
 
-  /** Returns a placeholder to use in the path, the query, a header or a gathered body. A script brings its own. */
+  /** Returns a placeholder to use in the path, the query, a header or a buffered body. A script supplies its own. */
   add(value: SecretValue, user: SecretUser, placeholder?: string): string {
     return this.placeholders.add({ ...value, user }, placeholder)
   }

@@ -13,15 +13,15 @@ import { keyOf, nameOfKey, nameOfText, type DefinitionName } from '../../base/de
 import { openedText } from '../../../shared/definitions/secrets/opened-secret.ts'
 
 /**
- * The Secrets that a worker can decrypt, by name. A Secret that cannot be decrypted is reported as quarantined. So is
- * every Api with a plugin that needs a missing one: such a plugin refuses all requests.
+ * The Secrets that a worker can decrypt, by name. A Secret that cannot be decrypted is reported as quarantined. So is every API with a
+ * plugin that needs a missing one: such a plugin refuses all requests.
  */
 export class Secrets {
   readonly #keys: SealKeys
   readonly #opened = new Map<string, Opened>()
   /** Name → why the Secret cannot be decrypted. */
   readonly #unusable = new Map<string, string>()
-  /** Key of an Api or Defaults → the Secrets that its plugins need. */
+  /** Key of an API or Defaults → the Secrets that its plugins need. */
   readonly #needs = new Map<string, readonly SecretUse[]>()
   #version = 0
   #quarantined: readonly Quarantined[] = []
@@ -49,7 +49,7 @@ export class Secrets {
     return opened !== undefined && maySendTo(opened.hosts, url, names) ? opened.text : null
   }
 
-  /** Takes Secrets, and the Apis that use them, from changed definitions. Returns what cannot be used. Never throws. */
+  /** Extracts Secrets, and the APIs that use them, from changed definitions. Returns the unusable ones. Never throws. */
   adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
     let isChanged = false
     for (const { kind, name } of deletes) {
@@ -115,7 +115,7 @@ export class Secrets {
 
   #whyUnusable({ secret, sentTo }: SecretUse): string | null {
     if (!this.#opened.has(secret)) return `"${secret}", which cannot be used here`
-    // Where a named Upstream leads is known when a request goes there.
+    // The destination of a named Upstream is only known at request time.
     if (sentTo === null || sentTo.url.startsWith(NAMED_UPSTREAM)) return null
     if (this.getFor(secret, sentTo.url) !== null) return null
     return `"${secret}", whose \`hosts\` do not have ${secretHostOf(sentTo.url)}`

@@ -32,7 +32,7 @@ export class LastGoodDecoder {
     this.#store = consumerStore
   }
 
-  /** Takes the complete lines in `bytes`, and copies what it keeps. Returns their total length. */
+  /** Consumes the complete lines in `bytes`, and copies what it keeps. Returns their total length. */
   take(bytes: Buffer): number {
     let from = 0
     if (this.#header === null) {
@@ -46,7 +46,7 @@ export class LastGoodDecoder {
     return end
   }
 
-  /** Ends the file. `rest`: how many bytes were never taken. */
+  /** Ends the file. `rest`: how many bytes were never consumed. */
   finish(rest: number): Decoded {
     const header = this.#header
     if (this.#isDamaged) return refused('its header is damaged')

@@ -106,7 +106,7 @@ export class LastGoodFile {
     this.#current = current
   }
 
-  /** Problems with the files, for people. */
+  /** Human-readable problems with the files. */
   get notices(): readonly string[] {
     return this.#notices
   }
@@ -305,7 +305,7 @@ export class LastGoodFile {
   }
 }
 
-/** Notices for `/status`. The oldest goes first. */
+/** Notices for `/status`. The oldest is dropped first. */
 const NOTICES_MAX = 16
 
 /** Writes the header and the lines piece by piece, so that the process can do other work in between. */

@@ -16,7 +16,7 @@ import { failureOf } from '../../upstream/connections/dial.ts'
 import type { LiveTarget, LiveUpstream, LiveUpstreams } from '../../upstream/live-upstreams.ts'
 import { callBegan, callEnded } from '../../upstream/target-state.ts'
 
-/** What all stream connections of a worker share. */
+/** The dependencies that all stream connections of a worker share. */
 export type StreamConnectionParts = {
   readonly deadlines: Deadlines
   readonly upstreams: LiveUpstreams
@@ -85,7 +85,7 @@ export class StreamConnection implements SpliceOwner {
   start(): void {
     const { socket } = this.#taken
     this.#parts.metrics.began(this.name)
-    // Detects a client that leaves while the gateway connects to a target. A splice has its own listeners.
+    // Detects a client that disconnects while the gateway connects to a target. A splice has its own listeners.
     socket.once('close', () => {
       if (this.#splice === null) this.#end()
     })
@@ -101,7 +101,7 @@ export class StreamConnection implements SpliceOwner {
     this.#attempt()
   }
 
-  /** The Stream was deleted or the worker stops. The connection may go on for `withinMs`, then it is reset. */
+  /** The Stream was deleted or the worker stops. The connection may continue for `withinMs`, then it is reset. */
   drain(withinMs: number, code: CutOff): void {
     if (this.#ending !== null) return
     this.#ending = code

@@ -24,7 +24,7 @@ export type Arrival = {
   readonly serverName: string | null
 }
 
-/** What a port needs from its owner. */
+/** The dependencies of a port. */
 export type StreamListenerParts = {
   readonly deadlines: Deadlines
   /** Peers whose PROXY headers are trusted. Null: none. */
@@ -39,7 +39,7 @@ export type StreamListenerParts = {
 
 /** Listening sockets of a worker. Few, because a gateway may have a thousand of these ports. */
 const SOCKETS_A_PORT = 2
-/** How long a port that closes goes on accepting, while connections keep coming. */
+/** How long a closing port keeps accepting while connections keep arriving. */
 const CLOSING_MS_MAX = 50
 
 /** The fatal alert `unrecognized_name` (RFC 6066 3), in a record that every TLS version understands. */

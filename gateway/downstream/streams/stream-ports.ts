@@ -33,7 +33,7 @@ type Streams = ReadonlyMap<string, CompiledStream>
 export class StreamPorts {
   readonly #parts: StreamPortsParts
   #streams: Streams = new Map()
-  /** By name: the version of each Stream that takes connections now. */
+  /** By name: the version of each Stream that accepts connections now. */
   readonly #serving = new Map<string, CompiledStream>()
   readonly #listeners = new Map<number, StreamListener>()
   /** Why each port failed to open the last time. */
@@ -56,7 +56,7 @@ export class StreamPorts {
     this.#reconcile()
   }
 
-  /** Takes over the Streams of a new routing table. */
+  /** Adopts the Streams of a new routing table. */
   adopt(streams: Streams): void {
     if (streams === this.#streams) return
     this.#streams = streams
@@ -92,7 +92,7 @@ export class StreamPorts {
     for (const connections of this.#connections.values()) {
       for (const connection of connections) connection.drain(drainMs, 'GATEWAY_STOPPING')
     }
-    // Listeners still take the connections that the system has already accepted.
+    // Listeners still receive the connections that the system has already accepted.
     this.#whenEmpty = () => {}
     await closed
     if (this.#count > 0) await new Promise<void>((resolve) => (this.#whenEmpty = resolve))

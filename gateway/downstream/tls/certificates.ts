@@ -22,7 +22,7 @@ import type { TicketKeys } from './ticket-keys.ts'
 /** Time to complete a TLS handshake. @limit Clients */
 export const TLS_HANDSHAKE_MS_MAX = 10_000
 
-/** What a handshake uses: up to one Certificate per key type. Open connections keep what they were given. */
+/** The certificates for a handshake: up to one per key type. Open connections keep theirs. */
 export type ShownCertificate = {
   /** The name of the first Certificate. */
   readonly name: string
@@ -81,7 +81,7 @@ export class Certificates {
   readonly #unusable = new Map<string, Quarantined>()
   readonly #epochMs: () => number
   #byHost = new Map<string, Group>()
-  /** Certificates that are left out for a host, because their `clients` differ from another one's. */
+  /** Certificates that are ignored for a host, because their `clients` differ from another one's. */
   #conflicts: readonly Quarantined[] = []
   /** Whether any host requires a client certificate. */
   #requiresAny = false
@@ -102,7 +102,7 @@ export class Certificates {
     this.#onSecure = parts.onSecure
   }
 
-  /** Takes the Certificates from changed definitions. Returns those that cannot be used. Never throws. */
+  /** Extracts the Certificates from changed definitions. Returns those that cannot be used. Never throws. */
   adopt(puts: readonly string[], deletes: readonly DefinitionName[]): readonly Quarantined[] {
     let isChanged = false
     for (const { kind, name } of deletes) {
@@ -120,7 +120,7 @@ export class Certificates {
   }
 
   /**
-   * Returns the certificates for a handshake: those of the host, else the default ones, else null. Of each key type, it takes the
+   * Returns the certificates for a handshake: those of the host, else the default ones, else null. Of each key type, it selects the
    * one that is valid now and expires last.
    */
   find(serverName: string | null): ShownCertificate | null {
@@ -167,8 +167,8 @@ export class Certificates {
   }
 
   /**
-   * Whether the request needs a new connection for its host. True if the client certificate does not count here, or if the
-   * handshake was for another host and this host asks for a certificate.
+   * Whether the request needs a new connection for its host. True if the client certificate is not valid here, or if the handshake was
+   * for another host and this host asks for a certificate.
    */
   needsOwnHandshake(request: CertifiedRequest): boolean {
     const { host, tls } = request
@@ -275,7 +275,7 @@ export class Certificates {
       this.#onSecure,
     )
     server.on('tlsClientError', (_error, socket) => socket.destroy())
-    // Node does not say which of several certificates a handshake uses.
+    // Node does not report which of several certificates a handshake uses.
     if (ocsp !== undefined && entries.length === 1) {
       const response = Buffer.from(ocsp, 'base64')
       server.on('OCSPRequest', (_certificate, _issuer, answer) => answer(null, response))
@@ -295,7 +295,8 @@ export class Certificates {
     this.#byHost = new Map()
     for (const entry of entries) {
       for (const host of entry.hosts) {
-        // Many certificates list an address in passing. Only `hosts` may take it from a default that requires client certificates.
+        // Many certificates list an address incidentally. Only an explicit `hosts` entry may override a default that requires client
+        // certificates.
         const isIncidental =
           isIP(host) !== 0 && entry.spec.hosts === undefined && entry.mode !== 'require'
         if (isIncidental && this.#byHost.get(DEFAULT_HOST)?.[0].mode === 'require') continue

@@ -7,7 +7,7 @@ export const CLIENT_HELLO_RECORDS_MAX = 64
 
 /** Result of reading the start of a TLS connection. */
 export type HelloRead =
-  /** Undecided until there are `needed` bytes in all. */
+  /** Undecided until there are `needed` bytes in total. */
   | { readonly type: 'more'; readonly needed: number }
   /** The first bytes are not TLS. */
   | { readonly type: 'other' }

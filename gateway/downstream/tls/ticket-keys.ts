@@ -60,8 +60,7 @@ export class TicketKeys {
   }
 
   /**
-   * Returns the key that a ticket was made with, by the key name at its start. Without a ticket, or for an unknown one,
-   * the newest key.
+   * Returns the key that a ticket was issued with, by the key name at its start. Without a ticket, or for an unknown one, the newest key.
    */
   keyFor(ticket: Uint8Array | null): Buffer {
     this.#refresh()
@@ -82,7 +81,7 @@ export class TicketKeys {
     for (;;) {
       const keys = Buffer.from(new Uint8Array(this.#memory, COUNT_BYTES))
       const after = Atomics.load(this.#count, 0)
-      // A change takes microseconds, so it is over by the next read.
+      // A change takes microseconds, so it has finished by the next read.
       if (after === count && (count & 1) === 0) {
         this.#take(keys)
         this.#seen = count

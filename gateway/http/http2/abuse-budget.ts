@@ -1,8 +1,8 @@
-/** How much useless work one HTTP/2 connection may cause at once, and then per second. See AbuseBudget. */
+/** How much useless work one HTTP/2 connection may cause in a burst, and then per second. See AbuseBudget. */
 export const HTTP2_ABUSE_BUDGET_MAX = 1_000
 export const HTTP2_ABUSE_BUDGET_PER_SECOND = 100
 
-/** The ways in which a peer can waste our time or memory (RFC 9113 10.5). */
+/** The kinds of abuse with which a peer can waste our time or memory (RFC 9113 10.5). */
 export type Abuse =
   | 'resets'
   | 'pings'
@@ -13,7 +13,7 @@ export type Abuse =
   | 'large-heads'
   | 'unread-bytes'
 
-/** Cost of a frame that asks for no reply. Browsers send several PRIORITY frames for each request. */
+/** Cost of a frame that requires no reply. Browsers send several PRIORITY frames for each request. */
 export const SMALL_COST = 0.1
 
 /**
@@ -30,7 +30,7 @@ export class AbuseBudget {
     this.#asOfMs = nowMs
   }
 
-  /** Takes `cost` from the budget. Returns false if it is used up: close the connection. */
+  /** Deducts `cost` from the budget. Returns false if it is used up: close the connection. */
   take(cost: number, nowMs: number): boolean {
     this.#earn(((nowMs - this.#asOfMs) / 1_000) * HTTP2_ABUSE_BUDGET_PER_SECOND)
     this.#asOfMs = nowMs

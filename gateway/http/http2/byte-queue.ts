@@ -1,7 +1,7 @@
 const BLOCK_BYTES_MAX = 16_384
 const NOTHING = Buffer.alloc(0)
 
-/** Bytes that wait, first in, first out. Small pieces share a block, so frames of one byte cost no object each. */
+/** A FIFO byte queue. Small pieces share a block, so one-byte frames do not cost an object each. */
 export class ByteQueue {
   /** Bytes in the queue. Only this class writes it, like `from`. */
   size = 0

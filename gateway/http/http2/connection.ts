@@ -28,7 +28,7 @@ export const HTTP2_STREAMS_MAX = 128
 /** Cost of a stream that is refused, or reset before its response is complete. A ping or settings frame costs 1. */
 export const HTTP2_RESET_COST = 5
 
-/** What a connection is made with. Many connections can share one object. */
+/** The options of a connection. Many connections can share one object. */
 export type EngineOptions = {
   readonly role: Role
   /** The largest field list, as RFC 9113 6.5.2 measures it. A larger one resets its stream. */
@@ -47,7 +47,7 @@ export type EngineEvents = {
   onPingAck?(): void
   /** The peer will close. Streams that it did not process are closed next, with REFUSED_STREAM. */
   onGoAway(code: number): void
-  /** `streamCount` has gone down. Comes before the `onClose` of the stream. */
+  /** `streamCount` has decreased. Fires before the stream's `onClose`. */
   onStreamClosed(): void
   /** A bound has ended a stream or the connection. */
   onAbuse?(abuse: Abuse): void
@@ -56,7 +56,7 @@ export type EngineEvents = {
 }
 
 const PING_PAYLOAD = Buffer.alloc(8)
-/** Real peers send fewer than ten. Each further 32 settings cost as much as a frame. */
+/** Real peers send fewer than ten. Each additional 32 settings cost as much as a frame. */
 const SETTINGS_PER_FRAME = 32
 
 /**
@@ -81,9 +81,9 @@ export class Http2Engine implements FrameSink, StreamLink {
   readonly #streams = new StreamTable()
   /** Streams with a higher id are idle (RFC 9113 5.1.1). */
   #lastId = 0
-  /** The last id that the client left out. */
+  /** The last id that the client skipped. */
   #skippedId = 0
-  /** The highest id that we have reset. Frames on closed streams up to it may have been on their way. */
+  /** The highest id that we have reset. Frames on closed streams up to it may have been in flight. */
   #lastResetId = 0
   /** From our GOAWAY. Infinity: none was sent. */
   #lastAcceptedId = Infinity
@@ -120,7 +120,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     return this.#streams.list()
   }
 
-  /** Whether a client can ever open another stream (RFC 9113 5.1.1 and 6.8). `peer.streamsMax` may still say "not now". */
+  /** Whether a client can ever open another stream (RFC 9113 5.1.1 and 6.8). `peer.streamsMax` may still prevent it temporarily. */
   get mayOpen(): boolean {
     const isLeaving = this.#hasPeerLeft || this.#lastAcceptedId !== Infinity
     return !this.#isDead && !isLeaving && this.#lastId < STREAM_ID_MAX
@@ -146,7 +146,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.refill()
   }
 
-  /** Takes `bytes[0, end)` from the peer. The caller may reuse them afterwards. */
+  /** Processes `bytes[0, end)` from the peer. The caller may reuse them afterwards. */
   receive(bytes: Buffer, end: number): void {
     this.#isReading = true
     this.#reader.read(bytes, end)
@@ -157,13 +157,13 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.scheduler.run()
   }
 
-  /** The bytes of the last `writer.take()` have left. Data that waited may follow them. */
+  /** The bytes of the last `writer.take()` have been sent. Queued data may follow. */
   onWritten(): void {
     this.writer.release()
     this.scheduler.run()
   }
 
-  /** Clients only: makes the next stream. Needs `mayOpen`. Call its `sendHeaders` at once: ids must go out in order. */
+  /** Clients only: opens the next stream. Requires `mayOpen`. Call its `sendHeaders` immediately: ids must be sent in order. */
   openStream(handler: StreamHandler): Http2Stream {
     assert(this.role === 'client' && this.mayOpen, 'the connection can open a stream')
     this.#lastId += this.#lastId === 0 ? 1 : 2
@@ -178,12 +178,12 @@ export class Http2Engine implements FrameSink, StreamLink {
     if (!this.#isDead) this.writer.ping(0, PING_PAYLOAD, 0)
   }
 
-  /** Servers only: tells the client to open no more streams. Those on their way are still served (RFC 9113 6.8). */
+  /** Servers only: tells the client to open no more streams. Those in flight are still served (RFC 9113 6.8). */
   announceEnd(): void {
     if (this.#lastAcceptedId === Infinity) this.#goAway(STREAM_ID_MAX, ERROR.NO_ERROR, '')
   }
 
-  /** Sends the final GOAWAY (RFC 9113 6.8). Open streams go on. New ones are ignored. */
+  /** Sends the final GOAWAY (RFC 9113 6.8). Open streams continue. New ones are ignored. */
   close(): void {
     if (this.#lastAcceptedId >= STREAM_ID_MAX) this.#goAway(this.#lastPeerId, ERROR.NO_ERROR, '')
   }
@@ -257,7 +257,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.#events.onSettings?.()
   }
 
-  /** PING, RFC 9113 6.7. gRPC measures the line with pings while data flows, so a ping after data is free. */
+  /** PING, RFC 9113 6.7. gRPC measures bandwidth with pings while data flows, so a ping after data is free. */
   onPing({ flags, bytes, from }: Frame): void {
     if ((flags & FLAG.ACK) !== 0) {
       this.#events.onPingAck?.()
@@ -323,7 +323,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.destroy()
   }
 
-  /** Takes useless work from the budget, and ends the connection when that is used up (RFC 9113 10.5). */
+  /** Charges useless work to the budget, and ends the connection when that is used up (RFC 9113 10.5). */
   charge(abuse: Abuse, cost: number): void {
     if (this.#isDead || this.#budget.take(cost, this.now())) return
     this.#events.onAbuse?.(abuse)
@@ -356,7 +356,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     this.#events.onStreamClosed()
   }
 
-  /** Judges HEADERS on a stream that is not open (RFC 9113 5.1 and 5.1.1). Returns whether it starts a request. */
+  /** Validates HEADERS on a stream that is not open (RFC 9113 5.1 and 5.1.1). Returns whether it starts a request. */
   #admit(streamId: number): boolean {
     const isIdle = this.#isIdle(streamId)
     if (isIdle && this.role === 'server' && streamId % 2 === 1) {

@@ -23,7 +23,7 @@ export type Frame = {
   to: number
 }
 
-/** Receives frames that have the right size, and a stream id of the right sort. */
+/** Receives frames that have the right size, and a stream id of the right type. */
 export type FrameSink = {
   /** A frame that spans reads comes as several frames. Only the last has END_STREAM. */
   onData(frame: Frame): void
@@ -42,7 +42,7 @@ export type FrameSink = {
   charge(abuse: Abuse, cost: number): void
 }
 
-/** A field block whose last CONTINUATION frame has not come. */
+/** A field block whose last CONTINUATION frame has not arrived. */
 type OpenBlock = {
   readonly streamId: number
   readonly flags: number
@@ -54,7 +54,7 @@ type OpenBlock = {
 const NOTHING = Buffer.alloc(0)
 /** Stream dependency and weight (RFC 9113 6.3). */
 const PRIORITY_BYTES = 5
-/** A sender continues a block because a frame is full. A fragment below this size only makes work. */
+/** A sender continues a block because a frame is full. A fragment below this size only wastes work. */
 const FRAGMENT_BYTES_MIN = 1_024
 
 /**
@@ -170,7 +170,7 @@ export class FrameReader {
     return at + size
   }
 
-  /** RFC 9113 4.1. Unknown flags and the reserved bit are ignored. Returns whether the frame may come now. */
+  /** RFC 9113 4.1. Unknown flags and the reserved bit are ignored. Returns whether the frame is allowed now. */
   #readHead(bytes: Buffer, at: number): boolean {
     if (this.#isStopped) return false
     const frame = this.#frame
@@ -203,7 +203,7 @@ export class FrameReader {
       case FRAME.SETTINGS:
         return this.#readSettings(frame)
       case FRAME.PUSH_PROMISE:
-        // RFC 9113 6.6 and 8.4: a client cannot push, and we switch it off for servers.
+        // RFC 9113 6.6 and 8.4: a client cannot push, and we disable it for servers.
         return this.#refuse('PUSH_PROMISE is not allowed')
       case FRAME.PING:
         return this.#readPing(frame)

@@ -8,8 +8,8 @@ import type { ByteStream } from '../exchange.ts'
 const BACKLOG_BYTES_MAX = 8 * OUTPUT_BYTES_FULL
 
 /**
- * Connects an HTTP/2 engine to a socket, for clients and for targets. All frames of one turn of the event loop leave in
- * one write. At most one write is in flight. The owner feeds `onBytes`, and calls `engine.destroy` when the socket closes.
+ * Connects an HTTP/2 engine to a socket, for clients and for targets. All frames of one turn of the event loop are sent in one write.
+ * At most one write is in flight. The owner feeds `onBytes`, and calls `engine.destroy` when the socket closes.
  */
 export class FrameSocket {
   readonly engine: Http2Engine
@@ -29,7 +29,7 @@ export class FrameSocket {
     this.engine.start()
   }
 
-  /** Takes the first `size` bytes from the peer. The caller may reuse them afterwards. */
+  /** Processes the first `size` bytes from the peer. The caller may reuse them afterwards. */
   onBytes(bytes: Buffer, size: number): void {
     this.engine.receive(bytes, size)
     if (this.engine.writer.size < BACKLOG_BYTES_MAX) return

@@ -51,7 +51,7 @@ export class FrameWriter {
     return output
   }
 
-  /** Takes back the buffer of the last `take`. */
+  /** Reclaims the buffer of the last `take`. */
   release(): void {
     giveBack(this.#lent)
     this.#lent = NOTHING
@@ -79,7 +79,7 @@ export class FrameWriter {
     this.#listener.onOutput()
   }
 
-  /** HEADERS, RFC 9113 6.2. `flags` is END_STREAM or 0. `secrets` names fields that no table may hold. */
+  /** HEADERS, RFC 9113 6.2. `flags` is END_STREAM or 0. `secrets` lists the fields that must never be indexed. */
   headers(streamId: number, flags: number, fields: RawFields, secrets: RawFields | null): void {
     this.#reserve(FRAME_HEAD_BYTES + encodedBytesMax(fields))
     const from = this.size + FRAME_HEAD_BYTES
@@ -129,7 +129,7 @@ export class FrameWriter {
     this.#listener.onOutput()
   }
 
-  /** A large block goes on in CONTINUATION frames, RFC 9113 6.10. */
+  /** A large block continues in CONTINUATION frames, RFC 9113 6.10. */
   #fragments(streamId: number, flags: number, block: Buffer): void {
     for (let from = 0; from < block.length; from += PAYLOAD_BYTES_MAX) {
       const to = Math.min(block.length, from + PAYLOAD_BYTES_MAX)

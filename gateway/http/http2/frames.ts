@@ -1,11 +1,11 @@
-// The numbers of HTTP/2, with the names that RFC 9113 gives them.
+// The constants of HTTP/2, named as in RFC 9113.
 
 /** The first bytes of every client (RFC 9113 3.4). */
 export const PREFACE = Buffer.from('PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n', 'latin1')
 
 /** Length, type, flags and stream id (RFC 9113 4.1). */
 export const FRAME_HEAD_BYTES = 9
-/** The largest payload that every peer takes (RFC 9113 4.2). We send and take no larger one. */
+/** The largest payload that every peer accepts (RFC 9113 4.2). We never send or accept a larger one. */
 export const PAYLOAD_BYTES_MAX = 16_384
 /** RFC 9113 5.1.1. */
 export const STREAM_ID_MAX = 2 ** 31 - 1
@@ -56,7 +56,7 @@ export const ERROR = {
   HTTP_1_1_REQUIRED: 0xd,
 } as const
 
-/** The end of the connection that we are. */
+/** Our side of the connection. */
 export type Role = 'client' | 'server'
 
 /** Fields as a flat list: name, value, name, value, … One character per byte. */

@@ -1,7 +1,4 @@
-/**
- * Fields that have no place in HTTP/2, because they concern one connection or were replaced (RFC 9113 8.2.2, RFC 7540
- * 3.2.1).
- */
+/** Fields that are not allowed in HTTP/2, because they concern one connection or were replaced (RFC 9113 8.2.2, RFC 7540 3.2.1). */
 const LEFT_OUT: ReadonlySet<string> = new Set([
   'connection',
   'http2-settings',

@@ -4,7 +4,7 @@ import type { RawFields } from './frames.ts'
 export type Priority = {
   /** 0 to 7. The lowest goes first. */
   readonly urgency: number
-  /** Whether the response shares the connection with others of its urgency. If not, they go one after the other. */
+  /** Whether the response shares the connection with others of its urgency. If not, they are sent sequentially. */
   readonly isIncremental: boolean
 }
 

@@ -2,17 +2,17 @@
 import { WINDOW_BYTES_DEFAULT, type Role } from './frames.ts'
 import type { UnreadBytes } from './unread-bytes.ts'
 
-/** The first flow-control window of an HTTP/2 stream. */
+/** The initial flow-control window of an HTTP/2 stream. */
 export const HTTP2_STREAM_WINDOW_BYTES = 128 * 1024
-/** The window of a stream grows up to this size while its data comes fast and is passed on fast. */
+/** The window of a stream grows up to this size while its data arrives and is forwarded quickly. */
 export const HTTP2_STREAM_WINDOW_BYTES_MAX = 16 * 1024 * 1024
 /** The same for a response of a target. It is smaller, because a client that stops reading leaves that much in memory. */
 const HTTP2_TARGET_WINDOW_BYTES_MAX = 1024 * 1024
 /** The flow-control window of an HTTP/2 connection. It grows with the windows of its streams. */
 const HTTP2_CONNECTION_WINDOW_BYTES = 1024 * 1024
-/** The pace of a stream is measured over this time: about one long round trip. */
+/** The rate of a stream is measured over this time: about one long round trip. */
 const PERIOD_MS = 100
-/** Window bytes for each byte that was read in a period. A first window that is read at once earns the largest. */
+/** Window bytes for each byte that was read in a period. An initial window that is read immediately grows to the maximum. */
 const GROWTH = HTTP2_STREAM_WINDOW_BYTES_MAX / HTTP2_STREAM_WINDOW_BYTES
 /** WINDOW_UPDATE is sent when it adds at least this share of a window. */
 const UPDATE_SHARE = 1 / 4
@@ -48,12 +48,12 @@ export class ConnectionWindow {
   }
 }
 
-/** The receive window of a stream. It opens again as bytes are read. Its size follows the pace of sender and reader. */
+/** The receive window of a stream. It opens again as bytes are read. Its size follows the rate of sender and reader. */
 export class StreamWindow {
   /** Bytes that the peer may send. */
   open = HTTP2_STREAM_WINDOW_BYTES
   readonly #connection: ConnectionWindow
-  /** Bytes beyond the first size that are open or unread. */
+  /** Bytes beyond the initial size that are open or unread. */
   #grown = 0
   #isFirst = true
   #readBytes = 0
@@ -98,7 +98,7 @@ export class StreamWindow {
     return increment
   }
 
-  /** Gives the growth back to other streams. */
+  /** Releases the growth to other streams. */
   close(): void {
     this.#setGrown(0)
   }

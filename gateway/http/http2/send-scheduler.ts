@@ -2,7 +2,7 @@ import { OUTPUT_BYTES_FULL, type FrameWriter } from './frame-writer.ts'
 import { PAYLOAD_BYTES_MAX, WINDOW_BYTES_DEFAULT } from './frames.ts'
 import type { Priority } from './priority.ts'
 
-/** A stream that has data, and room in its own window. */
+/** A stream that has data, and space in its own window. */
 type Sender = {
   readonly id: number
   readonly priority: Priority
@@ -16,10 +16,10 @@ export class SendScheduler {
   window = WINDOW_BYTES_DEFAULT
   /** Bytes of all DATA frames so far. */
   sentBytes = 0
-  /** Bytes that wait in all streams. The streams count them. */
+  /** Bytes queued in all streams. The streams update this. */
   unsentBytes = 0
   readonly #writer: FrameWriter
-  /** In the order of their turns. */
+  /** In scheduling order. */
   readonly #waiting: Sender[] = []
 
   constructor(writer: FrameWriter) {
@@ -44,14 +44,14 @@ export class SendScheduler {
     this.#waiting.splice(this.#waiting.indexOf(sender), 1)
   }
 
-  /** Lets waiting streams send while there is room. */
+  /** Lets waiting streams send while the window allows. */
   run(): void {
     while (this.#waiting.length > 0 && this.room > 0) this.#next()?.sendNext()
   }
 
   /**
-   * The most urgent streams take turns. A stream that is not incremental gives its turn to the oldest of its sort. So
-   * those go one after the other, and neither sort starves the other.
+   * The most urgent streams take turns. A non-incremental stream yields its turn to the oldest non-incremental one. Those are
+   * therefore sent sequentially, and neither kind starves the other.
    */
   #next(): Sender | undefined {
     const waiting = this.#waiting

@@ -18,22 +18,22 @@ export const SETTING = {
   NO_RFC7540_PRIORITIES: 0x9,
 } as const
 
-/** An identifier of 16 bits and a value of 32 (RFC 9113 6.5.1). */
+/** A 16-bit identifier and a 32-bit value (RFC 9113 6.5.1). */
 export const SETTING_BYTES = 6
 
 const FRAME_SIZE_MAX = 2 ** 24 - 1
 
-/** The settings of the peer that change what we send. */
+/** The peer's settings that affect what we send. */
 export type PeerSettings = {
-  /** Streams that we may open at once. Infinity: no limit. */
+  /** Streams that we may open concurrently. Infinity: no limit. */
   streamsMax: number
-  /** The first send window of each stream. */
+  /** The initial send window of each stream. */
   windowBytes: number
-  /** Whether the server takes extended CONNECT (RFC 8441 3). */
+  /** Whether the server accepts extended CONNECT (RFC 8441 3). */
   takesConnectProtocol: boolean
 }
 
-/** Returns the values that hold before the first SETTINGS frame (RFC 9113 6.5.2). */
+/** Returns the values that apply before the first SETTINGS frame (RFC 9113 6.5.2). */
 export function initialSettings(): PeerSettings {
   return { streamsMax: Infinity, windowBytes: WINDOW_BYTES_DEFAULT, takesConnectProtocol: false }
 }
@@ -56,7 +56,7 @@ export function applySetting(peer: PeerSettings, id: number, value: number, role
     case SETTING.MAX_FRAME_SIZE:
       return allowedIf(value >= PAYLOAD_BYTES_MAX && value <= FRAME_SIZE_MAX)
     case SETTING.ENABLE_CONNECT_PROTOCOL:
-      // RFC 8441 3: the peer may not take it back.
+      // RFC 8441 3: the peer may not revoke it.
       if (value === 0) return allowedIf(!peer.takesConnectProtocol)
       peer.takesConnectProtocol = true
       return allowedIf(value === 1)

@@ -3,8 +3,8 @@ import { ERROR } from './frames.ts'
 import type { Http2Stream } from './stream.ts'
 
 /**
- * Takes over a stream as a tunnel of bytes (RFC 9113 8.5, RFC 8441 5). END_STREAM stands for a TCP FIN, and RST_STREAM
- * for a TCP reset. Both heads must have been exchanged.
+ * Takes over a stream as a byte tunnel (RFC 9113 8.5, RFC 8441 5). END_STREAM corresponds to a TCP FIN, and RST_STREAM to a TCP reset.
+ * Both heads must have been exchanged.
  */
 export function duplexOf(stream: Http2Stream): Duplex {
   /** The callback of the write or end that waits for the peer's window. */
@@ -27,13 +27,13 @@ export function duplexOf(stream: Http2Stream): Duplex {
       else waiting = done
     },
     destroy(error, done) {
-      // After our end, NO_ERROR lets the peer keep what it has not read yet (RFC 9113 8.1).
+      // After our END_STREAM, NO_ERROR lets the peer keep what it has not read yet (RFC 9113 8.1).
       const code = stream.isSent ? ERROR.NO_ERROR : ERROR.CANCEL
       stream.reset(error === null ? code : ERROR.INTERNAL_ERROR)
       done(error)
     },
   })
-  // The owner learns of a failure by `close`.
+  // The owner detects a failure through `close`.
   duplex.on('error', () => {})
   stream.handler = {
     onData: (bytes, from, to) => duplex.push(Buffer.from(bytes.subarray(from, to))),

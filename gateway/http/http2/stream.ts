@@ -16,13 +16,13 @@ import type { SendScheduler } from './send-scheduler.ts'
  */
 export type CloseCause = 'complete' | 'reset' | 'peer' | 'lost'
 
-/** Events of a stream. They may come during any call into the connection, also during `end` and `reset`. */
+/** Events of a stream. They may fire during any call into the connection, including `end` and `reset`. */
 export type StreamHandler = {
   /** Clients only: an interim or final response head, not validated. After `isEnd`, no `onEnd` follows. */
   onHeaders?(fields: RawFields, isEnd: boolean): void
   /** A piece of the body. Return false to pause until `resume`. The bytes are reused afterwards. */
   onData(bytes: Buffer, from: number, to: number): boolean
-  /** No more of the body for now. */
+  /** No more body data is available for now. */
   onPause(): void
   /**
    * The body is complete. Follows its last piece even if that paused the stream. The trailers have no pseudo-field, but
@@ -35,7 +35,7 @@ export type StreamHandler = {
   onClose(code: number, cause: CloseCause): void
 }
 
-/** What a stream uses of its connection. */
+/** The part of the connection that a stream uses. */
 export type StreamLink = {
   readonly role: Role
   readonly writer: FrameWriter
@@ -45,15 +45,15 @@ export type StreamLink = {
   charge(abuse: Abuse, cost: number): void
   /** Sends WINDOW_UPDATE for the connection if that is due. */
   refill(): void
-  /** Calls `onReadEnd` of the stream after the current read, or at once outside of one. */
+  /** Calls `onReadEnd` of the stream after the current read, or immediately if no read is in progress. */
   afterRead(stream: Http2Stream): void
   sendReset(streamId: number, code: number): void
   onEvicted(): void
-  /** No further frame belongs to the stream. `isUseful`: our message was complete, and no refusal. */
+  /** No further frame belongs to the stream. `isUseful`: our message was complete, and was not a refusal. */
   onStreamClosed(stream: Http2Stream, isUseful: boolean): void
 }
 
-/** A window that leaves less than this for a frame makes us send more head than payload. */
+/** With less window than this, a frame has more header than payload. */
 const TINY_BYTES = 16
 
 /**
@@ -65,7 +65,7 @@ const TINY_BYTES = 16
  */
 export class Http2Stream {
   readonly id: number
-  /** Set it before the connection reads on. */
+  /** Set it before the connection reads further. */
   handler: StreamHandler | null = null
   priority: Priority = NO_PRIORITY
   /** The names that the peer's last head marked as never indexed (RFC 7541 7.1.3). */
@@ -80,18 +80,18 @@ export class Http2Stream {
   #unsent: ByteQueue | null = null
   #isScheduled = false
   #needsDrain = false
-  /** `ending`: the end waits behind unsent data. `ended`: half-closed (local). */
+  /** `ending`: END_STREAM is queued after unsent data. `ended`: half-closed (local). */
   #sending: 'open' | 'ending' | 'ended' = 'open'
   #trailersToSend: RawFields | null = null
-  /** The code of RST_STREAM that follows our end. */
+  /** The code of the RST_STREAM that follows our END_STREAM. */
   #refusal: number | null = null
 
-  /** `ending`: half-closed (remote), but the handler has not got the end. `ended`: it has. */
+  /** `ending`: half-closed (remote), but the handler has not received the end. `ended`: it has. */
   #receiving: 'head' | 'body' | 'ending' | 'ended' = 'head'
   #window: StreamWindow | null = null
   #unread: ByteQueue | null = null
   #trailers: RawFields | null = null
-  /** Bytes that Content-Length still promises. */
+  /** Bytes still expected according to Content-Length. */
   #expected = Infinity
   #isPaused = true
   #wasResumed = false
@@ -118,7 +118,7 @@ export class Http2Stream {
     return this.#sending === 'ended'
   }
 
-  /** Whether nothing is left to read: the handler has got the end, or the stream was reset. */
+  /** Whether nothing is left to read: the handler has received the end, or the stream was reset. */
   get isRead(): boolean {
     return this.#receiving === 'ended'
   }
@@ -141,7 +141,7 @@ export class Http2Stream {
     return this.#isScheduled
   }
 
-  /** Sends a head, before any data. Names must be in lower case. `secrets` names fields that no table may hold. */
+  /** Sends a head, before any data. Names must be in lower case. `secrets` lists the fields that must never be indexed. */
   sendHeaders(fields: RawFields, isEnd: boolean, secrets: RawFields | null = null): void {
     if (!this.isWritable) return
     this.#link.writer.headers(this.id, isEnd ? FLAG.END_STREAM : 0, fields, secrets)
@@ -166,7 +166,7 @@ export class Http2Stream {
     return !this.#needsDrain
   }
 
-  /** Ends our message after the data that waits. Then `onDrain` says that all has left, if anything had to wait. */
+  /** Ends our message after the queued data. If anything was queued, `onDrain` fires once all of it is sent. */
   end(trailers: RawFields | null = null): void {
     if (!this.isWritable) return
     this.#sending = 'ending'
@@ -174,18 +174,18 @@ export class Http2Stream {
     if (this.#unsent === null) this.#sendEnd()
   }
 
-  /** Marks our response as a refusal. RST_STREAM with `code` follows its end (RFC 9113 8.1 and 8.1.1). Call it before. */
+  /** Marks our response as a refusal. RST_STREAM with `code` follows its end (RFC 9113 8.1 and 8.1.1). Call it before `end`. */
   refuse(code: number): void {
     this.#refusal = code
   }
 
-  /** Closes the stream with RST_STREAM (RFC 9113 6.4). Drops all data that waits, both ways. */
+  /** Closes the stream with RST_STREAM (RFC 9113 6.4). Drops all queued data in both directions. */
   reset(code: number): void {
     if (!this.#isClosed) this.#link.sendReset(this.id, code)
     this.#abandon(code, 'reset')
   }
 
-  /** Makes a body of another length a stream error (RFC 9113 8.1.1). Call it when the head arrives. */
+  /** Treats any other body length as a stream error (RFC 9113 8.1.1). Call it when the head arrives. */
   expectLength(bytes: number): void {
     this.#expected = bytes
   }
@@ -203,7 +203,7 @@ export class Http2Stream {
     this.#receiving = isEnd ? 'ended' : 'body'
   }
 
-  /** A further field block: interim responses, one final response, then trailers (RFC 9113 8.1). */
+  /** A subsequent field block: interim responses, one final response, then trailers (RFC 9113 8.1). */
   onHeaders(fields: RawFields, isEnd: boolean): void {
     if (this.#receiving === 'head') return this.#onResponse(fields, isEnd)
     if (this.#receiving !== 'body') return this.reset(ERROR.STREAM_CLOSED)
@@ -228,7 +228,7 @@ export class Http2Stream {
     else if (from < to) this.#pass(bytes, from, to)
     if (this.#isClosed) return
     if (isEnd) return this.#onPeerEnd()
-    // Padding counts as read at once.
+    // Padding counts as read immediately.
     this.#noteRead(isHeld ? length - (to - from) : length)
     if (!isHeld) this.#pauseSoon()
   }
@@ -351,7 +351,7 @@ export class Http2Stream {
     this.#isDelivering = false
   }
 
-  /** Hands over the data that waits, and then the end. */
+  /** Delivers the buffered data, and then the end. */
   #deliver(): void {
     while (this.#unread !== null && !this.#isPaused) {
       const unread = this.#unread

@@ -1,22 +1,22 @@
-/** A stream with bytes that its reader has not taken. */
+/** A stream with bytes that its reader has not consumed. */
 type Holder = {
   /** Resets the stream. It must release its bytes. */
   evict(): void
 }
 
 /**
- * One bound for the received bytes that wait in the streams of many connections. It acts in three steps:
- * 1. Windows may grow by half of the bound, all together.
- * 2. From three quarters on, a connection gets no new window for bytes that are still unread.
- * 3. Beyond the bound, the streams that have stood still for the longest time are reset.
+ * A single limit on the received bytes buffered in the streams of many connections. It applies in three stages:
+ * 1. All windows together may grow by half of the limit.
+ * 2. Above three quarters, a connection gets no new window for bytes that are still unread.
+ * 3. Above the limit, the streams that have been stalled longest are reset.
  */
 export class UnreadBytes {
-  /** Bytes that wait now. Only this class writes it. */
+  /** Bytes currently buffered. Only this class writes it. */
   held = 0
-  /** Bytes by which windows may still grow. Windows take from it, and give back. */
+  /** Bytes by which windows may still grow. Windows borrow from it and return what they borrowed. */
   growthLeft: number
   readonly #bytesMax: number
-  /** In the order in which they last moved. */
+  /** Ordered by last progress. */
   readonly #holders = new Set<Holder>()
 
   constructor(bytesMax: number) {
@@ -28,7 +28,7 @@ export class UnreadBytes {
     return this.held > 0.75 * this.#bytesMax
   }
 
-  /** Counts bytes that begin to wait. May evict any holder, this one too. */
+  /** Counts newly buffered bytes. May evict any holder, including this one. */
   hold(holder: Holder, size: number): void {
     this.held += size
     this.#holders.add(holder)
@@ -39,7 +39,7 @@ export class UnreadBytes {
     }
   }
 
-  /** Counts bytes that wait no longer. `left` bytes of this holder still do. */
+  /** Counts bytes that are no longer buffered. This holder still has `left` bytes. */
   release(holder: Holder, size: number, left: number): void {
     this.held -= size
     this.#holders.delete(holder)

@@ -3,7 +3,7 @@ import { createHash } from 'node:crypto'
 /** The GUID of RFC 6455 1.3. */
 const GUID = '258EAFA5-E914-47DA-95CA-C5AB0DC85B11'
 
-/** Whether an Upgrade field names WebSocket alone, the only upgrade that HTTP/2 supports (RFC 8441 4). */
+/** Whether an Upgrade field lists only WebSocket, the only upgrade that HTTP/2 supports (RFC 8441 4). */
 export function isWebSocket(upgrade: string): boolean {
   return upgrade.trim().toLowerCase() === 'websocket'
 }

@@ -8,22 +8,22 @@ export const PROXY_HEADER_BYTES_MAX = 4 * 1024
 
 /** Result of reading the first bytes of a connection. */
 export type ProxyRead =
-  /** Undecided until there are `needed` bytes in all. */
+  /** Undecided until there are `needed` bytes in total. */
   | { readonly type: 'more'; readonly needed: number }
   /** The connection does not start with a PROXY header. */
   | { readonly type: 'absent' }
   | { readonly type: 'refused'; readonly reason: string }
   | {
       readonly type: 'header'
-      /** Null: the proxy speaks for itself (LOCAL), or the addresses are UNKNOWN or not TCP/IP. */
+      /** Null: the proxy opened the connection on its own behalf (LOCAL), or the addresses are UNKNOWN or not TCP/IP. */
       readonly endpoints: ProxyEndpoints | null
       /** Bytes of the header. The client's data follows. */
       readonly length: number
     }
 
 /**
- * Reads a PROXY header, version 1 or 2, from all bytes received so far. It looks at the same few places each time, so
- * calling it again with more bytes costs nothing. Extra fields (TLV) of version 2 are skipped.
+ * Reads a PROXY header, version 1 or 2, from all bytes received so far. It checks the same few offsets each time, so calling it again
+ * with more bytes costs nothing. Extra fields (TLV) of version 2 are skipped.
  */
 export function readProxyHeader(bytes: Uint8Array): ProxyRead {
   const first = bytes[0]

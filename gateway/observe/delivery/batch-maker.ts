@@ -3,14 +3,14 @@ import { promisify } from 'node:util'
 import { constants, zstdCompress } from 'node:zlib'
 import type { Batch } from './batch.ts'
 
-/** Uncompressed bytes after which a batch is closed, and the longest time until then. */
+/** A batch is closed at this many uncompressed bytes, or after this time. */
 const RECORDS_BATCH_BYTES = 2 * 1024 * 1024
 const RECORDS_BATCH_MS = 250
 
 const compress = promisify(zstdCompress)
-/** Larger levels cost more than they gain: `npm run bench -- analytics`. */
+/** Higher levels cost more than they gain: `npm run bench -- analytics`. */
 const FAST = { params: { [constants.ZSTD_c_compressionLevel]: 1 } }
-/** Room for the block that closes a batch. */
+/** Spare capacity for the block that closes a batch. */
 const ROOM_BYTES = 512 * 1_024
 
 type BatchMakerParts = {
@@ -18,7 +18,7 @@ type BatchMakerParts = {
   readonly onLost: (records: number) => void
 }
 
-/** Joins the blocks of all workers to batches. */
+/** Combines the blocks of all workers into batches. */
 export class BatchMaker {
   readonly #parts: BatchMakerParts
   readonly #prefix = randomBytes(12).toString('base64url')
@@ -67,9 +67,9 @@ export class BatchMaker {
   ): Promise<void> {
     const { id, records, before } = next
     await before
-    // Fails only without memory.
+    // Fails only when out of memory.
     const bytes = await compress(plain, FAST).catch(() => null)
-    // Reuse the memory, unless there is a larger one meanwhile.
+    // Reuse the buffer, unless a larger one has been allocated since.
     const whole = Buffer.from(plain.buffer)
     if (this.#length === 0 && this.#plain.length < whole.length) this.#plain = whole
     if (bytes === null) this.#parts.onLost(records)

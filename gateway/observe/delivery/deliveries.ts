@@ -13,11 +13,11 @@ import { DeliveryAlarm } from './delivery-alarm.ts'
 import { DiskSpace } from './disk-space.ts'
 import { NodeSender } from './node-sender.ts'
 
-/** How long a gateway waits before it asks nodes without analytics again. */
+/** How long a gateway waits before it checks again whether the nodes have analytics. */
 const ANALYTICS_ASK_MS = 60_000
-/** The same if one of them did not respond. */
+/** The same delay when a node did not respond. */
 const ANALYTICS_RETRY_MS = 2_000
-/** Stored records are deleted in files of this size. */
+/** Stored records are split into files of this size, which are deleted whole. */
 const RECORDS_SEGMENT_BYTES = 4 * 1024 * 1024
 
 type DeliveriesParts = {
@@ -29,17 +29,17 @@ type DeliveriesParts = {
   readonly diskBytes: number
   readonly logger: Logger
   readonly alarms: Alarms
-  /** Called when workers must start or stop to record requests. */
+  /** Called when workers must start or stop recording requests. */
   readonly onWanted: (isWanted: boolean) => void
 }
 
-/** Names the nodes among the destinations. */
+/** The destination name for the nodes. */
 const NODES = 'nodes'
-/** The alarm of the delivery to the nodes. */
+/** The alarm for delivery to the nodes. */
 const NODES_ALARM = 'records'
 
 /**
- * Delivers access records to Sinks, and to the nodes if they keep analytics. The gateway learns that from them, so it has
+ * Delivers access records to Sinks, and to the nodes if they store analytics. The nodes report whether they do, so the gateway needs
  * no option for it.
  */
 export class Deliveries {
@@ -49,11 +49,11 @@ export class Deliveries {
   readonly #directory: string
   readonly #stopping = new AbortController()
   #sender: NodeSender | null = null
-  /** The delivery to nodes, while they keep analytics. */
+  /** The delivery to nodes, while they store analytics. */
   #nodes: Delivery | null = null
   /** Other destinations by name. */
   readonly #others = new Map<string, Delivery>()
-  /** Another destination of the same name must wait for it. Never rejects. */
+  /** A new destination with the same name must wait for this deletion. Never rejects. */
   #deleting: Promise<unknown> = Promise.resolve()
   #asking: Promise<void> | null = null
   #timer: NodeJS.Timeout | null = null
@@ -74,17 +74,17 @@ export class Deliveries {
     return this.#nodes !== null || this.#others.size > 0
   }
 
-  /** Continues with the records that the last process has stored. */
+  /** Resumes with the records that the previous process stored. */
   async open(access: ControlAccess): Promise<void> {
     const { name, controlUrls } = this.#parts
     const urls = nodeOrder(name, controlUrls)
     this.#sender = new NodeSender({ name, urls, access, onOff: () => this.#ask() })
-    // The folder is there while nodes keep analytics. So a gateway that starts without them goes on recording.
+    // The folder exists while nodes store analytics, so a gateway that starts without reaching them keeps recording.
     const isThere = await stat(join(this.#directory, NODES)).catch(() => null)
     if (isThere !== null) await this.#startNodes(this.#sender)
   }
 
-  /** Delivers all records from now on to another destination, and those that the last process has stored for it. */
+  /** Adds a destination. It receives all future records, and those that the previous process stored for it. */
   connect(name: string, alarm: string, sender: BatchSender, gather: () => Gather): void {
     const delivery = this.#newDelivery(name, alarm, sender, gather)
     this.#others.set(name, delivery)
@@ -92,7 +92,7 @@ export class Deliveries {
     this.#parts.onWanted(this.#isWanted)
   }
 
-  /** Deletes a destination, and what waits for it. */
+  /** Deletes a destination and its pending records. */
   disconnect(name: string): void {
     const delivery = this.#others.get(name)
     this.#others.delete(name)
@@ -100,7 +100,7 @@ export class Deliveries {
     this.#deleting = Promise.all([this.#deleting, delivery?.discard()])
   }
 
-  /** Deletes what the last process has stored for destinations that are gone. */
+  /** Deletes the records that the previous process stored for destinations that no longer exist. */
   async forgetOthers(): Promise<void> {
     // There may be no folder yet.
     const found = await readdir(this.#directory).catch(() => [])
@@ -122,7 +122,7 @@ export class Deliveries {
     if (this.#isWanted) this.#maker.add(bytes, records)
   }
 
-  /** Delivers or stores what is there. */
+  /** Delivers or stores the pending records. */
   async close(): Promise<void> {
     if (this.#timer !== null) clearTimeout(this.#timer)
     this.#stopping.abort()
@@ -150,7 +150,7 @@ export class Deliveries {
     for (const [, delivery] of this.#all()) delivery.add(batch)
   }
 
-  /** Asks the nodes whether they keep analytics. */
+  /** Queries whether the nodes store analytics. */
   #ask(): void {
     if (this.#stopping.signal.aborted) return
     if (this.#timer !== null) clearTimeout(this.#timer)
@@ -179,7 +179,7 @@ export class Deliveries {
     this.#parts.onWanted(this.#isWanted)
   }
 
-  /** Nobody wants the records that wait. */
+  /** The pending records are no longer needed. */
   async #stopNodes(): Promise<void> {
     const nodes = this.#nodes
     this.#nodes = null

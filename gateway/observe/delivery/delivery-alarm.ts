@@ -1,9 +1,9 @@
 import type { Alarms } from '../../../shared/alarms.ts'
 
-/** What can be wrong with a delivery, in the order in which its alarm lists them. */
+/** The possible faults of a delivery, in the order in which its alarm lists them. */
 const FAULTS = ['send', 'refused', 'read', 'write', 'warning'] as const
 
-/** The one alarm of a destination, which is raised while anything is wrong with its delivery. */
+/** A destination's single alarm, raised while its delivery has any fault. */
 export class DeliveryAlarm {
   readonly #alarms: Alarms
   readonly #name: string
@@ -15,7 +15,7 @@ export class DeliveryAlarm {
     this.#name = name
   }
 
-  /** Sets the reason of one fault. Null: it is over. */
+  /** Sets the reason for a fault. Null clears it. */
   set(fault: (typeof FAULTS)[number], reason: string | null): void {
     if (this.#isClosed || reason === (this.#reasons.get(fault) ?? null)) return
     // A warning may last for weeks. A failure must still be logged when it begins and ends.
@@ -28,7 +28,7 @@ export class DeliveryAlarm {
     if (reasons.length > 0) this.#alarms.raise(this.#name, reasons.join(' '))
   }
 
-  /** Clears the alarm for good. A new destination may then use its name. */
+  /** Clears the alarm permanently. A new destination may then use its name. */
   close(): void {
     this.#isClosed = true
     this.#alarms.clear(this.#name)

@@ -6,7 +6,7 @@ import { withoutBody, type DeliveryAlarm } from './delivery-alarm.ts'
 import type { DiskSpace } from './disk-space.ts'
 import { Spool, type GroupLimit } from './spool.ts'
 
-/** What may wait in memory for one destination. Then it goes to the disk. */
+/** Memory for the pending batches of one destination. Beyond it, they are written to disk. */
 const DELIVERY_MEMORY_BYTES_MAX = 8 * 1024 * 1024
 const DELIVERY_MEMORY_MS_MAX = 5_000
 /** Pause after a failed attempt. It doubles with each failure. */
@@ -18,25 +18,25 @@ const DELIVERY_CLOSE_MS_MAX = 2_000
 const DELIVERY_LOG_MS = 60_000
 /** Consecutive failures that raise the alarm. A single one is normal when a node restarts. */
 const FAILURES_FOR_ALARM = 2
-/** An attempt that fails after this long raises the alarm at once. */
+/** An attempt that fails after this long raises the alarm immediately. */
 const SLOW_FAILURE_MS = 15_000
-/** How long the oldest segment may be unreadable before it is given up, so that the others can be delivered. */
+/** How long the oldest segment may be unreadable before it is dropped, so that the others can be delivered. */
 const UNREADABLE_MS_MAX = 5 * 60_000
 
 type DeliveryParts = {
-  /** Names the destination in the log: `nodes`, or a Sink. */
+  /** The destination's name in the log: `nodes`, or a Sink. */
   readonly name: string
   readonly sender: BatchSender
   readonly directory: string
   readonly space: DiskSpace
   readonly segmentBytes: number
-  /** Asked before each attempt. Omitted: batches are sent one by one, at once. */
+  /** Called before each attempt. If omitted, each batch is sent immediately. */
   readonly gather?: () => Gather
   readonly logger: Logger
   readonly alarm: DeliveryAlarm
 }
 
-/** Batches are sent as soon as so many records wait, or the oldest has waited so long. */
+/** Batches are sent once this many records are pending, or the oldest has waited this long. */
 export type Gather = { readonly records: number; readonly ms: number }
 
 /** For metrics and the status document. */
@@ -53,9 +53,8 @@ export type DeliveryStatus = {
 type Waiting = { batch: Batch; readonly sinceMs: number }
 
 /**
- * Delivers batches to one destination: in order, at least once, each time with the same id. While the destination takes
- * them at once, they stay in memory. If an attempt fails, or takes DELIVERY_MEMORY_MS_MAX, they go to the disk and
- * outlive the process. Callers never wait.
+ * Delivers batches to one destination: in order, at least once, and always with the same id. They stay in memory while the destination
+ * keeps up. If an attempt fails or takes DELIVERY_MEMORY_MS_MAX, they are written to disk and survive a restart. Callers never wait.
  */
 export class Delivery {
   readonly #parts: DeliveryParts
@@ -70,11 +69,11 @@ export class Delivery {
   #storing: Promise<void> | null = null
   readonly #ending = new AbortController()
   #wake: () => void = () => {}
-  /** Called when enough records wait. */
+  /** Called when enough records are pending. */
   #onGathered: () => void = () => {}
-  /** Since when records wait for others. Null: none do. */
+  /** When gathering began. Null: no records are being gathered. */
   #gatheringSinceMs: number | null = null
-  /** Number of batches in the attempt that failed. They are sent again as they were. */
+  /** Number of batches in the failed attempt. The retry sends the same group. */
   #together: number | null = null
   #isClosing = false
   #unreadableSinceMs: number | null = null
@@ -99,8 +98,8 @@ export class Delivery {
   }
 
   /**
-   * Continues with what the last process has left on disk, as soon as the folder is free. Batches may be added
-   * meanwhile. Never rejects: then only new batches are delivered.
+   * Resumes with the batches that the previous process left on disk, as soon as the folder is free. Batches may be added meanwhile.
+   * Never rejects: on failure, only new batches are delivered.
    */
   async open(isFree: Promise<unknown> = Promise.resolve()): Promise<void> {
     this.#storing = this.#openSpool(isFree).finally(() => {
@@ -121,7 +120,7 @@ export class Delivery {
     }
   }
 
-  /** Delivers a batch later. */
+  /** Queues a batch for delivery. */
   add(given: Batch): void {
     const { sender } = this.#parts
     const batch = sender.narrow === undefined ? given : sender.narrow(given)
@@ -135,7 +134,7 @@ export class Delivery {
     this.#run()
   }
 
-  /** Delivers what waits, for a bounded time, and stores the rest. Never rejects. */
+  /** Delivers pending batches for a limited time, and stores the rest. Never rejects. */
   async close(): Promise<void> {
     this.#isClosing = true
     this.#wake()
@@ -150,7 +149,7 @@ export class Delivery {
     if (lost > 0) this.#drop(lost, 'the gateway stops, and they cannot be stored')
   }
 
-  /** Stops, and deletes what is stored. */
+  /** Stops, and deletes the stored batches. */
   async discard(): Promise<void> {
     this.#parts.alarm.close()
     this.#memory = []
@@ -172,12 +171,12 @@ export class Delivery {
     })
   }
 
-  /** Ends when nothing waits. After a failure it continues later, unless the gateway stops. Never rejects. */
+  /** Runs until nothing is pending. Retries after a failure, unless the gateway is stopping. Never rejects. */
   async #deliverAll(): Promise<void> {
     for (;;) {
       await this.#gathered()
       const batches = await this.#next()
-      // What is on disk can wait for the next process. What was only gathered there is sent, if the destination responds.
+      // A backlog on disk can wait for the next process. Batches that were only being gathered there are sent if the destination responds.
       const isWaiting = this.#parts.gather === undefined || this.#failures > 0
       const isSafe = this.#isClosing && !this.#spool.isEmpty && isWaiting
       if (batches === null || isSafe || this.#ending.signal.aborted) return
@@ -188,7 +187,7 @@ export class Delivery {
     }
   }
 
-  /** Resolves when enough records wait, or the oldest has waited long enough. */
+  /** Resolves when enough records are pending, or the oldest has waited long enough. */
   async #gathered(): Promise<void> {
     const gather = this.#parts.gather?.()
     const sinceMs = this.#gatheringSinceMs
@@ -202,7 +201,7 @@ export class Delivery {
     clearTimeout(timer)
   }
 
-  /** The oldest batches that are sent together. */
+  /** Returns the oldest group of batches to send. */
   async #next(): Promise<Batches | 'unreadable' | null> {
     await this.#storing
     try {
@@ -227,7 +226,7 @@ export class Delivery {
     return together
   }
 
-  /** The cause may pass, as when the process is out of file descriptors. */
+  /** The cause may be temporary, such as running out of file descriptors. */
   async #noteUnreadable(reason: string): Promise<void> {
     this.#parts.alarm.set('read', `Records on the disk cannot be read: ${reason}.`)
     this.#unreadableSinceMs ??= performance.now()
@@ -259,7 +258,7 @@ export class Delivery {
       await orAborted(this.#parts.sender.send(batches, attempt), signal)
       this.#delivered += records - refused
       await this.#remove(batches)
-      // A few bad records are no fault of the destination.
+      // A few bad records are not the destination's fault.
       this.#responded(refused > records / 2 ? refusal : null)
       return true
     } catch (error) {
@@ -281,7 +280,7 @@ export class Delivery {
     }
   }
 
-  /** The batches may have moved to the disk while they were sent. */
+  /** The batches may have been moved to disk while they were in flight. */
   async #remove(batches: Batches): Promise<void> {
     await this.#storing
     const ids = new Set(batches.map(({ id }) => id))
@@ -306,11 +305,11 @@ export class Delivery {
     await this.#storing
     const waiting = this.#memory.find(({ batch }) => batch.id === id)
     if (waiting !== undefined) waiting.batch = { ...waiting.batch, sentTo }
-    // A full disk must not keep what is on it from being sent.
+    // A full disk must not prevent stored batches from being sent.
     else await this.#spool.noteSentTo(sentTo).catch(() => {})
   }
 
-  /** Moves all batches from memory to disk. Never rejects: what cannot be stored stays in memory, within a bound. */
+  /** Moves all batches from memory to disk. Never rejects: batches that cannot be stored stay in memory, up to a limit. */
   #store(): Promise<void> {
     this.#storing ??= this.#storeAll().finally(() => {
       this.#storing = null
@@ -336,7 +335,7 @@ export class Delivery {
     }
   }
 
-  /** The destination has dealt with the batches. `refusal` is its reason if it rejected most records. */
+  /** The destination has processed the batches. `refusal` is its reason if it rejected most records. */
   #responded(refusal: string | null): void {
     const { alarm, sender } = this.#parts
     this.#failures = 0
@@ -358,7 +357,7 @@ export class Delivery {
     logger.warn({ to: name, reason, dropped: this.#dropped }, 'access records are lost')
   }
 
-  /** Waits longer after each failure, with a random part. */
+  /** Exponential backoff with jitter. */
   async #pause(): Promise<void> {
     const longest = backoffMs(this.#failures, DELIVERY_PAUSE_MS_MIN, DELIVERY_PAUSE_MS_MAX)
     const { promise, resolve } = Promise.withResolvers<void>()

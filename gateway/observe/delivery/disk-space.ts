@@ -1,13 +1,13 @@
 /** Something that keeps batches on disk. */
 type Holder = {
   readonly bytes: number
-  /** Deletes its oldest batches. False if there is nothing that it can delete. */
+  /** Deletes its oldest batches. Returns false if none can be deleted. */
   dropOldest(): Promise<boolean>
 }
 
 /**
- * The space on disk that all destinations share. When it is full, the destination that uses most of it loses its oldest
- * batches. So a Sink that is down for days never costs the others their records.
+ * The disk space that all destinations share. When it is full, the largest user loses its oldest batches, so a Sink that is down for
+ * days never causes others to lose records.
  */
 export class DiskSpace {
   readonly #bytesMax: number
@@ -25,7 +25,7 @@ export class DiskSpace {
     this.#holders.delete(holder)
   }
 
-  /** Makes room for `bytes` more. False if that is not possible. */
+  /** Frees space for `bytes` more. Returns false if that is not possible. */
   async makeRoom(bytes: number): Promise<boolean> {
     while (this.#used + bytes > this.#bytesMax) {
       const largest = [...this.#holders].toSorted((a, b) => b.bytes - a.bytes)[0]

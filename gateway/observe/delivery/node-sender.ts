@@ -19,13 +19,13 @@ type NodeSenderParts = {
   /** The nodes, in this gateway's order. */
   readonly urls: readonly string[]
   readonly access: ControlAccess
-  /** Called when no node keeps analytics. */
+  /** Called when no node stores analytics. */
   readonly onOff: () => void
 }
 
 /**
- * Sends batches to the watched node, and to another one if that does not take them. Each batch names the nodes that may
- * have it already, so that the cluster counts its records once.
+ * Sends batches to the watched node, or to another one if it does not accept them. Each batch lists the nodes that may already have
+ * it, so that the cluster counts its records once.
  */
 export class NodeSender implements BatchSender {
   readonly #path: string
@@ -34,7 +34,7 @@ export class NodeSender implements BatchSender {
   /** Names of nodes, by origin. */
   readonly #names = new Map<string, string>()
   #watched: string | null = null
-  /** Attempts that failed, so that the next one goes to another node. */
+  /** Number of failed attempts. It selects the next node. */
   #failures = 0
 
   constructor(parts: NodeSenderParts) {
@@ -49,7 +49,7 @@ export class NodeSender implements BatchSender {
     this.#failures = 0
   }
 
-  /** Whether a node keeps analytics. Null if that is unknown, because one did not respond. */
+  /** Whether any node stores analytics. Null if unknown, because a node did not respond. */
   async ask(signal: AbortSignal): Promise<boolean | null> {
     const nothing = { id: 'ask', records: 0, bytes: encodeRecords([]), sentTo: [] }
     let isKnown = true
@@ -87,7 +87,7 @@ export class NodeSender implements BatchSender {
     return Promise.resolve()
   }
 
-  /** New connections show the current certificate. */
+  /** New connections present the current certificate. */
   #forgetAgents(): void {
     for (const agent of this.#agents.values())
       if (Object.keys(agent.sockets).length === 0) agent.destroy()
@@ -110,7 +110,7 @@ export class NodeSender implements BatchSender {
     let isSent = false
     try {
       const response = await this.#post(origin, batch, { signal, onSent: () => (isSent = true) })
-      // The node has not stored the batch, and says so.
+      // The node reports that it has not stored the batch.
       if (!isTaken(response) && response.status < 500) isSent = false
       if (response.status === 501 || response.status === 503) isSent = false
       return response
@@ -180,7 +180,7 @@ function isTaken({ status }: NodeResponse): boolean {
   return status >= 200 && status < 300
 }
 
-/** Whether the node keeps no records: they are switched off, or it has no extension that accepts them. */
+/** Whether the node stores no records: they are disabled, or it has no extension that accepts them. */
 function isOff({ status, text }: NodeResponse): boolean {
   return status === 501 || (status === 404 && text.includes('"UNKNOWN_CALL"'))
 }

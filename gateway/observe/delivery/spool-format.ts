@@ -13,10 +13,10 @@ import type { Batch } from './batch.ts'
 export const HEAD_BYTES = 16
 /** An id, a number and a few names. */
 const META_BYTES_MAX = 16 * 1_024
-/** The largest batch has half of it (RECORDS_BODY_BYTES_MAX). */
+/** Twice the size of the largest batch (RECORDS_BODY_BYTES_MAX). */
 const BODY_BYTES_MAX = 8 * 1_024 * 1_024
 
-/** Every meta begins like this, which shows where a batch may begin after a damaged one. */
+/** Prefix of every meta section. Used to find the next batch after a damaged one. */
 const META_START = '{"id":"'
 
 type Meta = Pick<Batch, 'id' | 'sentTo'>
@@ -34,7 +34,7 @@ export function encodeEntry({ id, records, bytes, sentTo }: Batch): Buffer {
   return entry
 }
 
-/** Returns the size of the batch that begins with this head, and its records. Null if the head is damaged. */
+/** Returns the size and record count of the batch with this head. Null if the head is damaged. */
 export function readHead(
   head: Buffer,
 ): { readonly length: number; readonly records: number } | null {

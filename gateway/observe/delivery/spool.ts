@@ -14,7 +14,7 @@ import {
   readHead,
 } from './spool-format.ts'
 
-/** A file with batches. `at` is where the first one begins that is not delivered. */
+/** A file of batches. `at` is the offset of the first undelivered one. */
 type Segment = { readonly number: number; at: number; bytes: number; records: number }
 
 type Next = { batches: Batches; readonly length: number; readonly records: number }
@@ -22,13 +22,13 @@ type Next = { batches: Batches; readonly length: number; readonly records: numbe
 type SpoolParts = {
   readonly directory: string
   readonly space: DiskSpace
-  /** Segments are deleted as a whole, so this is also how much is dropped at once. */
+  /** Segments are deleted whole, so this is also the unit of data loss. */
   readonly segmentBytes: number
-  /** These records are lost: there was no room for them, or they were damaged. */
+  /** Reports records that were lost to a lack of space or to damage. */
   readonly onDropped: (records: number, reason: string) => void
 }
 
-/** How many batches are sent together. The last one may have more records than fit. */
+/** How many batches are sent together. The last one may exceed the record limit. */
 export type GroupLimit = { readonly batches: number; readonly records: number }
 
 const ONE: GroupLimit = { batches: 1, records: 1 }
@@ -36,7 +36,7 @@ const ONE: GroupLimit = { batches: 1, records: 1 }
 const SEGMENT = /^(\d{10})\.batches$/
 const DELIVERED = 'delivered.json'
 
-/** What is delivered of the oldest segment, and where its next batch may have arrived. */
+/** Delivery progress in the oldest segment, and the receivers that may have its next batch. */
 type Delivered = {
   readonly segment: number
   readonly at: number
@@ -44,15 +44,15 @@ type Delivered = {
 }
 
 /**
- * Batches on disk, in order. Every batch has a checksum, and is durable when `append` resolves. After a crash, only a
- * batch that was half written is missing. Calls must not overlap, but `bytes` and `dropOldest` may be used at any time.
+ * Batches on disk, in order. Every batch has a checksum, and is durable when `append` resolves. After a crash, only a partially
+ * written batch is missing. Calls must not overlap, but `bytes` and `dropOldest` may be used at any time.
  */
 export class Spool {
   readonly #parts: SpoolParts
   #segments: Segment[] = []
   /** The newest segment, if this process has created it. */
   #file: FileHandle | null = null
-  /** What `peek` has returned: batches that follow each other in the oldest segment. */
+  /** The last result of `peek`: consecutive batches in the oldest segment. */
   #next: Next | null = null
   #sentTo: readonly string[] = []
   #number = 0
@@ -71,12 +71,12 @@ export class Spool {
     return this.#segments.length === 0
   }
 
-  /** Number of records that are not delivered. */
+  /** Number of undelivered records. */
   get records(): number {
     return this.#segments.reduce((sum, { records }) => sum + records, 0)
   }
 
-  /** Finds the batches of the last process. Throws the system's error. */
+  /** Finds the batches of the previous process. Throws the system's error. */
   async open(): Promise<void> {
     const { directory, space } = this.#parts
     space.join(this)
@@ -95,7 +95,7 @@ export class Spool {
     if (this.#segments[0]?.number === delivered?.segment) this.#sentTo = delivered?.sentTo ?? []
   }
 
-  /** Adds a batch. False if there is no room. Throws the system's error. */
+  /** Adds a batch. False if there is no space. Throws the system's error. */
   async append(batch: Batch): Promise<boolean> {
     const entry = encodeEntry(batch)
     if (!(await this.#parts.space.makeRoom(entry.length))) return false
@@ -111,8 +111,8 @@ export class Spool {
   }
 
   /**
-   * Returns the oldest batch without removing it, and those behind it that fit into `limit`. Returns the same ones until
-   * they are removed. Null if there is none. Throws the system's error.
+   * Returns the oldest batch without removing it, and the following ones that fit within `limit`. Returns the same ones until they are
+   * removed. Null if there is none. Throws the system's error.
    */
   async peek(limit: GroupLimit = ONE): Promise<Batches | null> {
     for (let [segment] = this.#segments; segment !== undefined; [segment] = this.#segments) {
@@ -136,7 +136,7 @@ export class Spool {
     return null
   }
 
-  /** Continues with the next intact batch. The head of a damaged one may be wrong about its length. */
+  /** Skips to the next intact batch. The length in a damaged head cannot be trusted. */
   async #skipDamage(segment: Segment): Promise<void> {
     const rest = await this.#readRest(segment.number, segment.at, segment.bytes)
     if (segment !== this.#segments[0]) return
@@ -155,7 +155,7 @@ export class Spool {
     return bytes.subarray(from, to)
   }
 
-  /** Remembers where the oldest batch may have arrived, also for the next process. */
+  /** Persists the receivers that may already have the oldest batch. */
   async noteSentTo(sentTo: readonly string[]): Promise<void> {
     this.#sentTo = sentTo
     if (this.#next !== null) {
@@ -165,7 +165,7 @@ export class Spool {
     await this.#writeDelivered()
   }
 
-  /** Removes what `peek` has returned, if it begins with this batch. */
+  /** Removes the batches that `peek` returned, if they begin with this one. */
   async remove(id: string): Promise<void> {
     const next = this.#next
     const [segment] = this.#segments
@@ -200,7 +200,7 @@ export class Spool {
     await rm(this.#parts.directory, { recursive: true, force: true })
   }
 
-  /** Adds the batches behind the first one, as far as they are there and whole. */
+  /** Adds the batches after the first one, as long as they are present and intact. */
   async #withOthers(
     segment: Segment,
     first: { readonly batch: Batch; readonly length: number },
@@ -236,7 +236,7 @@ export class Spool {
     else await this.#writeDelivered().catch(() => {})
   }
 
-  /** Returns the segment behind whose end the bytes are now. */
+  /** Appends the bytes, and returns the segment that contains them. */
   async #write(entry: Buffer): Promise<Segment> {
     const { file, segment } = await this.#newest()
     try {
@@ -280,7 +280,7 @@ export class Spool {
     await rm(this.#pathOf(segment.number), { force: true })
   }
 
-  /** Returns the bytes of the batch at a place in a segment. Null if its head is damaged. */
+  /** Returns the bytes of the batch at an offset in a segment. Null if its head is damaged. */
   async #read(segment: Segment, at: number): Promise<Buffer | null> {
     const file = await open(this.#pathOf(segment.number), 'r')
     try {
@@ -292,7 +292,7 @@ export class Spool {
     }
   }
 
-  /** Finds the batches of a segment behind `from`. Reads only their heads, unless one is damaged or cut off. */
+  /** Finds the batches of a segment after `from`. Reads only their heads, unless one is damaged or truncated. */
   async #scan(number: number, from: number): Promise<Segment> {
     const file = await open(this.#pathOf(number), 'r')
     const segment = { number, at: from, bytes: from, records: 0 }
@@ -332,7 +332,7 @@ export class Spool {
       const delivered = JSON.parse(text) as Delivered & { readonly checksum: unknown }
       return delivered.checksum === checksumOf(delivered) ? delivered : null
     } catch {
-      return null // Then batches that were delivered are sent again, with the same ids.
+      return null // Delivered batches are then sent again, with the same ids.
     }
   }
 }
@@ -348,7 +348,7 @@ async function writeAll(file: FileHandle, bytes: Uint8Array, position: number): 
   }
 }
 
-/** Returns fewer bytes if the file ends before. */
+/** Returns fewer bytes if the file ends early. */
 async function readPart(file: FileHandle, from: number, length: number): Promise<Buffer> {
   const part = Buffer.allocUnsafe(length)
   for (let at = 0; at < length;) {

@@ -8,13 +8,11 @@ import {
   type MetricsMemory,
 } from '../../base/metrics/slots.ts'
 
-/**
- * How often we check whether tables of counters are full, and how long a table must have had room before we warn again.
- */
+/** How often we check whether counter tables are full, and how long a table must have had free space before we warn again. */
 const COUNTERS_LOOK_MS = 1_000
 const COUNTERS_QUIET_MS = 60_000
 
-/** A table of counters is full. */
+/** A counter table is full. */
 export type CountersEvent = { readonly event: typeof COUNTERS_EVENT; readonly table: CounterTable }
 
 const WARNINGS: Readonly<Record<CounterTable, string>> = {
@@ -24,10 +22,7 @@ const WARNINGS: Readonly<Record<CounterTable, string>> = {
     'wrong credentials come from more addresses than there are counters: they count in groups',
 }
 
-/**
- * Checks regularly whether workers find tables of counters full. Logs and reports this once, and again after a pause of
- * COUNTERS_QUIET_MS.
- */
+/** Checks regularly whether workers find counter tables full. Logs and reports this once, and again after a pause of COUNTERS_QUIET_MS. */
 export class FullCounters {
   readonly #metrics: MetricsMemory
   readonly #logger: Logger

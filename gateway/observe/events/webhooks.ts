@@ -51,7 +51,7 @@ export class Webhooks {
     this.#secrets = new Secrets(parts.sealKeys)
   }
 
-  /** Takes Webhooks, Certificates and Secrets from changed definitions. */
+  /** Extracts Webhooks, Certificates and Secrets from changed definitions. */
   adopt(puts: Iterable<string>, deletes: readonly DefinitionName[]): void {
     let isChanged = false
     const secrets: string[] = []

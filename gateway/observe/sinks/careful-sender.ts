@@ -1,20 +1,20 @@
 import type { Attempt, Batch, Batches, BatchSender } from '../delivery/batch.ts'
 import { RecordsRefused, SentInPart, type SinkPlace, type SinkRecord } from './sink.ts'
 
-/** How often records are sent of which the place refuses every record. It may be the place that is set up wrongly. */
+/** Attempts when the destination rejects every record. The destination itself may be misconfigured. */
 const REFUSED_WHOLE_MAX = 5
-/** Records that are refused one by one before the place counts as refusing everything. */
+/** Individual rejections after which the destination counts as rejecting everything. */
 const REFUSED_FIRST_MAX = 20
-/** Calls for the records of one attempt. Beyond them, a part that is refused is not searched for the records that are at fault. */
+/** Calls per attempt. Beyond this, a rejected part is no longer split to find the bad records. */
 const CALLS_MAX = 500
 
 type CarefulOptions = {
   readonly place: SinkPlace
-  /** Returns the records of a batch that are sent. */
+  /** Returns the records of a batch to send. */
   readonly select: (batch: Batch) => Iterable<SinkRecord>
-  /** The most that is sent at once. */
+  /** Maximum per call. */
   readonly recordsMax: number
-  /** Of JSON. A single record may be larger. */
+  /** Measured as JSON. A single record may exceed it. */
   readonly charsMax: number
 }
 
@@ -22,30 +22,30 @@ type Refusal = { readonly records: number; readonly reason: string }
 
 type Part = readonly SinkRecord[]
 
-/** What is left of the batches that were sent last. */
+/** The unsent remainder of the most recent batches. */
 type Rest = {
   /** Ids of the batches. */
   readonly ids: string
   readonly chunks: Iterator<Part>
-  /** What is sent now. Null: the next chunk. */
+  /** The chunk in flight. Null: start the next one. */
   chunk: Part | null
   /**
-   * What is open of the chunk. A part stays until the place has dealt with it. So the next attempt repeats exactly the
-   * open parts, and the place can recognize them.
+   * The unconfirmed parts of the chunk. A part stays until the destination has processed it, so a retry repeats exactly these parts
+   * and the destination can deduplicate them.
    */
   parts: readonly Part[]
-  /** Of the chunk. */
+  /** Rejections in the current chunk. */
   refusals: Refusal[]
-  /** Of the chunks before. */
+  /** Rejections in earlier chunks. */
   refused: Refusal | null
   isAnyTaken: boolean
-  /** How often the place refused every record. */
+  /** How many times the destination rejected every record. */
   refusedWhole: number
 }
 
 /**
- * Sends batches so that no record can hold up the others. A part that the place refuses is halved until the records at
- * fault are found. They are counted and left out.
+ * Sends batches so that a bad record cannot block the others. A rejected part is bisected until the bad records are found. They are
+ * counted and skipped.
  */
 export class CarefulSender implements BatchSender {
   readonly #options: CarefulOptions
@@ -94,7 +94,7 @@ export class CarefulSender implements BatchSender {
     }
   }
 
-  /** Returns why the place refused the part, or null if nothing of it is left. */
+  /** Returns the reason if the destination rejected the part, or null if the part is finished. */
   async #try(rest: Rest, part: Part, signal: AbortSignal): Promise<string | null> {
     try {
       await this.#options.place.send(part, signal)
@@ -137,7 +137,7 @@ export class CarefulSender implements BatchSender {
   }
 }
 
-/** Turns to the next chunk if there is none. False: everything was sent. */
+/** Advances to the next chunk if necessary. False: everything was sent. */
 function isOpen(rest: Rest): boolean {
   if (rest.chunk !== null) return true
   const next = rest.chunks.next()
@@ -153,7 +153,7 @@ function sumOf(before: Refusal | null, more: Refusal | null): Refusal | null {
   return { records: before.records + more.records, reason: before.reason }
 }
 
-/** Returns how many records were refused. Throws if that was everything: perhaps somebody mends the place. */
+/** Returns how many records were rejected. Throws if all were, because an operator may still fix the destination. */
 function refusedBy(rest: Rest): Refusal | null {
   const [first] = rest.refusals
   if (first === undefined) return null

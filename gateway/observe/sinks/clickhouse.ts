@@ -8,7 +8,7 @@ import { authorizationFor } from './secrets-of-sink.ts'
 import { idOfAll, type SinkPlace, type SinkRecord } from './sink.ts'
 import { fieldsOf, TableColumns } from './table-columns.ts'
 
-/** A table of ClickHouse, over its HTTP interface. Each part is one insert with a token, so a repeat adds nothing. */
+/** A ClickHouse table, over the HTTP interface. Each part is one insert with a deduplication token, so retries add no duplicates. */
 export function openClickhouse(place: ClickhousePlace, { guard, secrets }: PlaceParts): SinkPlace {
   const { createTable = false, table, tls, url } = place
   const client = new SinkClient(url, tls, guard)
@@ -53,7 +53,7 @@ export function openClickhouse(place: ClickhousePlace, { guard, secrets }: Place
       const settings = {
         insert_deduplication_token: idOfAll(records),
         date_time_input_format: 'best_effort',
-        // The table may leave fields out.
+        // The table may omit fields.
         input_format_skip_unknown_fields: '1',
       }
       const lines = records.map(({ text }) => `${text}\n`).join('')
@@ -71,7 +71,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
   millis: 'Float64',
 }
 
-/** The definitions of the columns in SQL, by name. */
+/** SQL column definitions by name. */
 const COLUMNS: ReadonlyMap<string, string> = new Map(
   RECORD_FIELDS.map(({ name, type, unset, cardinality = 'low' }) => {
     const plain = unset === null ? `Nullable(${TYPES[type]})` : TYPES[type]

@@ -2,8 +2,8 @@ import { isIP, type Socket } from 'node:net'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
 
 /**
- * Ends a connection before anything is sent if `guard` denies its address. For libraries that connect by themselves.
- * Call it in the same turn of the event loop in which the socket begins to connect.
+ * Closes a connection before anything is sent if `guard` denies its address. For libraries that open their own connections. Call it in
+ * the same event loop turn in which the socket starts connecting.
  */
 export function guardSocket(
   socket: Socket,

@@ -7,13 +7,13 @@ import { RecordsRefused } from './sink.ts'
 
 /** Time that a Sink has to confirm a batch. @limit Access records and metrics */
 export const SINK_RESPONSE_MS_MAX = 30_000
-/** The longest response that we read from a sink: that of OpenSearch has a line for each refused record. */
+/** The longest response that we read from a sink. OpenSearch returns a line for each rejected record. */
 const SINK_RESPONSE_BYTES_MAX = 16 * 1024 * 1024
 const REASON_CHARS_MAX = 300
 
 /**
- * Statuses that say something about the call, not about the records in it: wrong login, wrong address, too many calls.
- * Others from 400 to 499 refuse the records.
+ * Statuses that concern the call and not its records: bad credentials, wrong address, rate limiting. Any other 4xx status rejects the
+ * records.
  */
 const OF_CALL: readonly number[] = [401, 402, 403, 404, 405, 407, 408, 421, 425, 426, 429]
 
@@ -24,7 +24,7 @@ type Call = {
   readonly signal: AbortSignal
 }
 
-/** Calls one HTTP server that a definition names. */
+/** Calls one HTTP server specified in a definition. */
 export class SinkClient {
   readonly #tls: TlsSource
   readonly #guard: TargetGuard
@@ -34,7 +34,7 @@ export class SinkClient {
     this.#guard = guard
   }
 
-  /** Posts a body. Returns the text of the response. Throws RecordsRefused if the server will never take the body. */
+  /** Posts a body. Returns the text of the response. Throws RecordsRefused if the server rejects the body permanently. */
   async post(call: Call): Promise<string> {
     const { status, text } = await httpRequest({
       ...call,
@@ -56,7 +56,7 @@ export class SinkClient {
   }
 }
 
-/** TLS options for a server that a definition names by `host`. */
+/** TLS options for the server that a definition specifies in `host`. */
 export function tlsSourceOf(
   host: string,
   tls: UpstreamTls | undefined,

@@ -19,7 +19,7 @@ export function openHttp(place: HttpPlace, { guard, secrets }: PlaceParts): Sink
       const headers = {
         ...authorizationFor(secrets, url, place),
         'content-type': 'application/x-ndjson',
-        // Equal for equal bodies, so that the server can drop repeats.
+        // Identical for identical bodies, so that the server can drop duplicates.
         'idempotency-key': idOfAll(records),
         ...(compression === 'none' ? {} : { 'content-encoding': compression }),
       }
@@ -29,7 +29,7 @@ export function openHttp(place: HttpPlace, { guard, secrets }: PlaceParts): Sink
   }
 }
 
-/** Compresses a body in the thread pool, at levels that cost little time. */
+/** Compresses a body in the thread pool, at fast levels. */
 export async function compressed(
   text: string,
   compression: 'none' | 'gzip' | 'zstd',

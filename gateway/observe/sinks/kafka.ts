@@ -18,7 +18,7 @@ import type { PlaceParts } from './open-sink.ts'
 import { secretFor } from './secrets-of-sink.ts'
 import { RecordsRefused, type SinkPlace, type SinkRecord } from './sink.ts'
 
-/** Errors that are about the records. After the first two, smaller batches may pass. */
+/** Errors caused by the records. After the first two, smaller batches may succeed. */
 const OF_RECORDS = [
   'MESSAGE_TOO_LARGE',
   'RECORD_LIST_TOO_LARGE',
@@ -34,7 +34,7 @@ const MECHANISMS = {
 
 type Message = { readonly topic: string; readonly key?: Buffer; readonly value: Buffer }
 
-/** A topic of Kafka. All replicas in sync confirm each part. */
+/** A Kafka topic. All in-sync replicas acknowledge each part. */
 export function openKafka(place: KafkaPlace, { gateway, guard, secrets }: PlaceParts): SinkPlace {
   const { brokers, compression = 'zstd', key, password, tls, topic } = place
   const scheme = tls === false ? 'http' : 'https'
@@ -47,10 +47,10 @@ export function openKafka(place: KafkaPlace, { gateway, guard, secrets }: PlaceP
       bootstrapBrokers: [...brokers],
       connectTimeout: SINK_CONNECT_MS_MAX,
       requestTimeout: SINK_RESPONSE_MS_MAX,
-      // The caller tries again, with longer pauses.
+      // The caller retries with backoff.
       retries: 1,
       compression,
-      // Other clients put equal keys into the same partitions.
+      // Maps keys to the same partitions as other Kafka clients.
       partitioner: (message, bytes) =>
         bytes === undefined ? unkeyed++ : compatibilityPartitioner(message, bytes),
       context: new BrokerChecks(guard, (broker) => {
@@ -98,7 +98,7 @@ function loginOf(place: KafkaPlace, secrets: PlaceParts['secrets']): SASLOptions
 }
 
 function keyIn(text: string, field: string): string | null {
-  // The gateway wrote it.
+  // The gateway produced this JSON.
   const value = (JSON.parse(text) as Readonly<Record<string, string | number | null>>)[field]
   return value === null || value === undefined ? null : String(value)
 }
@@ -108,7 +108,7 @@ class BrokerChecks {
   readonly #guard: TargetGuard
   readonly #checkLogin: (broker: string) => void
 
-  /** `checkLogin` throws if the broker at `HOST:PORT` may not get the password. */
+  /** `checkLogin` throws if the broker at `HOST:PORT` may not receive the password. */
   constructor(guard: TargetGuard, checkLogin: (broker: string) => void) {
     this.#guard = guard
     this.#checkLogin = checkLogin
@@ -128,8 +128,8 @@ class BrokerChecks {
 let isWatching = false
 
 /**
- * Checks the address of every connection that the library opens, also to brokers that others have named. The library has
- * no option for that, but tells of each connection just before it opens it.
+ * Checks the address of every connection that the library opens, including those to advertised brokers. The library has no option for
+ * that, but announces each connection just before opening it.
  */
 function watchConnections(): void {
   if (isWatching) return

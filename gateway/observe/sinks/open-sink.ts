@@ -9,16 +9,16 @@ import type { SinkPlace } from './sink.ts'
 const SINK_BATCH_RECORDS_DEFAULT = 5_000
 const SINK_BATCH_BYTES_DEFAULT = 4 * 1024 * 1024
 const SINK_BATCH_SECONDS_DEFAULT = 2
-/** Files in a bucket are for analysis: fewer and larger ones. */
+/** Files in a bucket are used for analysis, which favors fewer, larger files. */
 const SINK_FILE_RECORDS_DEFAULT = 50_000
 const SINK_FILE_BYTES_DEFAULT = 16 * 1024 * 1024
 const SINK_FILE_SECONDS_DEFAULT = 300
 
-/** What every place needs. */
+/** Dependencies of every driver. */
 export type PlaceParts = {
   /** Checks every connection. */
   readonly guard: TargetGuard
-  /** Asked again for each connection or call, so that changed Secrets are used at once. */
+  /** Read for each connection or call, so that changed Secrets apply immediately. */
   readonly secrets: SinkSecrets
   /** Name of the gateway. */
   readonly gateway: string
@@ -49,7 +49,7 @@ export async function openSink(spec: SinkSpec, options: OpenSinkOptions): Promis
   })
 }
 
-/** When a batch is sent. Files of S3 are for analysis, so they are larger unless the Sink says otherwise. */
+/** Returns the thresholds for sending a batch. S3 files are used for analysis, so they are larger by default. */
 export function batchBounds({ batch = {}, s3 }: SinkSpec): {
   readonly records: number
   readonly bytes: number
@@ -64,7 +64,7 @@ export function batchBounds({ batch = {}, s3 }: SinkSpec): {
   return { records: recordsMax, bytes: bytesMax, ms: secondsMax * 1_000 }
 }
 
-/** Loads the code of a type when it is first used. Some need a library that npm may have left out. */
+/** Loads a driver on first use. Some need an optional dependency that may not be installed. */
 async function openPlace(spec: SinkSpec, parts: PlaceParts): Promise<SinkPlace> {
   const { clickhouse, http, kafka, opensearch, otlp, postgres, s3, syslog } = spec
   if (http !== undefined) return (await import('./http.ts')).openHttp(http, parts)

@@ -5,7 +5,7 @@ import type { PlaceParts } from './open-sink.ts'
 import { authorizationFor } from './secrets-of-sink.ts'
 import { SentInPart, type SinkPlace, type SinkRecord } from './sink.ts'
 
-/** What we read of the response to `_bulk`. The items are in the order of the request. */
+/** The fields that we read from a `_bulk` response. The items are in request order. */
 type BulkResponse = {
   readonly errors: boolean
   readonly items?: readonly { readonly create?: BulkItem }[]
@@ -17,10 +17,10 @@ type BulkItem = {
 }
 
 const ONLY = 'errors,items.*.status,items.*.error.type,items.*.error.reason'
-/** A document with the same id is there: the batch was sent before. */
+/** A document with the same id exists: the batch was sent before. */
 const KNOWN = 409
 
-/** An index or data stream of OpenSearch or Elasticsearch. Each document has an id, so a repeat adds nothing. */
+/** An OpenSearch or Elasticsearch index or data stream. Each document has an id, so retries add no duplicates. */
 export function openOpensearch(place: OpensearchPlace, { guard, secrets }: PlaceParts): SinkPlace {
   const { index, tls, url } = place
   const client = new SinkClient(url, tls, guard)
@@ -51,12 +51,12 @@ export function openOpensearch(place: OpensearchPlace, { guard, secrets }: Place
   }
 }
 
-/** `time` is the first field of each record, and no Sink leaves it out. */
+/** `time` is the first field of each record, and no Sink omits it. */
 export function timeOf(text: string): string {
   return /^\{"time":"([^"]+)"/.exec(text)?.[1] ?? ''
 }
 
-/** Throws if some records were refused, or may be taken later. */
+/** Throws if some records were rejected or must be retried. */
 function judge({ errors, items = [] }: BulkResponse, records: readonly SinkRecord[]): void {
   if (!errors) return
   const left: SinkRecord[] = []

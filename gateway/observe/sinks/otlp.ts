@@ -17,7 +17,7 @@ type Value =
 type Attribute = { readonly key: string; readonly value: Value }
 type Fields = Readonly<Record<string, string | number | null | undefined>>
 
-/** What a collector answers if it took only some records. They must not be sent again (OTLP 1.7, partial success). */
+/** A collector's response when it accepted only some records. They must not be sent again (OTLP 1.7, partial success). */
 type ExportResponse = {
   readonly partialSuccess?: {
     readonly rejectedLogRecords?: string | number
@@ -55,7 +55,7 @@ export function openOtlp(place: OtlpPlace, { gateway, guard, secrets }: PlacePar
   }
 }
 
-/** Collectors refuse nulls, so fields without a value are left out. */
+/** Collectors refuse nulls, so fields without a value are omitted. */
 function logRecordOf({ time, traceId, ...fields }: Fields): object {
   const nanos = `${Date.parse(String(time))}000000`
   const { method, path, status, stream } = fields

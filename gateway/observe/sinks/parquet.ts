@@ -5,7 +5,7 @@ import { DuckDBInstance } from '@duckdb/node-api'
 import { confinementSql } from '../../../shared/records/confinement-sql.ts'
 import { RECORD_FIELDS, type FieldType } from '../../../shared/records/access-record.ts'
 
-/** Bounded, and without anything that DuckDB would download. */
+/** Limits resources, and disables anything that DuckDB would download. */
 const OPTIONS = {
   memory_limit: '256MB',
   threads: '1',
@@ -23,7 +23,7 @@ const TYPES: Readonly<Record<FieldType, string>> = {
 
 const COLUMNS = RECORD_FIELDS.map(({ name, type }) => `"${name}": '${TYPES[type]}'`)
 
-/** Writes JSON lines as a Parquet file, in a folder of its own that is gone afterwards. Returns the bytes of the file. */
+/** Converts JSON lines to a Parquet file in a temporary folder. Returns the bytes of the file. */
 export async function parquetOf(lines: string): Promise<Uint8Array> {
   const directory = await mkdtemp(join(tmpdir(), 'raftway-parquet-'))
   try {

@@ -32,10 +32,10 @@ const COLUMNS: ReadonlyMap<string, { readonly field: string; readonly type: stri
 
 const COLUMNS_SQL =
   'SELECT attname FROM pg_attribute WHERE attrelid = to_regclass($1) AND attnum > 0 AND NOT attisdropped'
-/** While ALTER TABLE waits for a long query, it blocks everyone else who uses the table. */
+/** While ALTER TABLE waits for a long query, it blocks all other users of the table. */
 const LOCK_SQL = "SET LOCAL lock_timeout = '2s'"
 
-/** A table of PostgreSQL. Each row has an id, so a repeat adds nothing. */
+/** A PostgreSQL table. Each row has an id, so retries add no duplicates. */
 export function openPostgres(place: PostgresPlace, parts: PlaceParts): SinkPlace {
   const { createTable = false, table } = place
   let client: Client | null = null
@@ -96,7 +96,7 @@ async function connect(
     ...place,
     user: decodeURIComponent(username),
     database: decodeURIComponent(pathname.slice(1)),
-    // A function keeps the library from sending PGPASSWORD or ~/.pgpass of the gateway to a server that a definition names.
+    // Passing a function stops the library from sending the gateway's PGPASSWORD or ~/.pgpass to a server specified in a definition.
     password: () => text ?? Promise.reject(new Error(NO_PASSWORD)),
     ssl: tls === false ? false : { ...tlsSourceOf(host, tls, guard).get() },
     application_name: `raftway ${gateway}`,
@@ -108,7 +108,7 @@ async function connect(
       return socket
     },
   })
-  // Also when the server ends the connection between two batches.
+  // Also fires when the server closes the connection between two batches.
   client.on('error', onEnd)
   await client.connect().catch((error: unknown) => {
     // The server may still be waiting for a password.
@@ -118,12 +118,12 @@ async function connect(
   return client
 }
 
-/** Classes of SQLSTATE: data exceptions, violated constraints, and program limits, such as a text too long for an index. */
+/** SQLSTATE classes: data exceptions, constraint violations, and program limits, such as a value too long for an index. */
 function isOfRecords(code: string): boolean {
   return /^(22|23|54)/.test(code)
 }
 
-/** PostgreSQL stores no NUL and no half of a surrogate pair, and would refuse the whole batch. */
+/** PostgreSQL cannot store NUL or lone surrogates, and would reject the whole batch. */
 function storable(text: string): string {
   if (!/\\u(0000|d[89a-f])/i.test(text)) return text
   return JSON.stringify(JSON.parse(text), (_name, value: unknown) =>
@@ -150,7 +150,7 @@ async function readColumns(
   await client
     .query(`CREATE TABLE IF NOT EXISTS ${table} (${columns.join(', ')})`)
     .catch((error: unknown) => {
-      // If two gateways create it at once, one violates a constraint of the catalog. The records are not at fault.
+      // If two gateways create it concurrently, one violates a catalog constraint. The records are not at fault.
       throw new Error(describeError(error), { cause: error })
     })
   return [...COLUMNS.keys()]

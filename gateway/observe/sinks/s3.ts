@@ -9,10 +9,7 @@ import type { PlaceParts } from './open-sink.ts'
 import { parquetOf } from './parquet.ts'
 import { idOfAll, type SinkPlace, type SinkRecord } from './sink.ts'
 
-/**
- * A bucket of S3. Each part becomes a Parquet file for each hour that it has records of. A repeat replaces the same
- * files.
- */
+/** An S3 bucket. Each part becomes one Parquet file per hour of records. A retry overwrites the same files. */
 export function openS3(place: S3Place, parts: PlaceParts): SinkPlace {
   const { bucket, prefix = '' } = place
   let client: S3Client | null = null
@@ -37,16 +34,16 @@ export function openS3(place: S3Place, parts: PlaceParts): SinkPlace {
   }
 }
 
-/** Calls a bucket only where the guard allows. Throws UPSTREAM_DENIED for a denied address. */
+/** Creates a client that connects only to addresses that the guard allows. Throws UPSTREAM_DENIED for a denied address. */
 function clientOf(place: S3Place, { guard, secrets }: PlaceParts): S3Client {
   const { accessKeyId, endpoint, region, secretAccessKey, tls } = place
   const { hostname, port, protocol } = new URL(endpoint ?? `https://s3.${region}.amazonaws.com`)
   const dial = guard.dialOptions(hostname, Number(port) || (protocol === 'http:' ? 80 : 443))
-  // Without options of its own, the name of each bucket is checked.
+  // Without explicit TLS options, each bucket's host name is verified.
   const secure = tls === undefined ? {} : tlsSourceOf(hostname, tls, guard).get()
   return new S3Client({
     region,
-    // Stores with an endpoint of their own seldom have a DNS name for each bucket.
+    // Stores with a custom endpoint rarely have a DNS name for each bucket.
     ...(endpoint === undefined ? {} : { endpoint, forcePathStyle: true }),
     // The SDK's default is the gateway's own credentials, whose session token is sent with each call.
     ...(accessKeyId === undefined && endpoint === undefined
@@ -57,7 +54,7 @@ function clientOf(place: S3Place, { guard, secrets }: PlaceParts): S3Client {
       httpsAgent: new HttpsAgent({ ...dial, ...secure, keepAlive: true }),
       connectionTimeout: SINK_CONNECT_MS_MAX,
     },
-    // Many other stores do not know the checksums that the SDK adds by default.
+    // Many other stores do not support the checksums that the SDK adds by default.
     requestChecksumCalculation: 'WHEN_REQUIRED',
     maxAttempts: 1,
   })
@@ -74,12 +71,12 @@ function credentialsOf(
   name: string | undefined,
   secrets: PlaceParts['secrets'],
 ): Promise<Credentials> {
-  // The key signs requests. It is sent nowhere.
+  // The key only signs requests. It is never sent.
   const secret = name === undefined ? null : secrets.get(name)
   if (secret === null) {
     return Promise.reject(new Error(`the Secret "${name ?? ''}" cannot be used here`))
   }
-  // Expired at once, so the SDK asks again for each call, and a changed Secret is used.
+  // Already expired, so the SDK fetches credentials for each call and picks up a changed Secret.
   return Promise.resolve({ accessKeyId, secretAccessKey: secret, expiration: new Date() })
 }
 

@@ -1,7 +1,7 @@
 import type { SinkSpec } from '../../../shared/definitions/sinks/sink.ts'
 import type { Secrets } from '../../callers/secrets/secrets.ts'
 
-/** What a sender needs to know of Secrets. */
+/** A sender's access to Secrets. */
 export type SinkSecrets = Pick<Secrets, 'get' | 'getFor'>
 
 type Named = { readonly secret: string }
@@ -49,7 +49,7 @@ export function secretFor(secrets: SinkSecrets, { secret }: Named, url: string):
   throw new Error(`the Secret "${secret}" cannot be used here, or is not for this host`)
 }
 
-/** Returns the headers that log in. They hold the current Secret, so ask for them with each call. */
+/** Returns the authentication headers. They contain the current Secret, so fetch them for each call. */
 export function authorizationFor(
   secrets: SinkSecrets,
   url: string,

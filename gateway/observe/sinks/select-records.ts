@@ -8,12 +8,12 @@ import {
 import type { Batch } from '../delivery/batch.ts'
 import type { SinkRecord } from './sink.ts'
 
-/** Returns the labels of an Api, or undefined if there is none of this name. */
+/** Returns the labels of an API, or undefined if it does not exist. */
 export type LabelsOf = (api: string) => Readonly<Record<string, string>> | undefined
 
 /**
- * Yields the records of a batch that a Sink wants, without the fields that it leaves out. One by one, because as texts they may
- * need a hundred times the memory of the batch.
+ * Yields the records of a batch that a Sink selects, without the fields that it omits. A generator, because as text they may need a
+ * hundred times the memory of the batch.
  */
 export function* selectRecords(
   { bytes, id }: Pick<Batch, 'bytes' | 'id'>,

@@ -4,7 +4,7 @@ import type { Gather } from '../delivery/delivery.ts'
 import { batchBounds, openSink } from './open-sink.ts'
 import { narrowBatch } from './select-records.ts'
 
-/** Sends to a Sink as its definition says now. */
+/** Sends to a Sink according to its current definition. */
 export class SinkDestination implements BatchSender {
   readonly #parts: Parameters<typeof openSink>[1]
   warning: string | null = null
@@ -20,7 +20,7 @@ export class SinkDestination implements BatchSender {
     return batchBounds(this.#spec)
   }
 
-  /** Takes a new definition. A batch under way may be sent again. */
+  /** Applies a new definition. A batch in flight may be sent again. */
   change(spec: SinkSpec): void {
     if (JSON.stringify(spec) === JSON.stringify(this.#spec)) return
     this.#spec = spec
@@ -40,7 +40,7 @@ export class SinkDestination implements BatchSender {
       await sender.send(batches, attempt)
       this.warning = sender.warning ?? null
     } catch (error) {
-      // A type whose library is missing is tried again: somebody may install it.
+      // Retry a type whose library is missing: an operator may install it.
       if (this.#sender === opening) await opening.catch(() => (this.#sender = null))
       throw error
     }

@@ -6,12 +6,11 @@ export type SinkRecord = {
   readonly text: string
 }
 
-/** Speaks the protocol of one place. */
+/** A driver: implements the protocol of one type of destination. */
 export type SinkPlace = {
   /**
-   * Sends at least one record. Resolves when the place has confirmed all. Throws RecordsRefused if it will never take
-   * them as they are, SentInPart if it judged each record by itself, and any other error if it took none, or if that is
-   * unknown.
+   * Sends at least one record. Resolves when the destination has confirmed all of them. Throws RecordsRefused if it rejects them
+   * permanently, SentInPart if it reports a result per record, and any other error if it accepted none or the outcome is unknown.
    */
   send(records: readonly SinkRecord[], signal: AbortSignal): Promise<void>
   /** See `BatchSender`. */
@@ -20,14 +19,14 @@ export type SinkPlace = {
   close(): Promise<void>
 }
 
-/** The place answered that something is wrong with the records themselves. */
+/** The destination reported that the records themselves are invalid. */
 export class RecordsRefused extends Error {}
 
-/** The place has taken some records, and others not. */
+/** The destination accepted only some of the records. */
 export class SentInPart extends Error {
-  /** Records that the place may take later. */
+  /** Records that can be retried. */
   readonly left: readonly SinkRecord[]
-  /** Number of records that it will never take. */
+  /** Number of permanently rejected records. */
   readonly refused: number
 
   constructor(
@@ -40,7 +39,7 @@ export class SentInPart extends Error {
   }
 }
 
-/** Identifies records that are sent together. The same text for the same records. */
+/** Returns a deterministic id for records that are sent together. */
 export function idOfAll(records: readonly SinkRecord[]): string {
   return `${records[0]?.id ?? ''}-${records.at(-1)?.id ?? ''}`
 }

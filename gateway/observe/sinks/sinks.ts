@@ -20,7 +20,7 @@ type SinksParts = {
   readonly textOf: (key: string) => string | undefined
 }
 
-/** The Sinks of a config. Each gets the access records of this gateway, and has its own place on the disk. */
+/** The Sinks of a config. Each receives the access records of this gateway, and has its own folder on disk. */
 export class Sinks {
   readonly #parts: SinksParts
   readonly #secrets: Secrets
@@ -33,7 +33,7 @@ export class Sinks {
     this.#secrets = new Secrets(parts.sealKeys)
   }
 
-  /** Takes Sinks and Secrets from changed definitions. The first call has all definitions. */
+  /** Extracts Sinks and Secrets from changed definitions. The first call has all definitions. */
   adopt(puts: Iterable<string>, deletes: readonly DefinitionName[]): void {
     const secrets: string[] = []
     for (const { kind, name } of deletes) if (kind === 'Sink') this.#remove(name)
@@ -78,12 +78,12 @@ export class Sinks {
 
 type Labels = Readonly<Record<string, string>> | undefined
 
-/** Names the delivery, for its folder, metrics and the log. */
+/** The name of the delivery, used for its folder, metrics and the log. */
 function nameOf(sink: string): string {
   return `sink-${sink}`
 }
 
-/** Labels stand before the spec in a canonical text. Inside of a label, the quotes of this end would be escaped. */
+/** Labels precede the spec in a canonical text. Inside a label, the quotes of this delimiter would be escaped. */
 function labelsIn(text: string): Labels {
   const start = text.indexOf(',"labels":{')
   const end = text.indexOf('},"spec":{')

@@ -9,15 +9,15 @@ import { timeOf } from './opensearch.ts'
 import type { PlaceParts } from './open-sink.ts'
 import type { SinkPlace, SinkRecord } from './sink.ts'
 
-/** rsyslog cuts longer messages. */
+/** rsyslog truncates longer messages. */
 const MESSAGE_BYTES_MAX = 7_999
 const FACILITY_DEFAULT = 16
 /** Severity "informational". */
 const SEVERITY = 6
-/** Texts are cut to these lengths, one after the other, until the message is short enough. */
+/** Strings are truncated to each of these lengths in turn, until the message fits. */
 const TEXT_CHARS = [1_024, 512, 256, 128, 64, 32]
 
-/** A syslog server: a message of RFC 5424 for each record, whose text is JSON. */
+/** A syslog server: one RFC 5424 message per record, with JSON as its text. */
 export function openSyslog(place: SyslogPlace, parts: PlaceParts): SinkPlace {
   const { facility = FACILITY_DEFAULT, url } = place
   const [, protocol = '', hostname = '', port = ''] = /^(\w+):\/\/(.+):(\d+)$/.exec(url) ?? []
@@ -45,14 +45,14 @@ export function openSyslog(place: SyslogPlace, parts: PlaceParts): SinkPlace {
 
 type Server = { readonly host: string; readonly port: number }
 
-/** Octet counting (RFC 6587 3.4.1, RFC 5425 4.3): a message may hold line ends. */
+/** Octet counting (RFC 6587 3.4.1, RFC 5425 4.3): a message may contain line breaks. */
 function framed(message: Buffer): readonly Buffer[] {
   return [Buffer.from(`${message.length} `), message]
 }
 
 /**
- * Sends the bytes and closes our side. Syslog confirms nothing, but a server that has read everything closes its side
- * too. If it fails before, the connection is reset.
+ * Sends the bytes and closes our side. Syslog has no acknowledgments, but a server that has read everything closes its side too. If it
+ * fails earlier, the connection is reset.
  */
 function deliver(socket: Socket, bytes: Buffer, signal: AbortSignal): Promise<void> {
   return new Promise((resolve, reject) => {
@@ -92,7 +92,7 @@ async function sendDatagrams(
   }
 }
 
-/** Cuts the texts of a record until it has at most `bytesMax` bytes as JSON. */
+/** Truncates the strings of a record until its JSON has at most `bytesMax` bytes. */
 function shortened(text: string, bytesMax: number): string {
   if (Buffer.byteLength(text) <= bytesMax) return text
   const record: unknown = JSON.parse(text)

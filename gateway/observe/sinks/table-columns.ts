@@ -9,18 +9,18 @@ const LISTED_MAX = 8
 
 type Table = {
   readonly name: string
-  /** Returns the names of its columns. */
+  /** Returns the table's column names. */
   readonly read: (signal: AbortSignal) => Promise<readonly string[]>
   /** Adds columns. Null if the Sink may not change the table. */
   readonly add: ((columns: readonly string[], signal: AbortSignal) => Promise<unknown>) | null
 }
 
 /**
- * Compares the table of a Sink with its records before each insert: an upgrade may add a field, and somebody may alter the
- * table at any time.
+ * Compares the table of a Sink with its records before each insert: an upgrade may add a field, and an operator may alter the table at
+ * any time.
  */
 export class TableColumns {
-  /** Names the columns that were missing at the last `prepare`, with the remedy. */
+  /** Lists the columns that were missing at the last `prepare`, with the remedy. */
   warning: string | null = null
   readonly #table: Table
   #failure: { readonly reason: string; readonly untilMs: number } | null = null

@@ -7,18 +7,18 @@ import {
   type ErrorTemplate,
 } from '../../../shared/text/error-template.ts'
 
-/** The compiled error templates of an Api. Invalid ones are left out, so the default applies. */
+/** The compiled error templates of an API. Invalid ones are skipped, so the default applies. */
 export type CompiledErrors = {
   readonly templates: ReadonlyMap<ErrorFormat, ErrorTemplate>
   readonly data: ReadonlyMap<string, ErrorTemplate>
   readonly messages: ReadonlyMap<string, ErrorTemplate>
   readonly pages: ReadonlyMap<string, ErrorTemplate>
   readonly statuses: ReadonlyMap<string, number>
-  /** The Api's own codes, by the gateway's codes. */
+  /** The API's own codes, by the gateway's codes. */
   readonly codes: ReadonlyMap<string, string>
 }
 
-/** Compiles the error templates of an Api. */
+/** Compiles the error templates of an API. */
 export function compileErrors(errors: ApiErrors): CompiledErrors {
   const variables = new Set([...ERROR_VARIABLES, ...Object.keys(errors.data ?? {})])
   const usable = <K extends string>(

@@ -40,7 +40,7 @@ export function formatOf(path: string, query: string, accept: string | undefined
   return { ...(accepted(accept) ?? JSON_FORMAT), isNegotiated: true }
 }
 
-/** Returns the format of an Api whose errors all have the same one. */
+/** Returns the format of an API whose errors all have the same one. */
 export function fixedFormat(format: ErrorFormat): ChosenFormat {
   return { ...(named(format) ?? JSON_FORMAT), isNegotiated: false }
 }

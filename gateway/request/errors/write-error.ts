@@ -36,7 +36,7 @@ type WrittenError = {
 }
 
 /**
- * Writes an error in the format that the client asked for, with the template of its Api or the default one. Clients rely on the
+ * Writes an error in the format that the client asked for, with the template of its API or the default one. Clients rely on the
  * default JSON: `{"error":{"code","message"}}` and a line feed.
  */
 export function writeError(
@@ -72,7 +72,7 @@ function defaultBody(
   format: ErrorFormat,
   error: Pick<ErrorFacts, 'code' | 'message' | 'issues'>,
 ): string {
-  // `undefined` leaves no member.
+  // `undefined` members are omitted.
   if (format === 'json') return `${JSON.stringify({ error })}\n`
   const { code, message } = error
   const values: VariableOf = (name) => (name === 'code' ? code : message)
@@ -101,7 +101,7 @@ const CONTACT: ErrorTemplate = {
   parts: [{ name: 'base_url', raw: '', isQuoted: false }, '/contact/'],
 }
 
-/** The variables of one error's template. Variables of the Api may use others, up to ERROR_NESTING_MAX levels deep. */
+/** The variables of one error's template. Variables of the API may use others, up to ERROR_NESTING_MAX levels deep. */
 class Values {
   readonly #facts: ErrorFacts
   readonly #errors: CompiledErrors | null

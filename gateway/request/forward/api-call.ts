@@ -14,7 +14,7 @@ import { RequestContext } from '../context.ts'
 import type { ByteStream, Exchange, ExchangeHandler, TlsFacts } from '../../http/exchange.ts'
 import { VIA, without } from '../../http/hop-by-hop.ts'
 
-/** Serves a request that one Api sends to another. `caller` is the request that it continues. */
+/** Serves a request that one API sends to another. `caller` is the request that it continues. */
 export type ServeCall = (exchange: CalledExchange, caller: RequestContext) => void
 
 const NO_CALLER: UpstreamFailure = {
@@ -30,7 +30,7 @@ const BROKEN_OFF: UpstreamFailure = {
   detail: 'the internal Api broke the response off',
 }
 
-/** An internal Api in place of a target. Its requests stay in this worker. */
+/** An internal API in place of a target. Its requests stay in this worker. */
 export function apiConnection(api: string, serve: ServeCall): UpstreamConnection {
   return {
     denied: null,
@@ -61,7 +61,7 @@ function callApi(
   }
 }
 
-/** Lower-case names of the fields that the gateway adds to each request. The called Api adds them itself. */
+/** Lower-case names of the fields that the gateway adds to each request. The called API adds them itself. */
 const ADDED = [
   'x-real-ip',
   'x-forwarded-for',
@@ -72,13 +72,13 @@ const ADDED = [
 ]
 
 /**
- * A request from one Api to an internal one. For the calling Api it is a target, and for the called one a client. Facts about the
+ * A request from one API to an internal one. For the calling API it is a target, and for the called one a client. Facts about the
  * connection are those of the real client.
  */
 class CalledExchange implements Exchange {
-  /** Name of the called Api. */
+  /** Name of the called API. */
   readonly api: string
-  /** How many Apis have called each other, with this call. */
+  /** The number of nested API calls, including this one. */
   readonly depth: number
   readonly method: string
   readonly host: string
@@ -100,14 +100,14 @@ class CalledExchange implements Exchange {
   readonly expectsContinue: boolean
   readonly wantsUpgrade: boolean
   readonly #client: Exchange
-  /** Credentials that the calling Api does not pass on. The called one may ask for them too. */
+  /** Credentials that the calling API does not pass on. The called one may require them too. */
   readonly #credentials: ReadonlyMap<string, string>
   readonly #caller: UpstreamHandler
   #handler: ExchangeHandler | null = null
   #isBodyWhole: boolean
-  /** The caller has the whole response. */
+  /** The caller has received the whole response. */
   #isAnswered = false
-  /** The called Api gets no further event. */
+  /** The called API gets no further event. */
   #isOver = false
   /** The caller gets no further event. */
   #isCancelled = false
@@ -200,7 +200,7 @@ class CalledExchange implements Exchange {
   end(trailers = ''): void {
     this.#isOver = true
     if (!this.#isAnswered) this.endResponse(trailers)
-    // Nobody takes the rest of the request body.
+    // Nothing will consume the rest of the request body.
     if (!this.#isBodyWhole) this.#fail()
   }
 
@@ -217,7 +217,7 @@ class CalledExchange implements Exchange {
     return called
   }
 
-  /** Takes a piece of the request body from the caller. */
+  /** Accepts a piece of the request body from the caller. */
   takeBody(bytes: Buffer, from: number, to: number): boolean {
     return this.#isOver || (this.#handler?.onBodyData(bytes, from, to) ?? true)
   }
@@ -231,12 +231,12 @@ class CalledExchange implements Exchange {
     if (!this.#isOver) this.#handler?.onBodyEnd(trailersOf(trailers))
   }
 
-  /** The caller can take more of the response. */
+  /** The caller can accept more of the response. */
   drain(): void {
     if (!this.#isOver) this.#handler?.onDrain()
   }
 
-  /** The caller needs no response any more. */
+  /** The caller no longer needs the response. */
   cancel(): void {
     this.#isCancelled = true
     if (this.#isOver) return
@@ -251,7 +251,7 @@ class CalledExchange implements Exchange {
   }
 }
 
-/** The head for the called Api: as a target would get it, but with what the client said of earlier proxies. */
+/** The head for the called API: as a target would receive it, but with the client's own headers about earlier proxies. */
 function headOf({ bodyLength, host, lines, upgrade }: UpstreamRequest, client: Exchange): string {
   const earlier = ['X-Forwarded-For', 'Via'].map((name) => {
     const value = client.header(name.toLowerCase())
@@ -259,7 +259,7 @@ function headOf({ bodyLength, host, lines, upgrade }: UpstreamRequest, client: E
   })
   const length = bodyLength === null || bodyLength === 0 ? '' : `Content-Length: ${bodyLength}\r\n`
   const protocol = upgrade === null ? '' : `Connection: Upgrade\r\nUpgrade: ${upgrade}\r\n`
-  // The calling Api passes trailers on only to clients that want them.
+  // The calling API passes trailers on only to clients that want them.
   return `Host: ${host}\r\nTE: trailers\r\n${without(lines, ADDED)}${earlier.join('')}${length}${protocol}`
 }
 
@@ -272,7 +272,7 @@ function credentialsOf(names: readonly string[], client: Exchange): Map<string, 
   return credentials
 }
 
-/** The calling Api adds the gateway to Via, and one gateway is named once. */
+/** The calling API adds the gateway to Via, and each gateway is listed only once. */
 function withoutVia(lines: string): string {
   return lines.replace(OWN_VIA, (_all, before: string | undefined) =>
     before === undefined ? '' : `Via: ${before}\r\n`,

@@ -103,9 +103,9 @@ export class Attempts {
     return other
   }
 
-  /** The hedge has a response, so its target takes the place of the first one. */
+  /** The hedge has a response, so its target replaces the first one. */
   hedgeWon(target: LiveTarget): void {
-    // The first target might still have responded, so this is no failure.
+    // The first target might still have responded, so this is not a failure.
     this.leave()
     this.target = target
     this.#context.attempt.target = target.target.origin
@@ -144,7 +144,7 @@ export class Attempts {
     this.#pass?.settle(this.#services.now())
   }
 
-  /** Whether to retry after a failure. Takes the retry from the budget. */
+  /** Whether to retry after a failure. Charges the retry to the budget. */
   mayRetry(
     failure: UpstreamFailure,
     attempt: {
@@ -160,7 +160,7 @@ export class Attempts {
     return mayRetry(failed) && this.#takeFromBudget()
   }
 
-  /** Whether to retry after a response with this status. Takes the retry from the budget. */
+  /** Whether to retry after a response with this status. Charges the retry to the budget. */
   mayRetryStatus(status: number, isBodyStarted: boolean): boolean {
     const attempt = {
       isRepeatable: this.isRepeatable,
@@ -192,7 +192,7 @@ export class Attempts {
     this.target = null
   }
 
-  /** Ends all attempts. Call it once, when the request is over. */
+  /** Ends all attempts. Call it once, when the request has ended. */
   end(): void {
     if (this.target !== null) callEnded(this.target.state)
     this.#pass?.settle(this.#services.now())
@@ -219,7 +219,7 @@ export class Attempts {
 }
 
 /**
- * The target that holds a session. Null: it is gone, or its health checks fail. A target that is ejected or has weight 0 gets no
+ * The target that holds a session. Null: it was removed, or its health checks fail. A target that is ejected or has weight 0 gets no
  * new sessions, but keeps those that it has: no other target could serve them.
  */
 function pinnedTarget({ byToken }: LiveUpstream, token: string): LiveTarget | null {

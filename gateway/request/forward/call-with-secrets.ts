@@ -28,8 +28,8 @@ type Outgoing = {
 const INSERTED_CHARS_MAX = 1_048_576
 
 /**
- * Creates the call to a target, with the values of Secrets in place of their placeholders. Refuses if one of them may not
- * go there. This is the one point at which a Secret enters a request.
+ * Creates the call to a target, with the values of Secrets in place of their placeholders. Refuses if one of them may not be sent
+ * there. This is the one point at which a Secret enters a request.
  */
 export function callWithSecrets(
   secrets: RequestSecrets,
@@ -50,7 +50,7 @@ export function callWithSecrets(
     dependencies.warn(fields, `a request is not sent: ${reason}`)
     return refusal
   }
-  // An internal Api shares the placeholders, and inserts the values for its own target.
+  // An internal API shares the placeholders, and inserts the values for its own target.
   if (used.length === 0 || isApi(target.target)) return target.connection.call(request, handler)
   for (const [, { text }] of inPath) inUrl.add(encodeForUrl(text)).add(fieldText(text))
   const path = placeholders.open(request.path, encodeForUrl)
@@ -61,7 +61,7 @@ export function callWithSecrets(
     const asBytes = (value: string): string => Buffer.from(encode(value)).toString('latin1')
     return Buffer.from(new Placeholders(inBody).open(bytes.toString('latin1'), asBytes), 'latin1')
   }
-  // In an internal Api, a filter may still change the body while it streams.
+  // In an internal API, a filter may still change the body while it streams.
   const { context } = request
   const isKnown =
     body?.length === request.bodyLength &&

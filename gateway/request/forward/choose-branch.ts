@@ -50,7 +50,7 @@ function branchOfSession(
   })
 }
 
-/** Whether the client's sticky session names a target of this branch. */
+/** Whether the client's sticky session references a target of this branch. */
 function isStuckTo(
   exchange: Exchange,
   { upstreamKey }: Branch,

@@ -9,7 +9,7 @@ import type { RequestServices } from '../services.ts'
 import { Forwarding } from './forward.ts'
 
 /**
- * A request of the gateway itself, copied from a client's request. It continues if the client disconnects. `Forwarding` treats
+ * A request that the gateway originates, copied from a client's request. It continues if the client disconnects. `Forwarding` treats
  * it like a client's exchange. The client's request must have no body.
  */
 export class Fetch implements Exchange {

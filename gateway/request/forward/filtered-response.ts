@@ -20,12 +20,12 @@ type Parts = {
   readonly owner: ResponseHandler
 }
 
-/** The last writer behind each first one. */
+/** Maps the first writer of each chain to the last. */
 const LAST_WRITERS = new WeakMap<ResponseWriter, LastWriter>()
 
 /**
- * Runs `record` when the outcome for the client is certain. That is at once, unless plugins still work on the response,
- * and may refuse it or break it off. Call it before `end`.
+ * Runs `record` when the outcome for the client is certain. That is immediately, unless plugins are still processing the response and
+ * may refuse or abort it. Call it before `end`.
  */
 export function whenDecided(response: ResponseWriter | null, record: () => void): void {
   const last = response === null ? undefined : LAST_WRITERS.get(response)
@@ -33,7 +33,7 @@ export function whenDecided(response: ResponseWriter | null, record: () => void)
   else last.beforeEnd(record)
 }
 
-/** Returns the exchange, or what plugins put in front of it: body filters after `first`, and behind them a writer. */
+/** Returns the exchange, or what plugins put in front of it: body filters after `first`, followed by a writer. */
 export function responseWriter(
   context: RequestContext,
   owner: ResponseHandler,
@@ -61,8 +61,8 @@ export function responseWriter(
 }
 
 /**
- * Passes the output of plugins to the client, and their events to the owner of the response. Whichever plugin breaks the
- * response off or refuses it, and however late, the client gets an end and the record gets a code.
+ * Passes the output of plugins to the client, and their events to the owner of the response. Whichever plugin aborts or refuses the
+ * response, and however late, the client's response ends and the record gets a code.
  */
 class LastWriter implements ResponseWriter, ResponseHandler {
   readonly #context: RequestContext
@@ -77,13 +77,13 @@ class LastWriter implements ResponseWriter, ResponseHandler {
     this.#owner = owner
   }
 
-  /** Calls `record` once, before the response ends or breaks off. */
+  /** Calls `record` once, before the response ends or is aborted. */
   beforeEnd(record: () => void): void {
     if (this.#isOver) record()
     else this.#record = record
   }
 
-  /** Sends the reply instead of the response, or breaks the response off if the client has its head. */
+  /** Sends the reply instead of the response, or aborts the response if the client has its head. */
   refuse(reply: Reply): void {
     this.onRefused(reply, this.#isStarted)
   }
@@ -150,7 +150,7 @@ class LastWriter implements ResponseWriter, ResponseHandler {
     this.#owner.onCutOff(code)
   }
 
-  /** False if the response was over before. */
+  /** False if the response had already ended. */
   #finish(): boolean {
     if (this.#isOver) return false
     this.#isOver = true
@@ -268,7 +268,7 @@ class WholeResponse implements ResponseWriter {
   }
 }
 
-/** Notes what the client gets in place of the response. */
+/** Records the reply that the client receives instead of the response. */
 function refused(context: RequestContext, reply: Reply): Pick<Reply, 'status' | 'lines' | 'body'> {
   const { body, code, status } = reply
   context.status = status

@@ -84,7 +84,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     const requestMs = route?.traits.timeouts?.requestMs ?? this.#compiled.requestMs
     if (requestMs > 0) this.#after('request', requestMs, () => this.#onRequestTimeout())
     const callMs = isGrpc ? grpcTimeoutMs(exchange) : null
-    // A short deadline of the client is no failure of the target.
+    // A short client deadline is not a failure of the target.
     if (callMs !== null) this.#after('call', callMs, () => this.#giveUp(REQUEST_TIMEOUT))
     this.#attempt()
   }
@@ -139,7 +139,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     if (filter !== null || this.#context.internal.plugins?.changesResponse) {
       this.#response = responseWriter(this.#context, this, filter)
     }
-    // Some clients take the length of a 304 for that of a body, and wait for it.
+    // Some clients mistake the length of a 304 for that of a body, and wait for it.
     this.#response.start(status, lines, status === 304 ? null : length)
     this.#attempts.judge(status < 500)
     if (this.#compiled.breaker !== null) this.#attempts.settle()
@@ -226,12 +226,12 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#response.abort()
   }
 
-  /** The client can take more of the response. */
+  /** The client can accept more of the response. */
   onDrain(): void {
     if (this.#phase !== 'over') this.#call?.resume()
   }
 
-  /** The target can take more of the request body. */
+  /** The target can accept more of the request body. */
   onWritable(): void {
     if (this.#phase !== 'over') this.#context.exchange.resumeBody()
   }
@@ -255,7 +255,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     this.#isHeld = false
   }
 
-  /** The target has the whole body, or takes no more of it. */
+  /** The target has the whole body, or accepts no more of it. */
   #endUpload(): void {
     this.#complete()
   }
@@ -295,7 +295,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     call.start()
   }
 
-  /** A Secret in the request may not go to the target. That says nothing about the target's health. */
+  /** A Secret in the request may not be sent to the target. That says nothing about the target's health. */
   #withhold(reply: Reply): void {
     this.#attempts.cancel()
     const next = this.#nextUpstream(reply)
@@ -324,7 +324,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     else this.#fail(this.#attempts.replyFor(failure, this.#isSent))
   }
 
-  /** Tries another target, at once or after a delay. */
+  /** Tries another target, immediately or after a delay. */
   #retry(): void {
     this.#timers?.stopAttempt()
     this.#call = null
@@ -408,7 +408,7 @@ export class Forwarding implements ExchangeHandler, HedgeOwner, BodyOwner, Route
     else this.#breakOff(failure)
   }
 
-  /** Ends a response that has started. The client must not take it for a complete one. */
+  /** Ends a response that has started. The client must not mistake it for a complete one. */
   #breakOff({ code }: UpstreamFailure): void {
     if (this.#response.withdraw?.() === true) return this.#fail(replyFor({ code }))
     const { exchange } = this.#context

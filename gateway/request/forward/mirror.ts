@@ -94,7 +94,7 @@ export class Mirror implements UpstreamHandler {
     this.#flush()
   }
 
-  /** The request is over. If its body is incomplete, the copy is cancelled. */
+  /** The request has ended. If its body is incomplete, the copy is cancelled. */
   onRequestOver(): void {
     if (this.#target !== null && !this.#isBodyWhole) this.#giveUp()
   }

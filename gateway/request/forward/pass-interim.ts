@@ -5,8 +5,8 @@ import { httpDate } from '../../http/http-date.ts'
 import { rewriteResponse } from './rewrite-response.ts'
 
 /**
- * Forwards an interim response (1xx). Over HTTP/1.1 only 100, unless the upstream allows all: some programs and caches take
- * the others for the final response.
+ * Forwards an interim response (1xx). Over HTTP/1.1 only 100, unless the upstream allows all: some programs and caches mistake the
+ * others for the final response.
  */
 export function passInterim(
   { exchange }: RequestContext,

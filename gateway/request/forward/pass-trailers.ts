@@ -4,7 +4,7 @@ import type { RequestContext } from '../context.ts'
 import { namedByConnection, without } from '../../http/hop-by-hop.ts'
 import { ADDED } from './rewrite-request.ts'
 
-/** Fields that describe the body. They come too late after it. */
+/** Fields that describe the body. As trailers they arrive too late. */
 const ABOUT_BODY = ['content-encoding', 'content-range', 'content-type']
 
 /** Fields that belong only in a head (RFC 9110 6.5.1). The parser of trailers refuses further ones. */
@@ -29,7 +29,7 @@ const HEAD_ONLY = [
   ...ABOUT_BODY,
 ]
 
-/** Fields that the gateway sets in the head. A request id behind the body is the client's own, and fools nobody. */
+/** Fields that the gateway sets in the head. A request id in a trailer is the client's own, and is harmless. */
 const SET_IN_HEAD = [...ADDED].filter((name) => name !== 'x-request-id')
 
 /** Fields that frame a message or belong to one connection. */
@@ -72,8 +72,8 @@ export function requestTrailers(
 }
 
 /**
- * The target's trailer lines for the client, without the fields that plugins removed from the head. An HTTP/1.1 client gets
- * trailers only if it sent `TE: trailers` (RFC 9110 6.5.1): other clients and caches take them for a broken message.
+ * The target's trailer lines for the client, without the fields that plugins removed from the head. An HTTP/1.1 client gets trailers
+ * only if it sent `TE: trailers` (RFC 9110 6.5.1): other clients and caches treat them as a broken message.
  */
 export function responseTrailers(
   { exchange, response: { dropped: responseDropped } }: RequestContext,

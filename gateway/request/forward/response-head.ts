@@ -36,7 +36,7 @@ export function responseHead(
   const kept = responseDropped === null ? given : without(given, responseDropped)
   const lines =
     kept + responseLines + (status === 426 ? requiredUpgrade(fields, exchange.protocol) : '')
-  // If a reply replaces this response, plugins edit it anew.
+  // If a reply replaces this response, plugins edit it again.
   context.response.lines = before
   return sticky === null ? lines : lines + stickyLineOf(sticky, from, exchange)
 }

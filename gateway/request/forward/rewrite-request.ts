@@ -29,8 +29,8 @@ export const ADDED: ReadonlySet<string> = new Set([
 ])
 
 /**
- * The request header lines for the target: the client's end-to-end fields, unchanged and in order, then those that the gateway
- * adds. Leaves out the lower-case names in `dropped`. Host, Content-Length and Transfer-Encoding are added with the connection.
+ * The request header lines for the target: the client's end-to-end fields, unchanged and in order, then those that the gateway adds.
+ * Omits the lower-case names in `dropped`. Host, Content-Length and Transfer-Encoding are added with the connection.
  */
 export function rewriteRequest(
   exchange: Exchange,

@@ -44,8 +44,8 @@ export function rewriteResponse(
 }
 
 /**
- * The header lines of a 101 for the client: as `rewriteResponse`, with the new protocol. A target that speaks HTTP/2 does not
- * name the protocol, so we use `requested`.
+ * The header lines of a 101 for the client: as `rewriteResponse`, with the new protocol. A target that speaks HTTP/2 does not specify
+ * the protocol, so we use `requested`.
  */
 export function rewriteUpgrade(given: Fields, requested: string, httpDate: () => string): string {
   const protocol = given.get('upgrade') ?? requested

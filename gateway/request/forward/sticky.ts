@@ -3,7 +3,7 @@ import type { StickyOptions } from '../../../shared/routing/types.ts'
 import type { Exchange } from '../../http/exchange.ts'
 import { tokenOf, type LiveTarget, type LiveUpstream } from '../../upstream/live-upstreams.ts'
 
-/** The target of the client's sticky session. Null if there is none, or if it takes no requests now. */
+/** The target of the client's sticky session. Null if there is none, or if it accepts no requests now. */
 export function stuckTarget(
   sticky: StickyOptions,
   live: LiveUpstream,
@@ -13,7 +13,7 @@ export function stuckTarget(
   return token === undefined ? null : targetByToken(live, token, request.nowMs)
 }
 
-/** The target with this token. Null if there is none, or if it takes no requests now. */
+/** The target with this token. Null if there is none, or if it accepts no requests now. */
 function targetByToken(live: LiveUpstream, token: string, nowMs: number): LiveTarget | null {
   const target = live.byToken.get(token)
   return target !== undefined && live.selector.mayChoose(target, nowMs) ? target : null

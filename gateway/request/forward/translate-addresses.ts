@@ -5,7 +5,7 @@ import type { RequestContext } from '../context.ts'
 import { httpsUrl } from '../https-redirect.ts'
 import { withCookieFlags } from './cookie-flags.ts'
 
-/** Response headers in which a target may name its own address: those for `translateAddresses`. */
+/** Response headers in which a target may include its own address: those for `translateAddresses`. */
 export const ADDRESS_NAMES = ['location', 'content-location', 'set-cookie', 'link', 'refresh']
 /** Their lengths, as bits. */
 export const ADDRESS_SIZES = ADDRESS_NAMES.reduce((bits, { length }) => bits | (1 << length), 0)
@@ -17,9 +17,9 @@ export function namesAddresses(lines: string): boolean {
 }
 
 /**
- * Replaces addresses of the target in `Location`, `Content-Location`, `Link`, `Refresh` and `Set-Cookie` by what the client called. Without
- * that, a client would be sent to a host that it cannot reach, and a browser would never return the cookie. `lines` are
- * header lines with their CRLF.
+ * Replaces addresses of the target in `Location`, `Content-Location`, `Link`, `Refresh` and `Set-Cookie` with the address that the
+ * client requested. Without that, a client would be sent to a host that it cannot reach, and a browser would never return the cookie.
+ * `lines` are header lines with their CRLF.
  */
 export function translateAddresses(lines: string, context: RequestContext): string {
   return withCookieFlags(withClientAddresses(lines, context), context.upstream?.cookieFlags)
@@ -49,7 +49,7 @@ const URLS_IN: Readonly<Record<string, RegExp>> = {
   refresh: /(?<=^[\d.]{1,12} ?[;,] {0,4}(?:url ?= ?)?['"]?)(?:https?:|\/)[^'"]*/i,
 }
 
-/** Returns the URL that the client must call for one that the target has named. */
+/** Translates a URL from the target into the one that the client must call. */
 export function translateUrl(url: string, context: RequestContext): string {
   const redirects = context.upstream?.redirects ?? 'keep'
   const isKept = redirects === 'keep' || (redirects === 'absolute' && !WHOLE.test(url))
@@ -101,9 +101,9 @@ function translateAddress(address: string, context: RequestContext): string {
   if (exchange.host === '' || !isTarget(bare, context)) return address
   const target = `${path === '' ? '' : restorePath(path, context)}${rest}`
   if (isTls && !exchange.isTls) {
-    // The target knows the client's host, and wants https there.
+    // The target received the client's host, and redirects to https on it.
     if (bare === bareAuthority(exchange.authority, false)) return `https://${authority}${target}`
-    // It sends the client to where that is already, but over https. Over http that would never end.
+    // It redirects the client to the same URL over https. Translating that to http would loop forever.
     if (isSamePlace(target, context)) return httpsUrl(exchange, null)
   }
   return `${originOf(context)}${target}`
@@ -125,7 +125,7 @@ function isSamePlace(target: string, { exchange }: RequestContext): boolean {
   return isRead && target.replace(/#.*$/, '') === `${path}${hasQuery ? `?${query}` : ''}`
 }
 
-/** Whether an authority belongs to a target, or is one that the target was told in Host or X-Forwarded-Host. */
+/** Whether an authority belongs to a target, or is one that the target received in Host or X-Forwarded-Host. */
 function isTarget(authority: string, context: RequestContext): boolean {
   const told = toldAuthority(context)
   if (authority === told || authority === calledAuthority(context)) return true
@@ -134,12 +134,12 @@ function isTarget(authority: string, context: RequestContext): boolean {
     ({ authority: own, origin, port }) =>
       authority === own ||
       authority === origin.slice(origin.indexOf('//') + 2) ||
-      // Some servers put the port that they listen on behind the Host that they got.
+      // Some servers append their listening port to the Host that they received.
       authority === `${host}:${port}`,
   )
 }
 
-/** Returns the Host that targets got, unless it was their own. */
+/** Returns the Host that targets received, unless it was their own. */
 function toldAuthority(context: RequestContext): string {
   return hostNamed(context.upstream?.hostHeader)?.toLowerCase() ?? calledAuthority(context)
 }
@@ -170,7 +170,7 @@ function translateCookie(cookie: string, context: RequestContext): string {
   const sticky = context.upstream?.sticky
   // The gateway's own cookie is in the lines of a response that several clients share.
   if (sticky?.type === 'cookie' && cookie.startsWith(`${sticky.name}=`)) return cookie
-  // Browsers refuse these with another path than `/`, or with a domain (RFC 6265bis 4.1.3.2).
+  // Browsers refuse these with a path other than `/`, or with a domain (RFC 6265bis 4.1.3.2).
   if (/^__host-/i.test(cookie)) return cookie
   const [pair = '', ...attributes] = cookie.split(';')
   const translated = attributes.map((attribute) => {
@@ -185,7 +185,7 @@ function translateCookie(cookie: string, context: RequestContext): string {
 function translateDomain(domain: string, context: RequestContext): string {
   const name = domain.trim().replace(/^\./, '').toLowerCase()
   const { authority, host: called } = context.exchange
-  // An internal Api has the host of its caller.
+  // An internal API has the host of its caller.
   const host = isInternalHost(called) ? hostOf(authority.toLowerCase()) : called
   if (name === '' || host === '' || isWithin(host, name)) return domain
   const own = [

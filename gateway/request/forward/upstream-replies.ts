@@ -40,7 +40,7 @@ export function noTargetReply({ targets }: Pick<LiveUpstream, 'targets'>): Reply
   return isOut ? NO_TARGET : UNHEALTHY
 }
 
-/** The reply while the circuit breaker is open. Retry-After says when it admits requests again. */
+/** The reply while the circuit breaker is open. Retry-After specifies when it admits requests again. */
 export function openReply(retryAfterMs: number): Reply {
   const seconds = Math.ceil(retryAfterMs / 1_000)
   return { ...OPEN, lines: OPEN.lines.replace('Retry-After: 1', `Retry-After: ${seconds}`) }

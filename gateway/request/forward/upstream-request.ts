@@ -15,7 +15,9 @@ import type {
 
 const VIA_FIELD = ['via']
 
-/** Makes the call of one attempt. The target counts it as in flight until `callEnded`. The caller starts it. Also a refusal counts. */
+/**
+ * Creates the call for one attempt, which the caller starts. The target counts it as in flight until `callEnded`, even if it is refused.
+ */
 export function callTarget(
   context: RequestContext,
   upstream: CompiledUpstream,
@@ -62,7 +64,7 @@ export function callTarget(
   )
 }
 
-/** The body that plugins have gathered, in this Api or in one that calls it. */
+/** The body that plugins have gathered, in this API or in one that calls it. */
 export function wholeBodyOf({
   calledBy,
   outgoing: { body: gathered },

@@ -11,9 +11,8 @@ const NETWORK_BYTES = 6
 const hash = new KeyHash()
 
 /**
- * Hashes the key of a client's group, by its network. Used when clients make up more keys than there is room for. The
- * clients of a group then share one counter. The limit still applies to the attacker, and most other clients are in
- * another group.
+ * Hashes the key of a client's group, by its network. Used when clients generate more keys than the table can hold. The clients of a
+ * group then share one counter. The limit still applies to the attacker, and most other clients are in another group.
  */
 export function hashGroup(
   key: KeyHash,

@@ -34,7 +34,7 @@ export type CompiledLimit = {
   readonly policy: string
 }
 
-/** Where a limit counts. `bucket` is the default for limits that name none. */
+/** Where a limit counts. `bucket` is the default for limits that specify none. */
 export type LimitPlace = {
   readonly bucket: string
   /** Separates counters with scope `worker` from those of other workers. */

@@ -2,15 +2,13 @@ import { unreachable } from '../../../shared/assert.ts'
 import type { CompiledLimit } from './compiled-limit.ts'
 import type { Charge } from '../../callers/limits/counters.ts'
 
-/** What a client is told about one limit. */
+/** The state of one limit, as reported to a client. */
 export type LimitState = {
   readonly limit: CompiledLimit
   readonly charge: Readonly<Pick<Charge, 'remaining' | 'resetMs'>>
 }
 
-/**
- * Returns the header lines that tell a client what is left. `refusing` is the limit that refused the request, or null.
- */
+/** Returns the header lines that report the remaining limits to a client. `refusing` is the limit that refused the request, or null. */
 export type LimitFields = (states: readonly LimitState[], refusing: LimitState | null) => string
 
 /** Returns the function for a family of header fields. */

@@ -16,7 +16,7 @@ export type MergedQuota = {
   /** Whether it applies only to calls of models, and whether it counts their tokens. */
   readonly isForModels: boolean
   readonly countsTokens: boolean
-  /** Whether the Consumer or its Plan brings it, not the route. */
+  /** Whether it comes from the Consumer or its Plan, not from the route. */
   readonly isConsumers: boolean
   /**
    * For a quota of a route: the client's quota of the same name, if that replaces it for some requests only. Else null.
@@ -30,9 +30,8 @@ export function holds({ spec, takenBy }: MergedQuota, context: RequestContext): 
 }
 
 /**
- * Returns a function that merges a Consumer's quotas with those of a route, and caches the result. The cluster keeps
- * one count, with one period, for each name. So the names of route quotas include their Api: another Api may use the
- * same name differently.
+ * Returns a function that merges a Consumer's quotas with those of a route, and caches the result. The cluster keeps one count, with
+ * one period, for each name. So the names of route quotas include their API: another API may use the same name differently.
  */
 export function mergedQuotas(
   own: readonly QuotaSpec[],
@@ -60,7 +59,7 @@ function unitOf(spec: QuotaSpec): Pick<MergedQuota, 'spec' | 'isForModels' | 'co
   return { spec, isForModels: isForModels(spec), countsTokens: countsTokens(spec) }
 }
 
-/** Returns whose use counts for a Consumer's quota, given the credential. */
+/** Returns the owner that a Consumer's quota is charged to, given the credential. */
 export function ownerOf(
   { counted, spec }: MergedQuota,
   { name: consumer, labels }: Consumer,

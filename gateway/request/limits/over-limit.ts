@@ -13,7 +13,7 @@ export function overReply(waitMs: number, limit: CompiledLimit | undefined): Rep
   return withRetryAfter(OVER, ms)
 }
 
-/** Releases the hold of a concurrency limit when the request is over. */
+/** Releases the hold of a concurrency limit when the request ends. */
 export function keepHold(context: RequestContext, counters: Counters, { hold }: Charge): void {
   if (hold >= 0) context.whenOver({ requestOver: () => counters.giveBack(hold) })
 }

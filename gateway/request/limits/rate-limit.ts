@@ -18,7 +18,7 @@ import { askStore, type StoredLimit } from './stored-limits.ts'
 type RateLimitOptions = {
   readonly limits?: readonly RateLimitSpec[] | undefined
   readonly headers?: Parameters<typeof limitFields>[0]
-  /** The default for limits that name none. */
+  /** The default for limits that specify none. */
   readonly bucket: string
   /** Limits of the caller's Consumer and Plans do not count here. */
   readonly isAlone?: true
@@ -110,7 +110,7 @@ function fitsCall({ ofModels }: CompiledLimit, { metering }: RequestContext): bo
 
 const NONE = { limits: [], states: [] }
 
-/** Those of the target would make the gateway's unreadable. No earlier plugin drops response headers. */
+/** The target's copies would make the gateway's unreadable. No earlier plugin drops response headers. */
 const OLD_FIELDS = ['x-ratelimit-limit', 'x-ratelimit-remaining', 'x-ratelimit-reset']
 
 function shareCounts(

@@ -25,7 +25,7 @@ export async function readCounters(
   const all: Readings[] = []
   for (const name of names) {
     const isStored = limitStore !== null && name.limit.scope === 'cluster'
-    // One after the other: many queries at once would delay the store's decisions for requests.
+    // Sequentially: many concurrent queries would delay the store's decisions for requests.
     all.push(isStored ? await readStored(name, limitStore) : readHere(name, parts))
   }
   return all

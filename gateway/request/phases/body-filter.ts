@@ -16,7 +16,7 @@ export type StreamedBody = {
   readonly end?: (pass: TakeBytes) => Reply | undefined
 }
 
-/** Filters a whole body. The target, or the client, gets nothing before. */
+/** Filters a whole body. Nothing is forwarded until it has finished. */
 export type WholeBody = {
   /** Maximum size of the body. A larger request gets 413 BODY_TOO_LARGE, a larger response 502 RESPONSE_TOO_LARGE. */
   readonly bytesMax: number

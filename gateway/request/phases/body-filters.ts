@@ -25,7 +25,7 @@ export function responseFilters(context: RequestContext): readonly BodyFilter[] 
   return filters.length === 0 ? null : filters
 }
 
-/** Whether the filters keep the length of a body, so that Content-Length stays true. */
+/** Whether the filters keep the length of a body, so that Content-Length stays correct. */
 export function keepLength(filters: readonly BodyFilter[]): boolean {
   return filters.every((filter) => !isWhole(filter) && filter.keepsLength === true)
 }

@@ -23,7 +23,7 @@ import type { CompiledUpstream } from '../../../shared/routing/types.ts'
 import { definitionKey } from '../../../shared/changes.ts'
 import { upstreamOf } from '../../../shared/routing/table.ts'
 
-/** What a worker offers to both the pipeline and plugins. */
+/** The services that a worker provides to both the pipeline and plugins. */
 export type SharedServices = {
   /** Calls `run` once, after `ms` milliseconds. The returned function cancels the call. */
   readonly after: (ms: number, run: () => void) => () => void
@@ -41,7 +41,7 @@ export type SharedServices = {
   readonly warn: (fields: object, message: string) => void
 }
 
-/** What requests need to know about the https port. */
+/** The properties of the https port that requests need. */
 type TlsServices = {
   readonly certificates: {
     requiresClient(host: string): boolean
@@ -52,7 +52,7 @@ type TlsServices = {
   readonly port: number
 }
 
-/** What a worker offers to plugins. */
+/** The services that a worker provides to plugins. */
 export type PluginServices = SharedServices & {
   /** Returns this worker's part of the plugin's service. */
   readonly service: <Part>(definition: { readonly inWorker: (...args: never[]) => Part }) => Part
@@ -100,13 +100,13 @@ export function defineService<Shared, Own extends Calls, Part extends object & W
   return service
 }
 
-/** The place of a plugin: the routes with the same set of plugins. */
+/** Where a plugin is used: the routes with the same set of plugins. */
 export type PluginSite = {
   /** The options of all plugins of these routes. */
   readonly plugins: PluginSet
-  /** Name of the Api. */
+  /** Name of the API. */
   readonly api: string
-  /** Default bucket for limits: the Api, or the route if it has limits of its own. */
+  /** Default bucket for limits: the API, or the route if it has limits of its own. */
   readonly bucket: string
   /** The authenticators of these plugins. */
   readonly authenticators: readonly Authenticator[]

@@ -2,8 +2,8 @@ import type { RequestContext } from '../context.ts'
 import { runInSlices } from '../../../shared/process/slices.ts'
 
 /**
- * Something that takes longer to make than a worker may be held up, such as the rules of a large document. It is made on first
- * use, in slices, so that other requests get their turn.
+ * A value that takes too long to compute without blocking a worker, such as the rules of a large document. It is computed on first
+ * use, in slices, so that other requests can run.
  */
 export class Preparation<T> {
   readonly #steps: () => Generator<unknown, T>
@@ -14,7 +14,7 @@ export class Preparation<T> {
     this.#steps = steps
   }
 
-  /** Null: not made yet. */
+  /** Null: not computed yet. */
   get result(): T | null {
     return this.#result
   }
@@ -28,7 +28,7 @@ export class Preparation<T> {
 
 export type Awaitable<T> = T | Promise<T>
 
-/** Continues with a request when something is made: at once, if it is there. Requests that have ended in between do not. */
+/** Continues a request once the value is ready, immediately if it already is. Skips requests that have ended meanwhile. */
 export function whenReady<T, R>(
   preparation: Preparation<T>,
   context: RequestContext,

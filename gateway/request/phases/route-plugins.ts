@@ -35,7 +35,7 @@ type Compiled = {
 
 const ORDER = [...Object.keys(UPSTREAM_PLUGINS), ...PLUGIN_NAMES]
 
-/** These know callers, or say who must be known. */
+/** These plugins authenticate callers, or configure authentication. */
 const OF_CALLERS: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
 
 /** Compiles the plugins of routes. Routes with the same set of options share the result. */
@@ -102,7 +102,7 @@ export class Plugins {
     return compiled
   }
 
-  /** What Defaults do to the response if no route matches. They check nothing then. */
+  /** The response phases of Defaults for a request that matches no route. No checks run. */
   ofNoRoute(): RoutePhases {
     const { plugins } = this.#services.current.table.defaults
     this.#use(plugins)
@@ -124,15 +124,15 @@ export class Plugins {
     this.#defaults = defaults
   }
 
-  /** Whether a plugin of the route says that the caller's credential was revoked since. */
+  /** Whether a plugin of the route reports that the caller's credential has since been revoked. */
   isRevoked(route: CompiledRoute, identity: Identity, context: RequestContext): boolean {
     const authenticators = this.of(route)?.authenticators ?? []
     return authenticators.some(({ isRevoked }) => isRevoked?.(identity, context) === true)
   }
 
   /**
-   * Plugins that know callers are taken from `before` if Defaults changed only others. Otherwise all gateways would load
-   * the keys of all issuers again, and ask again about each token.
+   * Authentication plugins are reused from `before` if Defaults changed only other plugins. Otherwise all gateways would reload the
+   * keys of all issuers, and introspect each token again.
    */
   #compile(
     place: Omit<PluginSite, 'authenticators'>,
@@ -238,7 +238,7 @@ function inOrder(
     services.shedding === null ? [] : [(context) => shedLoad(context, services)]
   const run = ORDER.flatMap((name) => {
     const check = checks.get(name) ?? []
-    // Shed load after authentication, which gives the priority, and before limits count the request.
+    // Shed load after authentication, which determines the priority, and before limits count the request.
     return name === FIRST_TO_COUNT ? [...shed, check].flat() : check
   }).flat()
   return compiled.has(AUTHENTICATION) ? run : [dropForged, ...run]

@@ -4,7 +4,7 @@ import type { CountSource } from '../../../shared/protocols/count-sum.ts'
 import type { CounterMemory } from '../../callers/limits/counter-memory.ts'
 import type { NodeCalls } from '../../control/node-calls.ts'
 
-/** What the supervisor offers to the service of a plugin. */
+/** The services that the supervisor provides to a plugin's service. */
 export type SupervisorHost = {
   /** The number of workers. */
   readonly workers: number

@@ -4,7 +4,7 @@ import type { SharedServices } from './plugin.ts'
 
 const OVERLOADED = errorReply('OVERLOADED.late')
 
-/** Refuses a share of the requests while the worker is late, by the priority of the caller's Plans: 503 OVERLOADED. */
+/** Refuses a share of the requests while the worker is overloaded, by the priority of the caller's Plans: 503 OVERLOADED. */
 export function shedLoad(
   context: RequestContext,
   { shedding, random, metrics }: SharedServices,

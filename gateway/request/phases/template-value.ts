@@ -40,7 +40,7 @@ export function compileValue(text: string, services: Services, plugin = ''): Val
       if (piece === UNUSABLE_SECRET) return UNUSABLE_SECRET
       if (typeof part !== 'string' && piece !== null && piece !== '') isEmpty = false
       value += piece ?? ''
-      // A template can name a long value a hundred times.
+      // A template can reference a long value a hundred times.
       if (value.length > HEADER_VALUE_CHARS_MAX) return null
     }
     return isEmpty ? null : value
@@ -97,7 +97,7 @@ export function variableValue({ name, of }: Variable, context: RequestContext): 
   }
 }
 
-/** With `require: all`, a key may stand before the token. */
+/** With `require: all`, a key may precede the token. */
 function claimsOf({
   identity,
   access: { others: otherIdentities },

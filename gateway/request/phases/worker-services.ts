@@ -20,7 +20,7 @@ type Running = {
 
 /** The parts of plugins' services that run in one worker. */
 export class WorkerServices {
-  /** What plugins are compiled with. */
+  /** The services that plugins are compiled with. */
   readonly services: PluginServices
   readonly #byPlugin = new Map<string, Running>()
 

@@ -29,7 +29,7 @@ export type RecordBlock = {
   readonly dropped: number
 }
 
-/** What a Recorder needs from its worker. */
+/** The dependencies of a Recorder. */
 export type RecorderDependencies = BlockSettings & {
   /** Null: the gateway writes no access log. */
   readonly log: Pick<RecordSettings, 'format' | 'sample'> | null

@@ -86,7 +86,7 @@ export function requestRecord(
   return fields === null ? record : Object.assign(record, fields)
 }
 
-/** Returns what is known about a request that was rejected before it became an exchange. */
+/** Returns the available facts about a request that was rejected before it became an exchange. */
 export function recordedRefusal(refused: RefusedRequest): Recorded {
   const { requestId, code, status, responseBytes, target } = refused
   const { clientAddress, isTls, protocol, method } = refused

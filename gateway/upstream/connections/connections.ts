@@ -14,7 +14,7 @@ import type {
 /** This thread's connections to one target, whatever the protocol. */
 type Pool = {
   call(request: UpstreamRequest, handler: UpstreamHandler): UpstreamCall
-  /** Takes no further calls. Calls in flight may finish. */
+  /** Accepts no further calls. Calls in flight may finish. */
   close(): void
 }
 
@@ -25,10 +25,7 @@ type SharedPool = {
   users: number
 }
 
-/**
- * Connects to targets over HTTP/1.1 or HTTP/2, as the upstream says. Upstreams with the same address and settings share
- * a pool.
- */
+/** Connects to targets over HTTP/1.1 or HTTP/2, as the upstream specifies. Upstreams with the same address and settings share a pool. */
 export class Connections implements UpstreamConnections {
   readonly #deadlines: Deadlines
   readonly #guard: TargetGuard

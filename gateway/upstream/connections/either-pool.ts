@@ -58,7 +58,7 @@ export class EitherPool {
     return new EitherCall(this, request, handler)
   }
 
-  /** Takes no further calls. Calls in flight may finish. */
+  /** Accepts no further calls. Calls in flight may finish. */
   close(): void {
     this.http2.close()
   }

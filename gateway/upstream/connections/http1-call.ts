@@ -10,13 +10,13 @@ import type {
   UpstreamRequest,
 } from './upstream-connection.ts'
 
-/** What a call uses of its pool. */
+/** The part of the pool that a call uses. */
 type CallPool = {
   dispatch(call: Http1Call): void
   forget(call: Http1Call): void
 }
 
-/** What a call uses of the connection that carries it. */
+/** The part of the connection that a call uses. */
 type CallConnection = {
   writeBody(bytes: Buffer, from: number, to: number): boolean
   endBody(trailers: string): void

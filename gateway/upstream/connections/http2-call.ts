@@ -20,7 +20,7 @@ import type {
   UpstreamRequest,
 } from './upstream-connection.ts'
 
-/** What a call uses of its pool. */
+/** The part of the pool that a call uses. */
 type CallPool = {
   readonly settings: Pick<PoolSettings, 'target' | 'deadlines' | 'responses'>
   readonly dispatch: (call: Http2Call) => void
@@ -89,7 +89,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     return stream.write(bytes, from, to)
   }
 
-  /** Every piece was already written. While the client owes more of the body, the target's timeout pauses. */
+  /** Every piece was already written. While we wait for more of the client's body, the target's timeout pauses. */
   flush(): void {
     const isClientsTurn = this.#phase === 'ready' || this.#phase === 'uploading'
     if (!isClientsTurn || this.#isRequestWhole) return
@@ -296,10 +296,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     else this.#stream?.resume()
   }
 
-  /**
-   * RFC 8441 5: a 2xx stands for the 101 of HTTP/1.1. The gateway adds Sec-WebSocket-Accept, since the target never got
-   * the key.
-   */
+  /** RFC 8441 5: a 2xx corresponds to the 101 of HTTP/1.1. The gateway adds Sec-WebSocket-Accept, since the target never got the key. */
   #upgrade(raw: RawFields): void {
     const list = raw.filter((_, i) => raw[i - (i % 2)] !== 'sec-websocket-accept')
     if (this.#key !== null) list.push('sec-websocket-accept', acceptOf(this.#key))
@@ -316,7 +313,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     this.onError({ code: 'UPSTREAM_BAD_RESPONSE', detail })
   }
 
-  /** Both messages are whole. The rest of the request may still wait for the target's window, but not for ever. */
+  /** Both messages are complete. The rest of the request may still wait for the target's window, but not forever. */
   #complete(): void {
     this.#stop()
     if (this.#stream?.isSent === false) this.#deadline.set(this.request.idleMs)
@@ -329,7 +326,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     this.#deadline.remove()
   }
 
-  /** After CANCEL, a target on node:http2 sees a normal end of the request. So half a request gets another code. */
+  /** After CANCEL, a target on node:http2 sees a normal end of the request. So an incomplete request gets another code. */
   #cancel(): void {
     this.#stream?.reset(this.#stream.isSent ? ERROR.CANCEL : ERROR.INTERNAL_ERROR)
   }

@@ -24,7 +24,7 @@ export class Http2Pool {
   readonly onHttp1: (() => void) | null
   readonly #connectionsMax: number
   readonly #onEmpty: () => void
-  /** Connections that take calls, oldest first. */
+  /** Connections that accept calls, oldest first. */
   readonly #ready: TargetSession[] = []
   /** Connections that only finish their calls in flight. */
   readonly #leaving = new Set<TargetSession>()
@@ -104,7 +104,7 @@ export class Http2Pool {
 
   /** A connection has a free stream. */
   onRoom(): void {
-    // A call that ends while it starts frees its stream at once. The loop below takes care of that, without recursion.
+    // A call that ends while it starts frees its stream immediately. The loop below takes care of that, without recursion.
     if (this.#isServing) return
     this.#isServing = true
     while (this.#waiting.length > 0) {
@@ -131,7 +131,7 @@ export class Http2Pool {
     this.#checkEmpty()
   }
 
-  /** Takes no further calls. Calls in flight may finish. */
+  /** Accepts no further calls. Calls in flight may finish. */
   close(): void {
     this.#isClosing = true
     // `release` removes the connection from the list.

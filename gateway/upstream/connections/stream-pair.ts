@@ -1,7 +1,7 @@
 import { duplexPair } from 'node:stream'
 import type { ByteStream } from '../../http/exchange.ts'
 
-/** Returns two streams. What is written to one can be read from the other. If one is broken off, so is the other. */
+/** Returns two streams. What is written to one can be read from the other. If one is aborted, so is the other. */
 export function streamPair(): readonly [ByteStream, ByteStream] {
   const [a, b] = duplexPair()
   breakWith(a, b)

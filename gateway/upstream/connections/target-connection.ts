@@ -26,7 +26,7 @@ export const READ_BUFFER = Buffer.allocUnsafeSlow(TARGET_READ_BYTES)
 /** `sending`: the response is complete, and the rest of the request is still being sent. */
 type Step = 'connecting' | 'idle' | 'head' | 'body' | 'sending' | 'gone'
 
-/** What a connection uses of its pool. */
+/** The part of the pool that a connection uses. */
 type ConnectionPool = {
   readonly settings: PoolSettings
   /** Whether the last response was HTTP/1.0. */
@@ -45,7 +45,7 @@ export class TargetConnection {
   readonly #request: RequestWriter
   readonly #deadline: Deadline
   readonly #age: Deadline
-  /** Past its maximum age: takes no further calls. */
+  /** Past its maximum age: accepts no further calls. */
   #isOld = false
   readonly #head: ResponseHead
   readonly #reader: HeadReader<ResponseFault>
@@ -172,7 +172,7 @@ export class TargetConnection {
     this.#awaitClient()
   }
 
-  /** Pauses the target's timeout while the client owes more of the body and the target has taken all of it so far. */
+  /** Pauses the target's timeout while we wait for more of the client's body, and the target has consumed everything so far. */
   #awaitClient(): void {
     const isClientsTurn = this.#step === 'head' || this.#step === 'sending'
     if (!isClientsTurn || this.#request.isWhole || this.#socket.writableNeedDrain) return
@@ -222,13 +222,13 @@ export class TargetConnection {
     if (this.#call === null) this.#past = 'unused'
   }
 
-  /** Takes bytes from a socket that emits `data` events. */
+  /** Handles bytes from a socket that emits `data` events. */
   readonly #onData = (bytes: Buffer): void => {
     // After an Upgrade the socket belongs to the handler.
     if (!this.#onBytes(bytes, bytes.length) && this.#step !== 'gone') this.#socket.pause()
   }
 
-  /** Takes received bytes. Returns false to stop reading until `resume`. */
+  /** Handles received bytes. Returns false to stop reading until `resume`. */
   #onBytes(bytes: Buffer, end: number): boolean {
     const call = this.#call
     if (this.#step === 'sending') {
@@ -399,8 +399,8 @@ export class TargetConnection {
   }
 
   /**
-   * Sends the rest of a request whose response is complete, then closes. The target may need long for the rest, so no
-   * other call should wait for it.
+   * Sends the rest of a request whose response is complete, then closes. The target may be slow to read the rest, so no other call
+   * should wait for it.
    */
   #closeBehind(idleMs: number): void {
     this.#call = null

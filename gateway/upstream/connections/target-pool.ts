@@ -21,7 +21,7 @@ import { WaitQueue } from './wait-queue.ts'
  */
 export class TargetPool {
   readonly settings: PoolSettings
-  /** Whether the last response was HTTP/1.0. Such a target does not know `100 Continue`. */
+  /** Whether the last response was HTTP/1.0. Such a target does not support `100 Continue`. */
   isHttp10 = false
   readonly #connectionsMax: number
   /** With the PROXY protocol, each connection belongs to one client, so it serves one call. */
@@ -81,7 +81,7 @@ export class TargetPool {
       free.take(call)
       return
     }
-    // Calls that have a connection on the way do not count.
+    // Calls whose connection is being opened do not count.
     if (this.#waiting.length - this.#connecting >= CALLS_WAITING_PER_TARGET_MAX) {
       call.onError({ code: 'UPSTREAM_BUSY', detail: 'too many calls wait for the target' })
       return
@@ -151,7 +151,7 @@ export class TargetPool {
     this.#checkEmpty()
   }
 
-  /** Takes no further calls. Calls in flight may finish. */
+  /** Accepts no further calls. Calls in flight may finish. */
   close(): void {
     this.#isClosing = true
     for (const connection of this.#idle.splice(0)) connection.close()

@@ -16,10 +16,10 @@ import type { UpstreamFailure, UpstreamRequest } from './upstream-connection.ts'
 /** Concurrent requests on one HTTP/2 connection to a target, if it allows as many. */
 const HTTP2_TARGET_STREAMS_MAX = 256
 
-/** `leaving`: takes no further calls, and closes after the last one. `closing`: waits for the target to close too. */
+/** `leaving`: accepts no further calls, and closes after the last one. `closing`: waits for the target to close too. */
 type Step = 'connecting' | 'ready' | 'leaving' | 'closing' | 'gone'
 
-/** What a connection uses of its pool. */
+/** The part of the pool that a connection uses. */
 type SessionPool = {
   readonly settings: PoolSettings
   /** Called when the target chose HTTP/1.1 in the handshake. Null: HTTP/1.1 is not offered. */
@@ -82,7 +82,7 @@ export class TargetSession implements EngineEvents {
     return streamCount < Math.min(peer.streamsMax, HTTP2_TARGET_STREAMS_MAX)
   }
 
-  /** Whether the target takes WebSocket on a stream (RFC 8441 3). */
+  /** Whether the target accepts WebSocket on a stream (RFC 8441 3). */
   get takesWebSocket(): boolean {
     return this.#engine.peer.takesConnectProtocol
   }
@@ -122,7 +122,7 @@ export class TargetSession implements EngineEvents {
     this.#engine.ping()
   }
 
-  /** Takes no further calls. Calls in flight may finish. */
+  /** Accepts no further calls. Calls in flight may finish. */
   release(): void {
     if (this.#step === 'connecting') this.#destroy('given up')
     if (this.#step !== 'ready') return
@@ -189,7 +189,7 @@ export class TargetSession implements EngineEvents {
       this.#fail('UPSTREAM_PROTOCOL', 'the target did not agree to speak HTTP/2')
       return
     }
-    // Twice the limits. A head slightly over them still reaches the call, which can say what was wrong.
+    // Twice the limits. A head slightly over them still reaches the call, which can report the problem.
     const { headBytesMax, headFieldsMax } = responses.bounds
     const listBytesMax = 2 * (headBytesMax + 32 * headFieldsMax)
     const options = { headBytesMax: listBytesMax, unread: UNREAD, now: deadlines.now }
@@ -232,7 +232,7 @@ export class TargetSession implements EngineEvents {
       this.#fail(code, detail)
       return
     }
-    // Calls replay first, so that a closing pool does not take itself for empty.
+    // Calls replay first, so that a closing pool does not consider itself empty.
     this.#stop()
     this.#pool.onGone(this)
   }

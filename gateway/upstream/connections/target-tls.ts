@@ -18,9 +18,9 @@ export type TargetTls = {
 }
 
 /**
- * Builds the TLS options. The target's certificate must match `serverName`, unless the upstream says otherwise. Throws
- * the system's error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for a file that the guard
- * denies, and for the certificate of a node or gateway.
+ * Builds the TLS options. The target's certificate must match `serverName`, unless the upstream overrides that. Throws the system's
+ * error if a certificate file cannot be read or used. Throws UPSTREAM_DENIED for a file that the guard denies, and for the certificate
+ * of a node or gateway.
  */
 export function targetTls(
   tls: UpstreamTls | null,
@@ -43,8 +43,8 @@ export function targetTls(
 type PairFiles = NonNullable<UpstreamTls['clientCertificate']>
 
 /**
- * Reads a client certificate whose files a definition names. The certificate of a node or gateway is refused: with it,
- * clients could call the control plane as that process.
+ * Reads a client certificate whose files a definition specifies. The certificate of a node or gateway is refused: with it, clients
+ * could call the control plane as that process.
  */
 function readPair(
   { certFile, keyFile }: PairFiles,

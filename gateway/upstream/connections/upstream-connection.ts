@@ -29,7 +29,7 @@ export type UpstreamRequest = {
   readonly firstByteMs: number
   /** Timeout between two pieces of a body: of the response, or of a request that continues after the response. */
   readonly idleMs: number
-  /** The request that is forwarded, for an internal Api. Null: it has none. */
+  /** The request that is forwarded, for an internal API. Null: it has none. */
   readonly context: { readonly exchange: Exchange } | null
 }
 
@@ -41,11 +41,11 @@ export type UpstreamFailure = {
 }
 
 /**
- * Events of a call, in this order: `onReady`, `onStart`, `onData`, then exactly one of `onEnd`, `onUpgrade` or
- * `onError`. `onError` may come at any time. Nothing follows it, and nothing follows `abort`.
+ * Events of a call, in this order: `onReady`, `onStart`, `onData`, then exactly one of `onEnd`, `onUpgrade` or `onError`. `onError`
+ * may come at any time. Nothing follows it, and nothing follows `abort`.
  *
- * A response may be complete before its request. The target may still read on, so the call keeps taking the body after
- * `onEnd`. It is then over with `end`, `abort` or `onError`, which says that the target takes no more.
+ * A response may be complete before its request. The target may keep reading, so the call still accepts the body after `onEnd`. It
+ * then finishes with `end`, `abort`, or `onError` if the target accepts no more.
  */
 export type UpstreamHandler = {
   /** The connection is open and the head was written. From here on the target may have seen the request. */
@@ -82,7 +82,7 @@ export type UpstreamCall = {
    * copied or sent before it returns.
    */
   write(bytes: Buffer, from: number, to: number): boolean
-  /** Sends what was written. Call it when no more of the body is there for now. */
+  /** Sends what was written. Call it when no more of the body is available for now. */
   flush(): void
   /** Ends the request body. `trailers` has the format of the request's `lines`, or is empty. */
   end(trailers: string): void

@@ -30,7 +30,7 @@ export class WaitQueue<T extends Waiting> {
   }) {
     this.#deadlines = parts.deadlines
     this.#deadline = parts.deadlines.create(this)
-    // Longer than the connect timeout, because the error of a failed connect says more.
+    // Longer than the connect timeout, because the error of a failed connect is more informative.
     this.#limitMs = Math.max(CALL_WAIT_MS_MAX, 2 * parts.connectMs)
     this.#onLate = parts.onLate
   }

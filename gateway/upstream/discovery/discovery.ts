@@ -40,7 +40,7 @@ export class Discovery {
     return this.#known.endpoints
   }
 
-  /** Whether a call may wait for the first lookup: it is still in progress, and the queue has room. */
+  /** Whether a call may wait for the first lookup: it is still in progress, and the queue is not full. */
   get mayWait(): boolean {
     return !this.#hasAsked && this.#waiting.size < CALLS_WAITING_PER_TARGET_MAX
   }

@@ -7,9 +7,9 @@ export type ReadList =
   | { readonly ok: false; readonly reason: string }
 
 /**
- * Reads a list of endpoints from JSON text. An item is text (`host:port` or a URL), or an object with host, port and
- * weight at the configured paths. One unreadable item rejects the whole list: half of the targets would be wrong.
- * Reasons name the place, never the content.
+ * Reads a list of endpoints from JSON text. An item is text (`host:port` or a URL), or an object with host, port and weight at the
+ * configured paths. One unreadable item rejects the whole list: half of the targets would be wrong. Reasons give the location, never
+ * the content.
  */
 export function readEndpointList(text: string, options: ListOptions): ReadList {
   let document: unknown

@@ -1,6 +1,6 @@
 /** Time that a DNS record is cached, regardless of its TTL. @limit Upstreams */
 const DNS_TTL_MS_MAX = 86_400_000
-/** How long a negative DNS response is cached if the zone does not say. */
+/** How long a negative DNS response is cached if the zone specifies no time. */
 const DNS_NEGATIVE_MS_DEFAULT = 5_000
 /** CNAME records followed within one response. */
 const DNS_CHAIN_MAX = 16
@@ -47,8 +47,8 @@ export function isTruncated({ flags = 0 }: DnsMessage): boolean {
 }
 
 /**
- * Reads the response to a query for `name` and `type`, and follows aliases. Its lifetime is the shortest TTL on the way
- * (RFC 1035 3.2.1). A negative result lives as long as the zone says (RFC 2308 5).
+ * Reads the response to a query for `name` and `type`, and follows aliases. Its lifetime is the shortest TTL on the way (RFC 1035
+ * 3.2.1). A negative result lives as long as the zone specifies (RFC 2308 5).
  */
 export function readResponse(
   message: DnsMessage,
@@ -87,7 +87,7 @@ function ttlMs(seconds: number): number {
   return Math.min(seconds * 1_000, DNS_TTL_MS_MAX)
 }
 
-/** Joins the results for IPv4 and IPv6. Addresses of either count. `nothing` is certain only if both say so. */
+/** Joins the results for IPv4 and IPv6. Addresses of either count. `nothing` is certain only if both report it. */
 export function joinOutcomes<T>(outcomes: readonly DnsOutcome<T>[]): DnsOutcome<T> {
   const found = outcomes.filter((outcome) => outcome.type === 'found')
   if (found.length > 0) {
@@ -100,7 +100,7 @@ export function joinOutcomes<T>(outcomes: readonly DnsOutcome<T>[]): DnsOutcome<
   return { type: 'nothing', ttlMs: Math.min(...nothing.map((outcome) => outcome.ttlMs)) }
 }
 
-/** Returns the services with the best priority (RFC 2782). The others are only for when these are gone. */
+/** Returns the services with the best priority (RFC 2782). The others are only fallbacks. */
 export function bestServices(services: readonly DnsService[]): readonly DnsService[] {
   const best = Math.min(...services.map(({ priority }) => priority))
   // The target "." means that there is no such service.

@@ -13,7 +13,7 @@ export type Probe = (
   signal: AbortSignal,
 ) => Promise<string | null>
 
-/** Share of the interval by which checks vary, so that many upstreams and workers do not check in step. */
+/** Share of the interval by which checks vary, so that many upstreams and workers do not check simultaneously. */
 const JITTER = 0.1
 
 /**
@@ -53,7 +53,7 @@ class TargetWatch {
     this.#check = asked.active
     this.#parts = parts
     const { checkedAtMs } = asked.target.state
-    // A config change must not trigger checks at once: 10,000 changes would flood the target.
+    // A config change must not trigger checks immediately: 10,000 changes would flood the target.
     const waitMs = checkedAtMs === null ? 0 : checkedAtMs + asked.active.intervalMs - parts.now()
     this.#after(Math.max(0, waitMs))
   }

@@ -2,8 +2,8 @@ import type { ActiveCheck } from '../../../shared/routing/types.ts'
 import type { TargetState } from '../target-state.ts'
 
 /**
- * Records the result of an active check: null if it passed, or the reason it failed. Returns whether the target went up
- * or down. That takes as many equal results in a row as the check requires.
+ * Records the result of an active check: null if it passed, or the reason it failed. Returns whether the target went up or down. That
+ * needs as many consecutive equal results as the check requires.
  */
 export function takeVerdict(
   state: TargetState,
@@ -18,7 +18,7 @@ export function takeVerdict(
     if (state.isUp || state.checksInRow < check.healthyAfter) return false
     state.isUp = true
     state.upSinceMs = nowMs
-    // Its failures before it went down say nothing about now.
+    // Failures from before it went down are no longer relevant.
     state.ejectedUntilMs = 0
     state.failuresInRow = 0
     return true

@@ -29,8 +29,8 @@ const OPTIONS = {
 } as const
 
 /**
- * Sends one request over HTTP/2, and closes the socket afterwards. Returns the response, or the reason why there is
- * none. Throws the error of the socket, and when the check's time is over.
+ * Sends one request over HTTP/2, and closes the socket afterwards. Returns the response, or the reason why there is none. Throws the
+ * error of the socket, and when the check times out.
  */
 export async function askHttp2(
   { target, check, signal }: Checked,

@@ -7,7 +7,7 @@ import type { Probe } from './health-checks.ts'
 import { probeHttp } from './http-probe.ts'
 import type { Checked } from './probe-session.ts'
 
-/** Returns the probe that checks targets as their settings say. */
+/** Returns the probe that checks targets according to their settings. */
 export function targetProbe(guard: TargetGuard): Probe {
   return (target, check, signal) => probeTarget({ guard, target, check, signal })
 }

@@ -11,7 +11,7 @@ import { KeyHash } from '../../../shared/callers/key-hash.ts'
 /** Valid credentials that a worker remembers, with their client address. */
 const GOOD_CREDENTIALS_MAX = 10_000
 
-/** How many failed attempts an address has, and the time in which they refill. */
+/** How many failed attempts an address is allowed, and the time in which they refill. */
 export type AttemptOptions = { readonly limit: number; readonly windowMs: number }
 
 /**
@@ -40,7 +40,7 @@ export class Attempts {
       /** Counters used only for attempts, so that rate limits cannot fill them. */
       readonly counters: Counters
       readonly steadyMs: () => number
-      /** Called when an attempt was counted in a shared counter, because there was no room for its own. */
+      /** Called when an attempt was counted in a shared counter, because no individual counter was free. */
       readonly onFull: () => void
     },
   ) {
@@ -84,10 +84,10 @@ export class Attempts {
     return refusing < 0 ? 0 : counters.waitMs
   }
 
-  /** Records a valid credential. Returns how many milliseconds the address is blocked all the same, or 0. */
+  /** Records a valid credential. Returns how many milliseconds the address is blocked regardless, or 0. */
   succeeded(identity: Identity, address: string): number {
     const { key } = identity
-    // Clients mostly return from the same address.
+    // Clients usually return from the same address.
     if (key === '' || (identity.goodFrom === address && identity.goodFor === this)) return 0
     const place = this.#placeOf(key, address)
     const { a, b } = this.#hash

@@ -9,7 +9,7 @@ import {
 } from '../../../gateway/plugin.ts'
 import { claimText } from '../../../shared/callers/claims.ts'
 
-/** Header fields that tell a target who the client is. */
+/** Header fields that identify the client to a target. */
 type IdentityFields = {
   /** Removes the same fields from the client's request, since they would be forged. */
   readonly strip: (context: RequestContext) => void
@@ -17,8 +17,7 @@ type IdentityFields = {
 }
 
 /**
- * Returns the fields of the options, and the default ones where the options name no other. Clients can send neither:
- * see `dropForged`.
+ * Returns the fields of the options, and the default ones where the options specify no other. Clients can send neither: see `dropForged`.
  */
 export function identityFields(headers: AuthenticationOptions['headers']): IdentityFields {
   const consumerField = headers?.consumer ?? 'X-Consumer-Name'

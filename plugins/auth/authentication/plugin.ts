@@ -28,7 +28,7 @@ import { comparePeople } from './same-person.ts'
 import { identityFields } from './identity-fields.ts'
 import { service } from './service.ts'
 
-/** Failed logins that an address may make, and the time after which it has all of them again. */
+/** Failed logins allowed per address, and the time in which the allowance refills. */
 const FAILED_CREDENTIALS_DEFAULT = 20
 const FAILED_CREDENTIALS_MS = 60_000
 
@@ -60,7 +60,7 @@ function authentication(
 
   function nobody(context: RequestContext): StageResult {
     const isOptional = options.require === 'none' || authenticators.length === 0
-    // The Api that calls this one may have found out who the caller is.
+    // The calling API may have authenticated the caller.
     if (context.identity !== null && (isOptional || options.anonymous !== undefined)) {
       return admit(context, context.identity)
     }
@@ -150,7 +150,7 @@ type Admission = {
   /** Returns the response for invalid credentials, and counts the attempt. */
   readonly refuse: (context: RequestContext, reply: Reply) => Reply
   readonly lockout: Lockout
-  /** Removes headers with which a client tries to pass as somebody else. */
+  /** Removes headers with which a client tries to impersonate another. */
   readonly strip: (context: RequestContext) => void
 }
 

@@ -11,8 +11,8 @@ import { pluginsOf, type CompiledDefaults } from '../../../shared/routing/table.
 const LOGIN: readonly string[] = [AUTHENTICATION, ...AUTHENTICATORS]
 
 /**
- * Whether an internal Api asks for callers exactly as the Api that calls it. Then a credential is checked once: a signature could not
- * be used twice, nor fit a path that was rewritten.
+ * Whether an internal API has exactly the same authentication as the API that calls it. A credential is then checked only once: a
+ * signature cannot be used twice, and would not match a rewritten path.
  */
 function hasSameLogin(
   { calledBy, route }: Pick<RequestContext, 'calledBy' | 'route'>,
@@ -25,10 +25,7 @@ function hasSameLogin(
   return LOGIN.every((name) => sameJson(before[name], now[name]))
 }
 
-/**
- * The caller, if another Api calls this one and has checked the same credentials. Null: they are checked here, and the Apis that call
- * this one hear of it.
- */
+/** The caller, if the calling API has checked the same credentials. Null: they are checked here, and the calling APIs are notified. */
 export function knownBefore(context: RequestContext, defaults: CompiledDefaults): Identity | null {
   if (context.identity !== null && hasSameLogin(context, defaults)) return context.identity
   markAsPersonal(context)

@@ -11,9 +11,8 @@ type Trust = Parameters<typeof verifiedClaimAt>[2]
 export type Compare = (a: Identity, b: Identity) => Reply | null
 
 /**
- * Two credentials belong to the same person if they have the same Consumer. Without Consumers, the issuer and subject
- * of both tokens must be equal. `claim` names a claim to compare instead, even within one Consumer. False: any two may come
- * together.
+ * Two credentials belong to the same person if they have the same Consumer. Without Consumers, the issuer and subject of both tokens
+ * must be equal. `claim` specifies a claim to compare instead, even within one Consumer. False: any two may be combined.
  */
 export function comparePeople(claim: string | false | undefined, trust: Trust): Compare {
   if (claim === false) return () => null

@@ -2,13 +2,11 @@ import { argon2, randomBytes, timingSafeEqual } from 'node:crypto'
 import type { Argon2Hash } from '../../../shared/callers/argon2-hash.ts'
 import { assert } from '../../../shared/assert.ts'
 
-/** Passwords that a worker compares at once, and those that wait. */
+/** Password comparisons that a worker runs concurrently, and that may be queued. */
 export const PASSWORDS_AT_ONCE_MAX = 2
 export const PASSWORDS_WAITING_MAX = 64
 
-/**
- * Verifies passwords off the event loop. Only a few at once, because each one needs memory and a thread for a while.
- */
+/** Verifies passwords off the event loop. Only a few at a time, because each one needs memory and a thread for a while. */
 export class Passwords {
   #underWay = 0
   readonly #waiting: (() => void)[] = []

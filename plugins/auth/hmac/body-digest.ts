@@ -49,7 +49,7 @@ export class BodyDigest {
     this.#hash = createHash(expected.algorithm)
   }
 
-  /** Takes a piece, and writes all that may pass. Returns whether more may come. */
+  /** Accepts a piece, and writes the bytes that may pass. Returns false to pause the sender. */
   pass(
     { bytes, from, to }: { readonly bytes: Buffer; readonly from: number; readonly to: number },
     write: (bytes: Buffer, from: number, to: number) => boolean,

@@ -17,7 +17,7 @@ export class Nonces {
     this.#worker = worker
   }
 
-  /** Marks the nonce of a key as used for `forMs`. Returns `used` if it already was, and `full` if there is no room. */
+  /** Marks the nonce of a key as used for `forMs`. Returns `used` if it already was, and `full` if the table is full. */
   take(
     keyId: string,
     nonce: string,

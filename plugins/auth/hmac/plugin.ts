@@ -142,9 +142,7 @@ function isGood({ algorithm, base, signature }: GivenSignature, secret: string):
   return made.length === signature.length && timingSafeEqual(made, signature)
 }
 
-/**
- * If the digest is signed, has the body checked against it. An empty body is checked at once. Null: no error so far.
- */
+/** If the digest is signed, arranges to check the body against it. An empty body is checked immediately. Null: no error so far. */
 function bodyOf(
   { covered }: GivenSignature,
   context: RequestContext,

@@ -93,7 +93,7 @@ export function jwt(
     const headerType = options.type === undefined ? verified.headerType : undefined
     if (!isAccessToken(claims, options, headerType)) return TOKEN_REPLIES.otherType
     if (isRevoked(claims)) return TOKEN_REPLIES.revoked
-    // If keys changed during the verification, do not cache the result: it may rest on an old key.
+    // If keys changed during the verification, do not cache the result: it may depend on an old key.
     const untilMs = before === currentStamp() ? goodUntilMs(claims, rules, nowMs) : nowMs
     return admitted(context, known.keep(hashed, { claims, untilMs, chars: token.length }))
   }

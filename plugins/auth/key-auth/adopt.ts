@@ -27,8 +27,8 @@ const UNAVAILABLE = errorReply('IDENTITY_UNAVAILABLE')
 const LAST_FOUR_CHARS_MIN = 16
 
 /**
- * Returns a function that has an unknown key adopted. It resolves with null once this gateway knows the key, or with the
- * response for the client: `refused` only if the old gateway has refused the key. Null: the key cannot be adopted.
+ * Returns a function that adopts an unknown key. It resolves with null once this gateway knows the key, or with the response for the
+ * client: `refused` only if the old gateway has refused the key. Null: the key cannot be adopted.
  */
 export function keyAdoption(
   { url, until, pattern = '[A-Za-z0-9_-]+' }: AdoptOptions,

@@ -4,7 +4,7 @@ import { cookieNameSchema, headerNameSchema } from '../../../shared/definitions/
 import { PLANS_PER_CONSUMER_MAX, REGEX_CHARS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
-/** Authenticates clients by an API key. Places are checked in the order header, query, cookie, basic. */
+/** Authenticates clients by an API key. Locations are checked in the order header, query, cookie, basic. */
 const keyAuthSchema = z.strictObject({
   header: z
     .union([headerNameSchema, z.array(headerNameSchema).min(1).max(8), z.literal(false)])

@@ -7,12 +7,12 @@ import { defineService, type SupervisorHost } from '../../../gateway/plugin.ts'
 /** Keys of an old gateway that a gateway adopts at the same time, and how long each step of that may take. */
 const ADOPTIONS_UNDER_WAY_MAX = 200
 const ADOPTION_MS_MAX = 5_000
-/** What the old gateway said about keys: how many answers a gateway remembers, and how long. */
+/** Number and lifetime of the old gateway's cached verdicts on keys. */
 const ADOPTION_VERDICTS_MAX = 100_000
 const ADOPTION_VERDICT_MS = 60_000
 const RESPONSE_BYTES_MAX = 64 * 1_024
 
-/** What the old gateway is asked about a key, and what the cluster gets to know of it. */
+/** The query to the old gateway about a key, and the data that the cluster receives. */
 export type AdoptionRequest = {
   readonly adoption: Adoption
   /** `adopt.url`, with the key in its query if the client sent it there. */
@@ -22,8 +22,8 @@ export type AdoptionRequest = {
 }
 
 /**
- * adopted: this gateway knows the key now. refused: the old gateway does not accept it. unavailable: that could not be found
- * out, or not be stored.
+ * adopted: this gateway knows the key now. refused: the old gateway does not accept it. unavailable: the verdict could not be obtained
+ * or stored.
  */
 export type AdoptionOutcome = 'adopted' | 'refused' | 'unavailable'
 
@@ -38,15 +38,15 @@ export const service = defineService({
   }),
 })
 
-/** What the old gateway said about a key. */
+/** The old gateway's verdict on a key. */
 type Verdict = { readonly isGood: boolean; readonly untilMs: number }
 
 /**
- * Adopts keys of an old gateway, for all workers. It asks the old gateway about a key, has a node store a Consumer for it, and
- * waits until the workers know that Consumer.
+ * Adopts keys of an old gateway, for all workers. It asks the old gateway about a key, has a node store a Consumer for it, and waits
+ * until the workers know that Consumer.
  *
- * Several requests with one key share one attempt. Verdicts are remembered for a while, so neither a wrong key nor an
- * unreachable node makes the old gateway answer twice.
+ * Several requests with one key share one attempt. Verdicts are remembered for a while, so neither a wrong key nor an unreachable node
+ * causes repeated queries to the old gateway.
  */
 class KeyAdopter {
   readonly #host: SupervisorHost

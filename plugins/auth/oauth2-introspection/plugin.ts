@@ -81,7 +81,7 @@ class Introspection {
     if (token === '') return TOKEN_REPLIES.invalid
     const { secrets, epochMs } = this.#parts
     const nowMs = epochMs()
-    // What was cached while the clock was ahead would stay for too long.
+    // Entries cached while the clock was ahead would stay too long.
     const isSetBack = nowMs < this.#lastMs - SET_BACK_MS_MAX
     this.#lastMs = nowMs
     if (this.#version !== secrets.version || isSetBack) {

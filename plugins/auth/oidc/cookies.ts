@@ -24,7 +24,7 @@ export class CookieSeal {
     return Buffer.concat([...sealed, cipher.getAuthTag()]).toString('base64url')
   }
 
-  /** Returns what `seal` got for the same purpose. Null for anything else. */
+  /** Returns the value that `seal` encrypted for the same purpose. Null for anything else. */
   open(purpose: string, text: string): unknown {
     const bytes = Buffer.from(text, 'base64url')
     if (bytes.length < NONCE_BYTES + TAG_BYTES) return null

@@ -4,7 +4,7 @@ import { Counters, type CounterMemory, type Rule } from '../../../gateway/plugin
 /** Sessions that were ended by a logout, shared by all threads of a gateway. */
 export type EndedMemory = {
   readonly counters: CounterMemory
-  /** Goes up with each ended session. */
+  /** Increments with each ended session. */
   readonly version: Int32Array
 }
 

@@ -139,9 +139,7 @@ export class ProviderClient {
     }
   }
 
-  /**
-   * Whether the client secret may be sent to the provider's token endpoint. A provider can name one on another host.
-   */
+  /** Whether the client secret may be sent to the provider's token endpoint. A provider can specify one on another host. */
   mayAskForTokens({ tokenEndpoint }: Provider): boolean {
     return this.#options.clientSecret === undefined || this.#secretFor(tokenEndpoint) !== null
   }

@@ -59,7 +59,7 @@ export class SessionKeeper {
     return this.#own.tell(position, sum, earliestMs())
   }
 
-  /** Takes the ended sessions out of a node's message, and returns the other counts. */
+  /** Extracts the ended sessions from a node's message, and returns the other counts. */
   hear(counts: readonly Counted[]): readonly Counted[] {
     const nowMs = earliestMs()
     const latestMs = Math.max(Date.now(), steadyMs())

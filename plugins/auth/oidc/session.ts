@@ -37,7 +37,7 @@ export function sessionKey(
   const text = JSON.stringify([context, claims['sub'], endsAtMs])
   const digest = createHash('sha256').update(text).digest()
   const [a, b] = [digest.readInt32LE(0), digest.readInt32LE(4)]
-  // Must not look like a key that clients can make up.
+  // Must not look like a client-chosen key.
   return { a: isMadeUp(a, b) ? a ^ 1 : a, b }
 }
 

@@ -68,7 +68,7 @@ export type TokenPlaces = {
 /** Returns the token places for the options of a plugin. */
 export function tokenPlaces({ header, query, cookie, keep }: TokenPlaceOptions): TokenPlaces {
   const name = header === false ? null : (header ?? 'Authorization').toLowerCase()
-  // Authorization may carry another kind of credential, which has a space behind its scheme.
+  // Authorization may carry another kind of credential, which has a space after its scheme.
   const isBare = (field: string): boolean =>
     name !== 'authorization' || (header !== undefined && !field.includes(' '))
   const fields = name === null ? [] : [name]

@@ -53,7 +53,7 @@ export function metadataIn({ status, body }: RemoteResponse, issuer: string): Cl
   throw new Error(`the metadata names the issuer ${named}, which must equal "${issuer}"`)
 }
 
-/** Returns a URL from the metadata. Throws if it is missing, or if an https issuer names a URL without TLS. */
+/** Returns a URL from the metadata. Throws if it is missing, or if an https issuer specifies a URL without TLS. */
 export function urlIn(metadata: Claims, name: string): string {
   const url = URL.parse(String(metadata[name]))
   const allowsHttp = /^http:/i.test(String(metadata['issuer']))

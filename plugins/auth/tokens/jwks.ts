@@ -17,7 +17,7 @@ const REMOTE_DOCUMENTS_MAX = 1_000
 type KeySet = RemoteDocument<readonly TokenKey[]>
 
 type KeySetOptions = DocumentOptions & {
-  /** `url` is an issuer, whose metadata names the key set. */
+  /** `url` is an issuer, whose metadata references the key set. */
   readonly isIssuer?: boolean
   /** Authorities to trust, as PEM. */
   readonly ca?: string | undefined

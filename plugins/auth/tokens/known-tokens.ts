@@ -17,14 +17,14 @@ type Known = {
   version: number
 }
 
-/** The hash that stands for a token in memory. It cannot be used as a token. */
+/** The hash that represents a token in memory. It cannot be used as a token. */
 export function tokenHash(token: string): string {
   return hash('sha256', token, 'base64')
 }
 
 /**
- * Caches valid tokens by their hash, so that most requests need no signature check. Bounded in number and size; the
- * oldest go first. After any change of a Consumer, the client of a token is looked up again.
+ * Caches valid tokens by their hash, so that most requests need no signature check. Bounded in number and size; the oldest are evicted
+ * first. After any change of a Consumer, the client of a token is looked up again.
  */
 export class KnownTokens {
   readonly #identify: Identify

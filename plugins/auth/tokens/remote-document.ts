@@ -1,7 +1,7 @@
 import { backoffMs } from '../../../shared/backoff.ts'
 import { REMOTE_RETRY_MS_MIN } from '../limits.ts'
 
-/** Shortest time between two fetches of an issuer's keys when a token names an unknown one. */
+/** Shortest time between two fetches of an issuer's keys when a token references an unknown one. */
 const KEY_ROTATION_MS = 10_000
 const REMOTE_RETRY_MS_MAX = 30_000
 
@@ -14,7 +14,7 @@ export type DocumentOptions = {
   readonly timeoutMs: number
 }
 
-/** What a remote document needs. */
+/** The dependencies of a remote document. */
 type DocumentParts<T> = {
   readonly options: DocumentOptions
   /** Loads the document. Rejects if that fails, or if the content is invalid. */
@@ -67,8 +67,8 @@ export class RemoteDocument<T> {
   }
 
   /**
-   * Returns a newer version, for a caller that misses something in the current one. Loads at most once per
-   * KEY_ROTATION_MS. Null if nothing newer than `loads` is available: then the missing part may still exist.
+   * Returns a newer version, for a caller that cannot find something in the current one. Loads at most once per KEY_ROTATION_MS. Null
+   * if nothing newer than `loads` is available: then the missing part may still exist.
    */
   async getNewer(loads: number): Promise<T | null> {
     const mayLoad = this.#sinceMs(this.#triedAtMs) >= KEY_ROTATION_MS || this.#loading !== null

@@ -18,7 +18,7 @@ import {
   type Claims,
 } from '../../../shared/callers/claims.ts'
 
-/** What plugins that authenticate by token need from the gateway. */
+/** The dependencies of plugins that authenticate by token. */
 export type TokenParts = Pick<
   PluginServices,
   'consumers' | 'secrets' | 'guard' | 'epochMs' | 'warn'
@@ -29,8 +29,8 @@ export type TokenParts = Pick<
 export type Identify = (claims: Claims) => Identity | Reply
 
 /**
- * Returns the function that identifies clients by claims, as the options say. It is pure: after a Consumer changed, the
- * same claims are evaluated again.
+ * Returns the function that identifies clients by claims, according to the options. It is pure: after a Consumer changed, the same
+ * claims are evaluated again.
  */
 export function identifier(options: ClaimUseOptions, consumers: Consumers): Identify {
   const wanted = Object.entries(options.claims ?? {})

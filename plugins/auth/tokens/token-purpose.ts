@@ -8,8 +8,8 @@ const ACCESS_TYPE = /^(?:bearer|dpop|jwt|access|access[_-]?token|urn:.*:(?:acces
 const OTHER_TYPE = /^(?:refresh|offline|id|logout)(?:[_-]?token)?$/
 
 /**
- * Whether a token is an access token, as far as it says so (RFC 8725 3.11). `headerType` is `typ` of a JWT's header. An ID token
- * without such a mark differs only in its audience.
+ * Whether a token is an access token, as far as it declares its type (RFC 8725 3.11). `headerType` is `typ` of a JWT's header. An ID
+ * token without such a mark differs only in its audience.
  */
 export function isAccessToken(
   claims: Claims,

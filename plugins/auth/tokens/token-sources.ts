@@ -10,11 +10,11 @@ import type { TokenParts } from './token-identity.ts'
  */
 export type FoundKeys = readonly TokenKey[] | 'unavailable' | 'unusable'
 
-/** For which tokens the keys of a source are. */
+/** The tokens that a source's keys apply to. */
 type TokensOf = {
   /** Issuers whose tokens these keys verify. Null: any. */
   readonly issuers: readonly string[] | null
-  /** Replaces the audiences of the rules. Null: those count. */
+  /** Overrides the audiences of the rules. Null: those apply. */
   readonly audiences: readonly string[] | null
   /** Values that tokens must have, in their claims or their header. */
   readonly claims?: Readonly<Record<string, string>> | undefined

@@ -3,10 +3,10 @@ import { KEY_OWNER, secondsOf, type Claims } from '../../../shared/callers/claim
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
 
-/** Keys that we try for a token that does not name its key. */
+/** Keys that we try for a token that does not identify its key. */
 const TOKEN_KEYS_TRIED_MAX = 16
 
-/** What a token must fulfil. */
+/** The requirements for a token. */
 export type TokenRules = {
   /** Null: every algorithm that fits the type of key. */
   readonly algorithms: ReadonlySet<string> | null
@@ -73,7 +73,7 @@ export async function verifyToken(
   return { type: failure }
 }
 
-/** Who made a token, and for whom. */
+/** The issuer and audiences of a token. */
 type Addressed = {
   readonly issuer: string | null
   readonly audiences: readonly unknown[]
@@ -175,7 +175,7 @@ async function tryKey(
   }
 }
 
-/** Refuses a token from the future, whose issuer has a wrong clock or which is forged, and one that expires too late. */
+/** Rejects a token issued in the future (forged, or from an issuer with a wrong clock), and one that expires too late. */
 function hasGoodTimes(
   claims: Claims,
   { skewSeconds, expiresWithinSeconds }: TokenRules,

@@ -12,32 +12,32 @@ import { readerOf } from '../policy/field-lines.ts'
 import type { CacheRequest } from '../policy/types.ts'
 import { manifest } from '../manifest.ts'
 
-/** The plugin as a route has it. */
+/** The plugin as compiled for a route. */
 export type CacheRoute = {
   readonly api: string
   readonly options: CacheSettings
   /** The templates of the key. */
   readonly key: readonly Value[]
-  /** The owner of responses to requests without a caller and credentials. */
+  /** The owner of responses to requests with no caller and no credentials. */
   readonly nobody: string
-  /** Stands for what plugins tell the target. */
+  /** Digest of the data that plugins send to the target. */
   readonly told: string
-  /** Identifies the caller by everything that the target is told. Null: it is told nothing. */
+  /** Identifies the caller by all identity data that the target receives. Null: it receives none. */
   readonly callerOf: (context: RequestContext) => string | null
 }
 
-/** A request that a stored response may answer. */
+/** A cache request: one that may be served from a stored response. */
 export type Asked = {
   readonly context: RequestContext
   readonly forwarder: Forwarder
   readonly route: CacheRoute
   readonly request: CacheRequest
-  /** It has no credentials, conditions or directives: a fresh response for all answers it as it is. */
+  /** It has no credentials, conditions or directives, so a fresh public response can be sent unchanged. */
   readonly isPlain: boolean
   readonly url: string
-  /** What all responses for the URL are stored under. */
+  /** The base key of all responses for the URL. */
   readonly key: string
-  /** How often it was looked up again, because a response was not for it. */
+  /** Number of repeated lookups after a response did not match this request. */
   tries: number
 }
 
@@ -62,7 +62,7 @@ export function askedOf(route: CacheRoute, context: RequestContext, forwarder: F
   }
 }
 
-/** Fields that decide whether and how a stored response answers. Most requests for cached responses have none of them. */
+/** Fields that affect whether and how a stored response is used. Most requests for cached responses have none of them. */
 const TELLING = [
   'authorization',
   'cache-control',
@@ -76,14 +76,14 @@ const TELLING = [
 ]
 const IN_LINES = new RegExp(`^(?:${TELLING.join('|')}):`, 'im')
 
-/** Whether the target gets none of the fields that decide. */
+/** Whether the request to the target has none of these fields. */
 function isPlain({ exchange, outgoing: { added } }: RequestContext): boolean {
   const { fields } = exchange
   for (let at = 0; at < fields.count; at++) if (fields.isNamed(at, TELLING)) return false
   return added === '' || !IN_LINES.test(added)
 }
 
-/** What the target gets of a request, as the policy sees it. */
+/** The request to the target, in the form that the policy uses. */
 function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean): CacheRequest {
   const read = readerOf(
     context.outgoing.secrets?.hashed(context.outgoing.lines) ?? context.outgoing.lines,
@@ -97,7 +97,7 @@ function requestOf(route: CacheRoute, context: RequestContext, isBare: boolean):
   }
 }
 
-/** Whether credentials for the target are all from the gateway. */
+/** Whether all credentials for the target were added by the gateway. */
 function isOfGateway(
   credentials: string | undefined,
   { exchange, outgoing: { added, secrets } }: RequestContext,
@@ -106,7 +106,7 @@ function isOfGateway(
   return credentials === readerOf(secrets?.hashed(added) ?? added)('authorization')
 }
 
-/** The URL that a client called, without credentials in its query. */
+/** The URL that the client requested, without credentials in its query. */
 function urlOf({ exchange, outgoing: { query } }: RequestContext): string {
   const { authority, hasQuery, isTls, path } = exchange
   const start = `${isTls ? 'https' : 'http'}://${authority.toLowerCase()}${path}`
@@ -129,7 +129,7 @@ function differences(
   return ofMethod + ofUpstream + (isSamePath ? '' : `\n${targetPath}`)
 }
 
-/** Keys have one character a byte. Neither a name nor a URL nor a value contains a line break. */
+/** Keys have one character per byte. Names, URLs and values never contain a line break. */
 function keyOf({ api, key, told }: CacheRoute, url: string, context: RequestContext): string {
   let text = `${api}
 ${url}${differences(api, url, context)}${routesOf(context)}${overridesOf(context)}`

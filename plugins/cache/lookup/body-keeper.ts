@@ -5,7 +5,7 @@ import { CACHED_IN_MEMORY_BYTES_MAX } from '../limits.ts'
 export type KeptBody = readonly Buffer[] | number
 
 type KeeperParts = {
-  /** Null: there is no room on disk. */
+  /** Null: there is no disk space for the cache. */
   readonly files: CacheFiles | null
   readonly bytesMax: number
   /** The length of the body, if it is known. */
@@ -14,7 +14,7 @@ type KeeperParts = {
   readonly onDrain: () => void
 }
 
-/** Keeps the body of a response while it comes, to store it at its end: in memory, or in a file from a certain size on. */
+/** Collects a response body as it arrives, to store it when it is complete: in memory, or in a file above a certain size. */
 export class BodyKeeper {
   readonly #parts: KeeperParts
   #pieces: Buffer[] = []
@@ -27,17 +27,17 @@ export class BodyKeeper {
     this.#parts = parts
   }
 
-  /** `lost`: the body is too large, or the disk does not take it. */
+  /** `lost`: the body is too large, or cannot be written to disk. */
   get state(): 'memory' | 'file' | 'lost' {
     return this.#state
   }
 
-  /** Otherwise a lost body is one that the disk does not take. */
+  /** If false, a lost body could not be written to disk. */
   get isTooLarge(): boolean {
     return this.#bytes > this.#parts.bytesMax
   }
 
-  /** The file that the body goes to, and how much of it can be read. Null: it is in memory, or lost. */
+  /** The file that receives the body, and how much of it is readable. Null: the body is in memory, or lost. */
   get file(): Pick<FileWriter, 'path' | 'written'> | null {
     return this.#state === 'file' ? this.#writer : null
   }
@@ -62,7 +62,7 @@ export class BodyKeeper {
     if (this.#bytes > CACHED_IN_MEMORY_BYTES_MAX) this.#moveToFile()
   }
 
-  /** Calls back with the whole body, or null if it cannot be stored: at once if it is in memory. */
+  /** Calls back with the whole body, or null if it cannot be stored. Synchronous if the body is in memory. */
   finish(done: (body: KeptBody | null) => void): void {
     const writer = this.#writer
     if (this.#state === 'lost') done(null)

@@ -6,17 +6,17 @@ const READ_BYTES = 131_072
 type CatchUpParts = {
   readonly path: string
   readonly follower: Pick<Follower, 'onData'>
-  /** So many bytes from the beginning are only in the file. */
+  /** Length of the prefix that exists only in the file. */
   readonly limit: () => number
-  /** The file is open. Nothing was given yet. */
+  /** The file is open. Nothing was sent yet. */
   readonly onOpen: () => void
-  /** The follower has all of them. */
+  /** The follower has received the whole prefix. */
   readonly onDone: () => void
-  /** `isOpen`: it has some. */
+  /** `isOpen`: the follower has received part of it. */
   readonly onFail: (isOpen: boolean) => void
 }
 
-/** Gives a follower that came late the beginning of a body, out of a file that is still being written. */
+/** Sends the start of a body to a late follower, from a file that is still being written. */
 export class CatchUp {
   readonly #parts: CatchUpParts
   #file = -1
@@ -39,7 +39,7 @@ export class CatchUp {
     })
   }
 
-  /** The follower takes more. */
+  /** The follower can accept more data. */
   resume(): void {
     if (this.#isOver || this.#isReading || this.#file < 0) return
     const length = Math.min(READ_BYTES, this.#parts.limit() - this.#at)
@@ -60,7 +60,7 @@ export class CatchUp {
     })
   }
 
-  /** The follower has left, or needs no more. */
+  /** The follower has disconnected, or needs no more data. */
   stop(): void {
     if (this.#isOver) return
     this.#isOver = true

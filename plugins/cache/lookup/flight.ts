@@ -10,59 +10,59 @@ import { judge, type Judged } from './judge.ts'
 import type { Body } from './stored-body.ts'
 import { forOthers, type Reason, type StoredHead } from './stored-entry.ts'
 
-/** So much may wait for the slowest client before the target has to. */
+/** Bytes buffered for the slowest client before the target is paused. */
 const WAITING_BYTES_MAX = 262_144
 
-/** What a flight uses of its worker. */
+/** The worker's functions that a flight uses. */
 export type FlightOwner = {
-  /** On the clock of the cache. */
+  /** On the cache's clock. */
   nowMs(): number
-  /** The body of a stored response; null: it is no longer there. */
+  /** The body of a stored response. Null: it was evicted. */
   bodyOf(flight: Flight): Body | null
-  /** Keeps a body until it is stored. */
+  /** Collects a body until it is stored. */
   keeperOf(flight: Flight, length: number | null, onDrain: () => void): BodyKeeper
-  /** Later requests find it from here on. */
+  /** Makes the response available to later requests. */
   store(flight: Flight, head: StoredHead, body: KeptBody): void
-  /** Later requests for the URL do not wait for each other. */
+  /** Stops coalescing later requests for the URL. */
   refuse(flight: Flight, reason: Reason): void
-  /** Later requests cannot join. */
+  /** Prevents later requests from joining. */
   close(flight: Flight): void
 }
 
-/** How far a follower is: the number of the piece that it gets next. `late`: it first reads what is no longer in memory. */
+/** A follower's position: the number of its next piece. `late`: it first reads the part that is no longer in memory. */
 type Following = { next: number; isBehind: boolean; late: CatchUp | null }
 
 /**
- * One request to a target, whose response is for all who wait for it, and for the store. All get its pieces as they come. If it
- * turns out to be for one client only, the others ask the target by themselves as soon as its head is there.
+ * One request to a target, whose response is stored and shared with all waiting requests. They receive its pieces as they arrive. If
+ * the head shows that the response is private, the others immediately send their own requests.
  */
 export class Flight implements FetchHandler {
   readonly asked: Asked
-  /** What others who ask for the same find it by. */
+  /** The key by which identical requests find this flight. */
   readonly key: string
-  /** A stored response that may still be good. */
+  /** A stored response that may still be valid. */
   readonly stale: StoredHead | null
   /** The number of its entry. */
   readonly number: number
-  /** When it began, on the clock of the cache, and the newest purge then. */
+  /** The start time on the cache's clock, and the newest purge at that time. */
   readonly askedAtMs: number
   readonly purge: number
   readonly #owner: FlightOwner
   readonly #followers = new Map<Follower, Following>()
-  /** The client whose request was sent. Null: it has left, or there was none. */
+  /** The client whose request was sent. Null: it has disconnected, or there was none. */
   #first: FirstFollower | null = null
   #fetch: Fetching | null = null
   /** `own`: the response is for the first follower only. */
   #phase: 'asking' | 'shared' | 'own' | 'over' = 'asking'
-  /** The response is stored even if nobody waits for it. */
+  /** The response is stored even if no client is waiting. */
   #isWanted = false
   #shared: { readonly head: StoredHead; readonly length: number | null } | null = null
   #keeper: BodyKeeper | null = null
   readonly #pieces: Buffer[] = []
-  /** The number of the first piece that is still there, and the bytes before it. */
+  /** The number of the first piece still in memory, and the bytes before it. */
   #from = 0
   #droppedBytes = 0
-  /** Null: the body is not whole yet. */
+  /** Null: the body is not complete yet. */
   #trailers: string | null = null
 
   constructor(
@@ -79,7 +79,7 @@ export class Flight implements FetchHandler {
     this.#owner = owner
   }
 
-  /** Asks the target. Without a first follower only the store waits for the response. */
+  /** Sends the request to the target. Without a first follower, the response is only stored. */
   start(first: FirstFollower | null): void {
     const { context, forwarder } = this.asked
     this.#first = first
@@ -89,7 +89,7 @@ export class Flight implements FetchHandler {
     this.#fetch = forwarder.fetch(context, validationLines(context.outgoing.lines, stored), this)
   }
 
-  /** Takes part. The follower may get all of the response before this returns. */
+  /** Adds a follower. It may receive the whole response before this returns. */
   join(follower: Follower): void {
     if (this.#phase === 'own' || this.#phase === 'over') {
       follower.onAlone()
@@ -107,7 +107,7 @@ export class Flight implements FetchHandler {
     follower.onPause()
   }
 
-  /** The beginning of the body is only on disk by now. */
+  /** The start of the body is now only on disk. */
   #joinLate(follower: Follower): void {
     const shared = this.#shared
     const file = this.#keeper?.file ?? null
@@ -135,7 +135,7 @@ export class Flight implements FetchHandler {
     })
   }
 
-  /** The follower wants nothing more. `isServed`: it has what it needs, so that the response is worth storing. */
+  /** Removes a follower. `isServed`: it received what it needs, so the response is worth storing. */
   leave(follower: Follower, isServed: boolean): void {
     this.#followers.get(follower)?.late?.stop()
     if (!this.#followers.delete(follower)) return
@@ -147,7 +147,7 @@ export class Flight implements FetchHandler {
     else this.#goOn()
   }
 
-  /** A follower has caught up with what it got. */
+  /** A follower has drained its buffer. */
   resume(follower: Follower): void {
     const following = this.#followers.get(follower)
     if (following === undefined) return
@@ -212,7 +212,7 @@ export class Flight implements FetchHandler {
       return
     }
     this.#isWanted = true
-    // Before the last client hears of the end: its next request must find the response.
+    // Store before the last client sees the end: its next request must find the response.
     keeper.finish((body) => {
       if (body !== null) this.#owner.store(this, shared.head, body)
       if (this.#phase !== 'over') this.#complete(trailers)
@@ -256,7 +256,7 @@ export class Flight implements FetchHandler {
     this.#owner.close(this)
   }
 
-  /** Everybody may have the response. */
+  /** The response can be shared. */
   #share({ head, ownLines }: Extract<Judged, { type: 'store' }>, length: number | null): void {
     this.#phase = 'shared'
     this.#shared = { head, length }
@@ -267,7 +267,7 @@ export class Flight implements FetchHandler {
     }
   }
 
-  /** The response is for the first follower. The others go on now, all at once. */
+  /** The response is private to the first follower. All others now continue concurrently. */
   #keepForFirst(judged: Extract<Judged, { type: 'own' }>, length: number | null): void {
     const first = this.#first
     const others = [...this.#followers.keys()].filter((follower) => follower !== first)
@@ -279,7 +279,7 @@ export class Flight implements FetchHandler {
     for (const follower of others) follower.onAlone()
   }
 
-  /** The target's response is not needed, but what it says of the stored one. */
+  /** Serves the stored response. The target's response only determines its state. */
   #answerFromStore(judged: Extract<Judged, { type: 'validated' | 'stale' }>): void {
     const { type, head } = judged
     const refusal = type === 'validated' ? judged.refusal : null
@@ -301,7 +301,7 @@ export class Flight implements FetchHandler {
     }
   }
 
-  /** Gives a follower what it does not have yet. */
+  /** Sends a follower the pieces that it lacks. */
   #feed(follower: Follower, following: Following): void {
     while (!following.isBehind && following.next < this.#from + this.#pieces.length) {
       const piece = this.#pieces[following.next - this.#from]
@@ -317,7 +317,7 @@ export class Flight implements FetchHandler {
     if (this.#phase === 'own' || this.#mayGoOn()) this.#fetch?.resume()
   }
 
-  /** Whether the target may send more. What is not stored is only kept for clients that are behind. */
+  /** Whether the target may send more. A response that is not stored is buffered only for slow clients. */
   #mayGoOn(): boolean {
     const keeper = this.#keeper
     if (keeper?.isFull === true) return false
@@ -325,12 +325,12 @@ export class Flight implements FetchHandler {
     const written = keeper.file?.written ?? null
     const next = this.#nextPiece(written !== null)
     this.#dropPieces(next, written)
-    // What only waits for the disk does not count: the keeper says when that is too much.
+    // Bytes that only wait for the disk do not count: the keeper applies its own limit.
     const waiting = this.#pieces.slice(Math.max(0, next - this.#from))
     return waiting.reduce((sum, piece) => sum + piece.length, 0) < WAITING_BYTES_MAX
   }
 
-  /** The first piece that some follower does not have. Those who come late read the file, as long as there is one. */
+  /** The first piece that some follower lacks. Late followers read from the file, if there is one. */
   #nextPiece(hasFile: boolean): number {
     let next = Infinity
     for (const { late, next: own } of this.#followers.values()) {
@@ -340,7 +340,7 @@ export class Flight implements FetchHandler {
     return next
   }
 
-  /** Drops the pieces before `next` that are on disk. `written`: so many bytes are; null: none has to be. */
+  /** Drops the pieces before `next` that are on disk. `written`: bytes on disk, or null if none need to be written. */
   #dropPieces(next: number, written: number | null): void {
     for (let [piece] = this.#pieces; piece !== undefined; [piece] = this.#pieces) {
       const end = this.#droppedBytes + piece.length
@@ -351,7 +351,7 @@ export class Flight implements FetchHandler {
     }
   }
 
-  /** Access records say which target was asked, and how long it took. */
+  /** Access records contain the target and its response time. */
   #noteTarget(): void {
     const from = this.#fetch?.context
     if (this.#first === null || from === undefined) return
@@ -360,13 +360,13 @@ export class Flight implements FetchHandler {
     context.code = from.code
   }
 
-  /** Ends the request to the target. Nothing is stored. */
+  /** Aborts the request to the target. Nothing is stored. */
   cancel(): void {
     this.#end()
     this.#fetch?.cancel()
   }
 
-  /** Returns who still waited. */
+  /** Returns the followers that were still waiting. */
   #end(): readonly Follower[] {
     const followers = [...this.#followers.keys()]
     this.#phase = 'over'
@@ -377,7 +377,7 @@ export class Flight implements FetchHandler {
   }
 }
 
-/** A body that was stored, to be stored again with another head. */
+/** Converts a stored body, so that it can be stored again with a new head. */
 function keptOf(body: Body): KeptBody {
   return 'file' in body ? body.file : [body.bytes.subarray(body.from, body.to)]
 }

@@ -2,12 +2,12 @@ import type { Reply } from '../../../gateway/plugin.ts'
 import type { Body } from './stored-body.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
-/** How a stored response came to a client. */
+/** How a stored response was served. */
 export type Outcome = 'hit' | 'stale' | 'validated'
 
-/** Waits for a response that is asked for once: a client of this worker, or another worker. */
+/** Waits for the response to a coalesced request: a client of this worker, or another worker. */
 export type Follower = {
-  /** The head of a response that is for all who may have it. `length` is that of its body; null: nobody knows. */
+  /** The head of a shareable response. `length` is the body length, or null if unknown. */
   onHead(head: StoredHead, length: number | null): void
   /** False: wait for `Flight.resume`. The bytes are reused afterwards. */
   onData(bytes: Buffer, from: number, to: number): boolean
@@ -16,19 +16,19 @@ export type Follower = {
   onEnd(trailers: string): void
   /** A whole response from the store. */
   onStored(head: StoredHead, body: Body, outcome: Outcome): void
-  /** The gateway responds itself. */
+  /** The gateway generates the response. */
   onReply(reply: Reply): void
-  /** The response broke off. */
+  /** The response was aborted. */
   onBreak(): void
-  /** The response is for another client only: ask the target alone. */
+  /** The response is private to another client: send a separate request to the target. */
   onAlone(): void
 }
 
 /** The client whose request is sent. */
 export type FirstFollower = Omit<Follower, 'onHead'> & {
-  /** Nobody knows yet whether the response is for others, too. */
+  /** It is not yet known whether the response can be shared. */
   onInterim(status: number, lines: string): void
-  /** `ownLines` are for this client, in place of those of the head. Left out for one that only joined. */
+  /** `ownLines` replace the lines of the head for this client. Omitted for a follower that only joined. */
   onHead(head: StoredHead, length: number | null, ownLines?: string): void
   /** The response is for this client only. */
   onOwnHead(head: OwnHead, length: number | null): void

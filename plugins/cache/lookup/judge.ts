@@ -16,9 +16,9 @@ import { isValidated, updatedLines } from '../policy/validation.ts'
 import type { Asked } from './asked.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 
-/** What becomes of a response. */
+/** How a response is handled. */
 export type Judged =
-  /** `ownLines`: what the client gets whose request was sent. */
+  /** `ownLines`: the header lines for the client whose request was sent. */
   | { readonly type: 'store'; readonly head: StoredHead; readonly ownLines: string }
   | {
       readonly type: 'own'
@@ -27,8 +27,8 @@ export type Judged =
       readonly reason: Reason
     }
   /**
-   * The stored response is still good, and has this head now. `ownLines` are for the client whose request was sent. `refusal`: why
-   * it must not be stored any more, and is for that client only; null: it may.
+   * The stored response is still valid, and has this updated head. `ownLines` are for the client whose request was sent. `refusal`:
+   * why it may no longer be stored and is private to that client, or null.
    */
   | {
       readonly type: 'validated'
@@ -36,12 +36,12 @@ export type Judged =
       readonly ownLines: string
       readonly refusal: Reason | null
     }
-  /** The target fails, and the stored response may go out in its place. */
+  /** The target failed, and the stored response may be served instead. */
   | { readonly type: 'stale'; readonly head: StoredHead }
-  /** It is about something that is not here: each client must ask by itself. */
+  /** The response refers to something that is not stored, so each client must send its own request. */
   | { readonly type: 'unclear' }
 
-/** What was asked, and when. */
+/** The request that was sent, and when. */
 type Question = {
   readonly asked: Asked
   readonly stale: StoredHead | null
@@ -49,13 +49,13 @@ type Question = {
   readonly purge: number
 }
 
-/** Fields that belong to one response, and are said anew for each client. */
+/** Fields that are specific to one response, and are generated for each client. */
 const OF_ONE_CLIENT = ['age', 'x-request-id', ...CONSUMED]
 
-/** Say for whom a response is, and how long. */
+/** Fields that specify who may receive a response, and for how long. */
 const RULES = ['cache-control', 'expires', 'vary', ...CONSUMED, 'cdn-cache-control']
 
-/** Decides what becomes of a response when its head is there. */
+/** Decides how to handle a response once its head has arrived. */
 export function judge(question: Question, fetched: FetchedHead, nowMs: number): Judged {
   const { asked, stale, askedAtMs } = question
   const { status, fields } = fetched
@@ -97,7 +97,7 @@ export function judge(question: Question, fetched: FetchedHead, nowMs: number): 
   }
 }
 
-/** An internal Api may have answered by credentials that nobody has checked here: only what is for all is stored then. */
+/** An internal API may have used credentials that were not checked here. In that case only public responses are stored. */
 function decide({ context, request, route }: Asked, response: TargetResponse): StorageDecision {
   const decision = mayStore(request, response, route.options)
   const isForAll = decision.type === 'store' && decision.rules.owner === null
@@ -105,12 +105,12 @@ function decide({ context, request, route }: Asked, response: TargetResponse): S
   return { type: 'pass', reason: 'authorization' }
 }
 
-/** Why a response with such a body cannot be stored; null: it can. */
+/** Why a response with this body cannot be stored, or null if it can. */
 function reasonOfBody(asked: Asked, { status, fields, length }: FetchedHead): Reason | null {
   if (length !== null) return length > bodyBytesMax(asked) ? 'too-large' : null
   const isHttp1 = fields.text.startsWith('HTTP/')
   const hasEnd = !isHttp1 || status === 204 || fields.get('transfer-encoding') !== undefined
-  // It ends with the connection, which also closes when the target dies.
+  // The body ends when the connection closes, which also happens when the target crashes.
   return hasEnd ? null : 'no-end'
 }
 
@@ -119,7 +119,7 @@ function bodyBytesMax({ route }: Asked): number {
   return route.options.bodyBytesMax
 }
 
-/** What a 304 makes of the stored response (RFC 9111 3.2). What the 304 does not say stays as it was. */
+/** Updates the stored response from a 304 (RFC 9111 3.2). Fields that the 304 omits stay unchanged. */
 function refreshed(
   stale: StoredHead,
   question: Question,
@@ -128,12 +128,12 @@ function refreshed(
 ): Extract<Judged, { type: 'validated' }> {
   const given = without(rewriteResponse(fields, httpDate), OF_ONE_CLIENT)
   const updated = updatedLines(stale.lines, given)
-  // What is meant for this cache is not in the lines.
+  // The fields meant for this cache are not in the stored lines.
   const reading = (text: string): FieldReader => {
     const read = readerOf(text)
     return (name) => (CONSUMED.includes(name) ? response.get(name) : read(name))
   }
-  // Cookies and private fields are for the client that asked.
+  // Cookies and private fields are for the client whose request was sent.
   const own = ['set-cookie', ...directivesOf(reading(updated)).directives.privateFields]
   const ownLines = only(given, own)
   const lines = without(updated, own)

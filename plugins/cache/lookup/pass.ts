@@ -4,8 +4,8 @@ import { outdatedUrls } from '../policy/invalidation.ts'
 import { type Asked, RESULTS } from './asked.ts'
 
 /**
- * Lets a request go to the target by itself. The client does not get the fields that are meant for this cache. If the request changes
- * something, stored responses for its URL do not answer any more.
+ * Forwards a request without the cache. Fields meant for this cache are removed from the response. An unsafe request invalidates the
+ * stored responses for its URL.
  */
 export function pass({ context, forwarder, request, route, url }: Asked, cache: WorkerCache): void {
   const { method, hasBody } = request

@@ -18,20 +18,18 @@ import type { Body, Bytes } from './stored-body.ts'
 import type { Reason, StoredHead } from './stored-entry.ts'
 import { Waiter } from './waiter.ts'
 
-/**
- * How long requests for a URL do not wait for each other after one got a response that cannot be stored.
- */
+/** How long requests for a URL are not coalesced after a response that cannot be stored. */
 const NOT_STORED_MS = 10_000
 
 const NOT_CACHED = errorOf(manifest, 'NOT_CACHED')
 
 const TRIES_MAX = 3
 
-/** The HTTP cache as one worker sees it: answers from the store, or has one request ask the target for all. */
+/** One worker's cache lookup: serves from the store, or coalesces identical requests into one request to the target. */
 export class Passage implements FlightOwner {
   readonly #cache: WorkerCache
   readonly #responses: Responses
-  /** What this worker fetches, by key. */
+  /** This worker's fetches in flight, by key. */
   readonly #flights = new Map<string, Flight>()
 
   constructor(cache: WorkerCache) {
@@ -39,7 +37,7 @@ export class Passage implements FlightOwner {
     this.#responses = new Responses(cache)
   }
 
-  /** Another worker waits for a fetch of this one. The port is closed when the fetch ends. */
+  /** Another worker joins one of this worker's fetches. The port is closed when the fetch ends. */
   onJoin(key: string, port: MessagePort): void {
     const follower = new RemoteFollower(port)
     const flight = this.#flights.get(key)
@@ -53,7 +51,7 @@ export class Passage implements FlightOwner {
     for (const flight of this.#flights.values()) flight.cancel()
   }
 
-  /** Serves a request. False: it must go to the target by itself. */
+  /** Serves a request. False: it must be forwarded separately. */
   serve(asked: Asked): boolean {
     const { request, route } = asked
     if (!mayLookUp(request, route.options)) return this.#pass(asked, 'method')
@@ -66,10 +64,10 @@ export class Passage implements FlightOwner {
       return true
     }
     if (found.reason !== null) return this.#pass(asked, found.reason)
-    // The head of a stream may come only with its first event, and other clients must not wait for that.
+    // The head of a stream may arrive only with its first event, and other clients must not wait for that.
     if (isStreamType(request.get('accept'))) return this.#pass(asked, 'event-stream')
     if (request.method === 'HEAD') return this.#pass(asked, 'method')
-    // A part of a response is not stored, and the whole may be large.
+    // Partial responses are not stored, and the full response may be large.
     if (found.head === null && request.get('range') !== undefined)
       return this.#pass(asked, 'partial')
     if (hasDemands(request)) return this.#pass(asked, 'condition')
@@ -77,7 +75,7 @@ export class Passage implements FlightOwner {
     const refusal = this.#responses.refusalFor(asked, found.key, nowMs)
     if (refusal !== null) return this.#pass(asked, refusal)
     const isOwn = found.head !== null && isFor(found.head.rules, request, route.options)
-    // What is stored for others says nothing about the response to this request.
+    // A response stored for other requests does not predict the response to this one.
     return this.#wait(asked, isOwn ? found : { ...found, head: null })
   }
 
@@ -88,7 +86,7 @@ export class Passage implements FlightOwner {
   bodyOf({ asked, number }: Flight): Body | null {
     const found = this.#look(asked, this.nowMs())
     const body = found.head !== null && found.number === number ? this.#body() : null
-    // It must stay when others write to the store.
+    // Copy the body, because other workers may overwrite the store.
     const own = body !== null && 'bytes' in body ? ownBytes(body) : body
     this.#responses.release()
     return own
@@ -117,7 +115,7 @@ export class Passage implements FlightOwner {
     this.#cache.claims.release(flight.key)
   }
 
-  /** Finds the stored response for a request. One whose file had to make room is forgotten. */
+  /** Finds the stored response for a request. Removes an entry whose file was evicted. */
   #look(asked: Asked, nowMs: number): Found {
     const found = this.#responses.find(asked, nowMs)
     if (found.head === null || this.#body() !== null) return found
@@ -126,7 +124,7 @@ export class Passage implements FlightOwner {
     return this.#responses.find(asked, nowMs)
   }
 
-  /** The body of the response that was found. Null: its file is gone. */
+  /** The body of the response that was found. Null: its file was evicted. */
   #body(): Body | null {
     const { files, store } = this.#cache
     const { bodyBytes, bodyFrom: from, bytes, file } = store
@@ -140,7 +138,7 @@ export class Passage implements FlightOwner {
     return false
   }
 
-  /** Answers from the store, if the response is good enough. */
+  /** Serves from the store, if the response is usable. */
   #answer(asked: Asked, found: Found, head: StoredHead, nowMs: number): boolean {
     const { context, request, route } = asked
     const use = reuse(head.rules, request, route.options, nowMs)
@@ -157,7 +155,7 @@ export class Passage implements FlightOwner {
     RESULTS.set(context, { cache: outcome, notStored: null })
     const release = (): void => {
       this.#responses.release()
-      // Before the response ends: the next request of the connection takes the place of this one.
+      // Before the response ends: the connection's next request replaces this one.
       if (use === 'stale') this.#refresh(asked, found)
     }
     const onGone = (file: number): void => {
@@ -168,13 +166,13 @@ export class Passage implements FlightOwner {
     return true
   }
 
-  /** Has the target asked for a response that was stale, without anybody waiting for it. */
+  /** Revalidates a stale response in the background. */
   #refresh(asked: Asked, found: Found): void {
     const owner = this.#flights.has(found.key) ? -1 : this.#cache.claims.take(found.key)
     if (owner === this.#cache.worker) this.#fly(asked, found).start(null)
   }
 
-  /** Waits for a response together with all who want the same. False: ask the target. */
+  /** Waits for a response together with all identical requests. False: forward the request. */
   #wait(asked: Asked, found: Found): boolean {
     const { claims, worker } = this.#cache
     const flight = this.#flights.get(found.key)
@@ -226,7 +224,7 @@ export class Passage implements FlightOwner {
     })
   }
 
-  /** Asks the target for one request alone, after others had a response or waited for one. */
+  /** Forwards one request separately, after a lookup or a shared fetch could not serve it. */
   #forward(asked: Asked): void {
     const { context, forwarder } = asked
     if (RESULTS.get(context)?.cache !== 'pass')
@@ -235,13 +233,13 @@ export class Passage implements FlightOwner {
     forwarder.forward(context)
   }
 
-  /** Somebody else may always be faster. */
+  /** Retries are limited, because another request may win every race. */
   #mayTryAgain(asked: Asked): boolean {
     asked.tries += 1
     return asked.tries <= TRIES_MAX
   }
 
-  /** Whether something was purged or changed since the target was asked: what it says is for those who asked before. */
+  /** Whether a purge or invalidation happened since the request was sent. If so, the response is only for earlier requests. */
   #isOutdated({ askedAtMs, asked, purge }: Flight): boolean {
     const { outdated, purges } = this.#cache
     return purges.newest > purge || outdated.sinceMs(outdated.placeOf(asked.url)) >= askedAtMs

@@ -5,10 +5,10 @@ import type { Body } from './stored-body.ts'
 import type { StoredHead } from './stored-entry.ts'
 import type { Source } from './waiter.ts'
 
-/** So much may be on its way to another worker. */
+/** Maximum bytes in flight to another worker. */
 const UNDER_WAY_BYTES_MAX = 262_144
 
-/** What the worker that fetches tells one that waits. */
+/** Messages from the fetching worker to a waiting one. */
 type ToWaiting =
   | { readonly type: 'head'; readonly head: StoredHead; readonly length: number | null }
   | { readonly type: 'data'; readonly bytes: Uint8Array }
@@ -23,10 +23,10 @@ type ToWaiting =
     }
   | { readonly type: 'reply'; readonly reply: Omit<Reply, 'body'>; readonly bytes: Uint8Array }
 
-/** What it hears: the client has taken so many bytes, or has left. */
+/** Messages to the fetching worker: the client has consumed this many bytes, or has disconnected. */
 type ToFetching = { readonly taken: number } | { readonly isServed: boolean }
 
-/** A client of another worker, as the worker sees it that fetches. */
+/** The fetching worker's proxy for a client of another worker. */
 export class RemoteFollower implements Follower {
   readonly #port: MessagePort
   #underWay = 0
@@ -35,7 +35,7 @@ export class RemoteFollower implements Follower {
     this.#port = port
   }
 
-  /** The fetch is known now. It may already have told something. */
+  /** Attaches the fetch, which may already have delivered events. */
   follow(source: Source): void {
     let isOver = false
     const leave = (isServed: boolean): void => {
@@ -98,16 +98,16 @@ export class RemoteFollower implements Follower {
   }
 }
 
-/** A fetch of another worker, as the worker of a client sees it. */
+/** The waiting worker's proxy for a fetch in another worker. */
 export class RemoteSource implements Source {
   readonly #port: MessagePort
   readonly #follower: Follower
-  /** Bytes that the client got since it fell behind. */
+  /** Bytes sent to the client since it fell behind. */
   #untaken = 0
   #isBehind = false
   #isOver = false
 
-  /** `onGone`: the other worker has ended, or does not fetch any more. Nothing was told by then. */
+  /** `onGone`: the other worker has exited or stopped fetching, before any event was delivered. */
   constructor(port: MessagePort, follower: Follower, onGone: () => void) {
     this.#port = port
     this.#follower = follower
@@ -186,7 +186,7 @@ function receivedBody(body: Body): Body {
   return 'file' in body ? body : { ...body, bytes: asBuffer(body.bytes) }
 }
 
-/** A buffer arrives as a plain array of bytes. */
+/** A Buffer arrives as a plain Uint8Array. */
 function asBuffer({ buffer, byteOffset, byteLength }: Uint8Array): Buffer {
   return Buffer.from(buffer, byteOffset, byteLength)
 }

@@ -12,19 +12,19 @@ import {
   type StoredHead,
 } from './stored-entry.ts'
 
-/** What the cache knows of a request. */
+/** The result of a cache lookup. */
 export type Found = {
-  /** What a response to this request is stored under, as far as is known. */
+  /** The key for a response to this request, as far as it is known. */
   readonly key: string
   /** Null: there is no stored response. */
   readonly head: StoredHead | null
-  /** Of the entry under the key. 0: there is none. */
+  /** The number of the entry under the key. 0: there is none. */
   readonly number: number
-  /** Why responses for the URL cannot be stored at the moment. Null: maybe they can. */
+  /** Why responses for the URL currently cannot be stored. Null: no known reason. */
   readonly reason: Reason | null
 }
 
-/** Reasons that lie in a request. */
+/** Reasons caused by the request. */
 const OF_REQUEST: ReadonlySet<Reason> = new Set<Reason>([
   'authorization',
   'condition',
@@ -33,7 +33,7 @@ const OF_REQUEST: ReadonlySet<Reason> = new Set<Reason>([
   'request-no-store',
 ])
 
-/** Entries that this worker has read lately. */
+/** Number of recently read entries that this worker keeps parsed. */
 const KNOWN_MAX = 2_000
 
 type Known = {
@@ -41,7 +41,7 @@ type Known = {
   readonly slot: number
   readonly entry: StoredEntry
   readonly place: number
-  /** No purge up to this one has dropped the entry. */
+  /** The entry has survived all purges up to this one. */
   livesAt: number
 }
 
@@ -77,7 +77,7 @@ export class Responses {
     return { key: own, number: variant.number, head, reason: null }
   }
 
-  /** Why responses to requests like this one were not stored lately, though others for the URL may be. Null: nobody knows. */
+  /** Why responses to similar requests were recently not stored, even though others for the URL may be. Null: no known reason. */
   refusalFor(asked: Asked, key: string, nowMs: number): Reason | null {
     const entry = this.#read(likeKey(asked, key), asked.url)?.entry
     this.release()
@@ -88,7 +88,7 @@ export class Responses {
     this.#cache.store.release()
   }
 
-  /** Stores a response. Its key may be another one than `Found` had: the response says what it depends on. */
+  /** Stores a response. Its key may differ from the one in `Found`, because the response specifies what it varies by. */
   put(asked: Asked, head: StoredHead, body: KeptBody): void {
     const { files, store } = this.#cache
     const isStored = store.put(this.keyFor(asked, head), { text: entryText(head), body })
@@ -96,8 +96,8 @@ export class Responses {
   }
 
   /**
-   * What a response is stored under. From here on other requests for the URL know what it depends on. Fields that earlier responses
-   * depended on still count: an error often has no Vary.
+   * Returns the key for a response, and records what it varies by for other requests to the URL. Fields from earlier responses still
+   * count, because an error often has no Vary.
    */
   keyFor(asked: Asked, { rules }: StoredHead): string {
     const { key, url } = asked
@@ -106,7 +106,7 @@ export class Responses {
     const standing = known?.entry.type === 'variants' ? known.entry : null
     const names = `${standing?.vary ?? ''},${rules.vary}`.split(',').filter((name) => name !== '')
     const vary = [...new Set(names)].toSorted().join(',')
-    // A response for all replaces those of single callers. One for nobody in particular does not.
+    // A public response replaces those of individual callers. An anonymous one does not.
     const isOwned = rules.owner !== null && rules.owner !== asked.route.nobody
     const hasOwner = isOwned || (rules.owner !== null && standing?.hasOwner === true)
     if (vary === '' && !hasOwner) return key
@@ -121,8 +121,8 @@ export class Responses {
   }
 
   /**
-   * Requests with this key need not wait for each other until then. If the reason lies in the request, or others have a response under
-   * the key, that only holds for requests like this one: nobody may switch the cache off for others.
+   * Disables coalescing for this key until the given time. If the request caused the reason, or the key has a response for others,
+   * this only applies to similar requests: one client must not disable the cache for others.
    */
   refuse(
     asked: Asked,
@@ -154,14 +154,14 @@ export class Responses {
     return this.#known.set(key, read)
   }
 
-  /** Whether the response was asked for before a purge of it, or before a change behind its URL. */
+  /** Whether the response was requested before a purge that matches it, or before its URL was invalidated. */
   isOutdated({ route, url }: Asked, { askedAtMs, purge, tags }: StoredHead): boolean {
     const { outdated, purges } = this.#cache
     if (outdated.sinceMs(outdated.placeOf(url)) >= askedAtMs) return true
     return purges.newest > purge && purges.covers({ api: route.api, url, tags }, purge)
   }
 
-  /** The same for an entry, each purge judged once. */
+  /** The same check for an entry. Each purge is evaluated once. */
   #isDead(known: Known, head: StoredHead, asked: Asked): boolean {
     const { outdated, purges } = this.#cache
     if (outdated.sinceMs(known.place) >= head.askedAtMs) return true
@@ -173,7 +173,7 @@ export class Responses {
   }
 }
 
-/** The key of one of several responses for a URL. `number` is that of the entry that names the fields: a new one has new variants. */
+/** The key of one variant of a URL. `number` identifies the entry that lists the Vary fields, so a new entry starts new variants. */
 function variantKey(
   { key, request, route }: Asked,
   { vary, hasOwner }: { readonly vary: string; readonly hasOwner: boolean },
@@ -184,7 +184,7 @@ function variantKey(
   return `${key}\n${number}\n${owner}\n${variant}`
 }
 
-/** For requests of one kind: with the same credentials, with or without a cookie. */
+/** The key for similar requests: the same credentials, and the same presence of a cookie. */
 function likeKey({ request, route }: Asked, key: string): string {
   const cookie = request.get('cookie') === undefined ? '' : ' cookie'
   return `${key}\n\n${ownerOf(request, route.options)}${cookie}`

@@ -16,16 +16,16 @@ type FileParts = {
   readonly path: string
   /** The size that the file had when it was stored, in bytes. */
   readonly length: number
-  /** The bytes from `from` up to, but without, `to`. */
+  /** The byte range: `from` is inclusive, `to` is exclusive. */
   readonly from: number
   readonly to: number
   /** Begins the response. */
   readonly begin: (owner: ResponseHandler) => ResponseWriter
-  /** The file is gone or has another size. Nothing was sent. */
+  /** The file is missing or has a different size. Nothing was sent. */
   readonly onGone: () => void
 }
 
-/** Sends a body that lies in a file. */
+/** Sends a body from a file. */
 export class FileSender implements ResponseHandler {
   readonly #asked: Asked
   readonly #parts: FileParts
@@ -49,7 +49,7 @@ export class FileSender implements ResponseHandler {
     this.#file.on('error', () => this.#onError())
   }
 
-  /** Sends it, and ends the request. */
+  /** Sends the body, and ends the request. */
   static send(asked: Asked, parts: FileParts): FileSender {
     return new FileSender(asked, parts)
   }
@@ -86,11 +86,11 @@ export class FileSender implements ResponseHandler {
   }
 
   onBodyEnd(): void {
-    // Requests with a body do not come here.
+    // Requests with a body never reach this class.
   }
 
   onBodyPause(): void {
-    // Nor here.
+    // Likewise unreachable.
   }
 
   #onSize(bytes: number | null): void {
@@ -129,7 +129,7 @@ export class FileSender implements ResponseHandler {
     this.#context.exchange.abort()
   }
 
-  /** False: it was over before. */
+  /** False: it had already ended. */
   #end(): boolean {
     if (this.#isOver) return false
     this.#isOver = true

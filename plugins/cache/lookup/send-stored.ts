@@ -26,11 +26,11 @@ type Sending = {
   readonly nowMs: number
   /** The body is no longer needed. */
   readonly release: () => void
-  /** The file of the body is gone, and nothing was sent. The request has to go to the target. */
+  /** The body's file is missing, and nothing was sent. The request must be forwarded. */
   readonly onGone: (file: number) => void
 }
 
-/** Answers a request with a whole stored response, or with what its conditions and its range leave of it. */
+/** Serves a stored response, applying the request's conditions and range. */
 export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Sending): void {
   const { context, forwarder } = asked
   const { rules } = head
@@ -68,7 +68,7 @@ export function sendStored(asked: Asked, head: StoredHead, body: Body, how: Send
   writer.end()
 }
 
-/** What a client gets of a stored response: `lines`, and the bytes of the body from `from` up to, but without, `to`. */
+/** The part of a stored response that a client receives: `lines`, and the body bytes `[from, to)`. */
 type Part = {
   readonly status: number
   readonly lines: string
@@ -98,7 +98,7 @@ function partFor(
   return { status: 206, lines: lines + range, from, to }
 }
 
-/** Owns a stored response while plugins still send it. */
+/** Owns a stored response while plugins are still sending it. */
 class ServedResponse implements ResponseHandler {
   /** The reply of a plugin that refused the body before anything was sent. */
   refusal: Reply | null = null

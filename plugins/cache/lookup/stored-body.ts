@@ -4,7 +4,7 @@ export type Body = Bytes | StoredFile
 export type Bytes = { readonly bytes: Buffer; readonly from: number; readonly to: number }
 
 type StoredFile = {
-  /** Its number. */
+  /** The file number. */
   readonly file: number
   readonly path: string
   readonly length: number

@@ -1,7 +1,7 @@
 import { namesAddresses, without } from '../../../gateway/plugin.ts'
 import type { NotStored, StoredRules } from '../policy/types.ts'
 
-/** A response as it is stored. Its body stands beside it. */
+/** The head of a stored response. Its body is stored separately. */
 export type StoredHead = {
   readonly type: 'response'
   readonly rules: StoredRules
@@ -10,36 +10,34 @@ export type StoredHead = {
   readonly lines: string
   /** Whether addresses in `lines` may have to be translated for each client. */
   readonly hasAddresses: boolean
-  /** Number of the newest purge that was known when the target was asked. */
+  /** Number of the newest known purge when the request was sent. */
   readonly purge: number
-  /** When the target was asked, on the clock of the cache. */
+  /** When the request was sent, on the cache's clock. */
   readonly askedAtMs: number
   readonly tags: readonly string[]
 }
 
-/**
- * The head for clients who did not ask the target themselves: without the fields that need it (`no-cache="…"`, RFC 9111 5.2.2.4).
- */
+/** The head for clients whose own request was not sent. It omits fields that require validation (`no-cache="…"`, RFC 9111 5.2.2.4). */
 export function forOthers(head: StoredHead): StoredHead {
   const { withheld } = head.rules
   return withheld === '' ? head : { ...head, lines: without(head.lines, withheld.split(',')) }
 }
 
-/** What is kept under a key. */
+/** The value stored under a key. */
 export type StoredEntry =
   | StoredHead
-  /** There are several responses for the URL. Each has a key of its own, by these fields and by its owner. */
+  /** The URL has several variants. Each has its own key, derived from these fields and its owner. */
   | { readonly type: 'variants'; readonly vary: string; readonly hasOwner: boolean }
-  /** The last response could not be stored, so that requests need not wait for each other until then. */
+  /** The last response could not be stored, so requests are not coalesced until this time. */
   | { readonly type: 'not-stored'; readonly untilMs: number; readonly reason: Reason }
 
 /**
- * Why a response is not stored: by the policy, or because its body is too large, or only ends with the connection, or because the
- * disk is full or cannot be written.
+ * Why a response is not stored: the policy forbids it, its body is too large or is delimited by connection close, or the disk is full
+ * or not writable.
  */
 export type Reason = NotStored | 'too-large' | 'no-end' | 'no-disk'
 
-/** An entry as text with one character a byte. Names of members would take a fifth of the memory. */
+/** Serializes an entry with one character per byte. Field names are omitted, because they would use a fifth of the memory. */
 export function entryText(entry: StoredEntry): string {
   if (entry.type === 'variants') return ascii(['v', entry.vary, entry.hasOwner])
   if (entry.type === 'not-stored') return ascii(['n', Math.round(entry.untilMs), entry.reason])
@@ -50,7 +48,7 @@ export function entryText(entry: StoredEntry): string {
   return `${ascii(['r', status, purge, Math.floor(askedAtMs), ...times, ...texts])}\n${lines}`
 }
 
-/** Reads what `entryText` wrote. */
+/** Parses the output of `entryText`. */
 export function readEntry(text: string): StoredEntry {
   const end = text.indexOf('\n')
   const values = JSON.parse(end < 0 ? text : text.slice(0, end)) as Values

@@ -14,7 +14,7 @@ import { sendStored } from './send-stored.ts'
 import type { Body } from './stored-body.ts'
 import type { StoredHead } from './stored-entry.ts'
 
-/** What a client waits for: a fetch of this worker, or of another one. */
+/** The fetch that a client waits for, in this worker or another one. */
 export type Source = {
   /** `isServed`: the client has what it needs. */
   leave(follower: Follower, isServed: boolean): void
@@ -23,11 +23,11 @@ export type Source = {
 }
 
 type WaiterParts = {
-  /** On the clock of the cache. */
+  /** On the cache's clock. */
   readonly nowMs: () => number
-  /** The response is not for this request: looks for another one. */
+  /** The response does not match this request: repeat the lookup. */
   readonly again: (asked: Asked) => void
-  /** Asks the target for this request alone. */
+  /** Forwards this request separately. */
   readonly alone: (asked: Asked) => void
 }
 
@@ -36,7 +36,7 @@ const JOINED_LINE = 'Cache-Status: raftway; fwd=miss; collapsed\r\n'
 const MISS_LINE = 'Cache-Status: raftway; fwd=miss; stored\r\n'
 const PASS_LINE = 'Cache-Status: raftway; fwd=miss\r\n'
 
-/** A client that waits for a response which may be for others, too. */
+/** A client that waits for a response that may be shared. */
 export class Waiter implements ResponseHandler, FirstFollower {
   readonly #asked: Asked
   readonly #parts: WaiterParts
@@ -51,14 +51,14 @@ export class Waiter implements ResponseHandler, FirstFollower {
     forwarder.hold(context, this)
   }
 
-  /** To be called before anything is told. */
+  /** Call this before any event is delivered. */
   waitFor(source: Source): void {
     this.#source = source
   }
 
   onInterim(status: number, lines: string): void {
     const { exchange, upstream } = this.#asked.context
-    // Over HTTP/1.1 some programs take it for the response.
+    // Some HTTP/1.1 clients mistake it for the final response.
     if (exchange.protocol === 'HTTP/2' || upstream?.earlyHints === 'all')
       exchange.inform(status, lines)
   }
@@ -72,7 +72,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
       return
     }
     const get = readerOf(lines)
-    // Its own conditions were not sent. A range of a body that is still coming is the whole.
+    // The client's conditions were not forwarded. While the body is still arriving, a range request gets the full response.
     const answer = answerFor(request, { rules, status, get, bodyBytes: Infinity })
     if (answer.type === 'not-modified') {
       this.#leave(true)
@@ -116,7 +116,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
 
   onStored(head: StoredHead, body: Body, outcome: Outcome): void {
     const { request, route } = this.#asked
-    // The target has only said that it is good for the client whose request was sent.
+    // The target validated the response only for the client whose request was sent.
     if (!isFor(head.rules, request, route.options)) {
       this.again()
       return
@@ -146,7 +146,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
     this.#parts.alone(this.#asked)
   }
 
-  /** What it waited for is not there, or not for this request. */
+  /** The awaited response is unavailable, or does not match this request. */
   again(): void {
     this.#end()
     this.#parts.again(this.#asked)
@@ -164,11 +164,11 @@ export class Waiter implements ResponseHandler, FirstFollower {
   }
 
   onBodyEnd(): void {
-    // Requests with a body do not come here.
+    // Requests with a body never reach this class.
   }
 
   onBodyPause(): void {
-    // Nor here.
+    // Likewise unreachable.
   }
 
   onDrain(): void {
@@ -207,7 +207,7 @@ export class Waiter implements ResponseHandler, FirstFollower {
   }
 }
 
-/** Clients of HTTP/1.1 only get trailers that they ask for (RFC 9110 6.5.1). */
+/** HTTP/1.1 clients receive trailers only if they request them (RFC 9110 6.5.1). */
 function trailersFor({ context }: Asked, trailers: string): string {
   const { exchange } = context
   const takes = exchange.protocol === 'HTTP/2' || /\btrailers\b/i.test(exchange.header('te') ?? '')

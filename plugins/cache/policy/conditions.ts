@@ -5,10 +5,7 @@ import { opaqueTag } from './validation.ts'
 
 const WHOLE: ClientAnswer = { type: 'whole' }
 
-/**
- * What a client gets of a stored response: its own conditions come first, then its range (RFC 9110 13.2.2). They only count where
- * the response is a 200 (13.2.1).
- */
+/** Applies a client's conditions, then its range, to a stored response (RFC 9110 13.2.2). They only apply to a 200 (13.2.1). */
 export function answerFor({ method, get }: CacheRequest, stored: StoredResponse): ClientAnswer {
   if (stored.status !== 200) return WHOLE
   if (isUnchanged(get, stored.get)) return { type: 'not-modified' }
@@ -17,13 +14,13 @@ export function answerFor({ method, get }: CacheRequest, stored: StoredResponse)
   return partOf(range, stored.bodyBytes)
 }
 
-/** Whether a request has conditions that only a target may judge. */
+/** Whether a request has conditions that only a target may evaluate. */
 export function hasDemands({ get }: Pick<CacheRequest, 'get'>): boolean {
   return get('if-match') !== undefined || get('if-unmodified-since') !== undefined
 }
 
 /**
- * Whether a stored response passes the conditions that only a target may judge. If not, the target decides: a part of another
+ * Whether a stored response passes the conditions that only a target may evaluate. If not, the target decides: a part of another
  * version must not reach a client that asked for this one (RFC 9110 13.1.1, 13.1.4).
  */
 export function meetsDemands({ get }: CacheRequest, { get: stored }: StoredResponse): boolean {
@@ -62,7 +59,7 @@ function isWeak(tag: string): boolean {
   return tag.startsWith('W/')
 }
 
-/** Whether the client has other parts of exactly this version, or did not say (RFC 9110 13.1.5). */
+/** Whether the client's If-Range matches exactly this version, or is absent (RFC 9110 13.1.5). */
 function isSameVersion(get: FieldReader, stored: FieldReader): boolean {
   const known = get('if-range')
   if (known === undefined) return true
@@ -70,11 +67,11 @@ function isSameVersion(get: FieldReader, stored: FieldReader): boolean {
   const modified = stored('last-modified')
   const sent = parseDate(stored('date') ?? '')
   const changed = parseDate(modified ?? '')
-  // A date only tells versions apart that are a second old (RFC 9110 8.8.2.2).
+  // A date is a strong validator only if it is at least one second old (RFC 9110 8.8.2.2).
   return known === modified && sent !== null && changed !== null && sent - changed >= 1_000
 }
 
-/** Several parts at once, and what is no range of bytes, give the whole (RFC 9110 14.2). */
+/** Multiple ranges and non-byte ranges get the full response (RFC 9110 14.2). */
 function partOf(range: string, bytes: number): ClientAnswer {
   const [, first, last] = /^bytes=[ \t]*(\d*)-(\d*)[ \t]*$/i.exec(range) ?? []
   if (first === undefined || last === undefined || (first === '' && last === '')) return WHOLE
@@ -97,7 +94,7 @@ const OF_BODY: readonly string[] = [
   'content-type',
 ]
 
-/** The field lines of a 304 in place of a 200: without those that describe a body, which the client has (RFC 9110 15.4.5). */
+/** The field lines of a 304 that replaces a 200. Omits those that describe the body, which the client already has (RFC 9110 15.4.5). */
 export function notModifiedLines(lines: string): string {
   return without(lines, OF_BODY)
 }

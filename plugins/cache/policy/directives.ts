@@ -2,7 +2,7 @@ import { parseDictionary, Token, type Dictionary } from 'structured-headers'
 import { listElements } from '../../../shared/text/quoted-lists.ts'
 import type { FieldReader } from './types.ts'
 
-/** What a response says to a shared cache (RFC 9111 5.2.2, RFC 5861). Times are in seconds; null: not said. */
+/** A response's directives for a shared cache (RFC 9111 5.2.2, RFC 5861). Times are in seconds, or null if unspecified. */
 export type Directives = {
   readonly noStore: boolean
   readonly noCache: boolean
@@ -27,20 +27,20 @@ export type Directives = {
 type Members = ReadonlyMap<string, string | true>
 
 /**
- * The targeted fields that count here, the first one first (RFC 9213 2.2). The gateway consumes its own; the other passes on to
- * caches of a CDN.
+ * The targeted fields that apply here, in order of precedence (RFC 9213 2.2). The gateway consumes its own, and forwards the other to
+ * CDN caches.
  */
 const TARGETED = ['raftway-cache-control', 'cdn-cache-control']
 
 /** Lower-case names of fields that are meant for this cache only. Clients never get them. */
 export const CONSUMED: readonly string[] = ['raftway-cache-control', 'surrogate-control']
 
-/** The largest number of seconds that counts; larger ones mean the same (RFC 9111 1.2.2). */
+/** Larger numbers of seconds are clamped to this (RFC 9111 1.2.2). */
 export const SECONDS_MAX = 2_147_483_648
 
 /**
- * The directives of a response, and whether Expires counts beside them. A valid targeted field takes the place of Cache-Control
- * and Expires (RFC 9213 2.2); so does Surrogate-Control.
+ * Returns the directives of a response, and whether Expires also applies. A valid targeted field overrides Cache-Control and Expires
+ * (RFC 9213 2.2), and so does Surrogate-Control.
  */
 export function directivesOf(get: FieldReader): {
   readonly directives: Directives
@@ -81,7 +81,7 @@ function read(given: Members): Directives {
   }
 }
 
-/** These only forbid: they count even where the text behind them makes no sense. */
+/** These only restrict caching, so they apply even if the text after them is malformed. */
 const FORBIDDING = new Set([
   'must-revalidate',
   'must-understand',
@@ -94,8 +94,8 @@ const ELEMENT = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+)(?:=("(?:[^"\\]|\\.)*"|[^\s",;]*)
 const TOKEN = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+/
 
 /**
- * Parses Cache-Control. Of several directives of one name the first counts (RFC 9111 4.2.1); those that forbid add up, so that
- * the stricter one wins.
+ * Parses Cache-Control. If a directive is repeated, the first one applies (RFC 9111 4.2.1). Restrictions accumulate, so the stricter
+ * one wins.
  */
 function members(text: string): Members {
   const found = new Map<string, string | true>()
@@ -119,8 +119,8 @@ function unquoted(text: string): string {
 }
 
 /**
- * Parses a targeted field strictly (RFC 9213 2.1). Null: it is missing, empty or malformed, and counts for nothing. A directive
- * whose value has the wrong type is left out.
+ * Parses a targeted field strictly (RFC 9213 2.1). Null: it is missing, empty or malformed, and is ignored. A directive whose value
+ * has the wrong type is skipped.
  */
 function targetedMembers(text: string | undefined): Members | null {
   if (text === undefined || text.trim() === '') return null
@@ -145,8 +145,8 @@ function targetedMembers(text: string | undefined): Members | null {
 const IN_SECONDS = new Set(['max-age', 's-maxage', 'stale-if-error', 'stale-while-revalidate'])
 
 /**
- * Parses Surrogate-Control (W3C Edge Architecture Specification 1.0). `max-age=60+30` is 30 s in which a stale copy may answer.
- * What is addressed to another surrogate (`max-age=60;other`) does not count here.
+ * Parses Surrogate-Control (W3C Edge Architecture Specification 1.0). `max-age=60+30` allows a stale copy to be served for 30 s.
+ * Directives for another surrogate (`max-age=60;other`) are ignored.
  */
 function surrogateMembers(text: string | undefined): Members | null {
   if (text === undefined) return null
@@ -163,7 +163,7 @@ function surrogateMembers(text: string | undefined): Members | null {
   return found.has('max-age') || found.has('no-store') ? found : null
 }
 
-/** Null: not said. What is no number of seconds makes a response stale (RFC 9111 4.2.1). */
+/** Null: unspecified. An invalid number of seconds makes a response stale (RFC 9111 4.2.1). */
 function secondsOf(value: string | true | undefined): number | null {
   if (value === undefined) return null
   if (value === true || !/^\d+$/.test(value)) return 0

@@ -3,7 +3,7 @@ import type { FieldReader } from './types.ts'
 
 const COLON = 58
 
-/** Reads fields out of their lines, each of which ends with CRLF. */
+/** Reads fields from CRLF-terminated lines. */
 export function readerOf(lines: string): FieldReader {
   return (name) => {
     let found: string | undefined

@@ -2,7 +2,7 @@ import { SECONDS_MAX, type Directives } from './directives.ts'
 import { parseDate } from './http-date.ts'
 import type { PolicyOptions, TargetResponse } from './types.ts'
 
-/** How long a response is fresh, in milliseconds since its age was 0. Null: neither it nor the options say. */
+/** The freshness lifetime of a response, in milliseconds. Null: neither the response nor the options specify one. */
 export function freshnessOf(
   { status, get, epochMs }: TargetResponse,
   { directives, isTargeted }: { readonly directives: Directives; readonly isTargeted: boolean },
@@ -15,7 +15,7 @@ export function freshnessOf(
   const expires = isTargeted ? undefined : get('expires')
   if (expires !== undefined) {
     const until = parseDate(expires)
-    // RFC 9111 5.3: a text that is no date, such as 0, is in the past.
+    // RFC 9111 5.3: an invalid date, such as 0, is in the past.
     if (until === null) return 0
     return Math.max(0, until - (parseDate(get('date') ?? '') ?? epochMs))
   }
@@ -28,8 +28,8 @@ export function freshnessOf(
 const SUCCESSFUL: readonly number[] = [200, 203, 204]
 
 /**
- * When a response had the age 0, on the clock of the store. It counts the time in caches before this one and the time of the
- * request, but not the clock of the target (RFC 9111 4.2.3). Only the first member of Age counts, and an invalid one is ignored (5.1).
+ * When the response's age was 0, on the store's clock. Includes the time in upstream caches and the request's duration, but ignores
+ * the target's clock (RFC 9111 4.2.3). Only the first member of Age counts, and an invalid one is ignored (5.1).
  */
 export function bornAt({ get, requestedAtMs }: TargetResponse): number {
   const seconds = /^(\d+)\s*(?:,|$)/.exec(get('age') ?? '')?.[1] ?? 0

@@ -5,12 +5,12 @@ const CURRENT = new RegExp(String.raw`^${DAYS}, (\d\d) ([a-z]{3}) (\d{4}) ${TIME
 const RFC_850 = new RegExp(String.raw`^${DAYS}[a-z]*, (\d\d)-([a-z]{3})-(\d\d) ${TIME} gmt$`, 'i')
 const ASCTIME = new RegExp(String.raw`^${DAYS} ([a-z]{3}) ([ \d]\d) ${TIME} (\d{4})$`, 'i')
 
-/** Parses a date of HTTP, in all three forms (RFC 9110 5.6.7). Null: it is none. In milliseconds since 1970. */
+/** Parses an HTTP date in any of its three formats (RFC 9110 5.6.7). Returns milliseconds since 1970, or null if it is invalid. */
 export function parseDate(text: string): number | null {
   const current = CURRENT.exec(text) ?? RFC_850.exec(text)
   if (current !== null) {
     const [, day, month, year = '', ...time] = current
-    // RFC 850 has two digits: those of a year that is not far in the future.
+    // RFC 850 years have two digits. Choose a century that is not far in the future.
     const century = year.length === 4 ? 0 : Number(year) < 70 ? 2_000 : 1_900
     return moment([century + Number(year), month, day], time)
   }

@@ -4,8 +4,8 @@ import type { FieldReader, PolicyOptions } from './types.ts'
 const SAFE = new Set(['GET', 'HEAD', 'OPTIONS', 'PROPFIND', 'QUERY', 'REPORT', 'SEARCH', 'TRACE'])
 
 /**
- * The URLs whose stored responses may be old after a response (RFC 9111 4.4): that of the request, and those of Location and
- * Content-Location with the same origin. `url` is absolute, as the client called it.
+ * The URLs that a response invalidates (RFC 9111 4.4): the request URL, and same-origin URLs in Location and Content-Location. `url`
+ * is absolute, as the client requested it.
  */
 export function outdatedUrls(
   { method, url }: { readonly method: string; readonly url: string },

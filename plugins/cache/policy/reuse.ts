@@ -3,12 +3,12 @@ import { ownerOf } from './storage.ts'
 import type { CacheRequest, PolicyOptions, Reuse, StoredRules } from './types.ts'
 import { variantOf } from './variant.ts'
 
-/** Whether stored responses may answer a request at all. If not, it goes to the target, and its response is not stored. */
+/** Whether a request may be served from the cache at all. If not, it is forwarded, and its response is not stored. */
 export function mayLookUp({ method, hasBody }: CacheRequest, { methods }: PolicyOptions): boolean {
   return !hasBody && methods.includes(method)
 }
 
-/** Decides what a stored response with the URL of a request is good for now (RFC 9111 4). */
+/** Decides how a stored response for the request's URL may be used now (RFC 9111 4). */
 export function reuse(
   rules: StoredRules,
   request: CacheRequest,
@@ -21,23 +21,20 @@ export function reuse(
   return ageMs < rules.freshMs + rules.staleWhileRevalidateMs ? 'stale' : 'validate'
 }
 
-/**
- * Whether a stored response is for this request: for its caller and its variant. Also tells which of several equal requests may
- * share one response.
- */
+/** Whether a stored response matches this request's caller and variant. Also decides which identical requests may share one response. */
 export function isFor(
   { owner, vary, variant }: StoredRules,
   request: CacheRequest,
   options: PolicyOptions,
 ): boolean {
   if (owner !== null) {
-    // The target may answer by any cookie.
+    // The target's response may depend on any cookie.
     if (request.get('cookie') !== undefined || owner !== ownerOf(request, options)) return false
   }
   return vary === '' || variant === variantOf(vary, request)
 }
 
-/** Whether a stored response may answer because the target gave none, or 500, 502, 503 or 504 (RFC 5861 4). */
+/** Whether a stored response may be served because the target returned none, or 500, 502, 503 or 504 (RFC 5861 4). */
 export function mayAnswerOnError(
   { bornAtMs, freshMs, staleIfErrorMs }: StoredRules,
   { staleIfErrorSeconds }: PolicyOptions,
@@ -46,14 +43,14 @@ export function mayAnswerOnError(
   return nowMs - bornAtMs < freshMs + (staleIfErrorMs ?? staleIfErrorSeconds * 1_000)
 }
 
-/** Whether a status counts as a failure of the target, so that a stale response may take its place (RFC 5861 4). */
+/** Whether a status counts as a failure of the target, so that a stale response may be served instead (RFC 5861 4). */
 export function isErrorStatus(status: number): boolean {
   return status === 500 || (status >= 502 && status <= 504)
 }
 
 /**
- * Whether a client wants a stored response or none: 504 without one (RFC 9111 5.2.1.7). No other directive of clients changes
- * what is looked up, or anybody could load the target.
+ * Whether a client sent `only-if-cached`, which returns 504 on a miss (RFC 9111 5.2.1.7). No other client directive affects the
+ * lookup, because any client could then overload the target.
  */
 export function wantsOnlyStored({ get }: CacheRequest): boolean {
   return clientSays(get, 'only-if-cached')

@@ -11,14 +11,14 @@ import type {
 } from './types.ts'
 import { digest, variantOf, varyOf } from './variant.ts'
 
-/** The final statuses that this cache knows (RFC 9110 15), for `must-understand`. */
+/** The final statuses that this cache understands (RFC 9110 15), for `must-understand`. */
 const UNDERSTOOD: ReadonlySet<number> = new Set([
   200, 201, 202, 203, 204, 205, 300, 301, 302, 303, 307, 308, 400, 401, 402, 403, 404, 405, 406,
   407, 408, 409, 410, 411, 412, 413, 414, 415, 416, 417, 421, 422, 426, 500, 501, 502, 503, 504,
   505,
 ])
 
-/** Fields that belong to one response. A cookie is only there if the response says that it is not to be stored. */
+/** Fields that are specific to one response. A cookie is present only if the response excludes it from storage. */
 const OF_ONE_RESPONSE = ['age', 'set-cookie', 'x-request-id']
 
 /** Decides whether a shared cache may store a response (RFC 9111 3), and how it may be used then. */
@@ -58,7 +58,7 @@ function refusal(
   { directives, options }: { readonly directives: Directives; readonly options: PolicyOptions },
 ): NotStored | null {
   const { method, hasBody } = request
-  // A response to HEAD has no body that could answer a GET.
+  // A response to HEAD has no body that could serve a GET.
   if (method === 'HEAD' || !options.methods.includes(method)) return 'method'
   if (hasBody) return 'request-body'
   if (clientSays(request.get, 'no-store')) return 'request-no-store'
@@ -69,13 +69,13 @@ function refusal(
   if (!options.isStoredType(get('content-type') ?? '')) return 'type'
   const { isPrivate, mustUnderstand, noStore } = directives
   if (mustUnderstand && !UNDERSTOOD.has(status)) return 'not-understood'
-  // RFC 9111 5.2.2.3: who understands the status may ignore the no-store beside it.
+  // RFC 9111 5.2.2.3: a cache that understands the status may ignore the accompanying no-store.
   if (noStore && !mustUnderstand) return 'no-store'
   if (isPrivate) return 'private'
   if (hasCookie(get, directives)) return 'set-cookie'
   if (isForAll(directives)) return null
   if (request.get('cookie') !== undefined) return 'cookie'
-  // RFC 9111 3.5 is about what clients send. Credentials of the gateway only tell owners apart.
+  // RFC 9111 3.5 concerns credentials that clients send. The gateway's credentials only distinguish owners.
   const isAuthorized =
     request.isAuthorizedByGateway !== true && request.get('authorization') !== undefined
   return isAuthorized && !directives.allowsAuthorization ? 'authorization' : null
@@ -86,14 +86,14 @@ function hasCookie(get: TargetResponse['get'], { privateFields, withheld }: Dire
   return get('set-cookie') !== undefined && ![...privateFields, ...withheld].includes('set-cookie')
 }
 
-/** Whether a response says that it does not depend on who asks. */
+/** Whether a response declares that it does not depend on the caller. */
 function isForAll({ isPublic, sMaxage }: Directives): boolean {
   return isPublic || sMaxage !== null
 }
 
 /**
- * How long a response may answer after its end. `no-cache`, `must-revalidate` and `proxy-revalidate` forbid it whatever else is
- * said, and `s-maxage` does unless the response itself allows it (RFC 9111 4.2.4, 5.2.2.10, RFC 5861).
+ * How long a response may be served after it becomes stale. `no-cache`, `must-revalidate` and `proxy-revalidate` always forbid it, and
+ * `s-maxage` does unless the response itself allows it (RFC 9111 4.2.4, 5.2.2.10, RFC 5861).
  */
 function staleTimes(
   directives: Directives,
@@ -107,7 +107,7 @@ function staleTimes(
   }
 }
 
-/** Whether a response could ever answer: it is fresh, may be validated, or may go out while it is stale. */
+/** Whether a response could ever be served: it is fresh, can be validated, or may be served stale. */
 function isUseful(
   { bornAtMs, freshMs, staleIfErrorMs, staleWhileRevalidateMs }: StoredRules,
   { get, respondedAtMs }: TargetResponse,
@@ -119,8 +119,8 @@ function isUseful(
 }
 
 /**
- * For whom a response is that does not say that it is for all. Without `perCaller`, callers share it. Those whose credentials the
- * target sees never do, though RFC 9111 3.5 would allow it with `must-revalidate`.
+ * The owner of a response that is not declared public. Without `perCaller`, callers share it. Callers whose credentials the target
+ * sees never do, although RFC 9111 3.5 would allow it with `must-revalidate`.
  */
 export function ownerOf({ caller, get }: CacheRequest, { perCaller }: PolicyOptions): string {
   const owner = perCaller ? `caller ${caller ?? ''}` : 'all'

@@ -1,6 +1,6 @@
 import type { CacheSettings } from '../settings.ts'
 
-/** Returns a field by its lower-case name. Several of one name are joined by `, `. Undefined: there is none. */
+/** Returns a field by its lower-case name, or undefined. Repeated fields are joined by `, `. */
 export type FieldReader = (name: string) => string | undefined
 
 /** The options of the plugin that the policy needs. */
@@ -14,48 +14,49 @@ export type PolicyOptions = Pick<
   | 'staleIfErrorSeconds'
 > & { readonly methods: readonly string[] }
 
-/** A request as the target gets it: with the fields that the gateway sets, and without those that it drops. */
+/** A request as the target receives it: with the fields that the gateway sets, and without those that it drops. */
 export type CacheRequest = {
   readonly method: string
   readonly hasBody: boolean
-  /** Identifies the caller, if the target is told who calls. Null: it is not. */
+  /** Identifies the caller, if the target receives the caller's identity. Otherwise null. */
   readonly caller: string | null
-  /** Its Authorization is one of the gateway, not the client's. */
+  /** Its Authorization header comes from the gateway, not the client. */
   readonly isAuthorizedByGateway?: boolean
   readonly get: FieldReader
 }
 
-/** The head of a target's response. `requestedAtMs` and `respondedAtMs` are on the clock of the store, which never jumps. */
+/** The head of a target's response. `requestedAtMs` and `respondedAtMs` are on the store's monotonic clock. */
 export type TargetResponse = {
   readonly status: number
   readonly get: FieldReader
-  /** When the request left. */
+  /** When the request was sent. */
   readonly requestedAtMs: number
-  /** When this head came. */
+  /** When this head arrived. */
   readonly respondedAtMs: number
   /** The same moment in milliseconds since 1970. Only needed for a response without a Date. */
   readonly epochMs: number
 }
 
 /**
- * What the policy needs later to decide whether a stored response may answer. Plain data: the store may pack it as it likes.
+ * The data that the policy needs later to decide whether a stored response may be served. Plain data, which the store may serialize in
+ * any way.
  */
 export type StoredRules = {
-  /** When the response had the age 0, on the clock of the store (RFC 9111 4.2.3). */
+  /** When the response's age was 0, on the store's clock (RFC 9111 4.2.3). */
   readonly bornAtMs: number
-  /** How long it is fresh from there. 0: it needs a validation each time. */
+  /** The freshness lifetime. 0: it must be validated each time. */
   readonly freshMs: number
-  /** How long after that it may answer while it is validated (RFC 5861 3). */
+  /** How long it may then be served stale during revalidation (RFC 5861 3). */
   readonly staleWhileRevalidateMs: number
-  /** How long after that it may answer while the target fails (RFC 5861 4). Null: as the options say. */
+  /** How long it may then be served stale while the target fails (RFC 5861 4). Null: use the options. */
   readonly staleIfErrorMs: number | null
-  /** Only requests with the same `ownerOf` may get it. Null: the response says that it is for all. */
+  /** Only requests with the same `ownerOf` may receive it. Null: the response is public. */
   readonly owner: string | null
   /** Lower-case names of the Vary field, sorted and joined by commas. Empty: none. */
   readonly vary: string
-  /** What the request said in these fields: see `variantOf`. */
+  /** The request's values for these fields: see `variantOf`. */
   readonly variant: string
-  /** Lower-case names, joined by commas, of fields that only go out right after a validation (`no-cache="a, b"`). */
+  /** Lower-case names, joined by commas, of fields that are only sent right after a validation (`no-cache="a, b"`). */
   readonly withheld: string
 }
 
@@ -67,7 +68,7 @@ export type StoredResponse = {
   readonly bodyBytes: number
 }
 
-/** Why a response is not stored. Access records, metrics and Cache-Status say it. */
+/** Why a response is not stored. Access records, metrics and Cache-Status report it. */
 export type NotStored =
   | 'method'
   | 'request-body'
@@ -98,17 +99,17 @@ export type StorageDecision =
   | { readonly type: 'pass'; readonly reason: NotStored }
 
 /**
- * What a stored response is good for now. `fresh`: it answers. `stale`: it answers, and is validated meanwhile. `validate`: the
- * target must be asked first. `none`: it is not for this request.
+ * How a stored response may be used now. `fresh`: serve it. `stale`: serve it and revalidate in the background. `validate`: revalidate
+ * first. `none`: it does not match this request.
  */
 export type Reuse = 'fresh' | 'stale' | 'validate' | 'none'
 
-/** What a client gets of a stored response, by its own conditions and ranges. */
+/** The result of applying a client's conditions and range to a stored response. */
 export type ClientAnswer =
   | { readonly type: 'whole' }
   /** 304, without a body. */
   | { readonly type: 'not-modified' }
-  /** 206 with the bytes from `from` up to, but without, `to`. */
+  /** 206 with the bytes `[from, to)`. */
   | { readonly type: 'part'; readonly from: number; readonly to: number }
   /** 416. */
   | { readonly type: 'no-such-part' }

@@ -11,8 +11,8 @@ const CONDITIONS: readonly string[] = [
 ]
 
 /**
- * The field lines of a request that asks whether a stored response is still good (RFC 9111 4.3.1). The client's own conditions are
- * left out: a 304 must be about the stored response. Without a validator there, the target sends the whole.
+ * The field lines of a request that revalidates a stored response (RFC 9111 4.3.1). The client's own conditions are removed, because a
+ * 304 must refer to the stored response. If that has no validator, the target sends a full response.
  */
 export function validationLines(request: string, { get }: Pick<StoredResponse, 'get'>): string {
   const tag = get('etag')
@@ -22,7 +22,7 @@ export function validationLines(request: string, { get }: Pick<StoredResponse, '
   return without(request, CONDITIONS) + byTag + byDate
 }
 
-/** Whether a 304 is about this stored response: it names no other one (RFC 9111 4.3.4). */
+/** Whether a 304 applies to this stored response: it does not identify a different one (RFC 9111 4.3.4). */
 export function isValidated({ get }: Pick<StoredResponse, 'get'>, said: FieldReader): boolean {
   const tag = said('etag')
   if (tag !== undefined) return opaqueTag(tag) === opaqueTag(get('etag') ?? '')
@@ -30,12 +30,12 @@ export function isValidated({ get }: Pick<StoredResponse, 'get'>, said: FieldRea
   return modified === undefined || modified === get('last-modified')
 }
 
-/** What stands between the quotation marks of an ETag: two are the same by a weak comparison if it is (RFC 9110 8.8.3.2). */
+/** The text between the quotes of an ETag. A weak comparison compares only this part (RFC 9110 8.8.3.2). */
 export function opaqueTag(tag: string): string {
   return tag.startsWith('W/') ? tag.slice(2) : tag
 }
 
-/** Fields that describe the stored body. A 304 has none, so that it cannot change them. */
+/** Fields that describe the stored body. A 304 has no body, so it cannot change them. */
 const OF_BODY: readonly string[] = [
   'content-encoding',
   'content-length',
@@ -44,7 +44,7 @@ const OF_BODY: readonly string[] = [
   'etag',
 ]
 
-/** The field lines of a stored response after a 304: those of the 304 take the place of old ones (RFC 9111 3.2). */
+/** The field lines of a stored response after a 304: those of the 304 replace the old ones (RFC 9111 3.2). */
 export function updatedLines(stored: string, given: string): string {
   const lines = without(given, OF_BODY)
   const names = lines

@@ -5,11 +5,11 @@ import type { CacheRequest, FieldReader } from './types.ts'
 const VARIANT_CHARS_MAX = 128
 
 /**
- * The names of a Vary field in lower case, sorted and joined by commas: what `variantOf` takes. Null: `*` is among them, and no
- * other request can ever match (RFC 9111 4.1).
+ * The names in a Vary field, in lower case, sorted and joined by commas, as `variantOf` expects. Null: it contains `*`, so no other
+ * request can match (RFC 9111 4.1).
  */
 export function varyOf(get: FieldReader, ignored: readonly string[]): string | null {
-  // Some targets compress on request without saying so in Vary.
+  // Some targets compress on request without declaring it in Vary.
   const implied = get('content-encoding') === undefined ? '' : 'accept-encoding'
   const text = `${get('vary') ?? ''},${implied}`
   const names = text.split(',').map((name) => name.trim().toLowerCase())
@@ -20,8 +20,8 @@ export function varyOf(get: FieldReader, ignored: readonly string[]): string | n
 }
 
 /**
- * What a request says in the fields of `vary`. Two requests match if this text is equal: a field that is missing only matches one
- * that is missing, and spaces around commas do not count (RFC 9111 4.1).
+ * A request's values for the fields in `vary`. Two requests match if this text is equal. A missing field only matches a missing field,
+ * and spaces around commas are ignored (RFC 9111 4.1).
  */
 export function variantOf(vary: string, { get }: Pick<CacheRequest, 'get'>): string {
   if (vary === '') return ''
@@ -33,7 +33,7 @@ export function variantOf(vary: string, { get }: Pick<CacheRequest, 'get'>): str
   return text.length > VARIANT_CHARS_MAX ? digest(text) : text
 }
 
-/** A digest of a text that should not be kept itself. */
+/** Hashes a value that must not be stored in clear text. */
 export function digest(text: string): string {
   return createHash('sha256').update(text).digest('base64url')
 }

@@ -3,42 +3,39 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { LAST_FILE, type CacheMemory, type FilePlace } from './cache-memory.ts'
 
-/** Files at a time. */
+/** Maximum number of files. */
 const FILES_MAX = 65_536
-/** In a full table, a new file takes the place of an old one after this many tries. */
+/** In a full table, a new file replaces an old one after this many probes. */
 const PLACES_TRIED = 64
-/** The first look through the table finds so many old files. If that is too little, the second one sorts all. */
+/** The first scan of the table finds this many old files. If they do not free enough, a second scan sorts all files. */
 const OLDEST_FOUND = 64
 /** Files that a worker unlinks at the same time. Thousands would fill the thread pool, which also resolves names. */
 const UNLINKS_MAX = 16
-/** A body without a known length gets its room in steps. */
+/** Space for a body of unknown length is reserved in steps of this size. */
 const ROOM_BYTES = 1_048_576
-/** So much may wait for the disk. */
+/** Maximum bytes queued for the disk. */
 const WAITING_BYTES_MAX = 1_048_576
 
-/** The state of a place in the table: free, a stored file, or from 1 on the worker that writes the file. */
+/** The state of a table slot: free, a stored file, or (from 1) the worker that is writing the file. */
 const FREE = 0
 const STORED = -1
 
 /** The folder in the data directory of a gateway. */
 const FOLDER = 'cache'
 
-/** Null: no body is to lie in a file. */
+/** Null: bodies are never stored in files. */
 export function filePlaceOf(dataDir: string, bytesMax: number): FilePlace | null {
   if (bytesMax === 0) return null
   const table = new SharedArrayBuffer(24 * FILES_MAX)
   return { directory: join(dataDir, FOLDER), bytesMax, table }
 }
 
-/** Removes what an earlier process has left. */
+/** Removes the files of a previous process. */
 export async function clearFiles(dataDir: string): Promise<void> {
   await rm(join(dataDir, FOLDER), { recursive: true, force: true })
 }
 
-/**
- * The files of the cache, which all workers share. A file has a number that is never used again. Whoever finds none under its number
- * treats the response as not stored.
- */
+/** The cache files, which all workers share. File numbers are never reused. If a file is missing, its response counts as not stored. */
 export class CacheFiles {
   readonly #place: FilePlace
   readonly #worker: number
@@ -67,7 +64,7 @@ export class CacheFiles {
     this.#last = new Int32Array(control, 4 * LAST_FILE, 1)
   }
 
-  /** Begins a file for a body of this length, if it is known. Null: there is no room, or no folder. */
+  /** Creates a file for a body, with its length if known. Null: there is no space, or no folder. */
   create(length: number | null): FileWriter | null {
     const bytes = length ?? ROOM_BYTES
     const { bytesMax, directory } = this.#place
@@ -91,14 +88,14 @@ export class CacheFiles {
     return null
   }
 
-  /** Asks for more room for a file that is being written. */
+  /** Reserves more space for a file that is being written. */
   grow(number: number, bytes: number): boolean {
     const at = number % FILES_MAX
     const room = this.#bytes[at] ?? 0
     return bytes <= room || this.#makeRoom(at, Math.max(bytes, room + ROOM_BYTES))
   }
 
-  /** The file is whole. */
+  /** Marks the file as complete. */
   keep(number: number, bytes: number): void {
     const at = number % FILES_MAX
     this.#bytes[at] = bytes
@@ -109,7 +106,7 @@ export class CacheFiles {
     return join(this.#place.directory, String(number))
   }
 
-  /** The length of a stored file that is about to be sent; null: it is gone. */
+  /** The length of a stored file that is about to be sent. Null: it was evicted. */
   use(number: number): number | null {
     const at = number % FILES_MAX
     if (this.#numbers[at] !== number || Atomics.load(this.#states, at) !== STORED) return null
@@ -117,7 +114,7 @@ export class CacheFiles {
     return this.#bytes[at] ?? null
   }
 
-  /** Removes a file. Clients that it is being sent to still get all of it. */
+  /** Removes a file. Transfers in progress still complete. */
   drop(number: number): void {
     const at = number % FILES_MAX
     if (this.#numbers[at] !== number) return
@@ -128,7 +125,7 @@ export class CacheFiles {
     this.#unlinkNext()
   }
 
-  /** Removes what a dead worker has begun. */
+  /** Removes the unfinished files of a dead worker. */
   forgetWorker(worker: number): void {
     for (let at = 0; at < FILES_MAX; at++) {
       if (this.#states[at] === worker + 1) this.drop(this.#numbers[at] ?? 0)
@@ -146,7 +143,7 @@ export class CacheFiles {
     })
   }
 
-  /** Gives a file this much room. Others go for it, those first that were not used for the longest time. */
+  /** Reserves space for a file, evicting the least recently used files as needed. */
   #makeRoom(at: number, bytes: number): boolean {
     for (let wantsAll = false; ; wantsAll = true) {
       let sum = bytes
@@ -173,7 +170,7 @@ export class CacheFiles {
     }
   }
 
-  /** Keeps the files that were not used for the longest time, the oldest one first. */
+  /** Collects the least recently used files, oldest first. */
   #addByAge(oldest: number[], added: number): void {
     const usedAtMs = this.#usedAtMs[added] ?? 0
     let at = oldest.length
@@ -184,7 +181,7 @@ export class CacheFiles {
   }
 }
 
-/** Makes the folder: most gateways never need it, and somebody may have removed it. */
+/** Creates the folder on demand: most gateways never need it, and it may have been deleted. */
 function hasFolder(directory: string): boolean {
   try {
     mkdirSync(directory, { recursive: true, mode: 0o700 })
@@ -216,12 +213,12 @@ export class FileWriter {
     this.#stream.on('drain', () => this.#onDrain())
     this.#stream.on('error', () => {
       this.#isGood = false
-      // What waits for the disk would wait for ever.
+      // Otherwise a paused writer would wait forever.
       this.#onDrain()
     })
   }
 
-  /** Whether all that was written is on its way to the disk. False: the response cannot be stored. */
+  /** Whether all writes so far were accepted. False: the response cannot be stored. */
   get isGood(): boolean {
     return this.#isGood
   }
@@ -231,7 +228,7 @@ export class FileWriter {
     return this.#stream.bytesWritten
   }
 
-  /** Takes a piece over. False: wait until `onDrain` is called. It may be called more often. */
+  /** Takes ownership of a piece. False: wait for `onDrain`, which may be called more than once. */
   write(piece: Buffer, onDrain: () => void): boolean {
     this.#bytes += piece.length
     if (this.#isGood && !this.#files.grow(this.number, this.#bytes)) this.#isGood = false
@@ -239,7 +236,7 @@ export class FileWriter {
     return !this.#isGood || this.#stream.write(piece)
   }
 
-  /** Calls back when the file is whole, or could not be written. */
+  /** Calls back when the file is complete, or could not be written. */
   finish(done: (isStored: boolean) => void): void {
     let isDone = false
     const end = (): void => {

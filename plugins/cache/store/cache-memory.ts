@@ -1,24 +1,24 @@
 import { WORKERS_MAX } from '../../../shared/limits.ts'
 
-/** Where bodies lie that are too large for memory. */
+/** The location of bodies that are too large for memory. */
 export type FilePlace = {
   readonly directory: string
-  /** Most bytes of all files together. */
+  /** Maximum total size of all files. */
   readonly bytesMax: number
-  /** What all workers know of the files. */
+  /** The file table that all workers share. */
   readonly table: SharedArrayBuffer
 }
 
-/** The memory of the HTTP cache, once for all workers of a gateway. The system provides pages only when they are written. */
+/** The memory of the HTTP cache, shared by all workers of a gateway. The system allocates pages only when they are written. */
 export type CacheMemory = {
   /**
-   * Records, one behind the other, in a ring. A record has HEAD_WORDS words, then its key, its text and its body. A new one is
-   * written at HEAD. The oldest one, at TAIL, makes room for it.
+   * A ring buffer of records. A record has HEAD_WORDS words, then its key, its text and its body. New records are written at HEAD, and
+   * the oldest is evicted at TAIL.
    */
   readonly records: SharedArrayBuffer
   /** Buckets of SLOTS_PER_BUCKET slots. A slot has a hash, and the place of its record. Place 0: the slot is free. */
   readonly index: SharedArrayBuffer
-  /** A lock for writers, the state of the ring, and for each worker the place that it reads. */
+  /** The writers' lock, the state of the ring, and the place that each worker is reading. */
   readonly control: SharedArrayBuffer
   /** See `FetchClaims`. */
   readonly claims: SharedArrayBuffer
@@ -26,7 +26,7 @@ export type CacheMemory = {
   readonly outdated: SharedArrayBuffer
   /** Null: large bodies are not stored. */
   readonly files: FilePlace | null
-  /** Secret start of all hashes, so that clients cannot choose URLs that collide. */
+  /** Secret hash seed, so that clients cannot choose URLs that collide. */
   readonly seed: readonly [number, number]
 }
 
@@ -43,10 +43,10 @@ export const HASH_B = 3
 export const IS_READ = 4
 export const KEY_BYTES = 5
 export const TEXT_BYTES = 6
-/** Below 0: the body lies in the file of this number. */
+/** Negative: the body is in the file with this number. */
 export const BODY_BYTES = 7
 
-/** One line of a processor's cache. */
+/** One CPU cache line. */
 const SLOTS_PER_BUCKET = 8
 export const BUCKET_WORDS = 2 * SLOTS_PER_BUCKET
 
@@ -60,7 +60,7 @@ export const LAST_NUMBER = 3
 export const ENTRIES = 4
 /** Number of the last file. */
 export const LAST_FILE = 5
-/** Each worker has a line of the processor's cache for what it reads. */
+/** Each worker has its own CPU cache line for the place that it is reading. */
 export const READING = 16
 export const READING_WORDS = 16
 
@@ -68,7 +68,7 @@ export const READING_WORDS = 16
 const CLAIM_WORDS = 65_536
 const OUTDATED_URLS = 65_536
 
-/** Records have four times as many bytes or more, so that a bucket is hardly ever full. */
+/** Records are at least four times this size, so a bucket is rarely full. */
 const BYTES_PER_SLOT = 256
 
 /** `bytes` is a multiple of 65,536. */

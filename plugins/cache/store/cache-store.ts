@@ -23,29 +23,29 @@ import {
   type CacheMemory,
 } from './cache-memory.ts'
 
-/** What is kept under a key: a text with one character a byte, and a body in pieces, or the number of its file. */
+/** The value stored under a key: a text with one character per byte, and either a body in pieces or its file number. */
 export type CacheEntry = {
   readonly text: string
   readonly body: readonly Buffer[] | number
 }
 
-/** A writer moves at most this much that was read to the front of the ring. Then it drops the oldest record all the same. */
+/** A writer moves at most this much recently read data to the front of the ring. After that it evicts the oldest record regardless. */
 const MOVED_PLACES_MAX = 262_144 / PLACE_BYTES
 
-/** How often a writer looks whether a reader is done. */
+/** How many times a writer checks whether a reader has finished. */
 const READER_TRIES_MAX = 10_000
 
 /**
- * One worker's side of the cache that all workers share. Keys have one character a byte.
+ * One worker's access to the shared cache. Keys have one character per byte.
  *
- * Readers take no lock. A reader first says which place it reads, and then looks whether the index still leads there. A writer first
- * takes a record out of the index, and then looks whether somebody reads it. So one of them always sees the other. A worker that
- * dies while it writes leaves at most a record that no slot leads to.
+ * Readers take no lock. A reader first announces the place that it reads, and then checks that the index still points there. A writer
+ * first removes a record from the index, and then checks for readers. So one of them always sees the other. A worker that dies during
+ * a write leaves at most one unreferenced record.
  */
 export class CacheStore {
-  /** All records. `found` says which part of them is what. */
+  /** The bytes of all records. */
   readonly bytes: Buffer
-  /** Where the index has the entry that `find` found: for `findAgain`. */
+  /** The index slot of the entry that `find` found, for `findAgain`. */
   slot = 0
   readonly #words: Int32Array
   readonly #index: Int32Array
@@ -61,7 +61,7 @@ export class CacheStore {
   /** The record that `find` found. */
   #place = 0
 
-  /** `onFileDropped` hears which file no entry needs any more. */
+  /** `onFileDropped` is called when no entry references a file any more. */
   constructor(
     memory: CacheMemory,
     worker: number,
@@ -90,8 +90,8 @@ export class CacheStore {
   }
 
   /**
-   * Finds the entry of a key, and returns its number, or 0 if there is none. Until `release`, which must follow in the same turn
-   * of the event loop, the entry stays as it is.
+   * Finds the entry of a key, and returns its number, or 0 if there is none. Until `release`, which must follow in the same turn of
+   * the event loop, the entry does not change.
    */
   find(key: string): number {
     const { a, b } = this.#hashOf(key)
@@ -110,7 +110,7 @@ export class CacheStore {
     return 0
   }
 
-  /** Like `find`, for an entry that was found before in this slot, without a look at its key. False: it is no longer there. */
+  /** Like `find`, for an entry previously found in this slot. Skips the key comparison. False: the entry was evicted. */
   findAgain(slot: number, number: number): boolean {
     const place = Atomics.load(this.#index, slot + 1)
     if (place === 0) return false
@@ -127,7 +127,7 @@ export class CacheStore {
   #found(place: number): number {
     this.#place = place
     const words = place * PLACE_WORDS
-    // Other workers read the same line: write it only once.
+    // Other workers read the same cache line, so write it only once.
     if (this.#words[words + IS_READ] === 0) this.#words[words + IS_READ] = 1
     return this.#words[words + NUMBER] ?? 0
   }
@@ -147,24 +147,24 @@ export class CacheStore {
     return Math.max(0, this.#word(BODY_BYTES))
   }
 
-  /** The number of the file with the body; 0: it is here. */
+  /** The number of the body's file. 0: the body is in memory. */
   get file(): number {
     return Math.max(0, -this.#word(BODY_BYTES))
   }
 
-  /** The entry that was found may change from now on. */
+  /** Allows the entry that was found to change again. */
   release(): void {
     Atomics.store(this.#control, this.#reading, 0)
   }
 
-  /** Stores an entry in place of the one that the key had. False: there is no room at the moment. */
+  /** Stores an entry, replacing any previous one for the key. False: there is currently no space. */
   put(key: string, { text, body }: CacheEntry): boolean {
     const { a, b } = this.#hashOf(key)
     const pieces = typeof body === 'number' ? [] : body
     const bodyBytes = pieces.reduce((sum, piece) => sum + piece.length, 0)
     const bytes = 4 * HEAD_WORDS + key.length + text.length + bodyBytes
     const size = Math.ceil(bytes / PLACE_BYTES)
-    // One record must not drive out most of the others.
+    // One record must not evict most of the others.
     if (size > this.#places / 8 || !this.#locks.take(LOCK)) return false
     const place = this.#makeRoom(size)
     if (place !== 0) {
@@ -188,7 +188,7 @@ export class CacheStore {
     return place !== 0
   }
 
-  /** Forgets the entry of a key. */
+  /** Removes the entry of a key. */
   remove(key: string): void {
     if (!this.#locks.take(LOCK)) return
     const at = this.#slotOfKey(key)
@@ -231,20 +231,20 @@ export class CacheStore {
     Atomics.store(this.#control, word, value)
   }
 
-  /** Never 0, and the same again only after four billion entries. */
+  /** Never 0. Repeats only after four billion entries. */
   #nextNumber(): number {
     const next = (this.#at(LAST_NUMBER) + 1) | 0 || 1
     this.#set(LAST_NUMBER, next)
     return next
   }
 
-  /** Returns a place with room for a record, or 0 if somebody reads there. */
+  /** Returns a place with space for a record, or 0 if a reader blocks it. */
   #makeRoom(size: number): number {
     let moved = 0
     for (;;) {
       const head = this.#at(HEAD)
       const tail = this.#at(TAIL)
-      // HEAD never reaches TAIL from behind: when both are equal, the ring is empty.
+      // HEAD never catches up with TAIL: when they are equal, the ring is empty.
       if (tail > head ? tail - head > size : head + size <= this.#places) {
         return this.#isRead(head, head + size) ? 0 : head
       }
@@ -265,19 +265,19 @@ export class CacheStore {
     }
   }
 
-  /** Goes on at the beginning of the ring. What is left at its end stays empty. */
+  /** Wraps to the start of the ring. The remainder at the end stays empty. */
   #wrap(head: number, tail: number): void {
     if (head < this.#places) {
       const words = head * PLACE_WORDS
       this.#words[words + SIZE] = this.#places - head
       this.#words[words + HASH_A] = 0
     }
-    // An empty ring begins anew.
+    // An empty ring restarts at the beginning.
     if (tail === this.#places) this.#set(TAIL, 1)
     this.#set(HEAD, 1)
   }
 
-  /** Moves the oldest record to the front of the ring, because it was read. False: somebody reads it now. */
+  /** Moves the oldest record to the front of the ring, because it was read. False: it is being read. */
   #move(slot: number, tail: number, head: number): boolean {
     const size = this.#size(tail)
     Atomics.store(this.#index, slot + 1, 0)
@@ -307,13 +307,13 @@ export class CacheStore {
     return this.#words[place * PLACE_WORDS + IS_READ] === 1
   }
 
-  /** The place behind a record. */
+  /** The place after a record. */
   #after(place: number): number {
     const next = place + this.#size(place)
     return next === this.#places ? 1 : next
   }
 
-  /** Whether a worker reads a record that begins in these places. It is done within microseconds, unless its thread rests. */
+  /** Whether a worker is reading a record that begins in this range. A read takes microseconds, unless its thread is descheduled. */
   #isRead(from: number, to: number): boolean {
     for (let at = READING; at < this.#control.length; at += READING_WORDS) {
       for (let tries = 0; ; tries++) {
@@ -325,7 +325,7 @@ export class CacheStore {
     return false
   }
 
-  /** Leads the index to a new record. */
+  /** Points the index to a new record. */
   #show(place: number, key: string, hash: number): void {
     const from = this.#bucket(hash)
     let slot = this.#slotOfKey(key)
@@ -339,7 +339,7 @@ export class CacheStore {
     Atomics.store(this.#index, slot + 1, place)
   }
 
-  /** The slot in a full bucket whose record is the oldest of those that nobody has read, or of all. */
+  /** The slot to evict from a full bucket: the oldest unread record, or else the oldest record. */
   #oldestOf(bucket: number): number {
     const tail = this.#at(TAIL)
     let oldest = bucket
@@ -372,7 +372,7 @@ export class CacheStore {
     return -1
   }
 
-  /** The slot that leads to a place, or -1. */
+  /** The slot that points to a place, or -1. */
   #slotOfPlace(place: number): number {
     const from = this.#bucket(this.#words[place * PLACE_WORDS + HASH_A] ?? 0)
     for (let at = from; at < from + BUCKET_WORDS; at += 2) {

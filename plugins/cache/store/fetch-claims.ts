@@ -4,13 +4,13 @@ import type { CacheMemory } from './cache-memory.ts'
 /** Words in which one key may be claimed. */
 const WORDS_PER_KEY = 8
 
-/** The low byte of a word has the worker, from 1. The others have a part of the key's hash. */
+/** The low byte of a word contains the worker, from 1. The other bytes contain part of the key's hash. */
 const WORKER_BITS = 8
 const WORKER_MASK = 2 ** WORKER_BITS - 1
 
 /**
- * Which worker fetches a response at the moment, so that the others wait for it and don't ask the target too. Workers share the
- * words, and take no lock.
+ * Tracks which worker is fetching a response, so that the others wait for it instead of calling the target too. Uses shared words
+ * without a lock.
  */
 export class FetchClaims {
   readonly #words: Int32Array
@@ -24,7 +24,7 @@ export class FetchClaims {
     this.#worker = worker
   }
 
-  /** Claims a key, and returns the worker that has it now. That may be another one. -1: there is no room for a claim. */
+  /** Claims a key, and returns its current owner, which may be another worker. -1: no word is free. */
   take(key: string): number {
     const { from, tag } = this.#placeOf(key)
     const own = tag | (this.#worker + 1)
@@ -34,7 +34,7 @@ export class FetchClaims {
       const free = this.#free(from)
       if (free < 0) return -1
       if (Atomics.compareExchange(this.#words, free, 0, own) !== 0) continue
-      // Two workers may have taken two words at the same time. The first word counts.
+      // Two workers may have claimed different words concurrently. The first word wins.
       const first = this.#find(from, tag)
       if (first === free) return this.#worker
       Atomics.store(this.#words, free, 0)
@@ -42,7 +42,7 @@ export class FetchClaims {
     return -1
   }
 
-  /** Gives a key back that this worker has claimed. */
+  /** Releases a key that this worker has claimed. */
   release(key: string): void {
     const { from, tag } = this.#placeOf(key)
     for (let at = from; at < from + WORDS_PER_KEY; at++) {
@@ -78,7 +78,7 @@ export class FetchClaims {
   }
 }
 
-/** Gives back all that a dead worker has claimed. */
+/** Releases all claims of a dead worker. */
 export function releaseClaims({ claims }: CacheMemory, worker: number): void {
   const words = new Int32Array(claims)
   for (let at = 0; at < words.length; at++) {

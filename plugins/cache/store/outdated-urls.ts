@@ -2,8 +2,8 @@ import { KeyHash } from '../../../shared/callers/key-hash.ts'
 import type { CacheMemory } from './cache-memory.ts'
 
 /**
- * When something behind a URL was last changed through the gateway (RFC 9111 4.4). Stored responses that were asked for before do
- * not answer any more, in all their variants. URLs share moments, so that a response may count as outdated too early.
+ * When each URL was last modified through the gateway (RFC 9111 4.4). Responses requested before then are invalid, in all variants.
+ * URLs share timestamps, so a response may be invalidated too early.
  */
 export class OutdatedUrls {
   readonly #moments: Float64Array
@@ -15,14 +15,14 @@ export class OutdatedUrls {
     this.#seed = seed
   }
 
-  /** Where the moment of a URL stands, for `sinceMs`. */
+  /** The index of a URL's timestamp, for `sinceMs`. */
   placeOf(url: string): number {
     this.#hash.start(...this.#seed)
     this.#hash.text(url)
     return (this.#hash.a >>> 0) % this.#moments.length
   }
 
-  /** On the clock of the cache. 0: never. */
+  /** On the cache's clock. 0: never. */
   sinceMs(place: number): number {
     return this.#moments[place] ?? 0
   }

@@ -2,32 +2,32 @@ import type { PurgeSelection, PurgeSpec } from '../../../shared/definitions/purg
 import { normalPath } from '../../../shared/routing/match/normal-path.ts'
 import { nameOfText } from '../../../gateway/plugin.ts'
 
-/** Different purges that a worker remembers. What it stored before older ones counts as purged. */
+/** Distinct purges that a worker remembers. Responses stored before a forgotten purge count as purged. */
 export const PURGES_KNOWN_MAX = 10_000
 
 /** A stored response, as purges select it. */
 type Purgeable = {
   readonly api: string
-  /** As the client called it: `http://shop.example/a?b=1`, the host in lower case. */
+  /** As the client requested it: `http://shop.example/a?b=1`, the host in lower case. */
   readonly url: string
   readonly tags: readonly string[]
 }
 
 /**
- * What was purged, as one worker knows it from the config. Each purge has a number, the later ones larger ones. A response that
- * was asked for when the worker knew purge 5 is gone if a later one selects it.
+ * One worker's record of the purges in the config. Purges are numbered in ascending order. A response requested when purge 5 was the
+ * newest is invalid if a later purge matches it.
  */
 export class PurgeLog {
   /** The number of the newest purge. 0: there was none. */
   newest = 0
-  /** Everything from before this purge is gone. */
+  /** All responses from before this purge are invalid. */
   #floor = 0
-  /** What was purged → when last, the latest one at the end. */
+  /** Selector → its latest purge, in ascending order. */
   readonly #latest = new Map<string, number>()
-  /** Lengths of the prefixes in there, each once. */
+  /** The distinct lengths of the prefixes in `#latest`. */
   #lengths: readonly number[] = []
 
-  /** Takes new purges from changed definitions. */
+  /** Extracts new purges from changed definitions. */
   adopt(puts: readonly string[]): void {
     for (const text of puts) {
       if (nameOfText(text)?.kind !== 'Purge') continue
@@ -37,7 +37,7 @@ export class PurgeLog {
     }
   }
 
-  /** Whether a response is gone that was asked for when purge `since` was the newest one known. */
+  /** Whether a response was purged. `since` is the newest known purge when it was requested. */
   covers({ api, url, tags }: Purgeable, since: number): boolean {
     if (since < this.#floor) return true
     const path = url.slice(url.indexOf('/', url.indexOf('//') + 2))
@@ -77,7 +77,7 @@ export class PurgeLog {
   }
 }
 
-/** No member has a space. */
+/** None of the fields contains a space. */
 function keyOf({ api = '', prefix = '', tag = '' }: PurgeSelection): string {
   return `${api} ${tag} ${normalPrefix(prefix)}`
 }

@@ -9,11 +9,11 @@ import { PurgeLog } from './purge-log.ts'
 /** Asks the supervisor to pass a port to another worker. It closes the port if there is no such worker. */
 type SendPort = (worker: number, key: string, port: MessagePort) => void
 
-/** What one worker uses of the cache that all share. */
+/** One worker's handle on the shared cache. */
 export class WorkerCache {
   /** Index of the worker. */
   readonly worker: number
-  /** Milliseconds on a clock that is the same for all workers, and never jumps. */
+  /** Milliseconds on a monotonic clock that all workers share. */
   readonly nowMs: () => number
   readonly store: CacheStore
   /** Null: large bodies are not stored. */
@@ -35,7 +35,7 @@ export class WorkerCache {
     this.#sendPort = sendPort
   }
 
-  /** Takes part in a fetch of another worker. */
+  /** Joins another worker's fetch. */
   join(worker: number, key: string): MessagePort {
     const { port1, port2 } = new MessageChannel()
     this.#sendPort(worker, key, port2)

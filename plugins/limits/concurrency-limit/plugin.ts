@@ -28,8 +28,8 @@ export const compile: CompilePlugin<typeof declaration> = (options, services) =>
 })
 
 /**
- * Limits concurrent requests. Further requests wait in a bounded queue, or get 503 OVERLOADED. Counts in memory that
- * all workers share. If there is no room for the counter, requests pass.
+ * Limits concurrent requests. Further requests wait in a bounded queue, or get 503 OVERLOADED. Counts in memory that all workers
+ * share. If no counter is free, requests pass.
  */
 function concurrencyLimit(
   { limit, by = 'upstream', queue: waitingMax = 0, waitMs = 1_000 }: ConcurrencyLimitOptions,
@@ -63,7 +63,7 @@ function concurrencyLimit(
   }
 }
 
-/** Returns what the request is counted under. */
+/** Returns the key under which the request is counted. */
 function placeOf({ route, upstream }: RequestContext, by: 'upstream' | 'route' | 'api'): string {
   if (by === 'upstream') return upstream?.key ?? ''
   return (by === 'route' ? route?.id : route?.api) ?? ''
@@ -91,7 +91,7 @@ type QueueParts = {
   readonly onUncounted: () => void
 }
 
-/** The queue of one upstream, route or Api. */
+/** The queue of one upstream, route or API. */
 class Queue {
   readonly #parts: QueueParts
   readonly #waiting: Waiting[] = []
@@ -110,7 +110,7 @@ class Queue {
     return this.#waiting.length
   }
 
-  /** Takes a slot until the request is over. Returns false if none is free. */
+  /** Holds a slot until the request ends. Returns false if none is free. */
   take(context: RequestContext): boolean {
     const { rule, key, counters, steadyMs, onUncounted } = this.#parts
     counters.clear()

@@ -2,13 +2,10 @@ import { z } from 'zod'
 import { quotasSchema } from '../../../shared/definitions/consumers/quota.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
-/** Most that one request can take from a quota. */
+/** Maximum quota cost of one request. */
 const QUOTA_COST_MAX = 1_000_000
 
-/**
- * What requests count against the quotas of their Consumer. Quotas of Consumers and Plans apply even without this
- * plugin.
- */
+/** How requests count against the quotas of their Consumer. Quotas of Consumers and Plans apply even without this plugin. */
 const quotaOptionsSchema = z.strictObject({
   quotas: quotasSchema
     // Nodes send the alerts. They know the owners of quotas of Consumers and Plans, but not the route.

@@ -69,7 +69,7 @@ function quota(
   function use(context: RequestContext, checked: readonly QuotaState[], count: number): void {
     let tightest: QuotaState | null = null
     for (let at = 0; at < count; at++) {
-      const one = checked[at] as QuotaState // `at` is below their number.
+      const one = checked[at] as QuotaState // `at` is within bounds.
       usage.use(one.entry, one.cost, one.owner)
       if (one.countsTokens) useTokensLater(context, one, services)
       if (tightest === null || one.left < tightest.left) tightest = one
@@ -80,7 +80,7 @@ function quota(
     }
   }
 
-  /** Waits for the rate limits in a Redis. Meanwhile other requests are checked, so this one's share is reserved. */
+  /** Waits for the rate limits in Redis. Meanwhile other requests are checked, so this one's share is reserved. */
   async function wait(
     context: RequestContext,
     limited: Promise<Reply | undefined>,
@@ -89,7 +89,7 @@ function quota(
     for (const { cost, entry } of checked) usage.reserve(entry, cost)
     const reply = await limited
     for (const { cost, entry } of checked) usage.reserve(entry, -cost)
-    // If the client left while waiting, nothing is used.
+    // If the client disconnected while waiting, nothing is used.
     if (reply === undefined && !context.isOver) use(context, checked, checked.length)
     return reply
   }
@@ -109,7 +109,8 @@ function quota(
 function applies(merged: MergedQuota, context: RequestContext, consumer: string): boolean {
   const { calledBy, metering } = context
   if (merged.isForModels && !isForCall(merged.spec, metering)) return false
-  // An internal Api continues a request that has used the Consumer's quotas already. But only `model` knows tokens.
+  // An internal API continues a request that was already charged to the Consumer's quotas. Tokens are the exception, because only
+  // `model` counts them.
   const isCounted =
     calledBy?.identity?.consumer?.name === consumer &&
     (!merged.isForModels || calledBy.metering !== null)
@@ -135,7 +136,7 @@ type QuotaState = {
   readonly owner: QuotaOwner
   readonly entry: number
   readonly left: number
-  /** What the request uses at once. */
+  /** The amount charged immediately. */
   readonly cost: number
   readonly countsTokens: boolean
 }

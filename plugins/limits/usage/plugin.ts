@@ -24,7 +24,7 @@ import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { KeyHash } from '../../../shared/callers/key-hash.ts'
 
-/** How long a caller who asks for its own usage waits for the cluster's counts. */
+/** How long a usage request waits for the cluster's counts. */
 const USAGE_TOLD_MS_MAX = 1_000
 
 /** State of a limit. Null if it is unknown. */
@@ -149,7 +149,7 @@ function quotaItem({ owner, quota }: Owned, { usage: book, epochMs }: PluginServ
   }
 }
 
-/** JSON leaves out members that are undefined. */
+/** JSON omits undefined members. */
 function unitOf({ count, models }: Counted): Counted {
   return { count, models }
 }

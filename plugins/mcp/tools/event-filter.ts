@@ -1,6 +1,6 @@
 import type { StreamedBody, TakeBytes } from '../../../gateway/plugin.ts'
 
-/** The end of an event: two ends of lines, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
+/** The end of an event: two line endings, each LF, CRLF or CR (WHATWG HTML 9.2.5). */
 const END = /(?:\r\n|\n|\r(?=[^\n]))(?:\r\n|\n|\r(?=[^\n]))/g
 /** The longest end of an event, without its last character. */
 const TAIL_CHARS = 3

@@ -36,7 +36,7 @@ const BAD_RESPONSE = errorReply('UPSTREAM_BAD_RESPONSE')
 /** For a response that is compressed, although the gateway has asked for none. It may hold a list of tools. */
 const REFUSE: BodyFilter = { bytesMax: 0, tooLarge: BAD_RESPONSE, whole: () => BAD_RESPONSE }
 
-/** Refuses calls of tools that a caller may not call, and leaves them out of lists. */
+/** Refuses calls of tools that a caller may not call, and removes them from lists. */
 export const compile: CompilePlugin<typeof declaration> = (options, services, { bucket }) => {
   const mayCall = accessOf(options)
   const limits = limitsOf(options, services, bucket)
@@ -74,7 +74,7 @@ export const compile: CompilePlugin<typeof declaration> = (options, services, { 
       // Messages in a tunnel, such as a WebSocket, would pass unseen.
       if (exchange.wantsUpgrade && allowedUpgrade(exchange.header('upgrade') ?? '') !== null)
         return UNREADABLE
-      // Lists of tools are read on their way back.
+      // Tool lists in the response must be readable.
       head.set('Accept-Encoding', 'identity')
       return undefined
     },

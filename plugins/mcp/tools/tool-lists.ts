@@ -1,6 +1,6 @@
 import { isObject, parseExactly } from '../messages.ts'
 
-/** Leaves out tools that a caller may not call, in a JSON-RPC response or a batch of them. Null: the text stays as it is. */
+/** Removes tools that a caller may not call, in a JSON-RPC response or a batch of them. Null: the text stays as it is. */
 export function withoutTools(text: string, mayCall: (name: string) => boolean): string | null {
   // Most messages are results of tools, which need not be parsed.
   if (!text.includes('"tools"')) return null

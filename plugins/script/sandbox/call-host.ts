@@ -15,23 +15,23 @@ const URL_PARTS = /^https?:\/\/(?<upstream>[^/?#@]+)(?<path>[/?][^#]*)?(?:#.*)?$
 /** A request as the prelude writes it. */
 type FetchText = Pick<ScriptRequest, 'id' | 'method' | 'headers'> & { readonly url: string }
 
-/** What a call does outside the sandbox. */
+/** The effects of a call outside the sandbox. */
 export type CallEffects = {
   readonly fetch: (request: ScriptRequest) => void
   readonly log: (level: string, text: string) => void
 }
 
-/** Answers what the functions of the prelude ask during one call. */
+/** Handles the prelude's host calls during one script call. */
 export class CallHost {
   /** A script gets placeholders, so it cannot log a Secret, return it to a client, or send it in another form. */
   readonly secrets = new Placeholders()
   readonly #values: Readonly<Record<string, string>>
-  /** Placeholders by the names and the text that they stand for. Equal texts must compare equal in a script. */
+  /** Placeholders by the names and the text that they replace. Equal texts must compare equal in a script. */
   readonly #known = new Map<string, string>()
   readonly #effects: CallEffects
   #fetches = 0
   #lines = 0
-  /** Requests of the call that have no response yet. */
+  /** The call's fetches in flight. */
   openFetches = 0
 
   constructor(secrets: Readonly<Record<string, string>>, effects: CallEffects) {
@@ -65,7 +65,7 @@ export class CallHost {
   #log(level: string, text: string): void {
     this.#lines += 1
     if (this.#lines > SCRIPT_LOG_LINES_MAX) return
-    // Names first: a value must not be cut into a part that nobody recognises.
+    // Substitute names first: truncation could leave an unrecognizable fragment of a value.
     this.#effects.log(level, this.secrets.named(text).slice(0, SCRIPT_LOG_CHARS_MAX))
   }
 
@@ -77,7 +77,7 @@ export class CallHost {
     }
   }
 
-  /** Nothing for a text without Secrets: the sandbox can do that itself. */
+  /** Returns undefined for text without Secrets, which the sandbox encodes itself. */
   #base64(text: string): Answer {
     const names = new Set(this.secrets.findIn(text).flatMap(([, value]) => value.names))
     if (names.size === 0) return undefined
@@ -112,7 +112,7 @@ export class CallHost {
     if (this.#fetches > SCRIPT_FETCHES_MAX) {
       return { error: `fetch: one call may fetch ${SCRIPT_FETCHES_MAX} times` }
     }
-    const request = JSON.parse(text) as FetchText // As the prelude writes it.
+    const request = JSON.parse(text) as FetchText // The prelude produces this format.
     const { upstream, path = '/' } = URL_PARTS.exec(request.url)?.groups ?? {}
     if (upstream === undefined || this.secrets.has(upstream)) {
       return { error: `fetch: "${request.url}" is no url such as http://UPSTREAM/path` }
@@ -120,7 +120,7 @@ export class CallHost {
     const fault = request.headers.map(([name]) => fieldFault(name)).find((each) => each !== null)
     if (fault !== undefined) return errorOf(fault)
     if (!METHOD.test(request.method)) return { error: `fetch: "${request.method}" is no method` }
-    // Nothing in it may end the line that it stands in.
+    // It must not contain anything that could end the request line.
     const target = encodeURI(path.toWellFormed()).replaceAll('%25', '%')
     const found = this.secrets.findIn(typeof body === 'string' ? `${text} ${body}` : text)
     this.openFetches += 1
@@ -141,7 +141,7 @@ function errorOf(fault: string | null): Answer {
   return fault === null ? undefined : { error: fault }
 }
 
-/** Anything else a script hands over is no text: turning it into one could take long. */
+/** Other values are not converted to text, because that could be slow. */
 function textOf(value: ScriptBody | undefined): string {
   return typeof value === 'string' ? value : ''
 }

@@ -8,30 +8,30 @@ import { ScriptRunner, type CallResult, type Fetched } from './script-runner.ts'
 
 type Pairs = readonly (readonly [string, string])[]
 
-/** What a script is tried with. */
+/** The input of a dry run. */
 export type DeskInput = {
   readonly source: string
-  /** The facts that scripts read of a request. */
+  /** The request as scripts see it. */
   readonly request: { readonly path: string; readonly query: string } & Readonly<
     Record<string, unknown>
   >
   readonly requestBody: string | null
-  /** Null: only the functions of requests run. */
+  /** Null: only the request functions run. */
   readonly response: { readonly status: number; readonly headers: Pairs } | null
   readonly responseBody: string | null
   readonly secrets: Readonly<Record<string, string>>
   readonly fetch: (request: ScriptRequest) => Promise<Fetched>
 }
 
-/** What one step of a request came to: the functions that ran, and what would change. */
+/** The result of one step of a dry run: the functions that ran, and their changes. */
 export type DeskStep = {
   readonly functions: readonly ScriptFunction[]
   /** Why the script failed. Null: it did not. */
   readonly fault: string | null
-  /** Returned in place of what would follow. */
+  /** A response that ends the request early. */
   readonly reply: { readonly status: number; readonly headers: Pairs } | null
   readonly changes: Changes | null
-  /** The new body, or that of the reply. Null: as it was. */
+  /** The new body, or that of the reply. Null: unchanged. */
   readonly body: string | null
   readonly cpuMs: number
 }
@@ -47,7 +47,7 @@ type Step = {
   readonly body: string | null
 }
 
-/** Runs a script without a gateway, in the same sandbox and with the same bounds. */
+/** A dry run: runs a script without a gateway, in the same sandbox and with the same limits. */
 export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
   const logged: string[] = []
   const runner = new ScriptRunner({

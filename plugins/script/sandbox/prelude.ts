@@ -1,6 +1,7 @@
 /**
- * What a script finds in its sandbox, as JavaScript of the sandbox. It evaluates to a function that takes `ask`, the only
- * way out, and returns `[register, run, settle]`. `ask` answers with `=` and a text, or with `!` and what is wrong. Whatever a script does to these objects ends with its call.
+ * The environment of a script, as JavaScript source for the sandbox. It evaluates to a function that accepts `ask`, the only channel
+ * to the host, and returns `[register, run, settle]`. `ask` returns `=` followed by a result, or `!` followed by an error. A script's
+ * changes to these objects are discarded after each call.
  */
 export const PRELUDE = String.raw`(ask) => {
   'use strict'

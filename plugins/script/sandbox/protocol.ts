@@ -13,24 +13,24 @@ export type ToScripts =
       readonly body: ScriptBody
     }
 
-/** One call of functions of a script. */
+/** One call to a script's functions. */
 export type ScriptCall = {
   readonly script: number
-  /** Name of the Api, for logs. */
+  /** Name of the API, for logs. */
   readonly api: string
   readonly source: string
-  /** What the functions get, as JSON. */
+  /** The input of the functions, as JSON. */
   readonly input: string
   readonly body: ScriptBody
   /** The largest body that it may return. */
   readonly bodyBytesMax: number
   /** By name. They stay outside the sandbox. */
   readonly secrets: Readonly<Record<string, string>>
-  /** The changes are for a target, which may be told Secrets. Clients may not. */
+  /** The changes are for a target, which may receive Secrets. Clients may not. */
   readonly isForTarget: boolean
 }
 
-/** Messages of a thread that runs scripts. */
+/** Messages from a thread that runs scripts. */
 export type FromScripts =
   | {
       readonly type: 'compiled'
@@ -78,8 +78,8 @@ export type ScriptRequest = {
 }
 
 /**
- * What a thread does at the moment, in memory that it shares with its owner: the number of the call or, below 0, of the script that
- * it compiles, and how many runs have begun. 0: it waits.
+ * The thread's current activity, in memory shared with its owner: the call number (or, if negative, the script being compiled), and
+ * the number of runs started. 0: idle.
  */
 export const RUNNING = 0
 export const RUNS = 1

@@ -5,8 +5,8 @@ import type { Changes, HeaderChange, ScriptOutput } from './changes.ts'
 const FIELD_NAME = /^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/
 
 /**
- * Reads what a script returned. The prelude writes it, but a script can change whatever the prelude uses: null for anything that
- * could not be sent.
+ * Validates a script's output. The prelude serializes it, but a script can tamper with anything that the prelude uses. Returns null
+ * for output that could not be sent.
  */
 export function readOutput(text: string): ScriptOutput | null {
   const output = parsed(text)
@@ -36,7 +36,7 @@ export function readOutput(text: string): ScriptOutput | null {
   return { changes: read, state }
 }
 
-/** What is wrong with the name of a header that a script sets; null: nothing. */
+/** Returns why a script may not set a header with this name, or null. */
 export function fieldFault(name: string): string | null {
   if (!FIELD_NAME.test(name)) return `"${name}" is no name of a header`
   return isEditable(name) ? null : `${name} is a header that only the gateway sets`
@@ -50,7 +50,7 @@ function parsed(text: string): unknown {
   }
 }
 
-/** Each change reads all headers once more. */
+/** Limited, because each change scans all headers. */
 function isShortList(value: unknown): value is readonly unknown[] {
   return Array.isArray(value) && value.length <= EDITED_HEADERS_MAX
 }

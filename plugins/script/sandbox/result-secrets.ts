@@ -26,7 +26,7 @@ export function withSecrets(
     const reason = 'a Secret is in the response, which clients must not get'
     return { type: 'failed', reason, place: '' }
   }
-  // The next call does not know these placeholders.
+  // These placeholders are not valid in the next call.
   const kept: unknown =
     state === undefined ? undefined : JSON.parse(placeholders.named(JSON.stringify(state)))
   const secrets = [...new Map(found)]

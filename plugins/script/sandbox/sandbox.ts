@@ -25,10 +25,10 @@ const SCRIPT_FUNCTIONS = [
 
 export type ScriptFunction = (typeof SCRIPT_FUNCTIONS)[number]
 
-/** A body on its way into a sandbox or out of it. Scripts see text where it is UTF-8, otherwise the bytes. */
+/** A body passed into or out of a sandbox. Scripts see text if it is UTF-8, and bytes otherwise. */
 export type ScriptBody = Uint8Array | string | null
 
-/** The memory of a sandbox between two runs: of a compiled script, or of a call that waits for a response. */
+/** A snapshot of sandbox memory between two runs, for a compiled script or a call that waits for a response. */
 export type Image = {
   readonly bytes: Uint8Array
   /** Size of the whole memory when the image was taken. */
@@ -42,46 +42,46 @@ export type CompiledScript = {
   readonly functions: readonly ScriptFunction[]
 }
 
-/** Why a script did not end well. */
+/** Why a script failed. */
 export type ScriptFault = {
   readonly type: 'failed'
   readonly reason: string
-  /** `line:column` of the script; empty where nobody knows. */
+  /** `line:column` in the script. Empty if unknown. */
   readonly place: string
 }
 
-/** What a run of a script came to. `waiting`: it goes on with the response to a `fetch`. */
+/** The result of a run. `waiting`: it resumes with the response to a `fetch`. */
 export type Outcome =
   | { readonly type: 'done'; readonly output: string; readonly body: ScriptBody }
   | { readonly type: 'waiting'; readonly image: Image }
   | ScriptFault
 
-/** What a script asks of the gateway during a run. `error` is thrown in the script. */
+/** The gateway's result for a host call. `error` is thrown in the script. */
 export type Answer = { readonly text: string } | { readonly error: string } | undefined
 
-/** Answers a script at once. For `fetch` it begins the request: the response goes to `resume`. */
+/** Handles a host call synchronously. For `fetch` it starts the request, and the response is passed to `resume`. */
 type ScriptHost = (what: string, values: readonly ScriptBody[]) => Answer
 
-/** What goes into one run. */
+/** The input of one run. */
 export type Run = {
   readonly image: Image
   /** JSON, as the prelude reads it. */
   readonly input: string
   readonly body: ScriptBody
   readonly host: ScriptHost
-  /** Processor time that is left for the call, in milliseconds. */
+  /** Remaining CPU time of the call, in milliseconds. */
   readonly cpuMs: number
 }
 
 /** The first part of the memory is the stack of the engine. Nothing on it outlives a run. */
 const STACK_BYTES = 1_024 * 1_024
-/** What an instance may have in memory before it is replaced. Memory of WebAssembly never shrinks. */
+/** An instance is replaced when its memory exceeds this. WebAssembly memory never shrinks. */
 const WORN_BYTES = 6 * 1_024 * 1_024
-/** V8 does not hurry to free the memory of instances that are gone. */
+/** V8 is slow to free the memory of discarded instances. */
 const DISCARDED_BYTES_MAX = 64 * 1_024 * 1_024
-/** Free memory that small calls find, so that they need not grow it. */
+/** Preallocated free memory, so that small calls need not grow it. */
 const SPARE_BYTES = 256 * 1_024
-/** Calls end before they have so much garbage. Collecting it would cost each of them more than all the rest. */
+/** Calls end before they produce this much garbage. A collection would cost more than the rest of the call. */
 const GARBAGE_BYTES = 4 * 1_024 * 1_024
 const ZEROS = new Uint8Array(4_096)
 const FILE = 'script'
@@ -95,19 +95,19 @@ const AT_LOAD: ScriptHost = (what) => ({
 type Base = {
   readonly snapshot: Snapshot
   readonly image: Image
-  /** Where the functions of the prelude are. */
+  /** The addresses of the prelude's functions. */
   readonly entries: { readonly register: number; readonly run: number; readonly settle: number }
 }
 
 /**
- * One instance of the JavaScript engine. It runs one call at a time, and every run begins with memory of its own: nothing that one
- * call has written is there for another.
+ * One instance of the JavaScript engine. It runs one call at a time, and every run starts from its own memory image, so no call can
+ * see another's writes.
  */
 export class Sandbox {
   readonly #engine: Engine
   readonly #base: Base
   #instance: Instance
-  /** Where the memory ends that the last run may have written to. */
+  /** High-water mark of the last run's memory. */
   #usedBytes = 0
   #isBroken = false
   #discardedBytes = 0
@@ -124,7 +124,7 @@ export class Sandbox {
     return new Sandbox(engine, base, await Instance.restore(engine, base.snapshot))
   }
 
-  /** Whether `renew` must come before the next run. */
+  /** Whether `renew` must be called before the next run. */
   get isWorn(): boolean {
     return this.#isBroken || this.#instance.memoryBytes > WORN_BYTES
   }
@@ -145,7 +145,7 @@ export class Sandbox {
     await collectGarbage()
   }
 
-  /** Runs the outermost level of a script, once for all its calls. */
+  /** Runs the top-level code of a script, once for all its calls. */
   compile(source: string): CompiledScript | ScriptFault {
     const functions: ScriptFunction[] = []
     const { image, entries } = this.#base
@@ -168,7 +168,7 @@ export class Sandbox {
     return this.#enter(run, this.#base.entries.run)
   }
 
-  /** Goes on with a call that waits for a response. */
+  /** Resumes a call that waits for a response. */
   resume(run: Run): Outcome {
     return this.#enter(run, this.#base.entries.settle)
   }
@@ -197,7 +197,7 @@ export class Sandbox {
     return fault ?? ended ?? { type: 'waiting', image: this.#instance.image() }
   }
 
-  /** Null: it ran to its end. */
+  /** Null: it ran to completion. */
   #run(
     image: Image,
     { host, cpuMs }: Pick<Run, 'host' | 'cpuMs'>,
@@ -215,7 +215,7 @@ export class Sandbox {
       if (threadCpuMs() >= instance.endsAtMs) return failed(OUT_OF_TIME)
       const fault = faultOf(error)
       if (fault !== null) return fault
-      // The engine itself broke off. Its memory is half written.
+      // The engine itself aborted, so its memory is inconsistent.
       this.#isBroken = true
       return failed('the end of its memory or stack was reached')
     } finally {
@@ -260,7 +260,7 @@ class Instance {
       interruptHandler: () => threadCpuMs() >= clock.endsAtMs,
       wasi: (given) => {
         memory = given
-        // The engine has nothing to say on the output of the gateway.
+        // The engine must not write to the gateway's output.
         return { fd_write: () => 8 }
       },
     })
@@ -272,7 +272,7 @@ class Instance {
     return this.#memory.buffer.byteLength
   }
 
-  /** When the run must end, on the clock of `threadCpuMs`. */
+  /** The deadline of the run, on the `threadCpuMs` clock. */
   get endsAtMs(): number {
     return this.#clock.endsAtMs
   }
@@ -281,9 +281,9 @@ class Instance {
     this.#clock.endsAtMs = ms
   }
 
-  /** What scripts call. */
+  /** The host function that scripts call. */
   readonly ask = (what?: JSValueHandle, ...values: readonly JSValueHandle[]): JSValueHandle => {
-    // The engine looks at the clock every 10,000 steps. That is late where each step asks us for something.
+    // The engine checks the clock every 10,000 steps, which is too rare if each step makes a host call.
     const isLate = threadCpuMs() >= this.endsAtMs
     const answer = isLate
       ? { error: OUT_OF_TIME }
@@ -292,7 +292,7 @@ class Instance {
     return this.vm.newString('error' in answer ? `!${answer.error}` : `=${answer.text}`)
   }
 
-  /** An exception of ours would show the script where we live. */
+  /** An uncaught host exception would reveal our file paths to the script. */
   #answer(what: string, values: readonly ScriptBody[]): Answer {
     try {
       return this.host(what, values)
@@ -314,7 +314,7 @@ class Instance {
     return { bytes: new Uint8Array(memory.subarray(STACK_BYTES, end)), memoryBytes: memory.length }
   }
 
-  /** Replaces all memory up to `usedBytes`. Returns how far the memory of the image goes. */
+  /** Replaces all memory up to `usedBytes`. Returns the extent of the image's memory. */
   load({ bytes, memoryBytes }: Image, usedBytes: number): number {
     const missing = memoryBytes - this.memoryBytes
     if (missing > 0) this.#memory.grow(Math.ceil(missing / 65_536))
@@ -349,14 +349,14 @@ function textOf(value: ScriptBody | undefined): string {
   return typeof value === 'string' ? value : ''
 }
 
-/** Anything but texts and bytes is nothing. */
+/** Anything other than strings and bytes becomes null. */
 function valueOf(value: JSValueHandle): ScriptBody {
   if (value.isString) return value.toString()
   if (value.isUndefined || !value.isObject) return null
   return value.constructorName === 'Uint8Array' ? value.toUint8Array() : null
 }
 
-/** Null for an error that is none of the script. */
+/** Null for an error that the script did not cause. */
 function faultOf(error: unknown): ScriptFault | null {
   if (!(error instanceof JSException)) return null
   const { name, message, stack = '' } = error
@@ -368,7 +368,7 @@ function failed(reason: string, stack = ''): ScriptFault {
   return { type: 'failed', reason, place: /\bscript:(\d+:\d+)/.exec(stack)?.[1] ?? '' }
 }
 
-/** Processor time of this thread, in milliseconds. */
+/** CPU time of this thread, in milliseconds. */
 function threadCpuMs(): number {
   const { user, system } = process.threadCpuUsage()
   return (user + system) / 1_000

@@ -11,22 +11,22 @@ import {
 } from './protocol.ts'
 import type { ScriptBody, ScriptFunction } from './sandbox.ts'
 
-/** The response to a request of a script. `answer` is JSON for the prelude. */
+/** The response to a script's `fetch`. `answer` is JSON for the prelude. */
 export type Fetched = { readonly answer: string; readonly body: ScriptBody }
 
-/** What a call of a script came to. */
+/** The result of a script call. */
 export type CallResult =
   | Pick<Extract<FromScripts, { type: 'done' }>, 'type' | 'output' | 'body' | 'secrets' | 'cpuMs'>
   | Pick<Extract<FromScripts, { type: 'failed' }>, 'type' | 'reason' | 'cpuMs'>
 
-/** What a script is, once it has run to its end for the first time. */
+/** The result of compiling a script and running its top-level code. */
 type CompileResult =
   | { readonly type: 'compiled'; readonly functions: readonly ScriptFunction[] }
   | { readonly type: 'unusable'; readonly reason: string }
 
-/** What a runner needs of its worker. */
+/** The dependencies of a runner. */
 type RunnerParts = {
-  /** Never rejects: what goes wrong is an answer. */
+  /** Never rejects: failures are returned as results. */
   readonly fetch: (request: ScriptRequest) => Promise<Fetched>
   readonly log: (line: Extract<FromScripts, { type: 'log' }>) => void
   readonly warn: (fields: object, message: string) => void
@@ -35,21 +35,23 @@ type RunnerParts = {
 type Pending = {
   readonly given: ScriptCall
   readonly resolve: (result: CallResult) => void
-  /** What the call has fetched. A thread that takes the call over gets the same responses. */
+  /** The call's fetches. A thread that takes over the call receives the same responses. */
   readonly fetched: Map<number, Promise<Fetched>>
-  /** Threads that ended while they had it, and nobody knows why. */
+  /** Number of threads that died for an unknown reason while they had this call. */
   losses: number
 }
 
 /** The calls of one script. */
 type Queue = {
-  /** The thread does not have them yet. */
+  /** Not yet dispatched to the thread. */
   readonly waiting: Pending[]
-  /** The thread has them, and they do not wait for responses. */
+  /** Dispatched to the thread, and not waiting for responses. */
   readonly asked: Set<Pending>
-  /** All that are not over. */
+  /** Number of unfinished calls. */
   size: number
-  /** Calls that the thread may have at a time. One, until a call was quick: other scripts wait for all that it has. */
+  /**
+   * Calls that may be dispatched at a time. It is one until a call finishes quickly, because other scripts wait for all dispatched calls.
+   */
   atOnce: number
 }
 
@@ -60,14 +62,14 @@ type Compiling = {
 }
 
 const LOOK_MS = 50
-/** Builtins of the engine look at no clock. Beyond this processor time, the thread of such a run is ended. */
+/** The engine's builtins do not check the clock. If a run exceeds this CPU time, its thread is terminated. */
 const STUCK_MS = 2 * SCRIPT_CPU_MS_MAX
 const LOSSES_MAX = 3
 const FILE = import.meta.url.endsWith('.ts') ? './script-thread.ts' : './script-thread.js'
 
 /**
- * Runs scripts in a thread. A script that takes long moves to the runner `slower` with all its calls. If a run does not end, its
- * thread is ended, and a new thread takes over all other calls.
+ * Runs scripts in a thread. A slow script moves to the `slower` runner with all its calls. If a run hangs, its thread is terminated,
+ * and a new thread takes over all other calls.
  */
 export class ScriptRunner {
   readonly #parts: RunnerParts
@@ -80,7 +82,7 @@ export class ScriptRunner {
   #lastCall = 0
   #outbox: ToScripts[] = []
   #looking: NodeJS.Timeout | null = null
-  /** The run that the last look has seen, and the processor time of the thread then. */
+  /** The run seen at the last check, and the thread's CPU time then. */
   #seen: { readonly runs: number; readonly cpuMs: number } | null = null
   #isClosed = false
 
@@ -89,7 +91,7 @@ export class ScriptRunner {
     this.#slower = slower
   }
 
-  /** Calls of a script that are not over. */
+  /** Number of unfinished calls of a script. */
   callsOf(script: number): number {
     return this.#queues.get(script)?.size ?? 0
   }
@@ -128,7 +130,7 @@ export class ScriptRunner {
     this.#ask(queue)
   }
 
-  /** Hands the calls of a script that the thread does not have to the slower runner. */
+  /** Moves a script's undispatched calls to the slower runner. */
   #giveAway(queue: Queue): void {
     if (this.#slower === null) return
     const given = queue.waiting.splice(0)
@@ -136,7 +138,7 @@ export class ScriptRunner {
     for (const pending of given) this.#slower.#add(pending)
   }
 
-  /** Messages of one turn go together: waking the other thread costs more than a small script. */
+  /** Batches the messages of one turn: waking the other thread costs more than a small script. */
   #post(message: ToScripts): void {
     if (this.#isClosed) return
     if (this.#outbox.length === 0) setImmediate(() => this.#flush())
@@ -170,7 +172,7 @@ export class ScriptRunner {
     return thread
   }
 
-  /** Only some calls of a script are with the thread at a time. So others need not wait for all of them. */
+  /** Dispatches only a few calls of a script at a time, so that other scripts need not wait for all of them. */
   #ask({ waiting, asked, atOnce }: Queue): void {
     while (asked.size < atOnce) {
       const pending = waiting.shift()
@@ -233,7 +235,7 @@ export class ScriptRunner {
 
   async #giveResponse(call: number, pending: Pending, response: Promise<Fetched>): Promise<void> {
     const answer = await response
-    // Another thread that has the call by now asks for the response itself.
+    // If another thread has taken over the call, it requests the response itself.
     if (this.#calls.get(call) !== pending) return
     this.#post({ type: 'fetched', call, ...answer })
   }
@@ -244,7 +246,7 @@ export class ScriptRunner {
     this.#seen = null
   }
 
-  /** Ends the thread when one run takes too much processor time. Time on the wall would hit the innocent on a busy machine. */
+  /** Terminates the thread when one run uses too much CPU time. A wall-clock limit would abort well-behaved scripts on a busy machine. */
   async #look(): Promise<void> {
     const thread = this.#thread
     const runs = Atomics.load(this.#state, RUNS)
@@ -262,12 +264,12 @@ export class ScriptRunner {
     if (cpuMs - this.#seen.cpuMs > STUCK_MS) this.#lose(thread, OUT_OF_TIME)
   }
 
-  /** Replaces a thread. The run that it did not come back from has failed; all others begin anew. */
+  /** Replaces a thread. The run that it was executing fails, and all others restart. */
   #lose(thread: Worker, reason: string): void {
     if (this.#thread !== thread || this.#isClosed) return
     const culprit = Atomics.load(this.#state, RUNNING)
     this.#thread = null
-    // What it was to get belongs to calls that are sent again below.
+    // Its queued messages belong to calls that are sent again below.
     this.#outbox = []
     void thread.terminate()
     this.#parts.warn({ reason }, 'a thread for scripts was replaced')
@@ -284,7 +286,7 @@ export class ScriptRunner {
     const guilty: [number, Pending][] = []
     for (const [call, pending] of lost.toReversed()) {
       const { script } = pending.given
-      // Without a culprit any of them may be it.
+      // If the culprit is unknown, it may be any of them.
       if (culprit === 0) pending.losses += 1
       const isGuilty = call === culprit || -script === culprit || pending.losses >= LOSSES_MAX
       if (isGuilty) guilty.push([call, pending])

@@ -20,14 +20,14 @@ import {
   type ScriptFault,
 } from './sandbox.ts'
 
-// Runs scripts, one run after the other. Its owner ends the thread if a run does not.
+// Runs scripts sequentially. The owner terminates the thread if a run hangs.
 
 const state = workerData as Int32Array // See `RUNNING`.
 const port = parentPort
 assert(port !== null, 'this file runs as a worker thread')
 
 const MESSAGES_AT_ONCE = 8
-/** A run that takes so much more memory costs the thread a new instance, and time to collect the old one. */
+/** A run that allocates this much forces a new instance, and costs time to collect the old one. */
 const LARGE_BYTES = 4 * 1_024 * 1_024
 const RENEWAL_MS = 30
 
@@ -39,7 +39,7 @@ type Waiting = {
   readonly cpuMs: number
 }
 
-/** The scripts that were called last stand last. */
+/** Ordered from least to most recently called. */
 const compiled = new BoundedMap<number, CompiledScript>(SCRIPT_IMAGES_MAX)
 const waiting = new Map<number, Waiting>()
 const queue: ToScripts[] = []
@@ -52,7 +52,7 @@ port.on('message', (messages: readonly ToScripts[]) => {
   if (!isBusy) void work()
 })
 
-/** Never rejects: what goes wrong in a run is its outcome. */
+/** Never rejects: a failure is reported as the run's outcome. */
 async function work(): Promise<void> {
   isBusy = true
   for (let message = queue.shift(); message !== undefined; message = queue.shift()) {
@@ -63,7 +63,7 @@ async function work(): Promise<void> {
   isBusy = false
 }
 
-/** Waking the other thread costs more than a small script, so messages go together. */
+/** Waking the other thread costs more than a small script, so messages are batched. */
 function tell(message: FromScripts): void {
   outbox.push(message)
   if (outbox.length >= MESSAGES_AT_ONCE) flush()
@@ -146,7 +146,7 @@ function go(
   else tell({ type: 'failed', call, reason: host.secrets.named(reasonOf(opened)), cpuMs: spentMs })
 }
 
-/** Whether one more call may wait. Calls with much in memory would otherwise fill that of the gateway. */
+/** Whether one more call may wait. Large calls could otherwise exhaust the gateway's memory. */
 function hasRoom(script: number, { bytes }: Image): boolean {
   let [own, all] = [bytes.length, bytes.length]
   for (const { given, image } of waiting.values()) {
@@ -188,7 +188,7 @@ function fault(reason: string): ScriptFault {
   return { type: 'failed', reason, place: '' }
 }
 
-/** Lets the owner see what runs. */
+/** Publishes the current run to the owner. */
 function running<T>(what: number, run: () => T): T {
   Atomics.add(state, RUNS, 1)
   Atomics.store(state, RUNNING, what)

@@ -1,6 +1,6 @@
 import { readFile } from 'node:fs/promises'
 
-/** The engine, and what it gets beside the language. */
+/** The engine and its extensions. */
 export type Engine = {
   readonly wasm: WebAssembly.Module
   readonly extensions: { readonly name: string; readonly wasm: WebAssembly.Module }[]
@@ -12,7 +12,7 @@ const EXTENSIONS = ['url', 'encoding']
 const MEMORY_SECTION = 5
 const PAGE_BYTES = 64 * 1_024
 
-/** Compiles the JavaScript engine. Its memory can never grow beyond `bytesMax`, whatever its own counts say. */
+/** Compiles the JavaScript engine. Its memory can never grow beyond `bytesMax`, regardless of its own accounting. */
 export async function compileEngine(bytesMax: number): Promise<Engine> {
   const engine = await partOf('quickjs.wasm')
   const pagesMax = Math.ceil(bytesMax / PAGE_BYTES)
@@ -31,9 +31,9 @@ function partOf(file: string): Promise<Uint8Array<ArrayBuffer>> {
   return readFile(new URL(import.meta.resolve(`quickjs-wasi/${file}`)))
 }
 
-/** Writes a maximum into the memory section of a module, which says only how many pages it begins with. */
+/** Adds a maximum to a module's memory section, which specifies only the initial number of pages. */
 function withMemoryMax(module: Uint8Array, pagesMax: number): Uint8Array<ArrayBuffer> {
-  // Behind the magic number and the version.
+  // After the magic number and the version.
   for (let at = 8; at < module.length;) {
     const size = readNumber(module, at + 1)
     const end = size.end + size.value
@@ -50,7 +50,7 @@ function withMemoryMax(module: Uint8Array, pagesMax: number): Uint8Array<ArrayBu
   throw new Error('the engine for scripts has no memory section that can be bounded')
 }
 
-/** Reads a number as WebAssembly writes it: seven bits a byte, lowest first (LEB128). */
+/** Reads a LEB128 number: seven bits per byte, least significant first. */
 function readNumber(
   bytes: Uint8Array,
   at: number,

@@ -1,4 +1,4 @@
-// What we use of WebAssembly. TypeScript has its types only together with those of browsers.
+// The WebAssembly APIs that we use. TypeScript only provides these types as part of the DOM library.
 declare namespace WebAssembly {
   /** Compiled code. */
   type Module = object

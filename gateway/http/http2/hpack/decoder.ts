@@ -3,8 +3,8 @@ import { readHuffman } from './huffman.ts'
 import { fieldBytes, FieldTable, TABLE_BYTES_DEFAULT } from './table.ts'
 
 /**
- * Why a block gave no fields.
- * - `too-large`: the list exceeds its bound. The table is still in step, so only the stream fails.
+ * Why a block could not be decoded.
+ * - `too-large`: the list exceeds its bound. The table is still in sync, so only the stream fails.
  * - `broken`: the table is lost. The connection must end with COMPRESSION_ERROR (RFC 9113 4.3).
  */
 export type HpackError =

@@ -49,7 +49,7 @@ const KNOWN = new Map(
   }),
 )
 
-/** Returns the room that `HpackEncoder.encode` needs for a list, in bytes. */
+/** Returns the space that `HpackEncoder.encode` needs for a list, in bytes. */
 export function encodedBytesMax(fields: readonly string[]): number {
   // Two size updates, and for each string its length and half of a field's first byte.
   let bytes = 6
@@ -72,8 +72,8 @@ export class HpackEncoder {
   }
 
   /**
-   * Writes `[name, value, …]` as one block at `start`, and returns its end. Names are in lower case, and all strings
-   * are latin1. `out` needs `encodedBytesMax(fields)` of room. `neverIndexed` names secrets besides the usual ones.
+   * Writes `[name, value, …]` as one block at `start`, and returns its end. Names are in lower case, and all strings are latin1. `out`
+   * needs `encodedBytesMax(fields)` bytes of space. `neverIndexed` lists secrets in addition to the usual ones.
    */
   encode(
     fields: readonly string[],
@@ -114,7 +114,7 @@ export class HpackEncoder {
     return writeString(value, out, at)
   }
 
-  /** Returns the index that may stand for the field, else the negated dynamic index of its name, else 0. */
+  /** Returns the index that may represent the field, else the negated dynamic index of its name, else 0. */
   #find(name: string, value: string, known: KnownName): number {
     if (known.literal === NEVER_INDEXED) return 0
     for (let index = known.index; index > 0 && STATIC_NAMES[index - 1] === name; index++) {

@@ -32,7 +32,7 @@ export function huffmanLength(text: string): number {
   return bits >>> 3
 }
 
-/** Writes the code of a latin1 string at `start`, and returns its end. `out` must have room for it. */
+/** Writes the code of a latin1 string at `start`, and returns its end. `out` must have space for it. */
 export function writeHuffman(text: string, out: Buffer, start: number): number {
   let at = start
   let pending = 0
@@ -42,7 +42,7 @@ export function writeHuffman(text: string, out: Buffer, start: number): number {
     const code = CODES[byte] ?? 0
     let bits = BITS[byte] ?? 0
     if (bits > 24) {
-      // With up to 7 pending bits, a long code does not fit into 32. Its first 8 bits go ahead.
+      // With up to 7 pending bits, a long code does not fit into 32. Its first 8 bits are written first.
       bits -= 8
       pending = (pending << 8) | (code >>> bits)
       out[at++] = pending >>> pendingBits

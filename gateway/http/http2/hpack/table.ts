@@ -72,12 +72,12 @@ const STATIC_VALUES: readonly string[] = STATIC.map(([, value]) => value)
 /** The size of a dynamic table until a setting changes it. RFC 9113 6.5.2. */
 export const TABLE_BYTES_DEFAULT = 4096
 
-/** Returns what a field counts in a table (RFC 7541 4.1) and in a field list (RFC 9113 6.5.2). */
+/** Returns the size of a field in a table (RFC 7541 4.1) and in a field list (RFC 9113 6.5.2). */
 export function fieldBytes(name: string, value: string): number {
   return name.length + value.length + 32
 }
 
-/** The fields that one direction of a connection can name by index. */
+/** The fields that one direction of a connection can reference by index. */
 export class FieldTable {
   // Oldest first.
   readonly #names: string[] = []

@@ -21,7 +21,8 @@ local leaseMs = tonumber(ARGV[2])
 /**
  * Evaluates all limits of a request. This is `gateway/callers/limits/rules.ts` in Lua, with the same arithmetic in the same order.
  *
- *     KEYS    one per counter\n    ARGV    now or '', milliseconds of a lease;
+ *     KEYS    one per counter
+ *     ARGV    now or '', milliseconds of a lease;
  *             for each counter: algorithm, limit, windowMs, burst, cost, lease id or 'spent', which is never refused
  *     result  which one refuses (0: none), milliseconds to wait (-1: forever);
  *             for each counter: what is left, milliseconds to its reset

@@ -1,5 +1,5 @@
 import type { Run } from '../../shared/json-schema/run.ts'
-import type { SchemaNode } from '../../shared/json-schema/schema-node.ts'
+import type { SchemaNode } from '../../shared/json-schema/schema.ts'
 import { partOf, propertyOf, valueOfTexts } from '../../shared/json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from '../../shared/openapi/deep-object.ts'
 import { memberOf } from '../../shared/openapi/json.ts'

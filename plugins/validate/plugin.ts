@@ -11,7 +11,7 @@ import {
   type RequestContext,
 } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { NeedsDeadline, Run, TooMuchToCheck, type Finding } from '../../shared/json-schema/run.ts'
+import { NeedsDeadline, Run, TooMuchToCheck } from '../../shared/json-schema/run.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
 import type { BodyMedia } from '../../shared/openapi/request-body.ts'
 import { VALIDATED_BYTES_MAX, bodyReaderFor, type BodyReader } from './body-reader.ts'
@@ -84,7 +84,7 @@ function checkParameters(
   run: Run,
 ): void {
   const parts = requestPartsOf(context)
-  let closest: readonly Finding[] | null = null
+  let closest: readonly Issue[] | null = null
   for (const path of pathValues) {
     const request = { ...parts, path }
     const issues = run.attempt(
@@ -162,11 +162,11 @@ async function checkBody(
 }
 
 function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run): void {
-  if (schema !== null) schema.check(value, run, null)
+  if (schema !== null) run.check(schema, value)
   if (itemSchema === null || !Array.isArray(value)) return
   for (const [at, item] of value.entries()) {
     run.down(at)
-    itemSchema.check(item, run, null)
+    run.check(itemSchema, item)
     run.up()
   }
 }

@@ -1,7 +1,7 @@
 import { Preparation, type RequestContext } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { compileAll } from '../../shared/json-schema/compile-all.ts'
-import { jsonSchema } from '../../shared/json-schema/json-schema-issues.ts'
+import { compileSchemas } from '../../shared/json-schema/evaluation.ts'
+import { jsonSchema, type SchemaNode } from '../../shared/json-schema/schema.ts'
 import {
   memberNames,
   propertyOf,
@@ -9,7 +9,6 @@ import {
   valueOfTexts,
   type Texts,
 } from '../../shared/json-schema/text-values.ts'
-import type { SchemaNode } from '../../shared/json-schema/schema-node.ts'
 import { readOpenApi, type OpenApi, type Operation } from '../../shared/openapi/document.ts'
 import {
   findOperation,
@@ -85,10 +84,7 @@ export function* compileRules(options: ValidateOptions): Generator<undefined, Fi
 
 /** Compiles the schemas of an operation. */
 function compilationOf(schemas: readonly SchemaNode[]): Preparation<true> {
-  return new Preparation(function* compile() {
-    yield* compileAll(schemas)
-    return true as const
-  })
+  return new Preparation(() => compileSchemas(schemas).then(() => true as const))
 }
 
 function schemasOf(parameters: readonly ParameterCheck[]): readonly SchemaNode[] {
@@ -109,7 +105,7 @@ function checkOfQuery(schema: SchemaNode): ParameterCheck {
         const isList = values.length > 1 || (property !== null && typesOf(property).has('array'))
         texts.set(name, isList ? values : (values[0] ?? ''))
       }
-      const isGood = schema.check(valueOfTexts(schema, texts, run), run, null)
+      const isGood = run.check(schema, valueOfTexts(schema, texts, run))
       run.up()
       return isGood
     },
@@ -127,7 +123,7 @@ function checkOfHeaders(schema: SchemaNode): ParameterCheck {
         const value = header(name.toLowerCase())
         if (value !== undefined) texts.set(name, value)
       }
-      const isGood = schema.check(valueOfTexts(schema, texts, run), run, null)
+      const isGood = run.check(schema, valueOfTexts(schema, texts, run))
       run.up()
       return isGood
     },

@@ -1,5 +1,5 @@
 import { parseAddress } from '../addresses/ip-address.ts'
-import type { Check } from './types.ts'
+import type { Run } from './run.ts'
 
 /** Longer texts have none of the formats. The expressions below take linear time. */
 const TEXT_CHARS_MAX = 64 * 1024
@@ -61,38 +61,32 @@ const TEXTS: Readonly<Record<string, TextFormat>> = {
   regex: { words: 'a regular expression', test: isExpression },
 }
 
-const INTEGERS: ReadonlyMap<string, number> = new Map([
-  ['int32', 2 ** 31],
-  ['int64', 2 ** 63],
+const INTEGER_BITS: ReadonlyMap<string, number> = new Map([
+  ['int32', 32],
+  ['int64', 64],
 ])
 
-/** Returns the check of a format. Null: it is unknown, or permits everything. */
-export function compileFormat(name: string): Check | null {
-  if (Object.hasOwn(TEXTS, name)) {
-    const { test, words } = TEXTS[name] ?? { test: () => true, words: '' }
-    const isGood = (text: string): boolean => text.length <= TEXT_CHARS_MAX && test(text)
-    return (value, run) => {
-      if (typeof value !== 'string') return true
-      run.spend(value.length >> 5)
-      return isGood(value) || run.fail(`must be ${words}`)
-    }
+/** Whether a value has a format. An unknown format allows every value. */
+export function hasFormat(value: unknown, name: string, run: Run): boolean {
+  if (typeof value === 'number') {
+    const bits = INTEGER_BITS.get(name)
+    if (bits === undefined || (bits === 64 && value === 2 ** 63 && run.hasRoundedInt64)) return true
+    return Number.isInteger(value) && value >= -(2 ** (bits - 1)) && value < 2 ** (bits - 1)
   }
+  if (typeof value !== 'string') return true
   if (name === 'byte') {
-    return (value, run) =>
-      typeof value !== 'string' ||
-      (value.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(value)) ||
-      run.fail('must be in base64')
+    run.spend(value.length >> 7)
+    return value.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(value)
   }
-  const bound = INTEGERS.get(name)
-  if (bound === undefined) return null
-  return (value, run) => {
-    if (typeof value !== 'number') return true
-    const isGood =
-      Number.isInteger(value) &&
-      value >= -bound &&
-      (value < bound || (value === 2 ** 63 && value === bound && run.hasRoundedInt64))
-    return isGood || run.fail(`must be a whole number of ${name.slice(3)} bits`)
-  }
+  if (!Object.hasOwn(TEXTS, name)) return true
+  run.spend(2 + (value.length >> 5))
+  return value.length <= TEXT_CHARS_MAX && TEXTS[name]?.test(value) === true
+}
+
+/** Describes a known format, after "must be". */
+export function formatWords(name: string): string {
+  if (name === 'byte') return 'in base64'
+  return TEXTS[name]?.words ?? `a whole number of ${INTEGER_BITS.get(name)} bits`
 }
 
 /** Replaces letters beyond ASCII by one within, for rules that know only ASCII. */

@@ -1,20 +1,42 @@
 import { RE2JS } from 're2js'
 import { compileRegex, type Regex } from '../routing/compile/regex.ts'
 import { sizeOfRegex } from '../routing/compile/regex-size.ts'
+import { parseRegex, sourceOf, tokenize, type Term } from '../text/regex-syntax.ts'
 import type { Run } from './run.ts'
-import { simplified } from './simple-pattern.ts'
-import { hasChars } from './text-length.ts'
+
+/** Total size of the regular expressions in the schemas of one plugin. @limit Request validation */
+const SCHEMA_REGEX_SIZE_MAX = 20_000
+/** The minimum that a pattern counts, because even a short one takes time to compile. */
+const SIZE_MIN = 20
 
 /** A pattern of a schema. Matching takes linear time for every text. */
-type Pattern = {
+export type Pattern = {
+  readonly source: string
   /** With repetitions written out. */
   readonly size: number
   readonly test: (text: string, run: Run) => boolean
 }
 
-export type CompiledPattern =
+type CompiledPattern =
   | { readonly ok: true; readonly pattern: Pattern }
   | { readonly ok: false; readonly reason: string }
+
+/** Compiles the regular expressions of schemas, each once, up to a total size. */
+export class PatternSet {
+  readonly #patterns = new Map<string, CompiledPattern>()
+  #size = 0
+
+  of(source: string): CompiledPattern {
+    let compiled = this.#patterns.get(source)
+    if (compiled !== undefined) return compiled
+    const bound = `${SCHEMA_REGEX_SIZE_MAX} (SCHEMA_REGEX_SIZE_MAX)`
+    const reason = `makes the patterns of all schemas larger than ${bound} characters`
+    compiled = this.#size > SCHEMA_REGEX_SIZE_MAX ? { ok: false, reason } : compilePattern(source)
+    this.#size += Math.max(SIZE_MIN, compiled.ok ? compiled.pattern.size : 0)
+    this.#patterns.set(source, compiled)
+    return compiled
+  }
+}
 
 /**
  * Compiles a regular expression in the syntax of JavaScript (JSON Schema, Core 6.4) for RE2. Some that RE2 does not know
@@ -33,10 +55,67 @@ export function compilePattern(source: string): CompiledPattern {
   const test = (text: string, run: Run): boolean => {
     run.spendOnMatch(size, text.length)
     if (charsMin > 0 && !hasChars(text, charsMin)) return false
-    if (charsMax !== null && hasChars(text, charsMax + 1)) return false
+    if (hasChars(text, charsMax + 1)) return false
     return parts.every(({ matches, isWanted }) => matches(text) === isWanted)
   }
-  return { ok: true, pattern: { size, test } }
+  return { ok: true, pattern: { source, size, test } }
+}
+
+/** Whether a text has at least `count` code points. */
+export function hasChars(text: string, count: number): boolean {
+  if (text.length < count) return false
+  if (text.length >= 2 * count) return true
+  let chars = 0
+  for (let at = 0; at < text.length; chars++) at += (text.codePointAt(at) ?? 0) > 0xffff ? 2 : 1
+  return chars >= count
+}
+
+type Condition = { readonly source: string; readonly isWanted: boolean }
+
+/** Conditions on a text and its length that together are equivalent to one expression. */
+type Simplified = {
+  readonly conditions: readonly Condition[]
+  readonly charsMin: number
+  readonly charsMax: number
+}
+
+/**
+ * Rewrites what RE2 does not support, or what would be large there. Lookaheads at the start become separate conditions:
+ * `^(?=.*[0-9])(?=.*[A-Z]).{8,}$`. So does a lookbehind at the end: `(?<!-)$`. `^[a-z]{1,4096}$` becomes `^[a-z]*$` with a length.
+ */
+function simplified(given: string): Simplified {
+  // Without an anchor at the end, the fewest repetitions are enough.
+  const source = given.replace(/\{(\d+),\d+\}$/, '{$1}')
+  const [only = [], ...others] = source.length > SCHEMA_REGEX_SIZE_MAX ? [] : parseRegex(source)
+  const whole = { conditions: [{ source, isWanted: true }], charsMin: 0, charsMax: Infinity }
+  if (only.length === 0 || others.length > 0) return whole
+  const terms = [...only]
+  const conditions: Condition[] = []
+  const takeLookaround = (at: number, opener: RegExp, before: string, after: string): boolean => {
+    const term = terms.at(at)
+    if (term?.type !== 'group' || !term.isClosed || !opener.test(term.opener)) return false
+    const inner = term.source.slice(term.opener.length, -1)
+    conditions.push({
+      source: `${before}(?:${inner})${after}`,
+      isWanted: term.opener.endsWith('='),
+    })
+    terms.splice(at, 1)
+    return true
+  }
+  const [hasStart, hasEnd] = [terms[0]?.source === '^', terms.at(-1)?.source === '$']
+  if (hasStart) while (takeLookaround(1, /^\(\?[=!]/, '^', ''));
+  if (hasEnd) takeLookaround(-2, /^\(\?<[=!]/, '', '$')
+  const [fixed, last] = [terms.slice(1, -2), terms.at(-2)]
+  const isCounted = last?.type === 'repeat' && /,\d*\}$/.test(last.source)
+  if (!hasStart || !hasEnd || !isCounted || ![...fixed, last.of].every(isOneCharacter))
+    return { ...whole, conditions: [...conditions, { source: sourceOf(terms), isWanted: true }] }
+  conditions.push({ source: `^${sourceOf(fixed)}${last.of.source}*$`, isWanted: true })
+  return { conditions, charsMin: fixed.length + last.min, charsMax: fixed.length + last.max }
+}
+
+function isOneCharacter({ type, source }: Term): boolean {
+  if (type === 'escape') return !/^\\(?:[\dbBkc]|[ux]$|u[dD][89a-fA-F])/.test(source)
+  return type === 'literal' || type === 'class' || type === 'any'
 }
 
 /** Compiles an expression again if its last match was cut off by force: the state of its automaton could be half written. */
@@ -55,7 +134,27 @@ function renewing(first: Regex): (text: string) => boolean {
   }
 }
 
-function translated(source: string): string {
+/** Names of Unicode's properties in JavaScript → in RE2. */
+const PROPERTIES: ReadonlyMap<string, string> = new Map([
+  ['Letter', 'L'],
+  ['Lowercase_Letter', 'Ll'],
+  ['Uppercase_Letter', 'Lu'],
+  ['Mark', 'M'],
+  ['Number', 'N'],
+  ['Decimal_Number', 'Nd'],
+  ['digit', 'Nd'],
+  ['Punctuation', 'P'],
+  ['punct', 'P'],
+  ['Symbol', 'S'],
+  ['Separator', 'Z'],
+  ['Other', 'C'],
+])
+
+function translated(given: string): string {
+  const source = given.replaceAll(
+    /\\([pP])\{(?:gc=|sc=|Script=|General_Category=|Is)?(\w+)\}/g,
+    (_, letter: string, name: string) => `\\${letter}{${PROPERTIES.get(name) ?? name}}`,
+  )
   try {
     return RE2JS.translateRegExp(source)
   } catch {
@@ -71,13 +170,14 @@ const NON_SPACES =
 
 /** In RE2, `\s` matches only ASCII spaces. */
 function withUnicodeSpaces(source: string): string {
-  let isInClass = false
-  return source.replaceAll(/\\[^]|\[:\^?[a-z]+:\]|[[\]]/g, (token) => {
-    if (token === '[' || token === ']') isInClass = token === '['
-    if (token !== '\\s' && token !== '\\S') return token
-    const ranges = token === '\\s' ? SPACES : NON_SPACES
-    return isInClass ? ranges : `[${ranges}]`
-  })
+  const texts = Array.from(tokenize(source), ({ type, source: text }) =>
+    text.replaceAll(/\\[^]/g, (escape) => {
+      if (escape !== '\\s' && escape !== '\\S') return escape
+      const ranges = escape === '\\s' ? SPACES : NON_SPACES
+      return type === 'class' ? ranges : `[${ranges}]`
+    }),
+  )
+  return texts.join('')
 }
 
 function reasonFor(source: string, reason: string): string {

@@ -1,92 +1,76 @@
 import type { Issue } from '../errors.ts'
+import { evaluate } from './evaluation.ts'
+import type { SchemaNode } from './schema.ts'
 
 /** Steps that the validation of one value may take. @limit Request validation */
 const SCHEMA_STEPS_MAX = 300_000
 /** Nesting depth of schemas during one validation. @limit Request validation */
 const SCHEMA_DEPTH_MAX = 1_000
+/** Characters multiplied by the size of the expression. The slowest expression takes 11 ns for each. */
+const MATCHING_MAX = 1_000_000
+/** Names come from clients, and a response must not repeat a long one for each issue. */
+const NAME_CHARS_MAX = 100
 
-/** The check of a value takes more steps than SCHEMA_STEPS_MAX, or goes deeper than SCHEMA_DEPTH_MAX. */
+/** The validation exceeds SCHEMA_STEPS_MAX or SCHEMA_DEPTH_MAX. */
 export class TooMuchToCheck extends Error {
   override readonly name = 'TooMuchToCheck'
 }
 
-/** Matches of regular expressions may take long together. Run the check again, and end it when its time is up. */
+/** The matches of regular expressions could take long. Repeat the validation with a deadline. */
 export class NeedsDeadline extends Error {
   override readonly name = 'NeedsDeadline'
 }
 
-/** Characters times size of the expression. The slowest one takes 11 ns for each. */
-const MATCHING_MAX = 1_000_000
-
-/** An issue whose path is not a text yet: most issues of attempts are dropped. */
-export type Finding = {
-  readonly path: readonly (string | number)[]
-  readonly message: string
-  /** If `const` or `enum` failed: how many values it permits. */
-  readonly choices?: number | undefined
-}
-
-/** Some things cost as much as several simple checks. */
-const FAILURE_STEPS = 4
-const ATTEMPT_STEPS = 3
-
-/** Names come from clients. A response must not repeat a long one for each issue. */
-const STEP_CHARS_MAX = 100
-
-function shortened(step: string | number): string | number {
-  return typeof step === 'number' || step.length <= STEP_CHARS_MAX
-    ? step
-    : `${step.slice(0, STEP_CHARS_MAX)}…`
-}
-
 /**
- * One check of one value: where it is, what was found, and how much it may still cost. Every loop pays a step for each
- * round, so no schema and no value can hold the thread up.
+ * The validation of one part of a request: its current path, its issues, and its remaining steps. Every loop spends steps,
+ * so no schema and no value can block the thread.
  */
 export class Run {
-  readonly #issuesMax: number
-  readonly #path: (string | number)[]
-  #issues: Finding[] | null = []
-  #steps = SCHEMA_STEPS_MAX
-  #depth = 0
-  #matching = 0
-  readonly #hasDeadline: boolean
   /** Whether `format` is checked. */
   checksFormats = true
-  /** Whether the literals that became 2^63 fit into an int64. Null: there were none. See `readNumbers`. */
+  /** The schemas that are being evaluated, outermost first. */
+  readonly stack: SchemaNode[] = []
+  readonly #issuesMax: number
+  readonly #path: (string | number)[]
+  readonly #hasDeadline: boolean
+  #issues: Issue[] = []
+  #steps = SCHEMA_STEPS_MAX
+  #matching = 0
+  /** Whether the literals that were rounded to 2^63 fit into an int64. Null if there were none. */
   #isInt64: boolean | null = null
-  /** The resources (schemas with an `$id`) that the check has entered, for `$dynamicRef`. */
-  readonly scopes: unknown[] = []
 
-  /** `path` is where the value stands, such as `body`. With `hasDeadline`, the caller ends a check that takes too long. */
+  /** `path` is the location of the value, such as `body`. With `hasDeadline`, the caller ends a validation that takes too long. */
   constructor(path: readonly string[], issuesMax: number, hasDeadline = false) {
     this.#hasDeadline = hasDeadline
     this.#path = [...path]
     this.#issuesMax = issuesMax
   }
 
-  /** The issues so far. Empty if there are none, or if nobody wants them. */
   get issues(): readonly Issue[] {
-    return (this.#issues ?? []).map(({ path, message }) => ({
-      path: path.map(shortened).join('.'),
-      message,
-    }))
+    return this.#issues
   }
 
-  /** Whether a failure needs no further looks: nobody wants issues, or there are enough. */
-  get isDone(): boolean {
-    return this.#issues === null || this.#issues.length >= this.#issuesMax
+  /** Whether the number 2^63 represents a smaller one in this run. */
+  get hasRoundedInt64(): boolean {
+    return this.#isInt64 === true
   }
 
-  /** Pays for some steps. Throws TooMuchToCheck. */
+  /** Validates a value, and records its issues. `compileSchemas` must have finished. Throws TooMuchToCheck and NeedsDeadline. */
+  check(schema: SchemaNode, value: unknown): boolean {
+    const failures = evaluate(schema, value, this, this.#issuesMax)
+    for (const { path, message } of failures) this.fail(message, ...path)
+    return failures.length === 0
+  }
+
+  /** Throws TooMuchToCheck if the steps are used up. */
   spend(steps: number): void {
     this.#steps -= steps
-    if (this.#steps < 0) throw new TooMuchToCheck()
+    if (this.#steps < 0 || this.stack.length > SCHEMA_DEPTH_MAX) throw new TooMuchToCheck()
   }
 
   /**
-   * Pays for a match of a regular expression. Most take a fraction of the longest time, which is the product of both
-   * sizes. So matches that could take long together need a deadline. Throws NeedsDeadline.
+   * Accounts for a match of a regular expression. Most take a fraction of the worst case, which is the product of both sizes.
+   * So a large product does not end the run, but throws NeedsDeadline.
    */
   spendOnMatch(size: number, chars: number): void {
     this.spend(5 + (chars >> 4))
@@ -94,18 +78,7 @@ export class Run {
     if (this.#matching > MATCHING_MAX && !this.#hasDeadline) throw new NeedsDeadline()
   }
 
-  /** Begins the check of a schema. `leave` follows. Throws TooMuchToCheck. */
-  enter(): void {
-    this.#depth += 1
-    if (this.#depth > SCHEMA_DEPTH_MAX) throw new TooMuchToCheck()
-    this.spend(1)
-  }
-
-  leave(): void {
-    this.#depth -= 1
-  }
-
-  /** Goes to a member or element. `up` follows. */
+  /** Descends to a member or an element, until `up` is called. */
   down(step: string | number): void {
     this.#path.push(step)
   }
@@ -114,31 +87,24 @@ export class Run {
     this.#path.pop()
   }
 
-  /** Records an issue about the current value, or about one of its members. Returns false, as the failed check does. */
-  fail(message: string, member?: string, choices?: number): false {
-    const issues = this.#issues
-    if (issues === null || issues.length >= this.#issuesMax) return false
-    this.spend(FAILURE_STEPS)
-    issues.push({
-      path: member === undefined ? [...this.#path] : [...this.#path, member],
-      message,
-      choices,
-    })
+  /** Records an issue about the current value, or about something within it. Returns false. */
+  fail(message: string, ...below: readonly (string | number)[]): false {
+    if (this.#issues.length >= this.#issuesMax) return false
+    const path = [...this.#path, ...below].map((step) => truncated(String(step)))
+    this.#issues.push({ path: path.join('.'), message })
     return false
   }
 
-  /** Adds issues of an attempt. Returns false. */
-  failWith(found: readonly Finding[]): false {
-    this.#issues?.push(...found.slice(0, this.#issuesMax - this.#issues.length))
-    return false
+  /** Records the issues of an attempt. */
+  failWith(issues: readonly Issue[]): void {
+    this.#issues.push(...issues.slice(0, this.#issuesMax - this.#issues.length))
   }
 
-  /** Runs a check whose failure is no issue yet. Returns null if it succeeds, otherwise its issues. */
-  attempt(check: () => boolean, wantsIssues = true): readonly Finding[] | null {
-    this.spend(ATTEMPT_STEPS)
-    const outer = this.#issues
-    const own: Finding[] = []
-    this.#issues = wantsIssues && outer !== null ? own : null
+  /** Runs a check without recording its issues. Returns them, or null if the check succeeds. */
+  attempt(check: () => boolean): readonly Issue[] | null {
+    this.spend(10)
+    const [outer, own] = [this.#issues, []]
+    this.#issues = own
     const isValid = check()
     this.#issues = outer
     return isValid ? null : own
@@ -150,24 +116,8 @@ export class Run {
     for (const [digits] of text.toString().matchAll(/(?<![\d-])922337203685477\d{4}(?![\d.eE])/g))
       this.#isInt64 = this.#isInt64 !== false && BigInt(digits) < 2n ** 63n
   }
+}
 
-  /** Whether the number 2^63 stands for a smaller one in this run. */
-  get hasRoundedInt64(): boolean {
-    return this.#isInt64 === true
-  }
-
-  /** Whether an issue is about a member of the current value. */
-  isOfMember({ path }: Finding): boolean {
-    return path.length === this.#path.length + 1
-  }
-
-  /** Where the current value stands. */
-  get place(): string {
-    return this.#path.join('.')
-  }
-
-  /** Whether an issue is about the current value as a whole. */
-  isHere({ path }: Finding): boolean {
-    return path.length === this.#path.length
-  }
+function truncated(name: string): string {
+  return name.length <= NAME_CHARS_MAX ? name : `${name.slice(0, NAME_CHARS_MAX)}…`
 }

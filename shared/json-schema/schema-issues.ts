@@ -1,10 +1,10 @@
 import type { Issue } from '../errors.ts'
 import { ISSUES_MAX } from '../limits.ts'
-import { isObject } from '../openapi/json.ts'
+import { isObject, type Members } from '../openapi/json.ts'
 import { suggest } from '../text/suggest.ts'
 import { KEYWORD_NAMES } from './keywords.ts'
-import { compileAll } from './compile-all.ts'
-import type { SchemaNode } from './schema-node.ts'
+import type { PatternSet } from './pattern.ts'
+import { jsonSchema, reachableSchemas, type SchemaNode } from './schema.ts'
 
 /** Schemas that the requests of one OpenAPI document use. @limit Request validation */
 const SCHEMAS_MAX = 50_000
@@ -12,6 +12,16 @@ const SCHEMAS_MAX = 50_000
 const SCHEMA_FORMS_MAX = 10_000
 /** Schemas that check the same value one within the other. Each level needs the call stack. */
 const LEVELS_MAX = 200
+
+/** Finds the mistakes in a standalone JSON Schema, including misspelt keywords. Yields after each subschema. */
+export function* jsonSchemaIssues(
+  schema: Members,
+  patterns?: PatternSet,
+): Generator<undefined, readonly Issue[]> {
+  const message = 'is for the command line, which puts the text of the file here'
+  if (Object.keys(schema).join() === 'file') return [{ path: 'file', message }]
+  return yield* schemaIssues([jsonSchema(schema, patterns)], { findsMisspelt: true })
+}
 
 /**
  * Finds the mistakes in schemas and in all schemas that they use. Also refuses schemas whose check never ends, or grows too
@@ -23,11 +33,11 @@ export function* schemaIssues(
 ): Generator<undefined, readonly Issue[]> {
   const issues: Issue[] = []
   const compiled: SchemaNode[] = []
-  for (const schema of compileAll(schemas)) {
+  for (const schema of reachableSchemas(schemas)) {
     yield
     if (issues.length >= ISSUES_MAX) return issues.slice(0, ISSUES_MAX)
-    issues.push(...schema.issues)
-    if (notes.length < ISSUES_MAX) notes.push(...schema.notes)
+    issues.push(...schema.parse().issues)
+    if (notes.length < ISSUES_MAX) notes.push(...schema.parse().notes)
     if (findsMisspelt) issues.push(...misspeltKeywords(schema))
     compiled.push(schema)
     if (compiled.length <= SCHEMAS_MAX) continue
@@ -41,10 +51,10 @@ export function* schemaIssues(
     if (issues.length >= ISSUES_MAX) break
     const weight = weightOf(schema, weights, 0)
     if (weight === null)
-      issues.push({ path: schema.place, message: 'refers to itself without end' })
+      issues.push({ path: schema.pathTo(), message: 'refers to itself without end' })
     else if (weight > SCHEMA_FORMS_MAX) {
       const bound = `${SCHEMA_FORMS_MAX} (SCHEMA_FORMS_MAX)`
-      issues.push({ path: schema.place, message: `checks a value in more than ${bound} ways` })
+      issues.push({ path: schema.pathTo(), message: `checks a value in more than ${bound} ways` })
       // Schemas around it would repeat the issue.
       weights.set(schema, 1)
     }
@@ -53,11 +63,11 @@ export function* schemaIssues(
 }
 
 /** Other unknown keywords are permitted: programs add their own. */
-function misspeltKeywords({ schema, place }: SchemaNode): readonly Issue[] {
-  return Object.keys(isObject(schema) ? schema : {}).flatMap((name) => {
+function misspeltKeywords(node: SchemaNode): readonly Issue[] {
+  return Object.keys(isObject(node.schema) ? node.schema : {}).flatMap((name) => {
     const meant = KEYWORD_NAMES.has(name) ? null : suggest(name, KEYWORD_NAMES)
-    const path = place === '' ? name : `${place}.${name}`
-    return meant === null ? [] : { path, message: `unknown keyword, did you mean "${meant}"?` }
+    if (meant === null) return []
+    return { path: node.pathTo(name), message: `unknown keyword, did you mean "${meant}"?` }
   })
 }
 
@@ -75,8 +85,7 @@ function weightOf(
   if (level > LEVELS_MAX) return SCHEMA_FORMS_MAX + 1
   weights.set(schema, OPEN)
   let weight: number | null = 1
-  for (const { node, isOfSameValue } of schema.uses) {
-    if (!isOfSameValue) continue
+  for (const node of schema.parse().inPlace) {
     const inner = weightOf(node, weights, level + 1)
     if (inner === null) {
       weight = null

@@ -1,6 +1,6 @@
 import { isObject, memberOf } from '../openapi/json.ts'
 import type { Run } from './run.ts'
-import type { SchemaNode } from './schema-node.ts'
+import type { SchemaNode } from './schema.ts'
 
 /** What a client wrote where everything is text: in a query, a header, a path or a form. */
 export type Texts = string | readonly Texts[] | ReadonlyMap<string, Texts>
@@ -39,9 +39,7 @@ function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown
   if (types.has('string')) values.push(text)
   const [first] = values
   if (values.length === 1) return first
-  const isGood = (value: unknown): boolean =>
-    run.attempt(() => schema.check(value, run, null), false) === null
-  return values.find(isGood) ?? first
+  return values.find((value) => run.attempt(() => run.check(schema, value)) === null) ?? first
 }
 
 const TYPES = new WeakMap<SchemaNode, ReadonlySet<string>>()
@@ -82,10 +80,14 @@ export function memberNames(schema: SchemaNode): ReadonlySet<string> {
 }
 
 /** Returns the first schema at a path within those that check the same value. Null: there is none. */
-export function partOf(schema: SchemaNode | null, ...path: readonly string[]): SchemaNode | null {
+export function partOf(
+  schema: SchemaNode | null,
+  keyword: string,
+  name?: string,
+): SchemaNode | null {
   if (schema === null) return null
   for (const each of sameValueSchemas(schema)) {
-    const part = each.partAt(...path)
+    const part = each.partAt(keyword, name)
     if (part !== null) return part
   }
   return null
@@ -100,10 +102,8 @@ function sameValueSchemas(schema: SchemaNode): ReadonlySet<SchemaNode> {
   if (known !== undefined) return known
   const found = new Set([schema])
   // The set grows while the loop runs.
-  for (const { uses } of found) {
-    for (const { node, isOfSameValue } of uses) {
-      if (isOfSameValue && found.size < ASKED_MAX) found.add(node)
-    }
+  for (const each of found) {
+    for (const node of each.parse().inPlace) if (found.size < ASKED_MAX) found.add(node)
   }
   SAME_VALUE.set(schema, found)
   return found

@@ -1,4 +1,4 @@
-import type { SchemaNode } from '../json-schema/schema-node.ts'
+import type { SchemaNode } from '../json-schema/schema.ts'
 import { partOf, propertyOf, typesOf, type Texts } from '../json-schema/text-values.ts'
 
 /** A value and the names in brackets before it: `[0][price]=7`. */

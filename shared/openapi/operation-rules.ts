@@ -6,10 +6,9 @@ import {
   OPENAPI_30,
   type Dialect,
 } from '../json-schema/dialect.ts'
-import { PatternSet } from '../json-schema/pattern-set.ts'
-import type { SchemaNode } from '../json-schema/schema-node.ts'
+import { PatternSet } from '../json-schema/pattern.ts'
 import { schemaIssues } from '../json-schema/schema-issues.ts'
-import { SCHEMA_ANCHORS_MAX, SchemaSet } from '../json-schema/schema-set.ts'
+import { SCHEMA_ANCHORS_MAX, SchemaSet, type SchemaNode } from '../json-schema/schema.ts'
 import { ISSUES_MAX } from '../limits.ts'
 import { deref, type OpenApi, type Operation } from './document.ts'
 import { isObject, memberOf } from './json.ts'

@@ -1,6 +1,5 @@
 import type { Run } from '../json-schema/run.ts'
-import type { SchemaNode } from '../json-schema/schema-node.ts'
-import type { SchemaSet } from '../json-schema/schema-set.ts'
+import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
 import { deref, type OpenApi, type Operation } from './document.ts'
@@ -107,10 +106,10 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
         if (texts === undefined) return !isRequired || run.fail('is required')
         if (texts === MALFORMED) return run.fail('is not written as it must be')
         if (schema === null || (mayBeEmpty && texts === '')) return true
-        if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run, null)
+        if (!isJson) return run.check(schema, valueOfTexts(schema, texts, run))
         if (typeof texts === 'string') run.readNumbers(texts)
         const value = typeof texts === 'string' ? parsed(texts) : undefined
-        return value === undefined ? run.fail('must be JSON') : schema.check(value, run, null)
+        return value === undefined ? run.fail('must be JSON') : run.check(schema, value)
       })()
       run.up()
       run.up()

@@ -1,5 +1,4 @@
-import type { SchemaNode } from '../json-schema/schema-node.ts'
-import type { SchemaSet } from '../json-schema/schema-set.ts'
+import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { deref, type OpenApi, type Operation } from './document.ts'
 import { isObject, memberOf, type Members } from './json.ts'
 import { parseMediaType } from './media-types.ts'

@@ -6,11 +6,11 @@ import { runInSlices } from '../../../shared/process/slices.ts'
  * use, in slices, so that other requests can run.
  */
 export class Preparation<T> {
-  readonly #steps: () => Generator<unknown, T>
+  readonly #steps: () => Generator<unknown, T> | Promise<T>
   #result: T | null = null
   #running: Promise<T> | null = null
 
-  constructor(steps: () => Generator<unknown, T>) {
+  constructor(steps: () => Generator<unknown, T> | Promise<T>) {
     this.#steps = steps
   }
 
@@ -21,8 +21,12 @@ export class Preparation<T> {
 
   /** Resolves with the result. */
   run(): Promise<T> {
-    this.#running ??= runInSlices(this.#steps()).then((result) => (this.#result = result))
-    return this.#running
+    return (this.#running ??= this.#prepare())
+  }
+
+  async #prepare(): Promise<T> {
+    const steps = this.#steps()
+    return (this.#result = await (steps instanceof Promise ? steps : runInSlices(steps)))
   }
 }
 

@@ -8,18 +8,19 @@ import { Ajv2020 } from 'ajv/dist/2020.js'
 import {
   array,
   assert,
+  asyncProperty,
   constantFrom,
   dictionary,
   letrec,
   oneof,
-  property,
   record as recordOf,
   tuple,
   uniqueArray,
 } from 'fast-check'
 import type { Arbitrary } from 'fast-check'
 import { test } from 'vitest'
-import { jsonSchema } from '../../../shared/json-schema/json-schema-issues.ts'
+import { jsonSchema } from '../../../shared/json-schema/schema.ts'
+import { compileSchemas } from '../../../shared/json-schema/evaluation.ts'
 import { Run } from '../../../shared/json-schema/run.ts'
 
 /** Like objects of JSON. */
@@ -105,7 +106,7 @@ function byAjv(validate: (value: unknown) => unknown, each: unknown): boolean | 
   }
 }
 
-test('ajv comes to the same result', () => {
+test('ajv comes to the same result', async () => {
   const options = {
     strict: false,
     validateFormats: false,
@@ -114,15 +115,16 @@ test('ajv comes to the same result', () => {
     validateSchema: false,
   } as const
   const distinct = { maxLength: 20, selector: (each: unknown) => JSON.stringify(each) }
-  const sameResult = property(schema, uniqueArray(value, distinct), (given, values) => {
+  const sameResult = asyncProperty(schema, uniqueArray(value, distinct), async (given, values) => {
     const validate = new Ajv2020(options).compile(given)
     const ours = jsonSchema({ allOf: [given] })
+    await compileSchemas([ours])
     for (const each of values) {
       const wanted = byAjv(validate, each)
-      const isValid = ours.check(each, new Run(['value'], 20), null)
+      const isValid = new Run(['value'], 20).check(ours, each)
       if (wanted !== null && isValid !== wanted)
         throw new Error(`${JSON.stringify(each)} is valid: ${isValid}`)
     }
   })
-  assert(sameResult, { numRuns: 300 })
+  await assert(sameResult, { numRuns: 300 })
 })

@@ -1,21 +1,26 @@
+import { getAllRegisteredSchemaUris } from '@hyperjump/json-schema/draft-2020-12'
 import { describe, expect, test } from 'vitest'
 import { DRAFT_2020, OPENAPI_30, type Dialect } from '../../../shared/json-schema/dialect.ts'
-import { jsonSchema, jsonSchemaIssues } from '../../../shared/json-schema/json-schema-issues.ts'
+import { jsonSchemaIssues } from '../../../shared/json-schema/schema-issues.ts'
+import { compileSchemas } from '../../../shared/json-schema/evaluation.ts'
+import { PatternSet } from '../../../shared/json-schema/pattern.ts'
 import { runToEnd } from '../../../shared/steps.ts'
 import { Run, TooMuchToCheck } from '../../../shared/json-schema/run.ts'
-import { SchemaSet } from '../../../shared/json-schema/schema-set.ts'
+import { jsonSchema, SchemaSet } from '../../../shared/json-schema/schema.ts'
 
 type Schema = Readonly<Record<string, unknown>>
 
 /** What is wrong with a value: `path message`, or nothing. */
-function issuesOf(
+async function issuesOf(
   schema: Schema,
   value: unknown,
   dialect: Dialect = DRAFT_2020,
-): readonly string[] {
+): Promise<readonly string[]> {
   const run = new Run(['v'], 20)
-  const options = { dialect, isOfRequests: false }
-  new SchemaSet(schema, [schema], options).node(schema, []).check(value, run, null)
+  const options = { dialect, isOfRequests: false, patterns: new PatternSet() }
+  const root = new SchemaSet(schema, [schema], options).node(schema, [])
+  await compileSchemas([root])
+  run.check(root, value)
   return run.issues.map(({ path, message }) => `${path} ${message}`)
 }
 
@@ -55,8 +60,8 @@ describe('issues are said in plain words', () => {
       ['v must be a whole number, or true or false'],
     ],
     [{ anyOf: [{ type: 'integer' }, { required: ['a'] }] }, {}, ['v.a is required']],
-  ])('%j', (schema, value, issues) => {
-    expect(issuesOf(schema, value)).toEqual(issues)
+  ])('%j', async (schema, value, issues) => {
+    expect(await issuesOf(schema, value)).toEqual(issues)
   })
 })
 
@@ -74,12 +79,12 @@ describe('keywords that need to know what others have seen', () => {
     [items, [1], false],
     [{ contains: { const: 1 }, unevaluatedItems: { type: 'string' } }, [1, 'a'], true],
     [{ contains: { const: 1 }, prefixItems: [true] }, [], false],
-  ])('%j: %j', (schema, value, isValid) => {
-    expect(issuesOf(schema, value).length === 0).toBe(isValid)
+  ])('%j: %j', async (schema, value, isValid) => {
+    expect((await issuesOf(schema, value)).length === 0).toBe(isValid)
   })
 })
 
-test('references find schemas by place, anchor and $id, and the outermost for $dynamicRef', () => {
+test('references find schemas by place, anchor and $id, and the outermost for $dynamicRef', async () => {
   const schema = {
     $id: 'https://shop.example/order',
     properties: {
@@ -97,7 +102,7 @@ test('references find schemas by place, anchor and $id, and the outermost for $d
       },
     },
   }
-  expect(issuesOf(schema, { a: 1, b: 'x', c: { town: 'Bern' } })).toEqual([
+  expect(await issuesOf(schema, { a: 1, b: 'x', c: { town: 'Bern' } })).toEqual([
     'v.a must be text',
     'v.b must be a whole number',
     'v.c.town must have at most 3 characters',
@@ -112,7 +117,7 @@ test('references find schemas by place, anchor and $id, and the outermost for $d
     $ref: 'list',
     $defs: { list, item: { $dynamicAnchor: 'item', type: 'integer' } },
   }
-  expect(issuesOf(numbers, ['a'])).toEqual(['v.0 must be a whole number'])
+  expect(await issuesOf(numbers, ['a'])).toEqual(['v.0 must be a whole number'])
 })
 
 describe('dialects', () => {
@@ -133,20 +138,20 @@ describe('dialects', () => {
       1,
       false,
     ],
-  ])('%s: %j', (name, schema, value, isValid) => {
+  ])('%s: %j', async (name, schema, value, isValid) => {
     const dialect = name === '3.0' ? OPENAPI_30 : DRAFT_2020
-    expect(issuesOf(schema, value, dialect).length === 0).toBe(isValid)
+    expect((await issuesOf(schema, value, dialect)).length === 0).toBe(isValid)
   })
 })
 
-test('a discriminator decides which form is meant', () => {
+test('a discriminator decides which form is meant', async () => {
   const schema = {
     oneOf: [{ $ref: '#/$defs/Cat' }, { $ref: '#/$defs/Dog' }],
     discriminator: { propertyName: 'kind', mapping: { dog: '#/$defs/Dog' } },
     $defs: { Cat: { required: ['lives'] }, Dog: { required: ['tricks'] } },
   }
-  expect(issuesOf(schema, { kind: 'Cat', lives: 9, tricks: [] })).toEqual([])
-  expect(issuesOf(schema, { kind: 'dog', lives: 9 })).toEqual(['v.tricks is required'])
+  expect(await issuesOf(schema, { kind: 'Cat', lives: 9, tricks: [] })).toEqual([])
+  expect(await issuesOf(schema, { kind: 'dog', lives: 9 })).toEqual(['v.tricks is required'])
 })
 
 describe('patterns that RE2 does not know are taken apart', () => {
@@ -158,9 +163,10 @@ describe('patterns that RE2 does not know are taken apart', () => {
     ['[a-z]{2,2000}', 'ab', 'a1'],
     ['^\\p{Letter}+$', 'Zoë', 'a1'],
     ['^[\\u0020-\\u007e\\/]*$', 'a/b', 'ë'],
-  ])('%s', (pattern, good, bad) => {
+  ])('%s', async (pattern, good, bad) => {
     expect(runToEnd(jsonSchemaIssues({ pattern }))).toEqual([])
-    expect([good, bad].map((text) => issuesOf({ pattern }, text).length)).toEqual([0, 1])
+    expect(await issuesOf({ pattern }, good)).toHaveLength(0)
+    expect(await issuesOf({ pattern }, bad)).toHaveLength(1)
   })
 })
 
@@ -211,7 +217,7 @@ describe('a schema is refused', () => {
   })
 })
 
-test('a check that takes too many steps ends', () => {
+test('a check that takes too many steps ends', async () => {
   const schema = {
     $ref: '#/$defs/a',
     $defs: {
@@ -222,5 +228,37 @@ test('a check that takes too many steps ends', () => {
   }
   expect(runToEnd(jsonSchemaIssues(schema))).toEqual([])
   const value: unknown = JSON.parse(`${'['.repeat(50)}1${']'.repeat(50)}`)
-  expect(() => jsonSchema(schema).check(value, new Run(['v'], 20), null)).toThrow(TooMuchToCheck)
+  await expect(issuesOf(schema, value)).rejects.toThrow(TooMuchToCheck)
+})
+
+test('conditions count towards the steps', async () => {
+  const branches = Object.fromEntries(['then', 'else'].map((name) => [name, true]))
+  const schema = { if: { items: { $ref: '#' } }, ...branches }
+  const value: unknown = JSON.parse(`${'['.repeat(50)}1${']'.repeat(50)}`)
+  await expect(issuesOf(schema, value)).rejects.toThrow(TooMuchToCheck)
+})
+
+test('a large value with many mistakes reports the first ones', async () => {
+  const value = Array.from({ length: 100_000 }, () => 'x')
+  expect(await issuesOf({ items: { type: 'integer' } }, value)).toHaveLength(20)
+})
+
+test('names that objects inherit, and names of keywords, are ordinary names', async () => {
+  const names = ['__proto__', 'toString', '$ref', '$id', 'undefined', 'a/b ~%#']
+  const properties = Object.fromEntries(names.map((name) => [name, { type: 'null' }]))
+  const value = Object.fromEntries([...names, 'valueOf'].map((name) => [name, 1]))
+  expect(await issuesOf({ properties, additionalProperties: false }, value)).toEqual([
+    ...names.map((name) => `v.${name} must be null`),
+    'v.valueOf is not a known name here',
+  ])
+})
+
+test('schemas leave nothing in the registry of the library, and may be compiled at the same time', async () => {
+  const before = getAllRegisteredSchemaUris()
+  const roots = ['string', 'null'].map((type) =>
+    jsonSchema({ $id: 'https://shop.example/a', $vocabulary: {}, items: { type } }),
+  )
+  await Promise.all([...roots, ...roots].map((root) => compileSchemas([root])))
+  expect(roots.map((root) => new Run([], 1).check(root, ['a']))).toEqual([true, false])
+  expect(getAllRegisteredSchemaUris()).toEqual(before)
 })

@@ -153,7 +153,7 @@ function subschemaMap(given: unknown, keyword: Keyword): Map<string, SchemaNode>
 const TYPES = ['string', 'number', 'integer', 'boolean', 'object', 'array', 'null']
 
 const type: Parser = (given, keyword) => {
-  const names = [...new Set([given].flat())]
+  const names: unknown = [...new Set([given].flat())]
   return isNames(names) && names.every((name) => TYPES.includes(name))
     ? names
     : keyword.issue(`must be one of ${TYPES.join(', ')}`)

@@ -1,7 +1,7 @@
+import type { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import { reachableRoutes } from '../parts/reachable-routes.ts'
 import { refusal } from '../parts/refusal.ts'
-import type { Loss } from '../source.ts'
 import type { Backend, Placed } from './documents.ts'
 import {
   differences,
@@ -22,7 +22,7 @@ export function apiOf(
   { value, place }: Placed<Backend>,
   read: ReadBackend,
   prefixes: readonly Prefix[],
-  { parts, say }: { readonly parts: PluginParts; readonly say: (loss: Loss) => void },
+  { parts, remarks }: { readonly parts: PluginParts; readonly remarks: Remarks },
 ): RoutesAndPlugins {
   const base = pluginsOf(read.protection, read.settings, parts)
   if (read.unknown !== null) {
@@ -35,16 +35,15 @@ export function apiOf(
   const routes = prefixes.flatMap((prefix) => {
     const plan = planRules(read.rules, read.protection, prefix.backend)
     for (const { at, kind, text } of plan.losses) {
-      say({ place: `${place}.sub_settings.${at}`, kind, text })
+      remarks.add(kind, `${place}.sub_settings.${at}`, text)
     }
     const rewrites = planRewrites(value.rewrites ?? [], prefix)
     for (const at of rewrites.lost) {
-      say({ place: `${place}.rewrites.${at}`, kind: 'lost', text: LOST_REWRITE })
+      remarks.lost(`${place}.rewrites.${at}`, LOST_REWRITE)
     }
     const own = routesOf({ prefix, plan, read, parts, base }, rewrites.routes)
     for (const { stricterRewrite: at } of own) {
-      if (at !== undefined)
-        say({ place: `${place}.rewrites.${at}`, kind: 'changed', text: STRICTER })
+      if (at !== undefined) remarks.changed(`${place}.rewrites.${at}`, STRICTER)
     }
     return own
   })

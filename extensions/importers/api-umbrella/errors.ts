@@ -1,10 +1,9 @@
+import type { Members } from '../../../shared/openapi/json.ts'
 import { xmlFault } from '../../../shared/text/xml-fault.ts'
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../../../shared/text/error-template.ts'
 import { says, type Settings } from './settings.ts'
-
-type Members = Readonly<Record<string, unknown>>
 
 /** Errors of API Umbrella: the codes that stand for them here, and what clients get without settings. */
 const ERRORS: Readonly<

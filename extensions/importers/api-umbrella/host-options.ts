@@ -1,7 +1,8 @@
+import type { Remarks } from '../parts/remarks.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { Names } from '../parts/names.ts'
-import type { ImportedDefinition, ImportInput, Loss } from '../source.ts'
+import type { ImportedDefinition, ImportInput } from '../source.ts'
 import type { Original } from './documents.ts'
 import { hostOf, takesHost } from './hosts.ts'
 
@@ -11,7 +12,7 @@ import { hostOf, takesHost } from './hosts.ts'
 export function certificatesOf(
   { hosts }: Original,
   input: Pick<ImportInput, 'read'>,
-  say: (loss: Loss) => void,
+  remarks: Remarks,
 ): readonly ImportedDefinition[] {
   const names = new Names()
   const known = new Set<string>()
@@ -21,7 +22,7 @@ export function certificatesOf(
     const [certificate, key] = [input.read(file), input.read(keyFile ?? file)]
     if (certificate === undefined || key === undefined) {
       const text = `${file} and its key cannot be read. Write a Certificate with them`
-      say({ place: `${place}.ssl_cert`, kind: 'lost', text })
+      remarks.lost(`${place}.ssl_cert`, text)
       return []
     }
     if (known.has(certificate)) return []

@@ -1,9 +1,10 @@
+import type { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import { REWRITE_REGEX_SIZE_MAX } from '../../../shared/limits.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Names } from '../parts/names.ts'
 import { refusal } from '../parts/refusal.ts'
-import { PLACE, type ImportedDefinition, type Loss } from '../source.ts'
+import { PLACE, type ImportedDefinition } from '../source.ts'
 import type { Original } from './documents.ts'
 import { hostOf, servedHosts, takesHost, type Entry } from './hosts.ts'
 
@@ -11,7 +12,7 @@ type Parts = {
   readonly original: Original
   readonly entries: readonly Entry[]
   readonly names: Names
-  readonly say: (loss: Loss) => void
+  readonly remarks: Remarks
 }
 
 /** A route, and the text with which all its paths begin. */
@@ -22,7 +23,7 @@ const CLOSED = refusal('a rewrite of this host')
 /** Adds an Api for each host whose `rewrites`, in the syntax of nginx, are redirects. Other rewrites close their paths. */
 export function withHostRewrites(
   apis: readonly ImportedDefinition[],
-  { original, entries, names, say }: Parts,
+  { original, entries, names, remarks }: Parts,
 ): readonly ImportedDefinition[] {
   const lost = new Map<string, Set<string>>()
   const backendHosts = original.backends.map(({ value }) => hostOf(value.frontend_host))
@@ -38,11 +39,10 @@ export function withHostRewrites(
         !each.route.path.endsWith(`${each.literal}$`) &&
         others.some((text) => text.length > each.literal.length && text.startsWith(each.literal))
       if (each !== null && !isBeaten) return { ...each.route, priority: all.length - at }
-      say({
-        place: `${place}.rewrites`,
-        kind: 'lost',
-        text: `write a route with \`reply: {redirect}\` for rewrite ${at}; until then its paths respond with 503`,
-      })
+      remarks.lost(
+        `${place}.rewrites`,
+        `write a route with \`reply: {redirect}\` for rewrite ${at}; until then its paths respond with 503`,
+      )
       const [, written = ''] = /^\s*["']?([^\s"']*)/.exec(String(value.rewrites?.[at])) ?? []
       const path = compileRegex(written).ok ? written : '^/'
       for (const served of servedHosts(host, value.default === true ? host : null, backendHosts))

@@ -1,3 +1,4 @@
+import { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
@@ -9,7 +10,6 @@ import {
   type ImportedDefinition,
   type ImportInput,
   type ImportOutput,
-  type Loss,
 } from '../source.ts'
 import { apiOf } from './backend.ts'
 import { readBackend } from './read-backend.ts'
@@ -34,40 +34,37 @@ import { consumersOf } from './users.ts'
 /** Imports the export of API Umbrella's admin API, or its configuration file. */
 export function importApiUmbrella(input: ImportInput): ImportOutput {
   const original = readOriginal(input)
-  const losses = new Map<string, Loss>()
-  const say = (loss: Loss): void => void losses.set(`${loss.place} ${loss.text}`, loss)
+  const remarks = new Remarks()
   const names = new Names()
   const secrets = new Secrets()
   const parts: PluginParts = {
-    keyPlaces: keyPlacesOf(original, say),
+    keyPlaces: keyPlacesOf(original, remarks),
     secretFor: (value) => secrets.nameFor(value),
   }
-  const notes: string[] = []
-  const context: Context = { notes, original, input, names, parts, say, ...placedOf(original) }
-  const certificates = certificatesOf(original, input, say)
+  const context: Context = { original, input, names, parts, remarks, ...placedOf(original) }
+  const certificates = certificatesOf(original, input, remarks)
   const apis = shareUpstreams(
     withHostRewrites([...backendApis(context), ...websiteApis(context)], context).map((api) =>
       withHostOptions(api, original),
     ),
   )
-  const users = consumersOf(original.users, say)
+  const users = consumersOf(original.users, remarks)
   const definitions = [...certificates, ...secrets.definitions(), ...apis, ...users]
   return {
     definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
-    losses: [...losses.values()],
-    notes: [...notes, ...notesOf(original)],
+    losses: remarks.losses,
+    notes: [...remarks.notes, ...notesOf(original)],
   }
 }
 
 type Context = {
-  readonly notes: string[]
   readonly entries: readonly BackendEntry[]
   readonly sites: readonly Site[]
   readonly original: Original
   readonly input: ImportInput
   readonly names: Names
   readonly parts: PluginParts
-  readonly say: (loss: Loss) => void
+  readonly remarks: Remarks
 }
 
 /** Credentials for targets. Equal ones are one Secret. */
@@ -129,7 +126,7 @@ function placedOf({ backends, hosts, websites }: Original): Pick<Context, 'entri
 }
 
 function backendApis(context: Context): readonly ImportedDefinition[] {
-  const { entries, notes, original, say, sites } = context
+  const { entries, original, remarks, sites } = context
   const places = placesOf(
     entries,
     sites.map(({ host }) => host),
@@ -138,17 +135,13 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
     const own = entries.filter((entry) => entry.backend === backend)
     const reached = own.filter((entry) => places.get(entry)?.length !== 0)
     if (own.length > 0 && reached.length === 0) {
-      say({
-        place: backend.place,
-        kind: 'lost',
-        text: 'an older backend takes all of its requests',
-      })
+      remarks.lost(backend.place, 'an older backend takes all of its requests')
       return []
     }
     for (const { at } of own) {
       if (reached.some((entry) => entry.at === at)) continue
       const text = 'an older backend has the same prefix, and takes its requests'
-      notes.push(`${backend.place}.url_matches.${at}: ${text}`)
+      remarks.note(`${backend.place}.url_matches.${at}: ${text}`)
     }
     // Prefixes that stand on the same hosts are one Api. Nearly always that is the whole backend.
     const byHosts = Map.groupBy(reached, (entry) => [...(places.get(entry) ?? [])].sort().join())
@@ -167,26 +160,22 @@ function apisOnHosts(
   hosts: readonly string[],
   context: Context,
 ): readonly ImportedDefinition[] {
-  const { original, input, names, parts, say } = context
+  const { original, input, names, parts, remarks } = context
   const defaults = inherit(DEFAULT_SETTINGS, original.defaults?.value)
-  const read = readBackend(backend, defaults, say)
+  const read = readBackend(backend, defaults, remarks)
   const prefixes = entries.map((entry): Prefix => ({
     frontend: entry.prefix,
     backend: entry.target,
     isExact: entry.isExact,
     isShared: isShared(entry, context),
   }))
-  const { routes, plugins } = apiOf(backend, read, prefixes, { parts, say })
+  const { routes, plugins } = apiOf(backend, read, prefixes, { parts, remarks })
   const { errors, lost } = errorsOf(read.settings, input.options.keepErrors)
   for (const member of lost) {
     const place = `${backend.place}.settings.${member}`
-    say({
-      place,
-      kind: 'lost',
-      text: 'is no template that can be used here; clients get the usual text',
-    })
+    remarks.lost(place, 'is no template that can be used here; clients get the usual text')
   }
-  const upstream = upstreamOf(backend, timeoutsOf(original), say)
+  const upstream = upstreamOf(backend, timeoutsOf(original), remarks)
   const named = hosts.filter((host) => host !== '*')
   const lists = [...(hosts.includes('*') ? [null] : []), ...(named.length === 0 ? [] : [named])]
   return lists.map((list): ImportedDefinition => {
@@ -250,8 +239,8 @@ function serversOf({ servers }: Backend): readonly string[] {
 function websiteApis({
   entries,
   names,
-  notes,
   original,
+  remarks,
   sites,
 }: Context): readonly ImportedDefinition[] {
   const wholeHosts = entries.flatMap(({ host, prefix, isExact }) =>
@@ -266,7 +255,7 @@ function websiteApis({
           takesHost(other, host) && (other.length > host.length || (other === host && by < at)),
       )
     if (isHidden) {
-      notes.push(`${place}: a backend or another website takes all of its requests`)
+      remarks.note(`${place}: a backend or another website takes all of its requests`)
       return []
     }
     const spec: ApiSpec = {

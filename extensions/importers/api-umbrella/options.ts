@@ -1,5 +1,5 @@
+import type { Remarks } from '../parts/remarks.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import type { Loss } from '../source.ts'
 import type { Original } from './documents.ts'
 import type { KeyPlaces } from './plugins.ts'
 
@@ -16,7 +16,7 @@ export function timeoutsOf({ options }: Original): UpstreamSpec['timeouts'] {
 }
 
 /** Where clients may send a key. */
-export function keyPlacesOf({ options }: Original, say: (loss: Loss) => void): KeyPlaces {
+export function keyPlacesOf({ options }: Original, remarks: Remarks): KeyPlaces {
   const given = options.findLast(({ value }) => value.gatekeeper?.api_key_methods)
   const methods = given?.value.gatekeeper?.api_key_methods ?? [
     'header',
@@ -31,11 +31,7 @@ export function keyPlacesOf({ options }: Original, say: (loss: Loss) => void): K
   )
   if (order.join() !== known.join()) {
     const place = `${given?.place ?? ''}gatekeeper.api_key_methods`
-    say({
-      place,
-      kind: 'changed',
-      text: 'keys are looked for in the header first, then in the query',
-    })
+    remarks.changed(place, 'keys are looked for in the header first, then in the query')
   }
   return {
     ...(known.includes('header') ? {} : { header: false as const }),

@@ -1,4 +1,4 @@
-import type { Loss } from '../source.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import type { Backend, Placed } from './documents.ts'
 import { lostHeaders } from './headers.ts'
 import { protectionOf, type Protection } from './protection.ts'
@@ -19,17 +19,17 @@ export type ReadBackend = {
 export function readBackend(
   { place, value }: Placed<Backend>,
   defaults: Settings,
-  say: (loss: Loss) => void,
+  remarks: Remarks,
 ): ReadBackend {
   const host = value.frontend_host ?? ''
   const settings = inherit(defaults, value.settings)
-  sayLost(`${place}.settings`, value.settings, say)
+  reportLost(`${place}.settings`, value.settings, remarks)
   const rules = (value.sub_settings ?? []).map((rule, at): Rule => {
-    sayLost(`${place}.sub_settings.${at}.settings`, rule.settings, say)
+    reportLost(`${place}.sub_settings.${at}.settings`, rule.settings, remarks)
     for (const member of ['error_data', 'error_templates'] as const) {
       if (!says(rule.settings?.[member])) continue
       const text = 'errors are the same for all paths of an Api'
-      say({ place: `${place}.sub_settings.${at}.settings.${member}`, kind: 'lost', text })
+      remarks.lost(`${place}.sub_settings.${at}.settings.${member}`, text)
     }
     const own = inherit(settings, rule.settings)
     const method = (rule.http_method ?? 'any').toUpperCase()
@@ -53,14 +53,9 @@ export function readBackend(
 }
 
 /** Names what has no counterpart in settings. */
-function sayLost(
-  place: string,
-  settings: Settings | null | undefined,
-  say: (loss: Loss) => void,
-): void {
+function reportLost(place: string, settings: Settings | null | undefined, remarks: Remarks): void {
   if (settings === null || settings === undefined) return
-  const lost = (member: string, text: string): void =>
-    say({ place: `${place}.${member}`, kind: 'lost', text })
+  const lost = (member: string, text: string): void => remarks.lost(`${place}.${member}`, text)
   for (const member of lostHeaders(settings)) {
     lost(
       member,

@@ -1,13 +1,18 @@
 import {
+  ANYTHING,
   choiceOf,
+  derivative,
   EMPTY,
   END,
+  isNullable,
   NEVER,
   printPattern,
   repeatOf,
   sequenceOf,
+  withoutLeaves,
+  withoutStart,
   type Pattern,
-} from './pattern.ts'
+} from '../parts/regex-language.ts'
 
 /** Which paths below a prefix an expression fits, and what the query has to do with it. */
 export type Fit = {
@@ -18,8 +23,6 @@ export type Fit = {
   /** Whether no other path fits because of its query. */
   readonly isTight: boolean
 }
-
-const ANYTHING: Pattern = { type: 'set', source: '.', has: () => true }
 
 /**
  * Says which requests an expression fits whose path begins with `prefix`. API Umbrella searches path and query for a
@@ -65,94 +68,33 @@ function waysThrough(pattern: Pattern): readonly Pattern[] {
 
 /** Returns what must follow `prefix`. A match may begin anywhere, unless the expression says otherwise. */
 function behind(pattern: Pattern, prefix: string): Pattern {
-  const later = notAtStart(pattern)
+  const later = withoutStart(pattern)
   let current = pattern
   for (const [at, character] of Array.from(prefix).entries()) {
-    if (isOptional(current, at === 0)) return EMPTY
-    const next = afterOne(current, character, at === 0)
+    if (isNullable(current, at === 0)) return EMPTY
+    const next = derivative(current, character, at === 0)
     current = choiceOf([next, later])
   }
-  if (isOptional(current, false)) return EMPTY
+  if (isNullable(current, false)) return EMPTY
   if (later.type === 'never') return current
   const options = current.type === 'choice' ? current.options : [current]
   const restarted = new Set((later.type === 'choice' ? later.options : [later]).map(printPattern))
   return choiceOf([
     ...options.filter((each) => !restarted.has(printPattern(each))),
-    sequenceOf([repeatOf(ANYTHING, 0, Infinity), later]),
+    sequenceOf([ANYTHING, later]),
   ])
 }
 
-/** Returns what is left of a pattern after one character (Brzozowski's derivative). */
-function afterOne(pattern: Pattern, character: string, isStart: boolean): Pattern {
-  switch (pattern.type) {
-    case 'set':
-      return pattern.has(character) ? EMPTY : NEVER
-    case 'choice':
-      return choiceOf(pattern.options.map((each) => afterOne(each, character, isStart)))
-    case 'repeat': {
-      const { of, min, max } = pattern
-      const others = repeatOf(of, Math.max(0, min - 1), max - 1)
-      return sequenceOf([afterOne(of, character, isStart), notAtStart(others)])
-    }
-    case 'sequence': {
-      const [first, ...others] = pattern.parts
-      if (first === undefined) return NEVER
-      const taken = sequenceOf([
-        afterOne(first, character, isStart),
-        notAtStart(sequenceOf(others)),
-      ])
-      if (!isOptional(first, isStart)) return taken
-      return choiceOf([taken, afterOne(sequenceOf(others), character, isStart)])
-    }
-    default:
-      return NEVER
-  }
-}
-
-/** Whether a pattern matches nothing at all, with more text behind it. */
-function isOptional(pattern: Pattern, isStart: boolean): boolean {
-  switch (pattern.type) {
-    case 'sequence':
-      return pattern.parts.every((part) => isOptional(part, isStart))
-    case 'choice':
-      return pattern.options.some((each) => isOptional(each, isStart))
-    case 'repeat':
-      return pattern.min === 0 || isOptional(pattern.of, isStart)
-    case 'begin':
-      return isStart
-    default:
-      return false
-  }
-}
-
-/** Changes the innermost parts of a pattern. */
-function mapped(pattern: Pattern, change: (leaf: Pattern) => Pattern): Pattern {
-  switch (pattern.type) {
-    case 'sequence':
-      return sequenceOf(pattern.parts.map((part) => mapped(part, change)))
-    case 'choice':
-      return choiceOf(pattern.options.map((each) => mapped(each, change)))
-    case 'repeat':
-      return repeatOf(mapped(pattern.of, change), pattern.min, pattern.max)
-    default:
-      return change(pattern)
-  }
-}
-
-function notAtStart(pattern: Pattern): Pattern {
-  return mapped(pattern, (leaf) => (leaf.type === 'begin' ? NEVER : leaf))
-}
-
 function withoutEnd(pattern: Pattern): Pattern {
-  return mapped(pattern, (leaf) => (leaf.type === 'end' ? NEVER : leaf))
+  return withoutLeaves(pattern, ({ type }) => type === 'end')
 }
 
 /** The part of a pattern that needs no question mark. Paths have none, so classes may keep theirs. */
 function withoutQuery(pattern: Pattern): Pattern {
-  return mapped(pattern, (leaf) =>
-    leaf.type === 'set' && leaf.has('?') && !leaf.has('/') && !leaf.has('a') && !leaf.has('0')
-      ? NEVER
-      : leaf,
+  return withoutLeaves(
+    pattern,
+    (leaf) =>
+      leaf.type === 'set' && leaf.has('?') && !leaf.has('/') && !leaf.has('a') && !leaf.has('0'),
   )
 }
 
@@ -188,11 +130,11 @@ function crossing(pattern: Pattern, then: Pattern, isSure: boolean): Pattern {
 
 /** Whether a pattern matches at the start of every text. */
 function takesAnything(pattern: Pattern): boolean {
-  if (isOptional(pattern, false)) return true
+  if (isNullable(pattern, false)) return true
   const parts = pattern.type === 'sequence' ? pattern.parts : [pattern]
   const isAtEnd = parts.at(-1)?.type === 'end'
   const others = parts.slice(0, -1)
-  return isAtEnd && others.some(isWild) && others.every((part) => isOptional(part, false))
+  return isAtEnd && others.some(isWild) && others.every((part) => isNullable(part, false))
 }
 
 function isWild(part: Pattern): boolean {
@@ -204,7 +146,7 @@ function isWild(part: Pattern): boolean {
 /** Drops what does not change whether a pattern matches at the start of a text: `a.*` is `a`. */
 function shortened(pattern: Pattern): Pattern {
   if (pattern.type === 'choice') return choiceOf(pattern.options.map(shortened))
-  if (isOptional(pattern, false)) return EMPTY
+  if (isNullable(pattern, false)) return EMPTY
   if (pattern.type !== 'sequence') return pattern
   const parts = [...pattern.parts]
   for (;;) {
@@ -212,7 +154,7 @@ function shortened(pattern: Pattern): Pattern {
     if (last === undefined) return EMPTY
     const before = parts.at(-2)
     if (last.type === 'end' && before !== undefined && isWild(before)) parts.splice(-2)
-    else if (isOptional(last, false)) parts.pop()
+    else if (isNullable(last, false)) parts.pop()
     else return sequenceOf(parts)
   }
 }

@@ -1,10 +1,10 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { REWRITE_REGEX_SIZE_MAX } from '../../../shared/limits.ts'
 import type { Rewrite } from './documents.ts'
-import { parsePattern, printPattern, sequenceOf, type Pattern } from './pattern.ts'
+import { printPattern, sequenceOf, type Pattern } from '../parts/regex-language.ts'
+import { parsePattern } from './pattern.ts'
 import { fitBelow } from './rest-of-path.ts'
-import { quoted } from './rules.ts'
 
 /** A rewrite as a route of its own. */
 export type RewriteRoute = {
@@ -92,12 +92,12 @@ function byExpression(rewrite: Rewrite, prefixes: Prefixes): Read {
   const rest = behindPrefix(source, backend)
   if (rest === null) {
     const changed = anywhere({ source, pattern: parsed.pattern, to }, prefixes)
-    const path = `^${quoted(frontend)}(?i:${printPattern(fit.rest)})`
+    const path = `^${quoteRegex(frontend)}(?i:${printPattern(fit.rest)})`
     return changed === null
       ? 'lost'
       : { route: { path, match: 'regex', rewrite: changed }, head: '' }
   }
-  const path = `^${quoted(frontend)}(?i:${rest})`
+  const path = `^${quoteRegex(frontend)}(?i:${rest})`
   const compiled = compileRegex(path, REWRITE_REGEX_SIZE_MAX)
   if (!compiled.ok || !to.startsWith('/') || to.includes('{{')) return 'lost'
   const head = /^[^\\()[\]{}.*+?^$|]*(?![*?{])/.exec(rest)?.[0] ?? ''
@@ -121,7 +121,7 @@ function anywhere(
   const [front = '', back = ''] = [frontend, backend].map((text) =>
     text.slice(0, text.length - shared),
   )
-  const atStart = sequenceOf([{ type: 'begin' }, pattern])
+  const atStart = sequenceOf([{ type: 'start' }, pattern])
   const isInPrefix = Array.from(back).some(
     (_, at) => fitBelow(atStart, backend.slice(at)).rest.type !== 'never',
   )
@@ -133,7 +133,7 @@ function anywhere(
     /^\d|\$[09]|\{\{/.test(to)
   )
     return null
-  const regex = `^${quoted(front)}(.*?)(?i:${source})`
+  const regex = `^${quoteRegex(front)}(.*?)(?i:${source})`
   if (!compileRegex(regex, REWRITE_REGEX_SIZE_MAX).ok) return null
   return {
     regex,

@@ -1,12 +1,12 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { ReadBackend } from './read-backend.ts'
 import { pluginsOf, type PluginParts, type Plugins } from './plugins.ts'
 import { bothOf, covers, type Protection } from './protection.ts'
 import { safeQueryEdits } from './query.ts'
 import type { RewriteRoute } from './rewrites.ts'
-import { areApart, headOf, quoted, type PlannedRule, type RulePlan } from './rules.ts'
+import { areApart, headOf, type PlannedRule, type RulePlan } from './rules.ts'
 import type { Settings } from './settings.ts'
 
 /** A prefix of a backend: what clients call, and what the target gets in its place. */
@@ -69,7 +69,7 @@ function rewriteOf(
       ? {}
       : by === 'prefix'
         ? { prefix: backend }
-        : { regex: `^${quoted(frontend)}`, to: backend }
+        : { regex: `^${quoteRegex(frontend)}`, to: backend }
   const query = safeQueryEdits(settings.append_query_string)
   const rewrite = { ...path, ...query }
   return Object.keys(rewrite).length === 0 ? {} : { rewrite }
@@ -123,7 +123,7 @@ function pluginsOfRule(
  * those of other rules.
  */
 function pathOf(frontend: string, rest: string): string {
-  const start = `^${quoted(frontend)}`
+  const start = `^${quoteRegex(frontend)}`
   if (rest === '') return start
   const path = `${start}(?i:${rest})`
   const compiled = compileRegex(path)

@@ -1,4 +1,6 @@
-import { parsePattern, printPattern, type Pattern } from './pattern.ts'
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { printPattern, type Pattern } from '../parts/regex-language.ts'
+import { parsePattern } from './pattern.ts'
 import { bothOf, covers, type Protection } from './protection.ts'
 import { fitBelow } from './rest-of-path.ts'
 import type { Settings } from './settings.ts'
@@ -121,7 +123,7 @@ function fitOf(expression: string, prefix: string): RuleFit {
     if (!isBelow && !b.startsWith(a)) {
       return { rest: null, isSure: true, isTight: true, isParsed: false }
     }
-    const rest = isBelow ? quoted(before.slice(prefix.length)) : ''
+    const rest = isBelow ? quoteRegex(before.slice(prefix.length)) : ''
     return { rest, isSure: false, isTight: true, isParsed: false }
   }
   const { rest, ...fit } = fitBelow(parsed.pattern, prefix)
@@ -130,9 +132,4 @@ function fitOf(expression: string, prefix: string): RuleFit {
 
 function isNever({ type }: Pattern): boolean {
   return type === 'never'
-}
-
-/** Writes a text as an expression. */
-export function quoted(text: string): string {
-  return text.replaceAll(/[\\.*+?^$|()[\]{}]/g, '\\$&')
 }

@@ -1,5 +1,5 @@
+import type { Remarks } from '../parts/remarks.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
-import type { Loss } from '../source.ts'
 import type { Backend, Placed } from './documents.ts'
 
 const BALANCES: Readonly<Record<string, UpstreamSpec['balance']>> = {
@@ -11,18 +11,17 @@ const BALANCES: Readonly<Record<string, UpstreamSpec['balance']>> = {
 export function upstreamOf(
   { value, place }: Placed<Backend>,
   timeouts: UpstreamSpec['timeouts'],
-  say: (loss: Loss) => void,
+  remarks: Remarks,
 ): UpstreamSpec {
   const { backend_protocol: scheme, servers, balance_algorithm: balance } = value
   const targets = (servers ?? []).map(({ host, port }) => ({ url: targetUrl(scheme, host, port) }))
   const name = value.backend_host ?? ''
   const isPattern = /^[*.]/.test(name)
   if (isPattern) {
-    say({
-      place: `${place}.backend_host`,
-      kind: 'lost',
-      text: 'the target gets the Host of the client: no part of it can go into another name',
-    })
+    remarks.lost(
+      `${place}.backend_host`,
+      'the target gets the Host of the client: no part of it can go into another name',
+    )
   }
   const strategy = BALANCES[balance ?? '']
   return {

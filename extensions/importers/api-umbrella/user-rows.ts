@@ -1,3 +1,4 @@
+import type { Members } from '../../../shared/openapi/json.ts'
 import { z } from 'zod'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { check } from '../../../shared/definitions/issues.ts'
@@ -35,8 +36,6 @@ const userSchema = z.looseObject({
 })
 
 type User = z.infer<typeof userSchema>
-type Members = Readonly<Record<string, unknown>>
-
 /**
  * Converts a user from the admin API of API Umbrella, alone or below `user`, to the members of a row. The user's own
  * limits replace those of Apis, as in API Umbrella. An unlimited user gets the Plan `unlimited`.

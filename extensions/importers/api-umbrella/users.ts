@@ -1,12 +1,13 @@
+import type { Remarks } from '../parts/remarks.ts'
 import { readRows } from '../../../cli/consumers/import/rows.ts'
 import { umbrellaUser } from './user-rows.ts'
-import type { ImportedDefinition, Loss } from '../source.ts'
+import type { ImportedDefinition } from '../source.ts'
 import type { Placed } from './documents.ts'
 
 /** Turns users into Consumers, with the code of `raftway consumer import`. */
 export function consumersOf(
   users: readonly Placed<Readonly<Record<string, unknown>>>[],
-  say: (loss: Loss) => void,
+  remarks: Remarks,
 ): readonly ImportedDefinition[] {
   const text = users.map(({ value }) => JSON.stringify(value)).join('\n')
   const { rows, issues, leftOut } = readRows(text, umbrellaUser, 'plain')
@@ -16,10 +17,10 @@ export function consumersOf(
     return `${user?.place ?? 'users'}${within}${path === '' ? '' : `.${path}`}`
   }
   for (const { line, path, message } of issues) {
-    say({ place: placeOf(line, path), kind: 'lost', text: `the user is left out: ${message}` })
+    remarks.lost(placeOf(line, path), `the user is left out: ${message}`)
   }
   for (const { line, path, message } of leftOut) {
-    say({ place: placeOf(line, path), kind: 'changed', text: message })
+    remarks.changed(placeOf(line, path), message)
   }
   const consumers = rows.map(({ name, spec }): ImportedDefinition => ({
     kind: 'Consumer',

@@ -4,7 +4,7 @@ import { Names } from '../parts/names.ts'
 import { textAt } from './read/fields.ts'
 import type { KongConfig, KongConsumer } from './read/entities.ts'
 import { TokenKeys } from './token-keys.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 type TargetHeaders = NonNullable<NonNullable<PluginSet['authentication']>['headers']>
 

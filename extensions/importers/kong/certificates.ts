@@ -3,7 +3,7 @@ import { Names } from '../parts/names.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 /** Returns the certificates that Kong shows clients, with their keys. */
 export function certificateDefinitions(

@@ -14,7 +14,7 @@ import { isLimiter, limitsOf } from './limits.ts'
 import { addressListsOf } from './plugins/access.ts'
 import { isHarmless } from './plugins.ts'
 import type { KongConfig, KongConsumer, KongPlugin, Owned } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>
 

@@ -1,3 +1,4 @@
+import { readable } from './read/placeholders.ts'
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { sameJson } from '../../../shared/routing/same-json.ts'
@@ -15,7 +16,7 @@ import { Fields } from './read/fields.ts'
 import { bucketsOf } from './limits.ts'
 import { orderedEntries } from './order.ts'
 import { readKong, type KongConfig, type KongPlugin } from './read/entities.ts'
-import { Remarks } from './read/remarks.ts'
+import { Remarks } from '../parts/remarks.ts'
 import { planRoute, type RoutePlan } from './routes.ts'
 import { pluginsOf } from './scopes.ts'
 import { isForRequests, streamDefinitions } from './streams.ts'
@@ -75,7 +76,8 @@ export const importKong: ImportSource = (input) => {
     ...callers.tokens.definitions,
     ...certificateDefinitions(config, remarks),
   ]
-  return { definitions, losses: remarks.losses, notes: remarks.notes }
+  const losses = remarks.losses.map((loss) => ({ ...loss, text: readable(loss.text) }))
+  return { definitions, losses, notes: remarks.notes }
 }
 
 /** Puts Kong's usual errors into Defaults, which also count for requests that no Api takes. Apis keep those that differ. */

@@ -1,7 +1,7 @@
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import type { Callers } from './callers.ts'
 import type { Login, RouteDraft } from './draft.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 type Authentication = NonNullable<PluginSet['authentication']>
 

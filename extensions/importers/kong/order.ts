@@ -1,5 +1,5 @@
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
-import { below, parseExpression, type Expression } from '../nginx/paths/expression.ts'
+import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import { literalOf, placesOf, takesWhole, type KongPath, type Place } from './paths.ts'
 import type { RoutePlan } from './routes.ts'
 

@@ -1,3 +1,4 @@
+import { groupNames } from '../../../shared/text/regex-syntax.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { parseTemplate } from '../../../shared/routing/compile/template.ts'
@@ -139,7 +140,7 @@ export function rewriteTo(
     })
     return to === null ? null : { to }
   }
-  const groups = own.isExpression ? groupsOf(own.text) : []
+  const groups = own.isExpression ? groupNames(own.text) : []
   let isUsed = false
   const to = pathWithCaptures(text, (name) => {
     const at = /^\d+$/.test(name) ? Number(name) : groups.indexOf(name) + 1
@@ -165,10 +166,4 @@ function templateOf({ text, isExpression }: KongPath): string | null {
     .replaceAll(/\(\?P?<(\w+)>\[\^\/\]\+\)/g, '{$1}')
     .replaceAll('\\', '')
   return template.includes('{') && parseTemplate(template).ok ? template : null
-}
-
-/** Returns the names of the groups that an expression captures, in order. Those without a name are empty. */
-function groupsOf(expression: string): readonly string[] {
-  const groups = expression.replaceAll(/\\.|\[[^\]]*\]/g, '').matchAll(/\((?:\?P?<(\w+)>|(?!\?))/g)
-  return Array.from(groups, ([, name = '']) => name)
 }

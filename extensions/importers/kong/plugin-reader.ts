@@ -3,7 +3,7 @@ import type { RouteDraft } from './draft.ts'
 import type { Extras } from './extras.ts'
 import type { Fields } from './read/fields.ts'
 import type { KongConfig, KongPlugin } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 /** Where a plugin runs, and what it may ask. */
 export type PluginSite = {

@@ -1,7 +1,8 @@
+import { isObject } from '../../../shared/openapi/json.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import type { RouteDraft } from './draft.ts'
-import { Fields, isMembers, words } from './read/fields.ts'
+import { Fields, words } from './read/fields.ts'
 import {
   readAcl,
   readBasicAuth,
@@ -89,7 +90,7 @@ export function isHarmless({ config, name, place }: KongPlugin): boolean {
   if (!isTransformer(name)) return WITHOUT.has(name) || CHANGES.has(name)
   const fields = new Fields({ place, value: config }).ignore('add', 'append', 'dots_in_keys')
   return fields.unknown.every(
-    (each) => isMembers(config[each]) && fields.group(each).unknown.length === 0,
+    (each) => isObject(config[each]) && fields.group(each).unknown.length === 0,
   )
 }
 

@@ -1,6 +1,6 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
-import { compileRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import type { Callers } from './callers.ts'
 import type { Extras } from './extras.ts'
 import { redirectOf } from '../parts/redirect.ts'
@@ -21,7 +21,7 @@ import {
 import { beforeMissing, missingIn } from './read/placeholders.ts'
 import { readPlugin } from './plugins.ts'
 import type { KongConfig, KongRoute } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { pluginsOf } from './scopes.ts'
 import type { ServiceTarget } from './targets.ts'
 
@@ -246,7 +246,7 @@ function headersOf(
   const patterns = fields.lists('headers').map(([name, values]): [string, PatternSpec] => {
     const [first = ''] = values
     const isExpression = values.length === 1 && first.startsWith('~*')
-    const all = values.map((value) => value.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')).join('|')
+    const all = values.map(quoteRegex).join('|')
     const regex = isExpression ? `(?i)${first.slice(2)}` : `(?i)^(${all})$`
     if (missingIn(regex).length > 0) return [name, { present: true }]
     if (compileRegex(regex).ok) return [name, { regex }]

@@ -3,7 +3,7 @@ import type { ImportedDefinition } from '../source.ts'
 import { Fields, textAt } from './read/fields.ts'
 import { isHarmless } from './plugins.ts'
 import type { KongConfig, KongRoute } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { pluginsForStream } from './scopes.ts'
 import { urlOf } from './upstreams.ts'
 

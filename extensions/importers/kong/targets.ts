@@ -2,7 +2,7 @@ import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstrea
 import { RETRIES_MAX, TIMEOUT_MS_MAX } from '../../../shared/limits.ts'
 import { Fields, textAt, words } from './read/fields.ts'
 import type { KongConfig, KongService } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { upstreamFields, urlOf } from './upstreams.ts'
 
 /** Where the requests of a service go. */

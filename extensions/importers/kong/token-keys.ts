@@ -5,7 +5,7 @@ import { Names } from '../parts/names.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig, KongConsumer, Owned } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 type Key = NonNullable<NonNullable<PluginSet['jwt']>['keys']>[number]
 

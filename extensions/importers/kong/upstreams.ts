@@ -3,7 +3,7 @@ import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstrea
 import { TARGET_WEIGHT_MAX } from '../../../shared/limits.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig, KongUpstream } from './read/entities.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 type Target = { readonly url: string; readonly weight: number }
 

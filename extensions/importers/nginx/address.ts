@@ -1,6 +1,6 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { Untold } from './conditions.ts'
-import type { Expression } from './paths/expression.ts'
+import type { Expression } from '../parts/expression.ts'
 import { templateOf } from './headers.ts'
 import { textOf, type Known, type Value } from './values.ts'
 

@@ -4,7 +4,7 @@ import type { Names } from '../parts/names.ts'
 import { PLACE, type ImportedDefinition } from '../source.ts'
 import { Untold } from './conditions.ts'
 import { ANY, defaultOf, type HostKey, type ServerBlock } from './read/listeners.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { closest, type Scope } from './read/scope.ts'
 
 type Certificates = {

@@ -1,6 +1,6 @@
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { compileRegex } from '../../../shared/routing/compile/regex.ts'
-import type { Expression } from './paths/expression.ts'
+import type { Expression } from '../parts/expression.ts'
 
 type Patterns = NonNullable<RouteSpec['headers']>
 type Pattern = Patterns[string]

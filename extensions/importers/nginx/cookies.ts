@@ -1,7 +1,7 @@
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { Untold } from './conditions.ts'
 import type { Directive } from './read/parse.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { closest, type Scope } from './read/scope.ts'
 
 type Flags = NonNullable<UpstreamSpec['cookieFlags']>

@@ -4,7 +4,7 @@ import type { HeadersOptions } from '../../../plugins/headers/options.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
 import { Untold } from './conditions.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import { expand, textOf, type Known, type Run, type Value } from './values.ts'
 

@@ -3,7 +3,7 @@ import { allowedName } from '../parts/names.ts'
 import { same, Untold } from './conditions.ts'
 import { accessOf } from './read/networks.ts'
 import type { Directive } from './read/parse.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { bytes, closest, setting, type Scope } from './read/scope.ts'
 import type { MapBlock } from './values.ts'
 

@@ -4,7 +4,7 @@ import { addressIn, beginning, rewriteOf, writtenValue, type Address } from './a
 import { Untold } from './conditions.ts'
 import type { ForTarget } from './headers.ts'
 import type { Directive } from './read/parse.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import type { Decision, Region } from './script.ts'
 import { refuseUnset, upstreamFor, type NamedUpstream } from './upstreams.ts'
 import { expand, textOf, type Run, type Value } from './values.ts'

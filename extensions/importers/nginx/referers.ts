@@ -1,6 +1,6 @@
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { Untold } from './conditions.ts'
-import { parseExpression } from './paths/expression.ts'
-import { quoted } from './paths/language.ts'
+import { parseExpression } from '../parts/expression.ts'
 import { closest, type Scope } from './read/scope.ts'
 import type { Run } from './values.ts'
 
@@ -45,6 +45,6 @@ function patternOf(name: string, place: string): string {
   }
   const [, start = '', host = '', end, path] = /^(\*\.|\.)?([^/]*?)(\.\*)?(\/.*)?$/.exec(name) ?? []
   const before = start === '' ? '' : `(?:[^/:]*\\.)${start === '.' ? '?' : ''}`
-  const after = path === undefined ? '(?:[:/]|$)' : `(?::[^/]*)?${quoted(path)}`
-  return `${before}(?i:${quoted(host)})${end === undefined ? '' : '\\.[^/:]+'}${after}`
+  const after = path === undefined ? '(?:[:/]|$)' : `(?::[^/]*)?${quoteRegex(path)}`
+  return `${before}(?i:${quoteRegex(host)})${end === undefined ? '' : '\\.[^/:]+'}${after}`
 }

@@ -1,3 +1,4 @@
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { PLACE } from '../source.ts'
 import { beginning, rewriteOf, wholePath, type Address } from './address.ts'
 import { certificateCheck } from './certificates.ts'
@@ -12,7 +13,6 @@ import {
   type Location,
 } from './paths/locations.ts'
 import type { Directive } from './read/parse.ts'
-import { quoted } from './paths/language.ts'
 import { place, placeExact, type Item, type Placed } from './paths/placement.ts'
 import { sizeLimit, type Context } from './protection.ts'
 import { holding, partOf, type Scope } from './read/scope.ts'
@@ -348,7 +348,7 @@ export function withFixedPrefix(
   return cases.map(({ conditions, value }, at) => {
     const { prefix, ...others } = value.rewrite ?? {}
     if (prefix === undefined || at === cases.length - 1) return { conditions, value }
-    const rewrite = { ...others, regex: `^${quoted(text || '/')}`, to: prefix }
+    const rewrite = { ...others, regex: `^${quoteRegex(text || '/')}`, to: prefix }
     return { conditions, value: { ...value, rewrite } }
   })
 }

@@ -1,6 +1,6 @@
 import { beginning, splitOrigin, type Address } from './address.ts'
 import { Untold } from './conditions.ts'
-import { below, parseExpression, type Expression } from './paths/expression.ts'
+import { below, parseExpression, type Expression } from '../parts/expression.ts'
 import type { Directive } from './read/parse.ts'
 import { partOf, type Scope } from './read/scope.ts'
 import { isInvalidReferer } from './referers.ts'

@@ -12,7 +12,7 @@ import {
   type ServerBlock,
 } from './read/listeners.ts'
 import type { Directive } from './read/parse.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { setting } from './read/scope.ts'
 import { place, type Placed } from './paths/placement.ts'
 import { asItem, ServerRoutes, withFixedPrefix, type Shared } from './routes.ts'

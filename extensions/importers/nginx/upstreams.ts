@@ -5,7 +5,7 @@ import { cookiesOf, type ReplacedPrefix } from './cookies.ts'
 import { hostNamedLike, requestHeaders, type ForTarget } from './headers.ts'
 import type { Context } from './protection.ts'
 import type { Directive } from './read/parse.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import { closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import type { Run } from './values.ts'
 

@@ -1,8 +1,9 @@
+import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import { Untold, type Choose, type Conditions } from './conditions.ts'
-import { asRegExp, parseExpression, type Expression } from './paths/expression.ts'
-import { quoted, wordsOf } from './paths/language.ts'
+import { asRegExp, parseExpression, type Expression } from '../parts/expression.ts'
+import { wordsOf } from '../parts/regex-language.ts'
 import type { Directive } from './read/parse.ts'
-import type { Remarks } from './read/remarks.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 /** A text with variables that only a request can fill. */
 export type Value = readonly (string | { readonly variable: string })[]
@@ -91,8 +92,8 @@ export function readMap({ args, block, place }: Directive): readonly [string, Ma
 /** `*.a.example`, `.a.example` and `a.*` as an expression. */
 function hostPattern(key: string): string {
   const [start, name] = key.startsWith('*.') ? ['.+\\.', key.slice(2)] : ['(.+\\.)?', key.slice(1)]
-  if (key.endsWith('.*')) return `~*^${quoted(key.slice(0, -1))}`
-  return `~*^${start}${quoted(name)}$`
+  if (key.endsWith('.*')) return `~*^${quoteRegex(key.slice(0, -1))}`
+  return `~*^${start}${quoteRegex(name)}$`
 }
 
 /** Fills in variables of `set` and `map`, and leaves those that differ from request to request. */
@@ -243,7 +244,7 @@ function conditionsFor(variable: string, test: Test, place: string): readonly Co
   }
   if (kind === 'arg') return patternsFor(test).map((pattern) => ({ query: { [name]: pattern } }))
   if (kind === 'cookie' && test.type !== 'matches') {
-    const value = test.type === 'is' ? `${quoted(test.text)}(?:;|$)` : '(?:[^0;]|0[^;])'
+    const value = test.type === 'is' ? `${quoteRegex(test.text)}(?:;|$)` : '(?:[^0;]|0[^;])'
     if (test.type === 'true' || test.text !== '') {
       return [{ headers: { cookie: { regex: `(?:^|; *)${name}=${value}` } } }]
     }
@@ -251,7 +252,7 @@ function conditionsFor(variable: string, test: Test, place: string): readonly Co
   if (variable === 'host') return patternsForHost(test).map((host) => ({ headers: { host } }))
   if (['uri', 'document_uri'].includes(variable) && test.type !== 'true') {
     const path =
-      test.type === 'is' ? parseExpression(`^${quoted(test.text)}$`, false) : test.expression
+      test.type === 'is' ? parseExpression(`^${quoteRegex(test.text)}$`, false) : test.expression
     return [{ path }]
   }
   if (variable === 'request_uri' && test.type === 'matches' && isAboutPath(test.expression))
@@ -271,7 +272,7 @@ function methodsFor(test: Test): string[] {
   if (test.type === 'is') return [test.text.toUpperCase()]
   const { expression } = test
   const words = isWhole(expression.source)
-    ? wordsOf(parseExpression(inner(expression.source), false).node)
+    ? wordsOf(parseExpression(inner(expression.source), false).pattern)
     : null
   const candidates = new Set([
     ...METHODS,
@@ -301,7 +302,7 @@ function patternsFor(test: Test): readonly Pattern[] {
   if (test.type === 'is') {
     if (test.text === '') return [{ present: false }, '']
     const hasCase = test.ignoresCase && /[a-z]/i.test(test.text)
-    return [hasCase ? { regex: `(?i)^${quoted(test.text)}$` } : test.text]
+    return [hasCase ? { regex: `(?i)^${quoteRegex(test.text)}$` } : test.text]
   }
   const { source } = test.expression
   if (source === '^$') return [{ present: false }, '']
@@ -313,7 +314,7 @@ function patternsFor(test: Test): readonly Pattern[] {
 /** The header may have a port, which `$host` has not. */
 function patternsForHost(test: Test): readonly Pattern[] {
   if (test.type === 'true') return [{ present: true }]
-  if (test.type === 'is') return [{ regex: `(?i)^${quoted(test.text)}\\.?(?::\\d+)?$` }]
+  if (test.type === 'is') return [{ regex: `(?i)^${quoteRegex(test.text)}\\.?(?::\\d+)?$` }]
   const { source } = test.expression
   return [{ regex: source.endsWith('$') ? `${source.slice(0, -1)}(?::\\d+)?$` : source }]
 }

@@ -1,9 +1,10 @@
+import { Remarks } from '../parts/remarks.ts'
 import { methodSchema } from '../../../shared/definitions/common.ts'
 import { memberOf } from '../../../shared/openapi/json.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'
-import { ImportFault, type ImportInput, type ImportOutput, type Loss } from '../source.ts'
+import { ImportFault, type ImportInput, type ImportOutput } from '../source.ts'
 import { isForAmazon, readAmazon } from './amazon/amazon.ts'
 import { apisOf } from './api.ts'
 import type { Fault } from './checks.ts'
@@ -28,7 +29,8 @@ export function importOpenapi(input: ImportInput): ImportOutput {
   const names = new Names()
   const documents = documentsIn(input.files)
   const routes = new Map<string, string>()
-  const outputs = documents.map((document): ImportOutput => {
+  const remarks = new Remarks()
+  const apis = documents.flatMap((document) => {
     const { operations, faults } = listedOperations(document, input)
     if (operations.length + faults.length === 0 && documents.length === 1) {
       throw new ImportFault(
@@ -41,22 +43,15 @@ export function importOpenapi(input: ImportInput): ImportOutput {
     // A single Api needs no host to be told from others.
     const reading = documents.length === 1 ? { ...whole, hosts: undefined } : whole
     const { clashes, served } = withoutClashes(document, reading, routes)
-    const losses = [...faults, ...reading.losses, ...clashes].map((fault): Loss => ({
-      kind: 'lost',
-      ...fault,
-    }))
-    const unique = new Map(losses.map((loss) => [`${loss.place} ${loss.text}`, loss]))
-    return {
-      definitions: served.length === 0 ? [] : apisOf(title, { ...reading, served }, names),
-      losses: [...unique.values()],
-      notes: reading.notes,
-    }
+    for (const fault of [...faults, ...reading.losses, ...clashes]) remarks.lost(fault, fault.text)
+    for (const note of reading.notes) remarks.note(note)
+    return served.length === 0 ? [] : apisOf(title, { ...reading, served }, names)
   })
-  const definitions = shareUpstreams(outputs.flatMap((output) => output.definitions))
+  const definitions = shareUpstreams(apis)
   return {
     definitions: input.options.defaults ? liftDefaults(definitions) : definitions,
-    losses: outputs.flatMap(({ losses }) => losses),
-    notes: [...new Set(outputs.flatMap(({ notes }) => notes))],
+    losses: remarks.losses,
+    notes: remarks.notes,
   }
 }
 

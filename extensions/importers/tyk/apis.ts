@@ -12,7 +12,7 @@ import { missingVariables, type TykFiles } from './files.ts'
 import type { Endpoint, Plugins, TykApi } from './model.ts'
 import { oasApi, oasVersions } from './oas/oas.ts'
 import { idOf } from './callers/policies.ts'
-import { Report } from './report.ts'
+import { Remarks } from '../parts/remarks.ts'
 
 /** The Apis of an import. */
 export type ReadApis = {
@@ -34,7 +34,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
   const all = files.definitions.map((field) => ({ field, api: readApi(field, context) }))
   const served = servedOf(all, context)
   const { isStrict } = context.settings
-  if (served.length > 0) context.report.note(BY_ID)
+  if (served.length > 0) context.remarks.note(BY_ID)
   for (const { field, api } of served) {
     const versions = isOas(field) ? oasVersions(field) : null
     const inner = served.flatMap(({ api: other }) => (isWithin(other, api) ? other.listenPath : []))
@@ -129,7 +129,7 @@ function servedOf(all: readonly Read[], context: Context): readonly Read[] {
     const listenPath = isOas(field)
       ? field.at('x-tyk-api-gateway', 'server', 'listenPath')
       : field.at('proxy', 'listen_path')
-    context.report.lost(listenPath, `the API is left out: ${first.name} has the same listen path`)
+    context.remarks.lost(listenPath, `the API is left out: ${first.name} has the same listen path`)
     return false
   })
 }
@@ -150,7 +150,7 @@ function readApi(field: Field, context: Context): TykApi {
   const api = context.settings.hasDomains ? read : { ...read, host: '' }
   const missing = missingVariables(isOas(field) ? field.at('x-tyk-api-gateway') : field)
   for (const [name, at] of missing) {
-    context.report.lost(
+    context.remarks.lost(
       at,
       `the environment variable ${name} is not set, or not named with --env. The API responds with 503`,
     )
@@ -159,13 +159,13 @@ function readApi(field: Field, context: Context): TykApi {
     const domain = isOas(field)
       ? field.at('x-tyk-api-gateway', 'server', 'customDomain', 'name')
       : field.at('domain')
-    context.report.changed(domain, 'the API is served on every host: write `hosts`')
+    context.remarks.changed(domain, 'the API is served on every host: write `hosts`')
   }
   const unreadable = api.versions
     .flatMap(({ endpoints }) => endpoints)
     .filter(({ path }) => !path.isReadable)
   for (const { field: at, path } of unreadable) {
-    context.report.lost(at, `${path.source} is no expression of RE2. The API responds with 503`)
+    context.remarks.lost(at, `${path.source} is no expression of RE2. The API responds with 503`)
   }
   const refusals = [
     ...api.refusals,
@@ -178,10 +178,10 @@ function readApi(field: Field, context: Context): TykApi {
 }
 
 /** Reports definitions that are left out. */
-function isServed(field: Field, isOnlyVersion: boolean, { loops, report }: Context): boolean {
+function isServed(field: Field, isOnlyVersion: boolean, { loops, remarks }: Context): boolean {
   const state = stateOf(field)
   if (state.at('active').value === false) {
-    report.changed(
+    remarks.changed(
       state.at('active'),
       'the API is left out. Tyk serves it, because it ignores this in files',
     )
@@ -189,14 +189,14 @@ function isServed(field: Field, isOnlyVersion: boolean, { loops, report }: Conte
   }
   if (state.at('internal').isOn) {
     if (!isOnlyVersion && !loops.all.some(({ definition }) => definition === field))
-      report.note(
+      remarks.note(
         `${state.at('internal').place}: no imported API leads to this internal API, so it is left out`,
       )
     return false
   }
   const protocol = field.at('protocol').text
   if (protocol !== 'tcp' && protocol !== 'tls') return true
-  report.lost(field.at('protocol'), 'a TCP service is left out: see the kind Stream')
+  remarks.lost(field.at('protocol'), 'a TCP service is left out: see the kind Stream')
   return false
 }
 
@@ -231,11 +231,11 @@ function otherDrafts(
     )
     if (field === undefined) {
       const place = base.at('x-tyk-api-gateway', 'info', 'versioning', 'versions')
-      context.report.lost(place, `version ${name} is left out: no file has the definition ${id}`)
+      context.remarks.lost(place, `version ${name} is left out: no file has the definition ${id}`)
       return []
     }
     // What the definition loses is reported where it stands for itself.
-    const api = oasApi(field, { ...context, report: new Report() }, base)
+    const api = oasApi(field, { ...context, remarks: new Remarks() }, base)
     const [version] = api.versions
     if (version === undefined || api.refusals.length > 0) return []
     return [{ api, version: { ...version, name }, choice }]
@@ -256,20 +256,20 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
     const isExact = path.isAnchored && path.isEnded
     if (effect.type !== 'open' || isExact || !refuses) continue
     const text = `only ${path.source} itself is open, not every path that contains it`
-    context.report.changed(field, text)
+    context.remarks.changed(field, text)
   }
-  if (version.endpoints.some(({ effect }) => effect.type === 'allow')) context.report.note(ALLOWED)
+  if (version.endpoints.some(({ effect }) => effect.type === 'allow')) context.remarks.note(ALLOWED)
   if (
     version.endpoints.length > 1 &&
     version.endpoints.some(({ effect, path }) => effect.type === 'plugins' && !path.isAnchored)
   ) {
-    context.report.note(SETTINGS)
+    context.remarks.note(SETTINGS)
   }
   reportUnrooted(version.endpoints, ruled, context)
   const unit = { ...draft, name, ruled, inner, isStrict, nowMs: context.nowMs, errors: undefined }
   const made = makeApi(unit)
   for (const { field, path } of new Set(made.routes.flatMap(({ lost }) => lost ?? []))) {
-    context.report.lost(
+    context.remarks.lost(
       field,
       `paths that contain two endpoints, such as ${path.source} and another one, respond with 503: there are too many to combine. Begin the paths of endpoints with ^`,
     )
@@ -282,14 +282,14 @@ function apiOf(draft: Draft, name: string, { files, context, inner }: Shared): M
 function reportUnrooted(
   endpoints: readonly Endpoint[],
   ruled: readonly EndpointPath[],
-  { report }: Context,
+  { remarks }: Context,
 ): void {
   const all = [...endpoints.map(({ path }) => path), ...ruled]
   const expressions = all.filter(({ segments }) => segments.some(({ text }) => text === null))
   for (const { field, path } of endpoints.filter(isGuard)) {
     if (/^\^?\//.test(path.source) || expressions.every((other) => other.source === path.source))
       continue
-    report.changed(
+    remarks.changed(
       field,
       `this may not apply where another path with an expression matches too: begin ${path.source} with a slash`,
     )

@@ -4,7 +4,7 @@ import { networkOf } from '../parts/network.ts'
 import { refusal } from '../parts/refusal.ts'
 import type { Field } from './field.ts'
 import type { Plugins } from './model.ts'
-import type { Report } from './report.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 type Cors = Exclude<Plugins['cors'], false | undefined>
 
@@ -18,7 +18,7 @@ const SIMPLE_METHODS = ['GET', 'POST', 'HEAD']
 const SIMPLE_HEADERS = ['Origin', 'Accept', 'Content-Type', 'X-Requested-With']
 
 /** Returns the plugin `cors`. `member` finds a setting by its classic name. */
-export function corsOf(member: (name: string) => Field, report: Report): Plugins {
+export function corsOf(member: (name: string) => Field, remarks: Remarks): Plugins {
   const given = member('allowed_origins').texts
   const isAny = given.length === 0 || given.includes('*')
   const origins = given.flatMap(originsOf)
@@ -40,7 +40,7 @@ export function corsOf(member: (name: string) => Field, report: Report): Plugins
   }
   const passes = member('options_passthrough')
   if (passes.isOn) {
-    report.note(`${passes.place}: the gateway responds to preflight requests now, not the target`)
+    remarks.note(`${passes.place}: the gateway responds to preflight requests now, not the target`)
   }
   return isAny || origins.length > 0 ? { cors } : {}
 }
@@ -56,10 +56,10 @@ function originsOf(text: string): Cors['origins'] {
 export function addressLists(
   allowed: Field | null,
   blocked: Field | null,
-  report: Report,
+  remarks: Remarks,
 ): Plugins {
-  const allow = networksOf(allowed, report)
-  const deny = networksOf(blocked, report)
+  const allow = networksOf(allowed, remarks)
+  const deny = networksOf(blocked, remarks)
   // A list without any readable address allows nobody.
   if (allow.length === 0 && (allowed?.texts.length ?? 0) > 0) return REFUSE
   return {
@@ -74,11 +74,11 @@ export const REFUSE = { 'ip-deny': { networks: ['0.0.0.0/0', '::/0'] } } satisfi
 /** Closes an endpoint whose protection did not carry over. */
 export const CLOSED = refusal('a setting of this endpoint') satisfies { reply: object }
 
-function networksOf(list: Field | null, report: Report): string[] {
+function networksOf(list: Field | null, remarks: Remarks): string[] {
   return (list?.items ?? []).flatMap(({ place, text }) => {
     const network = networkOf(text)
     if (network !== null) return network
-    report.note(`${place}: "${text}" is no network, and matches no client`)
+    remarks.note(`${place}: "${text}" is no network, and matches no client`)
     return []
   })
 }

@@ -1,12 +1,12 @@
 import type { ImportInput } from '../source.ts'
 import type { Policies } from './callers/policies.ts'
 import type { Loops } from './loops.ts'
-import type { Report } from './report.ts'
+import type { Remarks } from '../parts/remarks.ts'
 import type { TykSettings } from './settings.ts'
 
 /** What all parts of one import share. */
 export type Context = {
-  readonly report: Report
+  readonly remarks: Remarks
   readonly settings: TykSettings
   readonly policies: Policies
   readonly input: Pick<ImportInput, 'env' | 'document' | 'read' | 'options'>

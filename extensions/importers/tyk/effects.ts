@@ -25,18 +25,18 @@ export type GivenReply = {
 export function lostEffect(
   field: Field,
   text: string,
-  { report }: Pick<Context, 'report'>,
+  { remarks }: Pick<Context, 'remarks'>,
 ): Effect {
-  report.lost(field, `${text}. The endpoint responds with 503`)
+  remarks.lost(field, `${text}. The endpoint responds with 503`)
   return { type: 'block', cause: 'lost' }
 }
 
 /** Returns the effect of a fixed response. */
-export function replyEffect(given: GivenReply, field: Field, { report }: Context): Effect {
+export function replyEffect(given: GivenReply, field: Field, { remarks }: Context): Effect {
   const { isOpen, body } = given
   const texts = [body, ...given.headers.map(([, value]) => value)]
   if (body.length > REPLY_CHARS_MAX || texts.some((text) => !parseValueTemplate(text).ok)) {
-    report.lost(field, 'the response is too long, or has "{{". The endpoint responds with 503')
+    remarks.lost(field, 'the response is too long, or has "{{". The endpoint responds with 503')
     return { type: 'reply', isOpen: false, reply: { status: 503 } }
   }
   const status = given.status >= 200 && given.status < 600 ? given.status : 200
@@ -67,7 +67,7 @@ export function transformEffect(
     return lostEffect(field, `the template for bodies of the ${part} ${parsed.reason}`, context)
   }
   if (part === 'response') {
-    context.report.note(
+    context.remarks.note(
       `${field.place}: the template applies to responses with a status of 200 to 299. Other bodies pass unfiltered: use the plugin script if they may reveal something`,
     )
   }
@@ -79,7 +79,7 @@ export function transformEffect(
 type Validate = Exclude<Plugins['validate'], false | undefined>
 
 /** Returns the effect of a check of requests. One that Raftway cannot make refuses all requests to the endpoint. */
-export function validateEffect(validate: Validate, field: Field, { report }: Context): Effect {
+export function validateEffect(validate: Validate, field: Field, { remarks }: Context): Effect {
   const [issue] = issuesOf(validate)
   if (issue === undefined) {
     const { openapi } = validate
@@ -88,7 +88,7 @@ export function validateEffect(validate: Validate, field: Field, { report }: Con
     return { type: 'plugins', name: 'validate', plugins: { validate: readable } }
   }
   const reason = `${issue.path} ${issue.message}`.trim()
-  return lostEffect(field, `requests cannot be checked: ${reason}`, { report })
+  return lostEffect(field, `requests cannot be checked: ${reason}`, { remarks })
 }
 
 function issuesOf(validate: Validate): readonly Issue[] {

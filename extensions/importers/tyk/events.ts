@@ -36,7 +36,7 @@ type Handler = {
 export function webhooksOf(
   fields: readonly Field[],
   made: readonly MadeApi[],
-  { report }: Context,
+  { remarks }: Context,
 ): readonly ImportedDefinition[] {
   const names = new Names()
   return fields.flatMap((field) => {
@@ -50,15 +50,15 @@ export function webhooksOf(
         url.includes('${') ||
         apis.length === 0
       ) {
-        report.lost(at, `the handler of ${event} has no counterpart: see the kind Webhook`)
+        remarks.lost(at, `the handler of ${event} has no counterpart: see the kind Webhook`)
         return []
       }
       if (isCustom)
-        report.changed(
+        remarks.changed(
           at,
           `${event} is posted in the format of Raftway, without its own headers or template`,
         )
-      else report.note(`${at.place}: the receiver now gets events in the format of Raftway`)
+      else remarks.note(`${at.place}: the receiver now gets events in the format of Raftway`)
       return { name, url }
     })
     return Array.from(

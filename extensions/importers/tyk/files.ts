@@ -2,7 +2,7 @@ import { describeError } from '../../../shared/errors.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 import { Field } from './field.ts'
 import type { Session } from './callers/keys.ts'
-import type { Report } from './report.ts'
+import type { Remarks } from '../parts/remarks.ts'
 
 /** What the files of an import hold. */
 export type TykFiles = {
@@ -16,7 +16,7 @@ export type TykFiles = {
 }
 
 /** Sorts files by what is in them. */
-export function readFiles({ files, isFolder, env }: ImportInput, report: Report): TykFiles {
+export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remarks): TykFiles {
   const names = new Set(files.map(({ name }) => name))
   const definitions: Field[] = []
   const policies: [string, Field][] = []
@@ -39,7 +39,7 @@ export function readFiles({ files, isFolder, env }: ImportInput, report: Report)
     if (kind === 'keys')
       sessions.push(...field.members.map(([key, session]) => ({ key, field: session })))
     if (kind === null)
-      report.note(`${name} is left out: it has no definition, policy or key of Tyk`)
+      remarks.note(`${name} is left out: it has no definition, policy or key of Tyk`)
   }
   if (definitions.length + policies.length + sessions.length === 0) {
     throw new ImportFault(files[0]?.name ?? '', 'has no definition, policy or key of Tyk')

@@ -17,7 +17,7 @@ export function headerEdits(given: GivenHeaders, context: Context): Edits | null
   for (const [name, value] of given.set) {
     const text = isEditable(name) ? valueTemplate(value.text, context) : null
     if (text !== null) set[name] = text
-    else context.report.lost(value, `the header ${name} is not set: ${reasonAgainst(name)}`)
+    else context.remarks.lost(value, `the header ${name} is not set: ${reasonAgainst(name)}`)
   }
   // Tyk overwrote these, so the target may trust them.
   const unset = given.set.flatMap(([name]) => (Object.hasOwn(set, name) ? [] : name))

@@ -18,16 +18,16 @@ import { Policies, type Policy } from './callers/policies.ts'
 import { certificateConsumers } from './callers/certificates.ts'
 import { webhooksOf } from './events.ts'
 import { Loops } from './loops.ts'
-import { Report } from './report.ts'
+import { Remarks } from '../parts/remarks.ts'
 import { settingsOf } from './settings.ts'
 
 /** Imports definitions, policies and keys of Tyk. */
 export function importTyk(input: ImportInput): ImportOutput {
-  const report = new Report()
-  const files = readFiles(input, report)
+  const remarks = new Remarks()
+  const files = readFiles(input, remarks)
   const settings = settingsOf(files.conf)
   const context: Context = {
-    report,
+    remarks,
     settings,
     policies: new Policies(files.policies, new Set(files.sessions.flatMap(policiesOf))),
     input,
@@ -60,19 +60,19 @@ export function importTyk(input: ImportInput): ImportOutput {
   const served = input.options.defaults ? liftDefaults(shared) : shared
   return {
     definitions: [...secrets, ...served, ...plans, ...consumers, ...others],
-    losses: report.losses,
-    notes: [...report.notes],
+    losses: remarks.losses,
+    notes: remarks.notes,
   }
 }
 
 type Shared = { readonly files: TykFiles; readonly context: Context }
 
-function reportRights({ policies, sessions }: TykFiles, { report }: Context): void {
+function reportRights({ policies, sessions }: TykFiles, { remarks }: Context): void {
   const free = sessions.flatMap((session) => (policiesOf(session).length > 0 ? [] : session.field))
   for (const holder of [...(policies ?? []).map(([, field]) => field), ...free]) {
     for (const [, right] of holder.at('access_rights').members) {
       const lost = lostPartOf(right)
-      if (lost !== undefined) report.lost(lost, 'it has no counterpart, so this right is left out')
+      if (lost !== undefined) remarks.lost(lost, 'it has no counterpart, so this right is left out')
     }
   }
 }
@@ -114,7 +114,7 @@ function tokenPlan(
 ): ImportedDefinition {
   const quota = policy.field.at('quota_max')
   if (quota.number > 0) {
-    context.report.lost(quota, 'quotas do not count for callers by token: they are no Consumers')
+    context.remarks.lost(quota, 'quotas do not count for callers by token: they are no Consumers')
   }
   const limits = allowanceOf(policy.field, { callerClaim, isRanked: false }, made)
   return { kind: 'Plan', name: policy.tokenPlan, spec: { ...rightsOf(policy, made), ...limits } }

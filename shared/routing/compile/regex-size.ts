@@ -1,6 +1,4 @@
-/** The tokens of an expression: a character or class, a repetition, or a group. */
-const PARTS =
-  /\\[pP](?:\{[^}]*\}|[^])|\\x\{[^}]*\}|\\[^]|\[\^?\]?(?:\\[^]|\[:\^?\w+:\]|[^\]\\])*\]|\{(\d+),?(\d*)\}|[^]/g
+import { tokenize } from '../../text/regex-syntax.ts'
 
 /** A class such as `\pL` has hundreds of ranges. */
 const UNICODE = /\\[pP]/
@@ -15,18 +13,20 @@ export function sizeOfRegex(source: string): number {
   const before: number[] = []
   let sum = 0
   let last = 0
-  for (const [part, from, to] of source.matchAll(PARTS)) {
-    if (from !== undefined) last *= Math.max(1, Number(from), Number(to))
-    else if (part === '(') {
+  for (const token of tokenize(source)) {
+    const { type, source: text } = token
+    if (type === 'quantifier' && text.startsWith('{')) {
+      last *= Math.max(1, token.min, token.max === Infinity ? 0 : token.max)
+    } else if (type === 'open') {
       before.push(sum + last)
       sum = 0
-      last = 0
-    } else if (part === ')') {
+      last = text.length - 1
+    } else if (type === 'close') {
       last += sum
       sum = before.pop() ?? 0
     } else {
       sum += last
-      last = UNICODE.test(part) ? UNICODE_SIZE : 1
+      last = UNICODE.test(text) ? UNICODE_SIZE : type === 'flags' ? text.length - 2 : 1
     }
   }
   return before.reduce((all, each) => all + each, sum + last)

@@ -1,9 +1,10 @@
+import { isObject, type Members } from '../../../../shared/openapi/json.ts'
 import { parse } from 'yaml'
 import { describeError } from '../../../../shared/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'
-import { isMembers, textAt, words, type Item, type Members } from './fields.ts'
+import { textAt, words, type Item } from './fields.ts'
 import { fillPlaceholders, protectDeck } from './placeholders.ts'
-import type { Remarks } from './remarks.ts'
+import type { Remarks } from '../../parts/remarks.ts'
 
 export type KongService = Item
 export type KongRoute = Item & { readonly service: KongService | null }
@@ -84,7 +85,7 @@ export function readKong({ files, isFolder, env }: ImportInput, remarks: Remarks
 const NOT_OF_KONG = 'is no configuration of Kong, which has `_format_version` or a list `services`'
 
 function isOfKong(value: unknown): value is Members {
-  if (!isMembers(value)) return false
+  if (!isObject(value)) return false
   const isEntities = (list: string): boolean => Array.isArray(value[list])
   return Object.hasOwn(value, '_format_version') || [...ENTITIES, ...CREDENTIALS].some(isEntities)
 }
@@ -111,7 +112,7 @@ class Reader {
     this.#shared = Object.assign({}, ...documents.map(({ value }) => value['_plugin_configs']))
     this.#defaults = Object.assign(
       {},
-      ...documents.map(({ value }) => isMembers(value['_info']) && value['_info']['defaults']),
+      ...documents.map(({ value }) => isObject(value['_info']) && value['_info']['defaults']),
     )
   }
 
@@ -185,7 +186,7 @@ class Reader {
 
   #withDefaults(item: Item, kind: string | undefined): Item {
     const usual = kind === undefined ? undefined : this.#defaults[kind]
-    if (!isMembers(usual)) return item
+    if (!isObject(usual)) return item
     const given = Object.entries(item.value).filter(([, value]) => value !== null)
     // A URL says all parts of an address.
     const hasUrl = isGiven(item.value['url'])
@@ -197,7 +198,7 @@ class Reader {
   #refer(item: Item, field: string, owners: readonly Item[]): Item | null {
     const reference = item.value[field]
     if (reference === undefined || reference === null) return null
-    const wanted = isMembers(reference) ? Object.values(reference) : [reference]
+    const wanted = isObject(reference) ? Object.values(reference) : [reference]
     const index = this.#indexes.get(owners) ?? indexOf(owners)
     this.#indexes.set(owners, index)
     const [found] = wanted.flatMap((name) => index.get(name) ?? [])
@@ -221,7 +222,7 @@ class Reader {
       if (Object.entries(found).some(([field, each]) => !each && isGiven(item.value[field]))) return
       const { config, _config: shared } = item.value
       const usual = typeof shared === 'string' ? this.#shared[shared] : undefined
-      const whole = { ...(isMembers(usual) && usual), ...(isMembers(config) && config) }
+      const whole = { ...(isObject(usual) && usual), ...(isObject(config) && config) }
       this.#plugins.push({ ...item, ...scope, name: textAt(item.value, 'name'), config: whole })
     }
     for (const [field, items] of Object.entries(owners)) {
@@ -293,7 +294,7 @@ function itemsIn({ place, value }: Item, list: string): readonly Item[] {
   return items.map((item: unknown, at) => ({
     place: `${before}${list}.${at}`,
     // Some lists may hold plain names.
-    value: isMembers(item) ? item : { name: item },
+    value: isObject(item) ? item : { name: item },
   }))
 }
 

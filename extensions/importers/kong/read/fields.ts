@@ -1,6 +1,5 @@
+import { isObject, type Members } from '../../../../shared/openapi/json.ts'
 import { missingIn } from './placeholders.ts'
-
-export type Members = Readonly<Record<string, unknown>>
 
 /** A part of the original with its place. */
 export type Item = { readonly place: string; readonly value: Members }
@@ -50,7 +49,7 @@ export class Fields {
   /** Returns a group of fields. Empty if it is absent. */
   group(name: string): Fields {
     const value = this.#take(name)
-    const item = { place: `${this.place}.${name}`, value: isMembers(value) ? value : {} }
+    const item = { place: `${this.place}.${name}`, value: isObject(value) ? value : {} }
     return new Fields(item, this.#missing)
   }
 
@@ -99,10 +98,6 @@ export class Fields {
     for (const what of missingIn(value)) this.#missing.add(what)
     return value
   }
-}
-
-export function isMembers(value: unknown): value is Members {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
 }
 
 /** Returns a field as a text. Empty if it is absent. */

@@ -1,6 +1,6 @@
-import { asRegExp, below, parseExpression, type Expression } from './expression.ts'
+import { asRegExp, below, parseExpression, type Expression } from '../../parts/expression.ts'
 import type { Directive } from '../read/parse.ts'
-import type { Remarks } from '../read/remarks.ts'
+import type { Remarks } from '../../parts/remarks.ts'
 import { partOf, within, type Scope } from '../read/scope.ts'
 
 /** A `location`. */

@@ -1,8 +1,7 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/regex.ts'
 import { both, same, Untold, weightOf, type Conditions } from '../conditions.ts'
-import { asRegExp, below, type Expression } from './expression.ts'
-import { quoted } from './language.ts'
+import { asRegExp, below, type Expression } from '../../parts/expression.ts'
 
 // nginx takes the first of several expressions. In Raftway the route with the longest literal text wins, then expressions before
 // prefixes, then the number of conditions, then `priority`. These functions say the order of nginx in these terms.
@@ -102,7 +101,7 @@ function placeGroup<T>(text: string, group: readonly Entry<T>[]): readonly Place
   return [
     ...arranged(expressions).map(({ entry, conditions, priority }) => ({
       spot: {
-        path: entry.source ?? `^${quoted(text)}`,
+        path: entry.source ?? `^${quoteRegex(text)}`,
         match: 'regex' as const,
         ...conditions,
         ...priority,

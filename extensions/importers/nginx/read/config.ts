@@ -1,7 +1,7 @@
 import { posix } from 'node:path'
 import type { ImportInput } from '../../source.ts'
 import { parseNginx, type Directive } from './parse.ts'
-import type { Remarks } from './remarks.ts'
+import type { Remarks } from '../../parts/remarks.ts'
 
 /** Files that need not be there. Their directives, if they matter. */
 const KNOWN: ReadonlyMap<string, string> = new Map(

@@ -1,5 +1,5 @@
 import type { Directive } from './parse.ts'
-import { expressionWords } from '../paths/expression.ts'
+import { expressionWords } from '../../parts/expression.ts'
 import { within, type Scope } from './scope.ts'
 
 /** Which hosts a name of nginx stands for. `prefix` is `photos.*`. */

@@ -11,19 +11,19 @@ import type { Plugins } from '../model.ts'
 export function certificatePlugins(
   list: Field,
   { hasLogin }: { readonly hasLogin: boolean },
-  { certificates, report }: Context,
+  { certificates, remarks }: Context,
 ): Plugins | string {
   // An id is the organisation and the SHA-256 of the certificate. Other entries are paths of files.
   const fingerprints = list.texts.flatMap((id) => /[0-9a-f]{64}$/.exec(id)?.[0] ?? [])
   if (hasLogin || fingerprints.length === 0 || fingerprints.length < list.texts.length) {
     const what = hasLogin ? 'client certificates beside a login' : 'the list of client certificates'
-    report.lost(
+    remarks.lost(
       list,
       `${what} cannot be imported. The API responds with 503 until you add \`mtls\``,
     )
     return what
   }
-  report.changed(
+  remarks.changed(
     list,
     'add `clients` with their authority to the Certificate of the host. Until then, clients get 401',
   )

@@ -46,13 +46,13 @@ export function consumersOf(
     )
     const password = field.at('basic_auth_data', 'password')
     if (!password.isEmpty) {
-      context.report.lost(
+      context.remarks.lost(
         field.at('basic_auth_data'),
         `the password of ${name} cannot be read: set a new one`,
       )
     }
     if (!field.at('jwt_data', 'secret').isEmpty) {
-      context.report.lost(field.at('jwt_data'), `the secret of ${name} does not sign tokens here`)
+      context.remarks.lost(field.at('jwt_data'), `the secret of ${name} does not sign tokens here`)
     }
     const { spec, own } = rightsOf(session, name, { made, context })
     // The key of a user with a password is only the name.
@@ -94,7 +94,7 @@ function rightsOf(
   const known = policies.flatMap((id) => context.policies.byId(id) ?? [])
   const isBlank = policies.length < policiesOf(session).length && field.at('access_rights').isEmpty
   if (policies.length > known.length || isBlank) {
-    context.report.lost(
+    context.remarks.lost(
       field.at('apply_policies'),
       `${name} has a policy that is in no file. Its requests are refused`,
     )
@@ -237,11 +237,11 @@ function metadataOf(field: Field): Record<string, string> {
 }
 
 /** Headers can send labels to targets, and no metadata. */
-function labelsOf(field: Field, { labels, report }: Context): Record<string, string> {
+function labelsOf(field: Field, { labels, remarks }: Context): Record<string, string> {
   const used = textsIn(field.at('meta_data')).filter(([name]) => labels.has(name))
   const fitting = used.filter(([name, text]) => {
     if (labelsSchema.safeParse({ [name]: text }).success) return true
-    report.lost(field.at('meta_data', name), 'it is no label here, so targets do not get it')
+    remarks.lost(field.at('meta_data', name), 'it is no label here, so targets do not get it')
     return false
   })
   return Object.fromEntries(fitting)

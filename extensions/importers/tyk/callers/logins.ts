@@ -45,17 +45,17 @@ export function basicLogin(keep: boolean): Login {
 /** Returns the login by signed requests, and reports the signatures that it no longer accepts. */
 export function hmacLogin(
   given: { readonly algorithms: Field; readonly skew: Field; readonly keep: boolean },
-  { report }: Context,
+  { remarks }: Context,
 ): Login | string {
   const wanted = given.algorithms.texts
   const algorithms = HMAC_ALGORITHMS.filter((name) => wanted.length === 0 || wanted.includes(name))
   if (algorithms.length === 0) return `the login by signatures with ${wanted.join(', ')}`
   if (algorithms.length !== wanted.length) {
-    report.changed(given.algorithms, `clients must sign with ${algorithms.join(', ')}`)
+    remarks.changed(given.algorithms, `clients must sign with ${algorithms.join(', ')}`)
   }
   const seconds = Math.min(Math.ceil(given.skew.number / 1_000), SIGNATURE_AGE_SECONDS_MAX)
   if (seconds <= 0)
-    report.changed(given.skew, 'signatures expire after 5 minutes: see hmac.maxAgeSeconds')
+    remarks.changed(given.skew, 'signatures expire after 5 minutes: see hmac.maxAgeSeconds')
   const plugins: Plugins = {
     hmac: {
       forms: ['draft-cavage'],
@@ -106,7 +106,7 @@ export function openIdLogin(
     const found = context.input.document(`${base}/.well-known/openid-configuration`)
     const uri = jwksUriOf(found)
     if (uri === null) {
-      context.report.lost(
+      context.remarks.lost(
         issuer,
         'the provider did not say where its keys are: write `jwt.keys` yourself',
       )

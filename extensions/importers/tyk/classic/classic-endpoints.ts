@@ -59,7 +59,7 @@ const LISTS: Readonly<Record<string, Reader>> = {
   transform: (entry, place) => bodyEffect('request', entry, place),
   transform_response: (entry, place) => {
     if (!place.processors.has('response_body_transform')) {
-      place.context.report.note(
+      place.context.remarks.note(
         `${entry.place}: the template applies without response_processors, as in later versions of Tyk`,
       )
     }
@@ -198,8 +198,8 @@ function bodyEffect(
 }
 
 /** Says that headers are not added without their processor. Edits that remove a header always apply, as in later versions. */
-export function noteProcessor({ place }: Field, { report }: Context): null {
-  report.note(
+export function noteProcessor({ place }: Field, { remarks }: Context): null {
+  remarks.note(
     `${place}: Tyk up to 5.2 changes responses only with header_injector in response_processors, and so does the import`,
   )
   return null

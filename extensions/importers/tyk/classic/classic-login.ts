@@ -45,8 +45,8 @@ export function classicLogin(field: Field, context: Context): Login | string {
   return typeof login === 'string' ? refused(field.at(only), login, context) : login
 }
 
-function refused(field: Field, what: string, { report }: Context): string {
-  report.lost(field, `${what} does not carry over. The API responds with 503 until it has a login`)
+function refused(field: Field, what: string, { remarks }: Context): string {
+  remarks.lost(field, `${what} does not carry over. The API responds with 503 until it has a login`)
   return what
 }
 
@@ -74,7 +74,7 @@ function loginBy(method: string, field: Field, context: Context): Login | string
     case 'use_basic_auth':
       if (field.at('basic_auth', 'extract_from_body').isOn)
         return 'the login by a password in the body'
-      context.report.lost(field.at('use_basic_auth'), WITHOUT_USERS)
+      context.remarks.lost(field.at('use_basic_auth'), WITHOUT_USERS)
       return basicLogin(!field.at('strip_auth_data').isOn)
     default: {
       const config = configOf('authToken', field)

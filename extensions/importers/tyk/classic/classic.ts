@@ -9,7 +9,7 @@ import type { Field } from '../field.ts'
 import { headerEdits } from '../headers.ts'
 import type { Login, Plugins, Target, TykApi, TykVersion, VersionChoice } from '../model.ts'
 import { withPlugins } from '../routes/route-settings.ts'
-import type { Report } from '../report.ts'
+import type { Remarks } from '../../parts/remarks.ts'
 import { targetOf, type GivenTargets } from '../targets.ts'
 
 /** Reads a definition in the classic form. */
@@ -75,10 +75,10 @@ type VersionPlace = EndpointPlace & {
 }
 
 /** Reports plugins and logins of the users' own. */
-function pluginsThatMayRefuse(field: Field, { report }: Context): string[] {
+function pluginsThatMayRefuse(field: Field, { remarks }: Context): string[] {
   const refusals: string[] = []
   const refuse = (at: Field, what: string): void => {
-    report.lost(
+    remarks.lost(
       at,
       `${what} may have refused requests or hidden data. The API responds with 503 until you replace it`,
     )
@@ -115,13 +115,13 @@ function pluginsThatMayRefuse(field: Field, { report }: Context): string[] {
   return refusals
 }
 
-function unknown(field: Field, { report }: Context): readonly string[] {
+function unknown(field: Field, { remarks }: Context): readonly string[] {
   return unknownFields(field).flatMap(({ name, field: each, mayRefuse }) => {
     if (!mayRefuse) {
-      report.note(`${each.place}: Tyk has no such member here, so the import ignores it`)
+      remarks.note(`${each.place}: Tyk has no such member here, so the import ignores it`)
       return []
     }
-    report.lost(
+    remarks.lost(
       each,
       `${name} is unknown here, and may have refused requests. The API responds with 503`,
     )
@@ -130,9 +130,9 @@ function unknown(field: Field, { report }: Context): readonly string[] {
 }
 
 /** What refuses nobody, and has no counterpart. */
-function reportOthers(field: Field, { report, settings }: Context): void {
+function reportOthers(field: Field, { remarks, settings }: Context): void {
   const lost = (at: Field, text: string): void => {
-    if (!at.isEmpty) report.lost(at, text)
+    if (!at.isEmpty) remarks.lost(at, text)
   }
   if (settings.mayBeSegmented && !field.at('tags_disabled').isOn) {
     lost(
@@ -148,36 +148,41 @@ function reportOthers(field: Field, { report, settings }: Context): void {
   lost(field.at('request_signing', 'is_enabled'), 'requests to the target are not signed')
   lost(field.at('upstream_auth', 'enabled'), 'the gateway does not log in at the target')
   if (!field.at('uptime_tests', 'check_list').isEmpty) {
-    report.note(
+    remarks.note(
       `${field.at('uptime_tests').place}: write \`health\` of the upstream for these tests`,
     )
   }
   for (const [name, version] of field.at('version_data', 'versions').members) {
     if (version.at('use_extended_paths').isOn || version.at('extended_paths').isEmpty) continue
-    report.note(
+    remarks.note(
       `${version.place}: Tyk ignores extended_paths of version ${name} without use_extended_paths, and so does the import`,
     )
   }
   for (const at of [field.at('extended_paths'), field.at('version_data', 'extended_paths')]) {
     if (!at.isEmpty)
-      report.note(`${at.place}: Tyk reads extended_paths only in a version, and so does the import`)
+      remarks.note(
+        `${at.place}: Tyk reads extended_paths only in a version, and so does the import`,
+      )
   }
 }
 
-function classicTarget(field: Field, { loops, report }: Context): Target | string {
+function classicTarget(field: Field, { loops, remarks }: Context): Target | string {
   const proxy = field.at('proxy')
   const isBalanced = proxy.at('enable_load_balancing').isOn
   const list = proxy.at('target_list')
   const given = isBalanced && list.texts.length > 0 ? list : proxy.at('target_url')
   const discovery = proxy.at('service_discovery', 'use_discovery_service')
   if (discovery.isOn) {
-    report.lost(discovery, 'see upstream.discover. The API responds with 503 until it has a target')
+    remarks.lost(
+      discovery,
+      'see upstream.discover. The API responds with 503 until it has a target',
+    )
     return 'service discovery'
   }
   const urls = (given === list ? list.texts : [given.text]).map((url) => ({ url, weight: 1 }))
   return (
     loops.target(given.text, field) ??
-    reportedTarget(given, { urls, ...targetTraits(proxy) }, report)
+    reportedTarget(given, { urls, ...targetTraits(proxy) }, remarks)
   )
 }
 
@@ -189,17 +194,21 @@ function targetTraits(proxy: Field): Pick<GivenTargets, 'keepsHost' | 'isUnverif
 }
 
 /** Returns the target, or reports why there is none. */
-export function reportedTarget(field: Field, given: GivenTargets, report: Report): Target | string {
+export function reportedTarget(
+  field: Field,
+  given: GivenTargets,
+  remarks: Remarks,
+): Target | string {
   const target = targetOf(given)
   if (given.urls.some(({ url }) => /\?.|\/\/[^/]*@/.test(url))) {
-    report.lost(field, 'the query or password of the address: see `rewrite.query` and `headers`')
+    remarks.lost(field, 'the query or password of the address: see `rewrite.query` and `headers`')
   }
   if (typeof target !== 'string') return target
-  report.lost(field, `${target}. The API responds with 503 until it has a target`)
+  remarks.lost(field, `${target}. The API responds with 503 until it has a target`)
   return 'the target'
 }
 
-function commonPlugins(field: Field, login: Login | string, { report }: Context): Plugins {
+function commonPlugins(field: Field, login: Login | string, { remarks }: Context): Plugins {
   const limit = field.at('global_rate_limit')
   const [rate, per] = [limit.at('rate').number, limit.at('per').number]
   const isLimited = !limit.at('disabled').isOn && isLimit(rate, per)
@@ -214,9 +223,9 @@ function commonPlugins(field: Field, login: Login | string, { report }: Context)
     ...addressLists(
       allowed ? field.at('allowed_ips') : null,
       blocked ? field.at('blacklisted_ips') : null,
-      report,
+      remarks,
     ),
-    ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name), report) : {}),
+    ...(field.at('CORS', 'enable').isOn ? corsOf((name) => field.at('CORS', name), remarks) : {}),
     ...(isLimited ? { 'rate-limit': { limits } } : {}),
     ...(isCached
       ? cacheFor(
@@ -267,7 +276,7 @@ function versionOf(name: string, version: Field, place: VersionPlace): TykVersio
   const target =
     override.text === ''
       ? null
-      : reportedTarget(override, { urls, ...place.traits }, context.report)
+      : reportedTarget(override, { urls, ...place.traits }, context.remarks)
   if (typeof target === 'string') place.refusals.push(target)
   const sizeMax = version.at('global_size_limit_disabled').isOn
     ? 0

@@ -16,7 +16,7 @@ export function oasLogin(document: Field, context: Context): Login | string {
   const given = document.at('x-tyk-api-gateway', 'server', 'authentication')
   if (!given.at('enabled').isOn) return { type: 'none' }
   const refused = (field: Field, what: string): string => {
-    context.report.lost(
+    context.remarks.lost(
       field,
       `${what} does not carry over. The API responds with 503 until it has a login`,
     )
@@ -78,7 +78,7 @@ function loginBy(
   if (kind === 'http basic') {
     if (scheme.at('extractCredentialsFromBody', 'enabled').isOn)
       return 'the login by a password in the body'
-    context.report.lost(scheme, WITHOUT_USERS)
+    context.remarks.lost(scheme, WITHOUT_USERS)
     return basicLogin(keep)
   }
   if (kind !== 'http bearer') return 'the OAuth 2.0 server'

@@ -16,7 +16,7 @@ export function oasApi(field: Field, context: Context, base: Field = field): Tyk
   const [server, global] = [tyk.at('server'), tyk.at('middleware', 'global')]
   const refusals: string[] = []
   const refuse = (at: Field, what: string): void => {
-    context.report.lost(
+    context.remarks.lost(
       at,
       `${what} may have refused requests or hidden data. The API responds with 503 until you replace it`,
     )
@@ -102,7 +102,7 @@ const KNOWN = {
 /** Reports plugins of the users' own, and what has no counterpart. */
 function reportPlugins(
   tyk: Field,
-  { report, settings }: Context,
+  { remarks, settings }: Context,
   refuse: (field: Field, what: string) => void,
 ): void {
   const [server, global] = [tyk.at('server'), tyk.at('middleware', 'global')]
@@ -126,7 +126,7 @@ function reportPlugins(
     }
   }
   const lost = (field: Field, text: string): void => {
-    if (field.at('enabled').isOn) report.lost(field, text)
+    if (field.at('enabled').isOn) remarks.lost(field, text)
   }
   const tags = 'every gateway serves the API. If tags were only labels, import tyk.conf too'
   if (settings.mayBeSegmented) lost(server.at('gatewayTags'), tags)
@@ -140,10 +140,13 @@ function reportPlugins(
   lost(upstream.at('authentication'), 'the gateway does not log in at the target')
 }
 
-function oasTarget(upstream: Field, { report }: Context): Target | string {
+function oasTarget(upstream: Field, { remarks }: Context): Target | string {
   const discovery = upstream.at('serviceDiscovery')
   if (discovery.at('enabled').isOn) {
-    report.lost(discovery, 'see upstream.discover. The API responds with 503 until it has a target')
+    remarks.lost(
+      discovery,
+      'see upstream.discover. The API responds with 503 until it has a target',
+    )
     return 'service discovery'
   }
   const balancing = upstream.at('loadBalancing')
@@ -156,7 +159,7 @@ function oasTarget(upstream: Field, { report }: Context): Target | string {
   const isUnverified = upstream.at('tlsTransport', 'insecureSkipVerify').isOn
   const field = urls.length === 0 ? upstream.at('url') : balancing
   const given = urls.length === 0 ? [{ url: field.text, weight: 1 }] : urls
-  return reportedTarget(field, { urls: given, keepsHost, isUnverified }, report)
+  return reportedTarget(field, { urls: given, keepsHost, isUnverified }, remarks)
 }
 
 function commonPlugins(tyk: Field, context: Context): Plugins {
@@ -186,9 +189,9 @@ function commonPlugins(tyk: Field, context: Context): Plugins {
     ...addressLists(
       hasLists ? access.at('allow') : null,
       hasLists ? access.at('block') : null,
-      context.report,
+      context.remarks,
     ),
-    ...(isOn('cors') ? corsOf((name) => cors.at(camelCase(name)), context.report) : {}),
+    ...(isOn('cors') ? corsOf((name) => cors.at(camelCase(name)), context.remarks) : {}),
     ...(limit.at('enabled').isOn && isLimit(rate, per) ? { 'rate-limit': { limits } } : {}),
     ...(isCached
       ? cacheFor(

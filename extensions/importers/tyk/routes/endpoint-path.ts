@@ -1,3 +1,4 @@
+import { tokenize } from '../../../../shared/text/regex-syntax.ts'
 import { compileRegex, quoteRegex, type Regex } from '../../../../shared/routing/compile/regex.ts'
 
 /** Settings of `tyk.conf` and of a definition that change how Tyk reads the paths of endpoints. */
@@ -131,14 +132,11 @@ function segmentsOf(expression: string): readonly Segment[] {
 function splitAtSlashes(expression: string): readonly string[] {
   const pieces = ['']
   let depth = 0
-  for (let at = 0; at < expression.length; at++) {
-    const char = expression.charAt(at)
-    const isEscape = char === '\\'
-    if (char === '(' || char === '[' || char === '{') depth++
-    if (char === ')' || char === ']' || char === '}') depth--
-    if (char === '/' && depth === 0) pieces.push('')
-    else pieces[pieces.length - 1] += isEscape ? expression.slice(at, at + 2) : char
-    if (isEscape) at++
+  for (const { type, source } of tokenize(expression)) {
+    if (type === 'open') depth++
+    if (type === 'close') depth--
+    if (source === '/' && depth === 0) pieces.push('')
+    else pieces[pieces.length - 1] += source
   }
   return pieces
 }

@@ -6,8 +6,8 @@ import {
   below,
   expressionWords,
   parseExpression,
-} from '../../../../../extensions/importers/nginx/paths/expression.ts'
-import { compileRegex } from '../../../../../shared/routing/compile/regex.ts'
+} from '../../../extensions/importers/parts/expression.ts'
+import { compileRegex } from '../../../shared/routing/compile/regex.ts'
 
 function takes(source: string, prefix: string, path: string): boolean {
   const found = below(parseExpression(source, false), prefix)

@@ -497,6 +497,7 @@ test.each([
   ['gateways start', 'an OAuth client', 'oauth4webapi', GATEWAY],
   ['gateways start', 'a parser of structured fields', 'structured-headers', GATEWAY],
   ['gateways start', 'parsers that explain syntax errors', '(saxes|jsonc-parser)', GATEWAY],
+  ['gateways start', 'a JSON Schema library', '@hyperjump/.*', GATEWAY],
   // Half the processor time of a command that only prints something.
   ['raftway get runs', 'the schemas of definitions', './spec-schemas.ts', GET],
   ['raftway get runs', 'other parsers', '(saxes|jsonc-parser|csv-parse/sync)', GET],

@@ -162,11 +162,11 @@ async function checkBody(
 }
 
 function checkValue(value: unknown, { schema, itemSchema }: BodyMedia, run: Run): void {
-  if (schema !== null) run.check(schema, value)
+  if (schema !== null) schema.check(value, run)
   if (itemSchema === null || !Array.isArray(value)) return
   for (const [at, item] of value.entries()) {
     run.down(at)
-    run.check(itemSchema, item)
+    itemSchema.check(item, run)
     run.up()
   }
 }

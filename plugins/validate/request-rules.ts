@@ -105,7 +105,7 @@ function checkOfQuery(schema: SchemaNode): ParameterCheck {
         const isList = values.length > 1 || (property !== null && typesOf(property).has('array'))
         texts.set(name, isList ? values : (values[0] ?? ''))
       }
-      const isGood = run.check(schema, valueOfTexts(schema, texts, run))
+      const isGood = schema.check(valueOfTexts(schema, texts, run), run)
       run.up()
       return isGood
     },
@@ -123,7 +123,7 @@ function checkOfHeaders(schema: SchemaNode): ParameterCheck {
         const value = header(name.toLowerCase())
         if (value !== undefined) texts.set(name, value)
       }
-      const isGood = run.check(schema, valueOfTexts(schema, texts, run))
+      const isGood = schema.check(valueOfTexts(schema, texts, run), run)
       run.up()
       return isGood
     },

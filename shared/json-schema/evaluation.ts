@@ -14,14 +14,11 @@ import {
 } from '@hyperjump/json-schema/experimental'
 import { assert } from '../assert.ts'
 import { sliced } from '../process/slices.ts'
-import { FailureCollector, type Failure } from './failures.ts'
+import { FailureCollector } from './failures.ts'
 import { Instance } from './instance.ts'
 import type { Run } from './run.ts'
 import { reachableSchemas, SchemaNode, type SchemaSet } from './schema.ts'
 import { DIALECT, isReplaced, Program } from './vocabulary.ts'
-
-// `parseSchema` has checked the keywords, with better messages.
-setShouldValidateSchema(false)
 
 const PROGRAMS = new WeakMap<SchemaSet, Program>()
 
@@ -36,7 +33,10 @@ export async function compileSchemas(roots: readonly SchemaNode[]): Promise<void
 }
 
 function newProgram(set: SchemaSet): Program {
+  // The keywords were checked when they were parsed, with better messages.
+  setShouldValidateSchema(false)
   const program = new Program()
+  set.evaluate = (schema, value, run) => evaluate(program, schema, value, run)
   // `then` and `else` evaluate `if` only with the plugins of the program.
   program.ast.plugins.add(stepCounter(program))
   PROGRAMS.set(set, program)
@@ -96,29 +96,23 @@ function stepsOf(schema: SchemaNode): number {
 
 function stepCounter({ ast, schemas }: Program): EvaluationPlugin {
   return {
-    beforeSchema(uri, { run, loadedCount }: Instance) {
+    beforeSchema(uri, { run, stack, loadedCount }: Instance) {
       const entry = schemas.get(uri)
       assert(entry !== undefined, 'every subschema is compiled')
-      run.stack.push(entry.schema)
+      stack.push(entry.schema)
       // The plugins of `unevaluatedProperties` and `unevaluatedItems` copy sets of members for each schema.
-      run.spend(entry.steps + (ast.plugins.size > 1 ? 2 + loadedCount : 0))
+      run.spend(entry.steps + (ast.plugins.size > 1 ? 2 + loadedCount : 0), stack.length)
     },
-    afterSchema: (_, { run }: Instance) => void run.stack.pop(),
+    afterSchema: (_, { stack }: Instance) => void stack.pop(),
   }
 }
 
-/** Returns the reasons why a value is invalid. Stops after `failuresMax` of them. */
-export function evaluate(
-  schema: SchemaNode,
-  value: unknown,
-  run: Run,
-  failuresMax: number,
-): readonly Failure[] {
-  const program = PROGRAMS.get(schema.set)
-  assert(program !== undefined, 'a schema is compiled before it is used')
-  const collector = new FailureCollector(failuresMax)
-  const compiled = { ast: program.ast, schemaUri: schema.uri }
+function evaluate({ ast }: Program, schema: SchemaNode, value: unknown, run: Run): boolean {
+  const collector = new FailureCollector(run.issuesMax)
   const instance = new Instance(value, run, null, '')
-  run.stack.length = 0
-  return collector.collect(() => interpret(compiled, instance, { plugins: [collector] }).valid)
+  const failures = collector.collect(
+    () => interpret({ ast, schemaUri: schema.uri }, instance, { plugins: [collector] }).valid,
+  )
+  for (const { path, message } of failures) run.fail(message, ...path)
+  return failures.length === 0
 }

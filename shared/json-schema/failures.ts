@@ -5,7 +5,7 @@ import type { Pattern } from './pattern.ts'
 import { identityOf } from './vocabulary.ts'
 
 /** One reason why a value is invalid. `path` begins at the value. */
-export type Failure = { readonly path: readonly (string | number)[]; readonly message: string }
+type Failure = { readonly path: readonly (string | number)[]; readonly message: string }
 
 /** A failure before its path is computed. Most are discarded, because another alternative matches. */
 type Finding = {
@@ -140,7 +140,7 @@ const MESSAGES: Readonly<Record<string, (value: never) => string>> = {
 
 /** Yields the findings for a keyword of the innermost schema, which has failed. */
 function* explain(name: string, instance: Instance, attempts: Finding[][]): Generator<Finding> {
-  const keywords = instance.run.stack.at(-1)?.parse().keywords
+  const keywords = instance.stack.at(-1)?.parse().keywords
   const value = keywords?.get(name) as never
   const matches = attempts.flatMap(({ length }, at) => (length === 0 ? at + 1 : []))
   const isMissing = (member: string): boolean => !Object.hasOwn(instance.value ?? {}, member)

@@ -1,6 +1,4 @@
 import type { Issue } from '../errors.ts'
-import { evaluate } from './evaluation.ts'
-import type { SchemaNode } from './schema.ts'
 
 /** Steps that the validation of one value may take. @limit Request validation */
 const SCHEMA_STEPS_MAX = 300_000
@@ -28,9 +26,7 @@ export class NeedsDeadline extends Error {
 export class Run {
   /** Whether `format` is checked. */
   checksFormats = true
-  /** The schemas that are being evaluated, outermost first. */
-  readonly stack: SchemaNode[] = []
-  readonly #issuesMax: number
+  readonly issuesMax: number
   readonly #path: (string | number)[]
   readonly #hasDeadline: boolean
   #issues: Issue[] = []
@@ -43,7 +39,7 @@ export class Run {
   constructor(path: readonly string[], issuesMax: number, hasDeadline = false) {
     this.#hasDeadline = hasDeadline
     this.#path = [...path]
-    this.#issuesMax = issuesMax
+    this.issuesMax = issuesMax
   }
 
   get issues(): readonly Issue[] {
@@ -55,17 +51,10 @@ export class Run {
     return this.#isInt64 === true
   }
 
-  /** Validates a value, and records its issues. `compileSchemas` must have finished. Throws TooMuchToCheck and NeedsDeadline. */
-  check(schema: SchemaNode, value: unknown): boolean {
-    const failures = evaluate(schema, value, this, this.#issuesMax)
-    for (const { path, message } of failures) this.fail(message, ...path)
-    return failures.length === 0
-  }
-
-  /** Throws TooMuchToCheck if the steps are used up. */
-  spend(steps: number): void {
+  /** Throws TooMuchToCheck if the steps are used up, or if schemas are nested too deeply. */
+  spend(steps: number, depth = 0): void {
     this.#steps -= steps
-    if (this.#steps < 0 || this.stack.length > SCHEMA_DEPTH_MAX) throw new TooMuchToCheck()
+    if (this.#steps < 0 || depth > SCHEMA_DEPTH_MAX) throw new TooMuchToCheck()
   }
 
   /**
@@ -89,7 +78,7 @@ export class Run {
 
   /** Records an issue about the current value, or about something within it. Returns false. */
   fail(message: string, ...below: readonly (string | number)[]): false {
-    if (this.#issues.length >= this.#issuesMax) return false
+    if (this.#issues.length >= this.issuesMax) return false
     const path = [...this.#path, ...below].map((step) => truncated(String(step)))
     this.#issues.push({ path: path.join('.'), message })
     return false
@@ -97,7 +86,7 @@ export class Run {
 
   /** Records the issues of an attempt. */
   failWith(issues: readonly Issue[]): void {
-    this.#issues.push(...issues.slice(0, this.#issuesMax - this.#issues.length))
+    this.#issues.push(...issues.slice(0, this.issuesMax - this.#issues.length))
   }
 
   /** Runs a check without recording its issues. Returns them, or null if the check succeeds. */

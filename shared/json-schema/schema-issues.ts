@@ -2,9 +2,8 @@ import type { Issue } from '../errors.ts'
 import { ISSUES_MAX } from '../limits.ts'
 import { isObject, type Members } from '../openapi/json.ts'
 import { suggest } from '../text/suggest.ts'
-import { KEYWORD_NAMES } from './keywords.ts'
 import type { PatternSet } from './pattern.ts'
-import { jsonSchema, reachableSchemas, type SchemaNode } from './schema.ts'
+import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './schema.ts'
 
 /** Schemas that the requests of one OpenAPI document use. @limit Request validation */
 const SCHEMAS_MAX = 50_000

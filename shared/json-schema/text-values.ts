@@ -39,7 +39,7 @@ function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown
   if (types.has('string')) values.push(text)
   const [first] = values
   if (values.length === 1) return first
-  return values.find((value) => run.attempt(() => run.check(schema, value)) === null) ?? first
+  return values.find((value) => run.attempt(() => schema.check(value, run)) === null) ?? first
 }
 
 const TYPES = new WeakMap<SchemaNode, ReadonlySet<string>>()

@@ -208,9 +208,9 @@ function dynamicReference(target: SchemaNode, { schema, set }: SchemaNode): Test
     memberOf(node?.schema, '$dynamicAnchor') === name
   if (!isAnchored(target)) return applying(target)
   return (instance, context) => {
-    const { run } = instance
-    const resources = new Set(run.stack.map(({ location }) => location.resource))
-    run.spend((run.stack.length >> 2) + 4 * resources.size)
+    const { run, stack } = instance
+    const resources = new Set(stack.map(({ location }) => location.resource))
+    run.spend((stack.length >> 2) + 4 * resources.size)
     const outermost = [...resources].map((each) => set.resolve(`#${name}`, each)).find(isAnchored)
     return applying(outermost ?? target)(instance, context)
   }

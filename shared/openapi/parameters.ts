@@ -106,10 +106,10 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
         if (texts === undefined) return !isRequired || run.fail('is required')
         if (texts === MALFORMED) return run.fail('is not written as it must be')
         if (schema === null || (mayBeEmpty && texts === '')) return true
-        if (!isJson) return run.check(schema, valueOfTexts(schema, texts, run))
+        if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run)
         if (typeof texts === 'string') run.readNumbers(texts)
         const value = typeof texts === 'string' ? parsed(texts) : undefined
-        return value === undefined ? run.fail('must be JSON') : run.check(schema, value)
+        return value === undefined ? run.fail('must be JSON') : schema.check(value, run)
       })()
       run.up()
       run.up()

@@ -1,4 +1,4 @@
-import { KEYWORD_NAMES } from '../json-schema/keywords.ts'
+import { KEYWORD_NAMES } from '../json-schema/schema.ts'
 import { DEFINITION_BYTES_MAX } from '../limits.ts'
 import { setOwn } from '../text/canonical-json.ts'
 import { METHODS } from './document.ts'

@@ -15,7 +15,7 @@ export function parsePattern(
   const [[anchor, ...terms] = [], ...others] = tree
   let before = ''
   for (const term of anchor?.source === '^' && others.length === 0 ? terms : []) {
-    const isRepeated = term.type === 'repeat' && /\+$/.test(term.source) && term.min > 0
+    const isRepeated = term.type === 'repeat' && term.source.endsWith('+') && term.min > 0
     const character = characterOf(isRepeated ? term.of : term)
     before += character ?? ''
     if (character === null || isRepeated) break

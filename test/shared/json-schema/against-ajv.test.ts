@@ -121,7 +121,7 @@ test('ajv comes to the same result', async () => {
     await compileSchemas([ours])
     for (const each of values) {
       const wanted = byAjv(validate, each)
-      const isValid = new Run(['value'], 20).check(ours, each)
+      const isValid = ours.check(each, new Run(['value'], 20))
       if (wanted !== null && isValid !== wanted)
         throw new Error(`${JSON.stringify(each)} is valid: ${isValid}`)
     }

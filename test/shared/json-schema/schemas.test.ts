@@ -20,7 +20,7 @@ async function issuesOf(
   const options = { dialect, isOfRequests: false, patterns: new PatternSet() }
   const root = new SchemaSet(schema, [schema], options).node(schema, [])
   await compileSchemas([root])
-  run.check(root, value)
+  root.check(value, run)
   return run.issues.map(({ path, message }) => `${path} ${message}`)
 }
 
@@ -259,6 +259,6 @@ test('schemas leave nothing in the registry of the library, and may be compiled 
     jsonSchema({ $id: 'https://shop.example/a', $vocabulary: {}, items: { type } }),
   )
   await Promise.all([...roots, ...roots].map((root) => compileSchemas([root])))
-  expect(roots.map((root) => new Run([], 1).check(root, ['a']))).toEqual([true, false])
+  expect(roots.map((root) => root.check(['a'], new Run([], 1)))).toEqual([true, false])
   expect(getAllRegisteredSchemaUris()).toEqual(before)
 })

@@ -1,3 +1,4 @@
+import { Agent, MockAgent } from 'undici'
 import { vi } from 'vitest'
 import { raftway } from '../../../cli/terminal.ts'
 import { runRequests, type Difference } from './run-requests.ts'
@@ -27,18 +28,25 @@ async function importSample(
   { source, path }: Sample,
   { env, losses, documents }: RequestFile,
 ): ReturnType<typeof raftway> {
-  vi.stubGlobal('fetch', async (url: string | URL) => {
-    const text = documents[String(url)]
-    if (text === undefined) throw new Error(`the sample has no document ${String(url)}`)
-    return new Response(text, { headers: { 'content-type': 'application/json' } })
-  })
+  const network = new MockAgent()
+  network.disableNetConnect()
+  for (const [url, text] of Object.entries(documents)) {
+    const { origin, pathname, search } = new URL(url)
+    network
+      .get(origin)
+      .intercept({ path: pathname + search })
+      .reply(200, text)
+  }
+  const dispatch = vi
+    .spyOn(Agent.prototype, 'dispatch')
+    .mockImplementation((call, handler) => network.get(String(call.origin)).dispatch(call, handler))
   try {
     const partial = losses.length > 0 ? ['--partial'] : []
     return await raftway(['import', source, path, ...partial, '--env', Object.keys(env).join()], {
       env,
     })
   } finally {
-    vi.unstubAllGlobals()
+    dispatch.mockRestore()
   }
 }
 

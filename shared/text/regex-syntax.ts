@@ -2,7 +2,7 @@
 // constructs they support.
 
 /** A term without subterms. `invalid` is a quantifier without an operand, or an unmatched `)`. */
-export type Atom = {
+type Atom = {
   readonly type: 'literal' | 'any' | 'class' | 'escape' | 'anchor' | 'flags' | 'invalid'
   readonly source: string
 }

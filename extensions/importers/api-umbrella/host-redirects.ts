@@ -1,3 +1,4 @@
+import { literalPrefix } from '../parts/expression.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import { REWRITE_REGEX_SIZE_MAX } from '../../../shared/limits.ts'
@@ -75,20 +76,15 @@ function withoutBypass(
   const paths = (spec.hosts ?? ['*']).flatMap((host) => [...(lost.get(host) ?? [])])
   if (paths.length === 0) return api
   const routes = spec.routes.map((route) => {
-    const own = route.match === 'regex' ? literalOf(route.path) : route.path
+    const own = route.match === 'regex' ? (literalPrefix(route.path) ?? '') : route.path
     const wins = paths.some((path) => {
-      const literal = literalOf(path)
+      const literal = literalPrefix(path) ?? ''
       if (own === literal) return route.match !== undefined || route.methods !== undefined
       return own.startsWith(literal) && path !== `^${literal}$`
     })
     return wins ? { ...route, plugins: { ...route.plugins, ...CLOSED } } : route
   })
   return { ...api, spec: { ...spec, routes } }
-}
-
-function literalOf(expression: string): string {
-  const compiled = compileRegex(expression)
-  return compiled.ok ? compiled.regex.literal : ''
 }
 
 /** Reads `^/old/(.*) https://$host/new/$1 permanent`. Null: it is not a redirect, or has other variables. */

@@ -1,3 +1,4 @@
+import { targetUrl } from '../parts/network.ts'
 import { Remarks } from '../parts/remarks.ts'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
@@ -14,7 +15,7 @@ import {
 import { apiOf } from './backend.ts'
 import { readBackend } from './read-backend.ts'
 import type { Prefix } from './routes.ts'
-import { targetUrl, upstreamOf } from './upstream.ts'
+import { upstreamOf } from './upstream.ts'
 import {
   readOriginal,
   type Backend,

@@ -1,3 +1,4 @@
+import { targetUrl } from '../parts/network.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import type { Backend, Placed } from './documents.ts'
@@ -30,13 +31,4 @@ export function upstreamOf(
     ...(name === '' || isPattern ? {} : { hostHeader: name }),
     timeouts,
   }
-}
-
-export function targetUrl(
-  scheme: string | null | undefined,
-  host: string,
-  port: number | string | null | undefined,
-): string {
-  const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host
-  return `${scheme ?? 'http'}://${name}${port === null || port === undefined ? '' : `:${port}`}`
 }

@@ -1,3 +1,4 @@
+import { literalPrefix } from '../parts/expression.ts'
 import { groupNames } from '../../../shared/text/regex-syntax.ts'
 import type { RouteSpec } from '../../../shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
@@ -77,10 +78,7 @@ export function placesOf(path: KongPath, rule: PathRule): readonly Place[] | nul
 
 /** Returns the literal text that all paths of a place begin with. */
 export function literalOf({ path, match }: Place): string {
-  if (match === 'regex') {
-    const compiled = compileRegex(path)
-    return compiled.ok ? compiled.regex.literal : literalBefore(path.replace(/^\^/, ''))
-  }
+  if (match === 'regex') return literalPrefix(path) ?? literalBefore(path.replace(/^\^/, ''))
   if (match === 'template') return path.split('{', 1)[0] ?? ''
   return match === 'prefix' ? path.replace(/\/$/, '') : path
 }

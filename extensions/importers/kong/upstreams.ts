@@ -1,3 +1,4 @@
+import { targetUrl } from '../parts/network.ts'
 import type { HealthSpec } from '../../../shared/definitions/upstreams/health.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 import { TARGET_WEIGHT_MAX } from '../../../shared/limits.ts'
@@ -56,8 +57,7 @@ export function upstreamFields(
 
 /** Returns the URL of a target, without the usual port. Null: it is none. */
 export function urlOf(scheme: 'http' | 'https', host: string, port: number): string | null {
-  const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host
-  const text = `${scheme}://${name}${port === USUAL_PORTS[scheme] ? '' : `:${port}`}`
+  const text = targetUrl(scheme, host, port === USUAL_PORTS[scheme] ? null : port)
   return host !== '' && /^[\w.[\]:-]+$/.test(host) && URL.canParse(text) ? text : null
 }
 

@@ -1,4 +1,4 @@
-import { quoteRegex } from '../../../shared/routing/compile/regex.ts'
+import { compileRegex, quoteRegex } from '../../../shared/routing/compile/regex.ts'
 import {
   parseRegex,
   sourceOf,
@@ -233,4 +233,10 @@ export function asRegExp({ ignoresCase, isExact, source }: Expression): RegExp |
   } catch {
     return null
   }
+}
+
+/** Returns the text with which every match of an anchored RE2 expression begins. Null if the expression is invalid. */
+export function literalPrefix(source: string): string | null {
+  const compiled = compileRegex(source)
+  return compiled.ok ? compiled.regex.literal : null
 }

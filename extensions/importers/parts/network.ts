@@ -13,3 +13,13 @@ export function networkOf(given: string): string | null {
   const network = masked === undefined ? '' : `${formatAddress(masked)}/${prefix}`
   return isNetwork(network) ? network : null
 }
+
+/** Returns the URL of a target. An IPv6 address gets brackets. The default scheme is http. */
+export function targetUrl(
+  scheme: string | null | undefined,
+  host: string,
+  port: number | string | null | undefined,
+): string {
+  const name = host.includes(':') && !host.startsWith('[') ? `[${host}]` : host
+  return `${scheme ?? 'http'}://${name}${port === null || port === undefined ? '' : `:${port}`}`
+}

@@ -1,7 +1,7 @@
 import type { RouteSpec } from '../../../../shared/definitions/api.ts'
-import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/regex.ts'
+import { quoteRegex } from '../../../../shared/routing/compile/regex.ts'
 import { both, same, Untold, weightOf, type Conditions } from '../conditions.ts'
-import { asRegExp, below, type Expression } from '../../parts/expression.ts'
+import { asRegExp, below, literalPrefix, type Expression } from '../../parts/expression.ts'
 
 // nginx takes the first of several expressions. In Raftway the route with the longest literal text wins, then expressions before
 // prefixes, then the number of conditions, then `priority`. These functions say the order of nginx in these terms.
@@ -86,8 +86,7 @@ function sourceBelow(path: Expression, text: string): string | null | undefined 
 }
 
 function literalOf(source: string, text: string): string {
-  const compiled = compileRegex(source)
-  const literal = compiled.ok ? compiled.regex.literal : ''
+  const literal = literalPrefix(source) ?? ''
   return literal.length > text.length ? literal : text
 }
 

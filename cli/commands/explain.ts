@@ -14,7 +14,7 @@ import { fieldSeparator } from '../../shared/text/cookies.ts'
 import { isInternalHost } from '../../shared/routing/match/hosts.ts'
 import { explain } from '../../shared/routing/table.ts'
 import type { ExplainedRequest } from '../../shared/routing/types.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient, callOnce } from '../client-options.ts'
+import { CONTROL_OPTION, OUTPUT_OPTION, type ClientArguments, callOnce } from '../client-options.ts'
 import { defineCommand, type Terminal } from '../command.ts'
 import { compileLoaded, loadDefinitions, FILE_OPTION } from '../documents/load-definitions.ts'
 import { EXIT, type ExitCode } from '../exit-codes.ts'
@@ -74,7 +74,7 @@ export const EXPLAIN_COMMANDS = [
   }),
 ]
 
-type ExplainArguments = Parameters<typeof withClient>[0] & {
+type ExplainArguments = ClientArguments & {
   readonly url: string
   readonly file: readonly string[] | undefined
   readonly env: string | undefined

@@ -7,7 +7,7 @@ import { isS3Address } from './storage/backup/s3-address.ts'
 import type { DiskSpace } from './storage/disk-space.ts'
 import { SYSTEM_CLOCK } from './system-clock.ts'
 
-/** Starts making backups regularly. Returns null without `backupTo`. */
+/** Starts scheduled backups. Returns null without `backupTo`. */
 export function beginBackups({
   options,
   space,

@@ -1,6 +1,6 @@
 /** The clock of a node, as an interface that the simulation can replace. All times are in milliseconds. */
 export type Clock = {
-  /** Milliseconds since 1970, for people and for history. */
+  /** Milliseconds since 1970, for display and for history. */
   now(): number
   /** Monotonic milliseconds, for durations. */
   monotonic(): number

@@ -13,9 +13,9 @@ import { openStoreIn } from './storage/open-store.ts'
 export type OpenedStore = { readonly store: NodeStore; readonly lost: MemberCard | null }
 
 /**
- * Opens the store of a data directory. Replaces a damaged store by a new one if the node has other members to learn
- * from. The damaged store is moved aside and kept. The votes and acknowledgements of this node are then unknown, so it
- * must not return as the same member. Instead it asks the cluster for a new membership in that member's place.
+ * Opens the store of a data directory. Replaces a damaged store with a new one if the node can recover from other members. The damaged
+ * store is moved aside and kept. The votes and acknowledgements of this node are then unknown, so it must not return as the same
+ * member. Instead it asks the cluster to replace that member with a new one.
  *
  * A damaged store stays in place if no other member exists. Throws STORAGE_CORRUPT.
  */

@@ -3,7 +3,7 @@
 /** Body size of any other admin call. @limit Cluster and admin API */
 export const API_CALL_BODY_BYTES_MAX = 3 * 1024 * 1024
 export const API_HEADERS_MS_MAX = 10_000
-/** How long a client may receive nothing of its response before it is disconnected. */
+/** How long a response may stall before the client is disconnected. */
 export const RESPONSE_STALL_MS_MAX = 60_000
 /** How long we discard what a refused client still sends, so that it can read the error. */
 export const API_LINGER_MS_MAX = 2_000
@@ -12,7 +12,7 @@ export const FORWARD_MS_MAX = 30_000
 export const UNCOMMITTED_BYTES_MAX = 64 * 1024 * 1024
 /** Members of a cluster. @limit Cluster and admin API */
 export const MEMBERS_MAX = 15
-/** How long a peer may take to connect and say hello, and how large the hello may be. */
+/** How long a peer may take to connect and send its hello, and how large the hello may be. */
 export const PEER_HELLO_MS_MAX = 3_000
 /** Incoming links of one node. Beyond this, the oldest link without proven membership is closed. */
 export const PEER_CONNECTIONS_MAX = 256
@@ -20,10 +20,10 @@ export const PEER_CONNECTIONS_MAX = 256
 export const PEER_CALLS_MAX = 1_024
 /** How often links and API connections are checked against the certificates that opened them. */
 export const LINK_SWEEP_MS = 1_000
-/** Shortest time between two log lines about refused peers, so that strangers cannot fill the log. */
+/** Shortest time between two log lines about refused peers, so that unauthenticated peers cannot fill the log. */
 export const REFUSAL_LOG_MS = 1_000
 export const FORM_CALL_MS_MAX = 1_000
-/** Addresses that a fresh node contacts: its join list, and nodes that it learns of there. */
+/** Addresses that a fresh node contacts: its join list, and nodes that it discovers through them. */
 export const FORM_CONTACTS_MAX = 64
 export const FORM_LOG_MS = 5_000
 /** How long a leader tries to transfer leadership before it reports failure or stops anyway. */

@@ -75,7 +75,7 @@ export type Server = {
   hasSeenLeader(): boolean
   /** Reads the files of `apiCert` again now. The node also does this regularly. */
   reload(): Promise<void>
-  /** Tells the other members that this process is about to pause, so that they start no election. */
+  /** Notifies the other members that this process is about to pause, so that they do not start an election. */
   announcePause(): void
   /** Transfers leadership, finishes running work and closes everything. */
   stop(): Promise<void>
@@ -284,7 +284,7 @@ class ServerProcess {
 
   async #form(transport: TcpTransport): Promise<void> {
     const hints = await this.#findCluster(transport)
-    // A node that began now would outlive `stop`, and keep writing to the data directory.
+    // A node that started now would outlive `stop`, and keep writing to the data directory.
     if (this.#aborted.signal.aborted) throw new RaftwayError('STOPPING', 'this node is stopping')
     const identity = this.#store.identity
     if (identity === null) throw new RaftwayError('INTERNAL', 'a formed node has an identity')
@@ -362,8 +362,8 @@ class ServerProcess {
   }
 
   /**
-   * Keeps the member card up to date. The node needs it to find its cluster if the database is damaged. A node that has
-   * just joined has no state yet, so it uses the members that it met while joining.
+   * Keeps the member card up to date. The node needs it to find its cluster if the database is damaged. A node that has just joined
+   * has no state yet, so it uses the members that it discovered while joining.
    */
   #keepCard(node: Node, identity: Identity, hints: readonly NodeAddress[]): void {
     let written = ''

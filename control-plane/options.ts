@@ -284,7 +284,7 @@ export type ServerOptions = OptionsOf<typeof OWN_OPTIONS> & {
   readonly logger: Logger
   /** Keys that encrypt secrets in definitions. Without them, definitions with secrets are refused. */
   readonly sealKeys?: SealKeys
-  /** Called once with the first admin's token, on the leader that creates it. Without it, nobody gets the token. */
+  /** Called once with the first admin's token, on the leader that creates it. Without it, the token is never shown. */
   readonly announceToken?: (token: string) => void
   /** Overrides limits of the API. The command line has no such option. */
   readonly bounds?: Partial<ApiBounds>
@@ -292,7 +292,7 @@ export type ServerOptions = OptionsOf<typeof OWN_OPTIONS> & {
   readonly retention?: Partial<Retention>
 }
 
-/** The validated options, with defaults. `openId` is null if people log in with tokens only. */
+/** The validated options, with defaults. `openId` is null if users log in with tokens only. */
 export type CheckedServerOptions = Omit<SettingsOf<typeof OWN_OPTIONS>, 'openId'> & {
   readonly openId: OpenIdOptions | null
 }
@@ -396,7 +396,7 @@ function roleRuleOf(text: string): OpenIdOptions['roles'][number] | null {
   return role === 'admin' || role === 'editor' || role === 'viewer' ? { claim, value, role } : null
 }
 
-/** Whether calls need a token. Not if only this machine can reach the node and no TLS option is given. */
+/** Whether calls need a token. They do not if only this machine can reach the node and no TLS option is given. */
 export function needsTokens(options: TlsOptions): boolean {
   return options.auth === null
     ? usesTls(options) || !isLoopbackOnly(options)
@@ -440,7 +440,7 @@ export function usesTls(options: TlsOptions): boolean {
   return auth === null ? !isLoopbackOnly(options) : auth === 'on' || !mayBeOpen(options)
 }
 
-/** Whether clients may call the API without TLS. `--auth on` alone leaves that possible on loopback, where nobody can listen in. */
+/** Whether clients may call the API without TLS. `--auth on` alone still allows that on loopback, where traffic cannot be intercepted. */
 export function servesPlainHttp(options: TlsOptions): boolean {
   const { tls, auth, apiCert } = options
   if (!usesTls(options)) return true

@@ -14,8 +14,8 @@ import type { AppliedChange, StateReader } from './ports/state.ts'
 import type { UsagePort } from './ports/usage.ts'
 import type { NodeId } from './raft/messages.ts'
 
-// Types that several rooms share. This file holds the interface between a node and its HTTP API and exports all others.
-// The others are in `ports/`, one file per topic.
+// Types that several folders share. This file defines the interface between a node and its HTTP API, and re-exports the other types
+// from `ports/`, which has one file per topic.
 export type * from './ports/certificates.ts'
 export type * from './ports/commands.ts'
 export type * from './ports/disk.ts'
@@ -44,9 +44,8 @@ export type WriteRequest = {
      */
     | { readonly type: 'replace'; readonly definitions: readonly DefinitionInput[] }
     /**
-     * Changes one definition, based on its state when the write is planned. `change` is a pure function and may run
-     * more than once, or throw a RaftwayError. `asked` identifies repeats. It goes into a digest, so it must hold no
-     * secrets.
+     * Changes one definition, based on its state when the write is planned. `change` is a pure function and may run more than once, or
+     * throw a RaftwayError. `asked` identifies repeats. It is included in a digest, so it must not contain secrets.
      */
     | {
         readonly type: 'edit'
@@ -94,11 +93,11 @@ export type MemberStatus = {
   readonly lastHeardMs: number | null
   /** Whether its API requires tokens; null if unknown. */
   readonly auth: Auth | null
-  /** Its disk space, as it reported it; null if there is no recent report. */
+  /** Its free space, as it last reported; null if there is no recent report. */
   readonly disk: Room | null
   /** Whether its config equals this node's at the same revision; null if unknown. */
   readonly sameConfig: boolean | null
-  /** The backups that it makes by itself; null if it makes none. */
+  /** Its automatic backups; null if it has none. */
   readonly backup: BackupReport | null
   readonly alarms: readonly Alarm[]
   /** The version that it runs; null if unknown. */
@@ -135,11 +134,11 @@ export type GatewayStatus = {
   readonly report: GatewayReport | null
 }
 
-/** What has changed in a node's list of gateways since its last news. */
+/** The changes to a node's list of gateways since its last delta. */
 export type GatewayNews = {
-  /** Counts the news of one process from 1. A gap shows that some were lost. */
+  /** Numbers the deltas of one process, starting at 1. A gap indicates lost deltas. */
   readonly sequence: number
-  /** The sender has missed something, and asks all nodes for their whole lists. */
+  /** The sender has missed a delta, and requests the full lists of all nodes. */
   readonly wantsLists: boolean
   readonly changed: readonly GatewayStatus[]
   /** Connected gateways whose new report differs from the last one only in its progress. */
@@ -150,11 +149,11 @@ export type ReadCounters = (counters: readonly CounterName[]) => Promise<readonl
 
 /** Exchanges data about connected gateways between nodes. */
 export type GatewayChannel = {
-  /** Sends the shared limit counts of this node's gateways to the other nodes. The data never goes into the log. */
+  /** Sends the shared limit counts of this node's gateways to the other nodes. The data is never written to the log. */
   publishCounts(counts: readonly Counted[]): void
   /** Called with the counts that another node published. */
   onCounts(listener: (counts: readonly Counted[]) => void): () => void
-  /** Sends the status of this node's gateways to the other nodes. The data never goes into the log. */
+  /** Sends the status of this node's gateways to the other nodes. The data is never written to the log. */
   publish(gateways: readonly GatewayStatus[]): void
   /** Sends changes of that list to the other nodes. */
   publishNews(news: GatewayNews): void
@@ -162,10 +161,7 @@ export type GatewayChannel = {
   onNews(listener: (node: string, news: GatewayNews) => void): () => void
   /** Sets the function that lists the gateways of this node for other nodes. */
   respondWith(read: () => readonly string[]): void
-  /**
-   * Asks the other nodes for their connected gateways. Returns names by node, without nodes that do not respond. Never
-   * rejects.
-   */
+  /** Queries the other nodes for their connected gateways. Returns names by node, without nodes that do not respond. Never rejects. */
   ask(timeoutMs: number): Promise<ReadonlyMap<string, readonly string[]>>
   /** Sets the function that reads counters from the gateways of this node for other nodes. */
   readCountersWith(read: ReadCounters): void
@@ -199,16 +195,16 @@ export type ControlPlane = {
   readonly state: StateReader
   readonly usage: UsagePort
   readonly isLeader: boolean
-  /** Milliseconds since this node became the leader. 0 if it does not lead. */
+  /** Milliseconds since this node became the leader. 0 if it is not the leader. */
   readonly ledForMs: number
   /** Null while no leader is known. */
   leader(): NodeAddress | null
   /** Waits up to `timeoutMs` for a leader. Rejects with NO_LEADER. */
   waitForLeader(timeoutMs: number): Promise<NodeAddress>
   /**
-   * Proposes a write. This node must lead. Resolves when the write is committed and applied on this node. Rejects with
-   * NOT_LEADER, NO_LEADER, INVALID_DEFINITION, REVISION_CONFLICT, OVERLOADED, or WRITE_UNCERTAIN if leadership was lost
-   * in the meantime.
+   * Proposes a write. This node must be the leader. Resolves when the write is committed and applied on this node. Rejects with
+   * NOT_LEADER, NO_LEADER, INVALID_DEFINITION, REVISION_CONFLICT, OVERLOADED, or WRITE_UNCERTAIN if leadership was lost in the
+   * meantime.
    */
   write(request: WriteRequest): Promise<WriteResponse>
   /**
@@ -221,9 +217,7 @@ export type ControlPlane = {
   status(): ClusterStatus
   /** Number of silent members that this node has removed automatically since it started. */
   readonly deadMembersRemoved: number
-  /**
-   * Why this node does not follow the cluster now, for people. Null: it knows a leader, and its state is up to date.
-   */
+  /** A human-readable reason why this node is not following the cluster. Null if it knows a leader and its state is up to date. */
   notReadyReason(): string | null
   /** Throws NOT_FORMED while the node belongs to no cluster. */
   readonly membership: MembershipPort
@@ -235,10 +229,10 @@ export type ControlPlane = {
   openBackup(): Promise<OutgoingBackup>
   readonly gateways: GatewayChannel
   /**
-   * Proposes what the cluster remembers about events of the fleet. False if this node is not sure to lead. The proposal
-   * may still be lost with the leadership: `state.fleet` has what was committed.
+   * Proposes the replicated state for fleet events. Returns false if this node cannot be sure that it is the leader. The proposal may
+   * still be lost if leadership changes: `state.fleet` contains what was committed.
    */
   rememberFleet(memory: FleetMemory | null): boolean
-  /** Runs work that fills the heap. While it lasts, the members start no election over a pause of this node. */
+  /** Runs work that fills the heap. While it runs, a pause of this node does not trigger an election. */
   whileBusy<T>(work: () => Promise<T>): Promise<T>
 }

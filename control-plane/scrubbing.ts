@@ -24,9 +24,9 @@ export type ScrubbingContext = {
 }
 
 /**
- * Starts reading a node's disk data repeatedly, to find damage. Returns null if scrubbing is off. A damaged log is
- * rewritten from memory. With a damaged table, the node stops, and its next start replaces the data from the other
- * members. If the others cannot do without this node, it continues from memory and logs an error.
+ * Starts periodically reading a node's data on disk to detect damage. Returns null if scrubbing is off. A damaged log is rewritten
+ * from memory. With a damaged table, the node stops, and its next start replaces the data from the other members. If the others have
+ * no quorum without this node, it continues from memory and logs an error.
  */
 export function beginScrub(context: ScrubbingContext): Scrub | null {
   const { scrubBytesPerSecond: bytesPerSecond, scrubRestMs } = context.options

@@ -170,7 +170,7 @@ export class Security {
     return handleEnrolment(call, { plane, service: this.#enrolment, verify })
   }
 
-  /** Wraps a handler so that it also gives the authority to members. */
+  /** Wraps a handler so that it also sends the authority to members. */
   handling(handler: PeerHandler): PeerHandler {
     return {
       onMessage: (message) => handler.onMessage(message),
@@ -179,7 +179,7 @@ export class Security {
       onSnapshot: (message, chunks) => handler.onSnapshot(message, chunks),
       onUnreachable: (id) => handler.onUnreachable(id),
       onGone: (id) => handler.onGone(id),
-      // With TLS, every connection for calls comes from a node that has proved itself with a certificate.
+      // With TLS, every connection for calls comes from a node that has authenticated with a certificate.
       onCall: async (from, call) =>
         call.type === AUTHORITY_CALL
           ? handOverAuthority(from, this.#context.plane, this.credentials)
@@ -224,7 +224,7 @@ function withRemovals(revocations: Revocations, plane: ControlPlane): Revocation
   }
 }
 
-/** Whether the node founds a cluster of one, although it has a join list. */
+/** Whether the node founds a cluster of one even though it has a join list. */
 function listsOnlyItself({ join, expect, peer, advertisePeer }: CheckedServerOptions): boolean {
   const own = [advertisePeer, `${peer.host}:${peer.port}`]
   return expect === 1 && join.every((entry) => own.includes(entry))

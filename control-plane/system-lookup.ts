@@ -7,8 +7,8 @@ const DNS_QUERY_MS_MAX = 1_000
 const DNS_TRIES = 2
 
 /**
- * Resolves hosts like the system does, including the hosts file, and services through its DNS servers. With `server`
- * (`HOST:PORT`), that DNS server is asked first.
+ * Resolves hosts like the system does, including the hosts file, and services through its DNS servers. With `server` (`HOST:PORT`),
+ * that DNS server is queried first.
  */
 export function systemLookup(server: string | null): Lookup {
   const resolver = new dns.Resolver({ timeout: DNS_QUERY_MS_MAX, tries: DNS_TRIES })
@@ -26,7 +26,7 @@ export function systemLookup(server: string | null): Lookup {
   }
 }
 
-/** Returns an empty list if the server knows no address. The system may still know one. */
+/** Returns an empty list if the server returns no address. The system resolver may still find one. */
 async function askBoth(resolver: dns.Resolver, host: string): Promise<readonly string[]> {
   const answers = await Promise.allSettled([resolver.resolve4(host), resolver.resolve6(host)])
   return answers.flatMap((answer) => (answer.status === 'fulfilled' ? answer.value : []))

@@ -1,15 +1,15 @@
 import type { Logger } from './logger.ts'
 
-/** Alarms that one process reports at most. */
+/** Maximum number of alarms that one process reports. */
 export const ALARMS_MAX = 64
-/** Longer names and reasons are cut off. */
+/** Longer names and reasons are truncated. */
 export const ALARM_CHARS_MAX = 500
 
-/** A lasting fault of a node or gateway that an operator should know about. */
+/** A persistent fault of a node or gateway that needs an operator's attention. */
 export type Alarm = {
   /** The part that fails, such as `disk` or `analytics`. For a definition: `Sink/audit`. */
   readonly name: string
-  /** What is wrong, what follows from it, and the remedy if there is one. */
+  /** The problem, its consequences, and the remedy if there is one. */
   readonly reason: string
   /** When the alarm was raised: ISO 8601, by the clock of that process. */
   readonly since: string

@@ -11,7 +11,7 @@ export function unreachable(value: never): never {
   throw new AssertionError(`unreachable: ${JSON.stringify(value)}`)
 }
 
-/** A broken invariant. Its message is the invariant in words. */
+/** A broken invariant. Its message describes the invariant. */
 export class AssertionError extends Error {
   override readonly name = 'AssertionError'
 }

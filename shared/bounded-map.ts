@@ -1,7 +1,7 @@
 /** An additional bound on the total size of the values, in any unit. */
 type SizeBound<V> = { readonly sizeMax: number; readonly sizeOf: (value: V) => number }
 
-/** A map for caches. When it is full, it evicts the entries that were set first. Reading does not change the order. */
+/** A map for caches. When it is full, it evicts the entries that were set earliest. Reading does not change the order. */
 export class BoundedMap<K, V> {
   readonly #entries = new Map<K, V>()
   readonly #entriesMax: number

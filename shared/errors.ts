@@ -326,8 +326,8 @@ const PASSING: readonly ErrorCode[] = [
 ]
 
 /**
- * Returns the log level for a failure that will be retried. `info` means a restart or change of leader elsewhere, where
- * nobody needs to act. Everything else is `warn`.
+ * Returns the log level for a failure that will be retried. `info` means a restart or change of leader elsewhere, which requires no
+ * action. Everything else is `warn`.
  */
 export function levelOfFailure(error: unknown): 'info' | 'warn' {
   return isRaftwayError(error, ...PASSING) ? 'info' : 'warn'

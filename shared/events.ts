@@ -27,13 +27,13 @@ export const TARGET_EVENTS = ['target-down', 'target-up', 'breaker-open', 'break
 /** A Certificate expires soon, or has expired. */
 export const CERTIFICATE_EVENT = 'certificate-expires'
 
-/** A gateway has no room for more counters. */
+/** A gateway's counter table is full. */
 export const COUNTERS_EVENT = 'counters-full'
 
 /** A share of a quota is used up. Nodes send this event, because they keep the counts. */
 export const QUOTA_EVENT = 'quota'
 
-/** Events of the fleet itself. The leader sends them, at least once, each with an `id` that stays the same. */
+/** Fleet events. The leader sends them at least once, each with a stable `id`. */
 export const FLEET_EVENTS = [
   'leader-changed',
   'member-lost',

@@ -2,11 +2,11 @@ import { z } from 'zod'
 import { VERSION } from './version.ts'
 
 /**
- * The feature level that introduced each feature. A level includes all below it. A write that needs a feature waits
- * until every member has its level.
+ * The feature level that introduced each feature. A level includes all below it. A write that needs a feature waits until every member
+ * has its level.
  *
- * A new command, kind or plugin gets a feature here, at the level of the release that brings it. The meaning of a
- * released level never changes.
+ * A new command, kind or plugin gets a feature here, at the level of the release that introduces it. The meaning of a released level
+ * never changes.
  */
 export const FEATURES = {
   /** Everything in 0.1.0. */

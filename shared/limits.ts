@@ -64,18 +64,18 @@ export const EXEMPT_CONSUMERS_MAX = 1_000
 export const QUOTA_PERIOD_MS_MIN = 1_000
 /** Longest quota period. @limit Consumers and rate limits */
 export const QUOTA_PERIOD_MS_MAX = 366 * 24 * 3_600_000
-/** A quota period or a backup that starts later than this after a node's own time comes from a wrong clock. */
+/** A quota period or backup that starts more than this far ahead of a node's own time indicates a wrong clock. */
 export const CLOCK_SKEW_MS_MAX = 60_000
-/** Default tolerance for the times in a token, whose issuer has another clock. */
+/** Default clock skew tolerance for the times in a token. */
 export const SKEW_SECONDS_DEFAULT = 30
 /** Quotas in one usage report of a gateway. */
 export const USAGE_COUNTS_MAX = 5_000
 export const ALERT_TRIES_MAX = 4
 /** How often gateways and nodes exchange the counts of shared limits. */
 export const COUNTS_MS = 100
-/** If a gateway does not ask for this long, it gets no more counts. */
+/** A gateway that does not request counts for this long stops receiving them. */
 export const COUNTS_FORGOTTEN_MS = 10_000
-/** Counters in one question to the gateways: those of one Consumer. */
+/** Counters in one request to the gateways: those of one Consumer. */
 export const COUNTERS_READ_MAX = 1_000
 /**
  * How long a node waits for its gateways' readings, and how long for another node, which waits for its own gateways.
@@ -112,7 +112,7 @@ export const TICK_MS_DEFAULT = 20
 export const HEARTBEAT_MS_DEFAULT = 60
 export const ELECTION_MS_DEFAULT = 300
 export const WATCH_LINE_BYTES_MAX = 64 * 1024 * 1024
-/** How long a member may be away before we warn. A planned restart is shorter. */
+/** How long a member may be unavailable before we warn. A planned restart is shorter. */
 export const AWAY_MS_MAX = 30_000
 /** How many times a command tries the list of control URLs. */
 export const CLIENT_ROUNDS_MAX = 3
@@ -129,7 +129,7 @@ export const CERTIFICATE_BACKDATE_MS = 3_600_000
 export const CERTIFICATE_CHECK_MS = 1_000
 /** The longest name of a model. */
 export const MODEL_NAME_CHARS_MAX = 256
-/** Longest line that a gateway writes on the connection of its watch. It posts longer reports. */
+/** Longest line that a gateway writes on the connection of its watch. Longer reports are sent with POST. */
 export const LINK_LINE_BYTES_MAX = 64 * 1024
 /** Headers in one list of `headers`. @limit Other plugins */
 export const EDITED_HEADERS_MAX = 100
@@ -150,7 +150,7 @@ export const FAILING_TARGETS_MAX = 100
 export const GATEWAYS_MAX = 10_000
 /** Longest reason for a quarantined definition. */
 export const QUARANTINE_REASON_CHARS_MAX = 1_024
-/** Candidates that `explain` lists beside the match. */
+/** Candidates that `explain` lists in addition to the match. */
 export const EXPLAIN_CANDIDATES_MAX = 20
 /** Names that we compare with a misspelt one before giving up. */
 export const SUGGESTION_NAMES_MAX = 1_000

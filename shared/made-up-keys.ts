@@ -1,9 +1,9 @@
 /**
- * Whether a counter's key comes from text that clients choose freely, such as a header. There is no end to such keys,
- * so they may use only part of the table.
+ * Whether a counter's key comes from text that clients control, such as a header. The number of such keys is unbounded, so they may
+ * use only part of the table.
  *
- * The mark is in the key itself: 16 of its bits follow from the others. So every process can tell, wherever the count
- * came from. One ordinary key in 65,536 looks marked too.
+ * The mark is in the key itself: 16 of its bits are derived from the others. Every process can therefore detect it, wherever the count
+ * came from. One ordinary key in 65,536 also appears marked.
  */
 export function isMadeUp(a: number, b: number): boolean {
   return (a & LOW) === markOf(a, b)

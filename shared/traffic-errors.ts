@@ -1,12 +1,12 @@
-/** What a caller may rely on about an error. `docs/generator/cures.ts` says what to do about it. */
+/** What a caller may rely on about an error. `docs/generator/cures.ts` lists the remedies. */
 export type ErrorSpec = {
-  /** Status the HTTP edge responds with. */
+  /** The HTTP status of the response. */
   readonly status: number
-  /** Whose fault: decides log level and alerting. */
+  /** Who is at fault. Determines the log level and alerting. */
   readonly blame: 'client' | 'upstream' | 'raftway'
-  /** May the caller repeat the same request, and where. */
+  /** Whether the caller may retry the same request, and where. */
   readonly retry: 'never' | 'same' | 'elsewhere'
-  /** One line for people, stable per code. */
+  /** A human-readable title, stable per code. */
   readonly title: string
 }
 

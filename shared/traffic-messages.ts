@@ -199,8 +199,8 @@ export const TRAFFIC_MESSAGES = {
 export type MessageName = keyof typeof TRAFFIC_MESSAGES
 
 /**
- * The arguments that a message needs beside its name: none, or its values. If the type allows names of both sorts, this
- * cannot be expressed.
+ * The arguments that a message needs in addition to its name: none, or its values. If the type allows names of both kinds, this cannot
+ * be expressed.
  */
 export type MessageValues<Name extends MessageName> = (typeof TRAFFIC_MESSAGES)[Name] extends string
   ? []

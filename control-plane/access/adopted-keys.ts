@@ -3,13 +3,13 @@ import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 
 type KeyAuth = Exclude<NonNullable<ApiSpec['plugins']>['key-auth'], false | undefined>
 
-/** Where keys of an old gateway come from, and what their Consumers get. */
+/** The source of keys from a previous gateway, and the settings for their Consumers. */
 type Adopting = {
   readonly adopt: NonNullable<KeyAuth['adopt']>
   readonly emailVerified: KeyAuth['emailVerified']
 }
 
-/** Returns what the `key-auth` plugins of an Api or of Defaults adopt. */
+/** Returns the key adoption settings of the `key-auth` plugins in an API or in Defaults. */
 export function adoptionsIn({ kind, spec }: DefinitionInput): readonly Adopting[] {
   if (kind !== 'Api' && kind !== 'Defaults') return []
   const found: Adopting[] = []

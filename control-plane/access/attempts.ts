@@ -1,7 +1,7 @@
-/** Failed logins that one client address may make at once, and then per second. */
+/** Burst size of failed logins per client address, and the sustained rate per second. */
 export const ATTEMPTS_BURST = 20
 const ATTEMPTS_PER_SECOND = 1
-/** Client addresses whose failed logins are remembered. The longest inactive one is forgotten first. */
+/** Client addresses whose failed logins are tracked. The least recently active one is evicted first. */
 const ATTEMPT_ADDRESSES_MAX = 10_000
 
 export type AttemptBounds = {
@@ -25,7 +25,7 @@ export class Attempts {
   readonly #addressesMax: number
   readonly #intervalMs: number
   readonly #burstMs: number
-  /** When each address will have paid for its failures. The address that failed last comes last. */
+  /** When each address's bucket is full again. Ordered by most recent failure, oldest first. */
   readonly #paidAtMs = new Map<string, number>()
 
   constructor({ burst, perSecond, addressesMax }: AttemptBounds = DEFAULT_BOUNDS) {
@@ -48,7 +48,7 @@ export class Attempts {
   fail(address: string, nowMs: number): void {
     const paidAtMs = Math.max(this.#paidAtMs.get(address) ?? 0, nowMs) + this.#intervalMs
     this.#paidAtMs.delete(address)
-    // An attempt that is refused while the address is held back does not add to its debt.
+    // An attempt that is rejected while the address is throttled does not extend the wait.
     this.#paidAtMs.set(address, Math.min(paidAtMs, nowMs + this.#burstMs))
     if (this.#paidAtMs.size <= this.#addressesMax) return
     const [quietest] = this.#paidAtMs.keys()

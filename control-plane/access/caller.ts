@@ -8,7 +8,7 @@ import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
 export const CALLER_HEADER = 'raftway-caller'
 
 const callerSchema = z.strictObject({
-  /** `local`: the API is open and asked for no proof. */
+  /** `local`: the API is open and required no credentials. */
   via: z.enum(['local', 'token', 'certificate']),
   /** Name of the token or the certificate; `local` for local callers. */
   name: z.string().min(1).max(HOST_CHARS_MAX),
@@ -16,7 +16,7 @@ const callerSchema = z.strictObject({
   kinds: z.array(z.string().max(NAME_CHARS_MAX)).max(64).nullable(),
   /** See `TokenHolder`. */
   scope: tokenScopeSchema.optional(),
-  /** The session of the console in which the call was made. */
+  /** The console session in which the call was made. */
   session: sessionMarkSchema.optional(),
   /** For a gateway's token: the valid certificate that was presented with it, and the token that it came with. */
   certified: z
@@ -54,7 +54,7 @@ export function encodeCaller(caller: Caller): string {
   return Buffer.from(JSON.stringify(caller)).toString('base64url')
 }
 
-/** Decodes a caller header. Returns null if it is damaged. Only the connection proves that a node sent it. */
+/** Decodes a caller header. Returns null if it is malformed. Only the connection proves that a node sent it. */
 export function decodeCaller(text: string): Caller | null {
   // Consecutive calls often come from the same caller, so the last result is kept.
   if (text !== latest.text) latest = { text, caller: readCaller(text) }

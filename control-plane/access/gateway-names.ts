@@ -45,8 +45,8 @@ export function useOfBearer(gateway: string, { hash }: TokenSpec): TokenUse {
 }
 
 /**
- * The names of tokens, by the names of the gateways that have enrolled with them and are not forgotten. Revoked tokens
- * hold no names. If two tokens enrolled one name at the same moment, the older token holds it.
+ * Maps the name of each enrolled gateway that has not been forgotten to the name of its token. Revoked tokens own no names. If two
+ * tokens enrolled the same name concurrently, the older token owns it.
  */
 export function enrolledNames(tokens: Iterable<Definition>, view: AccessView): Map<string, string> {
   const newestFirst = [...tokens].toSorted((a, b) => b.createdRevision - a.createdRevision)
@@ -59,7 +59,7 @@ export function enrolledNames(tokens: Iterable<Definition>, view: AccessView): M
   )
 }
 
-/** The error for another token that wants a name of the token `owner`. Null if `owner` no longer holds names. */
+/** The error for a token that claims a name owned by the token `owner`. Null if `owner` no longer owns any names. */
 export function nameTaken(gateway: string, owner: string, view: AccessView): RaftwayError | null {
   if (!mayHold(owner, gateway, view)) return null
   const detail =
@@ -69,8 +69,8 @@ export function nameTaken(gateway: string, owner: string, view: AccessView): Raf
 }
 
 /**
- * Builds the writes that take a gateway's name from the tokens that hold it, and give it to the token `heir`, if there is
- * one. Past uses still count, so those tokens admit no further gateway.
+ * Builds the writes that remove a gateway's name from the tokens that own it, and assign it to the token `heir`, if any. Past uses
+ * still count, so those tokens cannot enrol an additional gateway.
  */
 export function transfersOfName(
   tokens: Iterable<Definition>,

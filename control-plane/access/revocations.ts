@@ -26,9 +26,9 @@ type Source = {
 }
 
 /**
- * Revoked certificates, holders and tokens, according to this node's copy of the state. A Revocation takes effect when
- * it is applied, and ends when it is deleted. A certificate also ends when the token that enrolled its holder is
- * revoked, deleted or replaced. An expired token does not end certificates.
+ * Revoked certificates, holders and tokens, according to this node's copy of the state. A Revocation takes effect when it is applied,
+ * and ends when it is deleted. A certificate also becomes invalid when the token that enrolled its holder is revoked, deleted or
+ * replaced. An expired token does not invalidate certificates.
  */
 export class RevocationList {
   readonly #source: Source
@@ -65,7 +65,7 @@ export class RevocationList {
     )
   }
 
-  /** Why this name gets no certificate. Null if it may have one. */
+  /** Why no certificate may be issued for this name. Null if one may. */
   reasonForHolder(role: CertificateRole, name: string): string | null {
     return this.#read().get(`${role}/${name}`) ?? null
   }
@@ -80,7 +80,7 @@ export class RevocationList {
     this.#listeners.clear()
   }
 
-  /** Why the token that enrolled the holder ends this certificate. Null if it does not. */
+  /** Why the token that enrolled the holder invalidates this certificate. Null if it does not. */
   #endOfToken({ name, nodeId, token }: CertificateIdentity): string | null {
     if (token === null) return null
     const reason = this.#read().get(`token/${token.name}`) ?? this.#changeOf(token, name)
@@ -92,7 +92,7 @@ export class RevocationList {
   /** How the Token changed since the certificate of `holder` was issued. Null if it still covers the holder. */
   #changeOf(token: TokenMark, holder: string): string | null {
     const { state, identity } = this.#source
-    // A node that lags cannot judge the token yet. Revisions of another cluster say nothing about that.
+    // A lagging node cannot check the token yet. Revisions of another cluster cannot show whether it lags.
     const isBehind = token.clusterId === identity?.clusterId && state.revision < token.revision
     if (isBehind || state.access === null) return null
     const current = state.get('Token', token.name)
@@ -121,7 +121,7 @@ export class RevocationList {
   }
 }
 
-/** The certificate, node or gateway that a Revocation names. */
+/** The certificate, node or gateway that a Revocation refers to. */
 function subjectsOf({ certificate, node, gateway }: RevocationSpec): string[] {
   if (certificate !== undefined) return [`certificate/${certificate}`]
   if (node !== undefined) return [`node/${node}`]

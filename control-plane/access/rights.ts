@@ -32,8 +32,8 @@ export type RightsHolder = {
 }
 
 /**
- * Returns the missing right in words, or null if the call is allowed. Scopes are applied to single definitions
- * elsewhere, where the definitions are known.
+ * Describes the missing right, or returns null if the call is allowed. Scopes are applied to single definitions elsewhere, where the
+ * definitions are known.
  */
 export function missingRight(holder: RightsHolder, need: Need): string | null {
   if (need === 'open') return null

@@ -47,9 +47,9 @@ export function holdsRedacted({ kind, spec }: DefinitionInput): boolean {
 }
 
 /**
- * Seals plain secrets with the first key and restores redacted secrets and hashes from the stored definition. A secret
- * that is already sealed must open here or equal the stored one. Otherwise a value that was sealed for another place
- * would only fail when a gateway uses it. Issue paths start at the definition.
+ * Seals plain secrets with the first key and restores redacted secrets and hashes from the stored definition. A secret that is already
+ * sealed must open here or equal the stored one. Otherwise a value that was sealed for another location would only fail when a gateway
+ * uses it. Issue paths start at the definition.
  */
 export function sealDefinition(
   input: DefinitionInput,

@@ -8,18 +8,18 @@ import {
 import type { Definition, DefinitionInput } from '../../shared/definitions/kinds.ts'
 import { HOST_CHARS_MAX } from '../../shared/limits.ts'
 
-/** The roles that people can have. The others are for programs. */
+/** Roles for human users. The others are for programs. */
 const PEOPLE_ROLES = ['admin', 'editor', 'viewer'] as const
 
-/** A session ends after this time, however much it is used. */
+/** A session expires after this time, regardless of activity. */
 export const SESSION_MS = 8 * 3_600_000
 
 const nameSchema = z.string().min(1).max(HOST_CHARS_MAX)
 
 const subjectSchema = z.discriminatedUnion('type', [
-  /** `mark` tells the token from a later one with the same name: see `markOfToken`. */
+  /** `mark` distinguishes the token from a later one with the same name: see `markOfToken`. */
   z.strictObject({ type: z.literal('token'), name: nameSchema, mark: z.string() }),
-  /** A login by OpenID. Revocations after the config revision `revision` end it. */
+  /** An OpenID login. Revocations after the config revision `revision` invalidate it. */
   z.strictObject({
     type: z.literal('login'),
     name: nameSchema,
@@ -30,15 +30,15 @@ const subjectSchema = z.discriminatedUnion('type', [
 
 const sessionSchema = sessionMarkSchema.extend({ subject: subjectSchema })
 
-/** Who has signed in. */
+/** The signed-in user. */
 export type SessionSubject = Readonly<z.infer<typeof subjectSchema>>
 
 /** A session of the console. Every node of the cluster can verify it. */
 export type Session = Readonly<z.infer<typeof sessionSchema>>
 
 /**
- * The two parts of a session, which are only valid together. `text` goes into a cookie, which scripts cannot read, but
- * which browsers send to every port of the host. `key` goes into the page's storage, which other ports cannot read.
+ * The two parts of a session, which are only valid together. `text` is stored in a cookie, which scripts cannot read, but which
+ * browsers send to every port of the host. `key` is kept in the page's storage, which other ports cannot read.
  */
 export type SignedSession = { readonly text: string; readonly key: string }
 

@@ -40,7 +40,7 @@ function withUse(current: Definition | undefined, use: TokenUse): DefinitionInpu
   return { kind, name, ...(labels === undefined ? {} : { labels }), spec: written }
 }
 
-/** The error for a name that may not use this token. It says which command creates a suitable token. */
+/** The error for a name that may not use this token. It includes the command that creates a suitable token. */
 export function refusalOfUse(
   { name: token, spec }: Pick<Token, 'name' | 'spec'>,
   name: string,

@@ -26,8 +26,8 @@ export type TokenHolder = {
 }
 
 /**
- * Why a token is refused. `unknown` covers both an unknown name and a wrong secret, so that callers cannot tell which.
- * The other reasons are shown only to callers with the right secret.
+ * Why a token is refused. `unknown` covers both an unknown name and a wrong secret, so that callers cannot distinguish them. The other
+ * reasons are shown only to callers with the right secret.
  */
 export type TokenRefusal = 'malformed' | 'unknown' | 'revoked' | 'expired' | 'role'
 

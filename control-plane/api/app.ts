@@ -92,7 +92,7 @@ export function createFastCalls(api: ApiContext, calls: readonly Call[]): FastCa
   return new FastCalls(api, calls, frameOf(api))
 }
 
-/** Creates the handler for watches of gateways that ask for a link. It gets their connections from node:http. */
+/** Creates the handler for gateway watches that request an upgrade to a link. It takes over their connections from node:http. */
 export function createUpgradeListener(
   api: ApiContext,
 ): (message: IncomingMessage, socket: Socket, first: Buffer) => void {

@@ -6,7 +6,7 @@ import type { ApiRequest, ApiResponse, RequestHead } from './exchange.ts'
 import { addressOf, type Admitted } from './authenticator.ts'
 import { FastResponse } from './fast-path/response.ts'
 
-/** Definitions named in one audit line. */
+/** Maximum number of definitions listed in one audit line. */
 const AUDIT_NAMES_MAX = 20
 
 /** A property of a request: the definitions that it has written. */
@@ -16,15 +16,15 @@ type Noted = RequestHead & { [WRITTEN]?: readonly string[] }
 /** Rights whose use is logged. */
 const AUDITED = ['write', 'replace', 'rollback', 'operate']
 
-/** Rights of calls that come too often for the log. */
+/** Rights whose calls are too frequent to log. */
 const FREQUENT = ['report', 'relay', 'observe']
 
 type Exchange = { readonly request: ApiRequest; readonly response: ApiResponse }
 
 /**
- * Runs a call and logs it if it changes something. Logs it after it has ended, even if the client has disconnected.
- * Calls that another node forwards are always logged, including reads. Only gateway reports and
- * queries about traffic are not, because they come every second.
+ * Runs a call and logs it if it changes something. Logs it after it has ended, even if the client has disconnected. Calls that another
+ * node forwards are always logged, including reads. Only gateway reports and queries about traffic are not, because they arrive every
+ * second.
  */
 export function audited(
   api: ApiContext,
@@ -64,8 +64,8 @@ export function noteWritten(request: RequestHead, keys: readonly string[]): void
 }
 
 /**
- * Logs a call that was or may have been carried out, or was refused to this caller. Logs nothing of its body. A call
- * with a client error changed nothing and is not logged.
+ * Logs a call that was or may have been executed, or that was denied to this caller. Never logs the body. A call with a client error
+ * changed nothing and is not logged.
  */
 function auditCall(api: ApiContext, { request, response }: Exchange, action: string): void {
   const admitted = api.authenticator.admitted(request)

@@ -56,7 +56,7 @@ export type AccessOptions = PageGuardOptions & {
   readonly isMutual?: boolean
   /** With TLS: returns the authority's seed, or null while this node lacks it. */
   readonly seedOf?: () => Uint8Array | null
-  /** Whether people log in by OpenID. Otherwise no session of such a login counts. */
+  /** Whether OpenID login is enabled. If not, OpenID sessions are invalid. */
   readonly hasOpenId?: boolean
   /** Records that a gateway with this name uses the caller's token. Resolves when this node has applied it. */
   readonly enrolBearer?: (caller: Caller, gateway: string) => Promise<void>
@@ -119,7 +119,7 @@ export class Authenticator {
   readonly #clock: Clock
   readonly #options: AccessOptions
   readonly #attempts = new Attempts()
-  /** By caller. Each session can end in a sign-out, which is a revision, and viewers may cause no other. */
+  /** Keyed by caller. Each session can end in a sign-out, which creates a revision. Viewers cannot create revisions in any other way. */
   readonly #signIns = new Attempts({ burst: 100, perSecond: 1 / 60, addressesMax: 10_000 })
   readonly #streams = new Set<Stream>()
   readonly #stops: (() => void)[]
@@ -168,7 +168,7 @@ export class Authenticator {
     }
     const { authorization } = request.headers
     if (authorization !== undefined) return this.#byToken(request, need, bearerOf(authorization))
-    // An open API needs no session, and a left-over cookie must not lock anybody out.
+    // An open API needs no session, and a leftover cookie must not lock a user out.
     const session = this.#options.isOpen ? null : sessionOf(request, this.#plane.identity)
     if (session !== null) return this.#allow(request, need, this.#bySession(request, session))
     return this.#allow(request, need, this.#byConnection(request, isForAll))
@@ -179,7 +179,7 @@ export class Authenticator {
     return this.#byToken(request, { right: 'discover' }, token)
   }
 
-  /** Begins a session of the console. Null if the API is open, and needs none. Throws NOT_FORMED or TOO_MANY_ATTEMPTS. */
+  /** Starts a console session. Null if the API is open and needs no session. Throws NOT_FORMED or TOO_MANY_ATTEMPTS. */
   beginSession(subject: SessionSubject): SignedSession | null {
     if (this.#options.isOpen) return null
     const [caller, nowMs] = [callerNameOf(subject), this.#clock.monotonic()]
@@ -245,7 +245,7 @@ export class Authenticator {
   }
 
   #allow(request: RequestHead, need: Need, admitted: Admitted): Admitted | Promise<Admitted> {
-    // Must come first, so that the audit log can name refused callers.
+    // Must come first, so that the audit log can identify rejected callers.
     this.#note(request, admitted)
     const { caller, vouchedBy } = admitted
     const missing = missingRight(caller, need)
@@ -317,7 +317,7 @@ export class Authenticator {
       await this.#plane.readBarrier(TOKEN_CATCH_UP_MS_MAX)
     } catch (error) {
       if (!isRaftwayError(error)) throw error
-      // Without a leader, this node's data is all there is.
+      // Without a leader, only this node's local data is available.
     }
     const verified = verifyToken(this.#view, text, this.#clock.now(), null)
     if (!verified.ok) throw this.#failed(request, verified.reason)
@@ -362,7 +362,7 @@ export class Authenticator {
     throw new RaftwayError('NOT_FORMED', 'This node is still joining its cluster. Try again.')
   }
 
-  /** Admits somebody who has signed in to the console. */
+  /** Admits a user who has signed in to the console. */
   #bySession(request: RequestHead, signed: SignedSession): Admitted {
     const secret = this.#sessionSecret()
     const session = readSignedSession(signed, secret)
@@ -378,7 +378,7 @@ export class Authenticator {
     }
   }
 
-  /** A session has the current rights of its token. A login has those of a token with its role. */
+  /** A token session has the current rights of its token. An OpenID session has the rights of a token with the same role. */
   #signedIn(request: RequestHead, subject: SessionSubject, secret: string): Admitted {
     if (subject.type === 'login') {
       if (this.#options.hasOpenId !== true) throw sessionEnded()
@@ -415,7 +415,7 @@ export class Authenticator {
 
   #vouchedFor(request: RequestHead, header: string): Admitted | Promise<Admitted> {
     if (this.#options.isMutual !== true) {
-      // Without TLS the API is open: whoever may call it is an admin, and gains nothing by naming another caller.
+      // Without TLS the API is open: every caller is an admin, and gains nothing by impersonating another.
       this.#byConnection(request, false)
       const name = String(request.headers[FORWARDED_HEADER] ?? '').slice(0, HOST_CHARS_MAX)
       return this.#told(request, header, name)
@@ -432,7 +432,7 @@ export class Authenticator {
   }
 
   #failed(request: RequestHead, reason: TokenRefusal): RaftwayError {
-    // The secret was right, so this is no attempt to guess one.
+    // The secret was correct, so this is not a guessing attempt.
     if (reason === 'expired' || reason === 'revoked')
       return new RaftwayError('UNAUTHENTICATED', `${wordsFor(reason, null)}.`)
     const waitMs = this.#waitMs(request)

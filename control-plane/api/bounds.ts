@@ -12,11 +12,11 @@ const WATCHER_QUEUE_BYTES_MAX = 16 * 1024 * 1024
 const WATCHERS_MAX = 10_000
 /** Encoded changes in memory, so that a short reconnect needs no disk. */
 const RECENT_CHANGES_BYTES_MAX = 512 * 1024
-/** How long a watcher may receive nothing of its snapshot before it is disconnected. */
+/** How long a snapshot transfer may stall before the watcher is disconnected. */
 const WATCHER_STALL_MS_MAX = 30_000
 /** Cached text of changes while several watchers catch up. */
 const REPLAY_TEXT_BYTES_MAX = 16 * 1024 * 1024
-/** Revisions read from disk at once for that: some milliseconds of work. */
+/** Revisions read from disk in one step during a replay: a few milliseconds of work. */
 const REPLAY_REVISIONS = 64
 
 /** Limits of the API. Tests may use lower ones. */

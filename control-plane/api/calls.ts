@@ -109,7 +109,7 @@ export function localCall<C extends Contract>(contract: C, handler: Handler<C>):
   })
 }
 
-/** A call that is forwarded to the leader, and writes no definitions. */
+/** A call that is forwarded to the leader and writes no definitions. */
 export function leaderCall<C extends Contract>(contract: C, handler: Handler<C>): Call {
   return rawCall(contract, async (call) =>
     sendResponse(call.response, await runOnLeader(call, handler)),

@@ -45,12 +45,12 @@ export type ApiContext = {
   readonly readings: ReadingService
   readonly renewals: RenewalTable
   readonly metrics: Metrics
-  /** Null: people log in with tokens only. */
+  /** Null if users log in with tokens only. */
   readonly openId: OpenIdClient | null
   /** Whether the disk is so full that this node applies no writes. */
   readonly isDiskFull: () => boolean
   scrub(): ScrubReport
-  /** How many of the backups that the node makes by itself have failed. */
+  /** Number of failed automatic backups. */
   backupFailures(): number
   /**
    * The server is about to close. It reports that it is not ready and refuses new watches, but serves all other calls.

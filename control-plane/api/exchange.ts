@@ -3,10 +3,10 @@ import type { IncomingHttpHeaders } from 'node:http'
 import type { FastRequest, RemoteSocket } from './fast-path/request.ts'
 import type { FastResponse } from './fast-path/response.ts'
 
-/** A request in either form: the part that calls may use. */
+/** A request from either the web framework or the fast path. */
 export type ApiRequest = Request | FastRequest
 
-/** The response in either form. */
+/** A response of either the web framework or the fast path. */
 export type ApiResponse = Response | FastResponse
 
 /** The parts of a request that identify the caller and the call. */

@@ -7,7 +7,7 @@ import type { Call } from './calls.ts'
 import type { ApiContext } from './context.ts'
 import type { ApiTls } from './tls.ts'
 
-/** What an extension may use besides the API's context. */
+/** Dependencies of an extension, in addition to the API context. */
 export type ExtensionHost = {
   /** The extension's own options are under its name. */
   readonly options: CheckedServerOptions & Readonly<Record<string, unknown>>
@@ -38,7 +38,7 @@ export const NODE_EXTENSIONS = await Promise.all(
   EXTENSIONS.flatMap(({ name, node }) => node?.().then((part) => ({ name, ...part })) ?? []),
 )
 
-/** Starts all extensions. `stack` stops them, also those that had started before one failed. */
+/** Starts all extensions. `stack` stops them, including those that had started before one failed. */
 export async function startExtensions(
   api: ApiContext,
   host: ExtensionHost,

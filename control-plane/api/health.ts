@@ -9,7 +9,7 @@ import type { MetricsSource } from './metrics.ts'
 /** Calls for health, readiness and metrics. */
 export const HEALTH_CALLS: readonly Call[] = [
   localCall(NODE.getHealth, ({ api, response }) => {
-    // The console of another node may find out that this one responds, but cannot read what.
+    // The console of another node may detect that this one responds, but cannot read the response.
     response.setHeader('Cross-Origin-Resource-Policy', 'cross-origin')
     return { status: 'up', version: api.version } as const
   }),

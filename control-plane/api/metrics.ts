@@ -20,7 +20,7 @@ export type MetricsSource = {
   readonly deadMembersRemoved: number
   readonly alarms: number
   readonly scrub: ScrubReport
-  /** The backups that this node makes by itself. */
+  /** This node's automatic backups. */
   readonly backup: BackupReport | null
   readonly backupFailures: number
   readonly members: readonly {
@@ -191,7 +191,7 @@ function addLabelledGauges(registers: Registry[], read: () => MetricsSource): vo
   })
 }
 
-/** Absent on a node that makes no backups by itself, or leaves them to the leader. */
+/** Absent on a node that has no automatic backups, or leaves them to the leader. */
 function addBackupMetrics(registers: Registry[], read: () => MetricsSource): void {
   const last = new Gauge({
     name: 'raftway_backup_last_success_timestamp_seconds',

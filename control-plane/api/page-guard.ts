@@ -11,9 +11,8 @@ export type PageGuardOptions = {
 }
 
 /**
- * Detects calls from web pages of other origins, which must not use the API without a token. Browsers send
- * Sec-Fetch-Site and Origin with such calls. A page that directs its own name to this node (DNS rebinding) is
- * recognised by that name in the Host header.
+ * Detects calls from web pages of other origins, which must not use the API without a token. Browsers send Sec-Fetch-Site and Origin
+ * with such calls. A page that points its own host name to this node (DNS rebinding) is recognised by that name in the Host header.
  */
 export class PageGuard {
   readonly #isLoopback: boolean

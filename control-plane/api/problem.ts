@@ -70,7 +70,7 @@ export function asApiError(error: unknown): unknown {
   })
 }
 
-/** Logs errors of this node, but not errors of clients. */
+/** Logs server errors, but not client errors. */
 export function logFailure(logger: Logger, call: string, error: unknown): void {
   if (!isRaftwayError(error)) {
     const stack = error instanceof Error ? error.stack : undefined

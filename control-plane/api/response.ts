@@ -45,8 +45,8 @@ export type LongResponse = {
 }
 
 /**
- * Streams a long response with back-pressure, and lets other work run between pieces: a whole config may have tens of
- * megabytes. Resolves when everything was passed on, or when the client has disconnected.
+ * Streams a long response with back-pressure, and lets other work run between chunks: a whole config may have tens of megabytes.
+ * Resolves when everything was passed on, or when the client has disconnected.
  */
 export async function streamResponse(
   response: ServerResponse,

@@ -83,11 +83,11 @@ export type ApiOptions = {
   readonly scrub?: () => ScrubReport | null
   /** All options of the node, for extensions. */
   readonly node: ExtensionHost['options']
-  /** How many of the backups that the node makes by itself have failed. */
+  /** Number of failed automatic backups. */
   readonly backupFailures?: () => number
   /** The disk of the node's data. Without it, its metrics are missing. */
   readonly disk?: DiskSource & { readonly space: DiskRoom }
-  /** Where people log in to the console. Omitted: with tokens only. */
+  /** The OpenID provider for console logins. If omitted, users log in with tokens only. */
   readonly openId?: OpenIdOptions | null
 }
 
@@ -141,7 +141,7 @@ export async function startApi(options: ApiOptions): Promise<ApiServer> {
     takes: (request) => !api.isStopping() && calls.takes(request),
     serve: (request, response) => calls.serve(request, response),
     serveOther(request, response) {
-      // A client that reconnects for its next call finds another node. Other nodes find one by themselves.
+      // A client that reconnects for its next call finds another node. Other nodes find one on their own.
       if (api.isStopping() && !isForwarded(request)) response.shouldKeepAlive = false
       app(request, response)
     },
@@ -263,7 +263,7 @@ function createRoom(options: ApiOptions, guard: TargetGuard): Room {
   }
 }
 
-/** Everything that calls Webhooks. */
+/** Creates all Webhook event senders. */
 function webhookEvents(
   { sealKeys = [], ...options }: ApiOptions,
   room: { readonly guard: TargetGuard; readonly gateways: GatewayRegistry },
@@ -350,7 +350,7 @@ async function closeAll({
   await room.close()
 }
 
-/** The response for a request that the HTTP parser has refused. There is no response object for it. */
+/** The response for a request that the HTTP parser rejected. There is no response object for it. */
 function refusalOfMalformed(error: Error & { readonly code?: string }, revision: number): string {
   const document = problemOf(malformed(error.code))
   const text = JSON.stringify(document)

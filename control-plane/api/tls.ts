@@ -16,7 +16,7 @@ import type { RemoteSocket } from './fast-path/request.ts'
 /** Server name that nodes use to get each other's certificate of the cluster authority. */
 export const NODE_SERVER_NAME = 'node.raftway.internal'
 
-/** What the API needs for TLS. */
+/** TLS dependencies of the API. */
 export type ApiTls = {
   readonly credentials: NodeCredentials
   readonly revocations: Revocations
@@ -57,7 +57,7 @@ export function createTlsServer(options: ServerOptions, tls: ApiTls): Server {
       choose(null, createSecureContext({ ...credentials.pair, ca }))
     },
   })
-  // No refusal could reach the client after an error of TLS.
+  // After a TLS error, no error response can reach the client.
   server.on('secureConnection', closedOnError)
   const stop = (given ?? credentials).onRenewal(() => server.setSecureContext(context()))
   server.once('close', stop)
@@ -87,7 +87,7 @@ export class ClientCertificates {
     ]
   }
 
-  /** Follows the connections of a server until it closes. Must be called before other listeners are added. */
+  /** Tracks the connections of a server until it closes. Must be called before other listeners are added. */
   follow(server: Server): void {
     server.prependListener('secureConnection', (socket: TLSSocket) => this.#onConnection(socket))
     server.once('close', () => {
@@ -95,7 +95,7 @@ export class ClientCertificates {
     })
   }
 
-  /** What the peer of a connection has proved. A certificate that was revoked since no longer counts. */
+  /** The verified identity of a connection's peer. A certificate that has since been revoked is ignored. */
   proofOf(socket: RemoteSocket): Proof {
     const proof = this.#proofs.get(socket) ?? { type: 'no-certificate' }
     return proof.type === 'certificate' ? this.#recheck(proof) : proof

@@ -18,7 +18,7 @@ import { parseBody } from './bodies/body-syntax.ts'
 import { parseBodyOf } from './input.ts'
 import { readBody } from './bodies/body.ts'
 
-/** How long a write that waits for gateways asks other nodes for theirs. */
+/** How long a write that waits for gateways may spend querying other nodes for their gateways. */
 const GATEWAYS_ASK_MS_MAX = 1_000
 /** Parsing a larger body may cause a long garbage collection. */
 const LARGE_BODY_BYTES = 1024 * 1024
@@ -32,7 +32,7 @@ export type WritePlan<Body = Readonly<Record<string, unknown>>> = {
   readonly ifConfigRevision?: number | null | undefined
   /** Prefix of issue paths that the client does not know, such as `operations.0`. */
   readonly hiddenPath?: string
-  /** The call has checked what its caller may do. Omitted: the caller needs the right to write these definitions. */
+  /** The call has already authorized its caller. If omitted, the caller needs the right to write these definitions. */
   readonly isAllowed?: true
   readonly answer: (
     written: WriteResponse,
@@ -45,7 +45,7 @@ export type Planner<C extends Contract, Body = BodyOf<C>> = (
   body: Body,
 ) => WritePlan<ResponseOf<C>> | Promise<WritePlan<ResponseOf<C>>>
 
-/** The parts of the API that a write uses. */
+/** The dependencies of a write. */
 type WriteContext = {
   readonly plane: Pick<ControlPlane, 'write' | 'waitForRevision'> & {
     readonly state: Pick<StateReader, 'revision'>
@@ -79,8 +79,8 @@ export function writeCall<C extends WriteContract>(contract: C, plan: Planner<C>
 }
 
 /**
- * Serves a write from the request to the response. `plan` gets the body before validation. `subject` names the written
- * definition in the audit log; by default the response does.
+ * Serves a write from the request to the response. `plan` gets the body before validation. `subject` identifies the written definition
+ * in the audit log; by default the response does.
  */
 export async function runWrite<C extends WriteContract>(
   call: Incoming<C>,
@@ -135,9 +135,8 @@ export async function runWrite<C extends WriteContract>(
 }
 
 /**
- * Carries out a write, here or on the leader. Resolves when the write is visible on this node. Rejects with the errors
- * of `Forwarder`, `ControlPlane.write` and the plan. Rejects with TIMEOUT if the write succeeded but this node is too
- * far behind.
+ * Executes a write, here or on the leader. Resolves when the write is visible on this node. Rejects with the errors of `Forwarder`,
+ * `ControlPlane.write` and the plan. Rejects with TIMEOUT if the write succeeded but this node is too far behind.
  */
 export async function carryOutWrite(
   api: WriteContext,
@@ -181,7 +180,7 @@ async function writeHere(
     throw plan.hiddenPath === undefined ? error : withoutPath(error, plan.hiddenPath)
   }
   const answer = await plan.answer(written)
-  // A dry run creates no revision, so the response must not name the one that it would have created.
+  // A dry run creates no revision, so the response must not report the one that it would have created.
   return dryRun ? { ...answer, revision: api.plane.state.revision } : answer
 }
 
@@ -219,7 +218,7 @@ function kindsOf(action: WritePlan['action']): ReadonlySet<Kind> {
   }
 }
 
-/** An Api that adopts keys has Consumers created, with Plans of its choice. So its author must be allowed to create them. */
+/** An API that adopts keys creates Consumers with Plans of its choice, so its author must be allowed to create them. */
 function kindsWrittenBy(definition: DefinitionInput): readonly Kind[] {
   const { kind } = definition
   return adoptionsIn(definition).length === 0 ? [kind] : [kind, 'Consumer']

@@ -2,8 +2,8 @@
 type Clocks = { readonly now: () => number; readonly monotonic: () => number }
 
 /**
- * The time for decisions that cannot be undone. It follows a jump of the clock backwards at once, but a jump forwards
- * only after the jump has lasted for `confirmMs`. Read it regularly.
+ * The time for irreversible decisions. It follows a backward clock jump immediately, but a forward jump only after it has persisted
+ * for `confirmMs`. Read it regularly.
  */
 export class ConfirmedTime {
   readonly #clock: Clocks

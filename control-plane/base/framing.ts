@@ -42,7 +42,7 @@ export function sealFrame(type: number, frame: Uint8Array): void {
 }
 
 /**
- * Splits a byte stream into frames, however it is cut. A frame within one chunk is not copied. Otherwise each byte is
+ * Splits a byte stream into frames, regardless of chunk boundaries. A frame within one chunk is not copied. Otherwise each byte is
  * copied at most three times, however small the chunks are.
  */
 export class FrameDecoder {

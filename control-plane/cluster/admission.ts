@@ -10,7 +10,7 @@ export type Newcomer = {
   readonly name: string
   /** The node, as its connection identifies it. */
   readonly from: PeerIdentity
-  /** The node was a member before, lost its data, and wants its place back. */
+  /** The node was a member before, lost its data, and asks to rejoin. */
   readonly isReturning: boolean
 }
 

@@ -12,8 +12,8 @@ const AUTHORITY_RETRY_MS = 1_000
 const MEMBERS_LOOK_MS = 50
 
 /**
- * Requests the cluster authority from other members until one hands it over. A member that enrolled with a token needs
- * the authority to issue certificates as leader, and to renew its own. Returns a function that stops the requests.
+ * Requests the cluster authority from other members until one provides it. A member that enrolled with a token needs the authority to
+ * issue certificates as leader, and to renew its own. Returns a function that stops the requests.
  */
 export function seekAuthority(options: {
   readonly credentials: Credentials

@@ -26,7 +26,7 @@ export async function openBrowserPair(
     logger,
   }: { readonly files: CredentialFiles; readonly clock: Clock; readonly logger: Logger },
 ): Promise<KeyPair> {
-  // A damaged file is replaced: only the exceptions in browsers depend on it.
+  // A damaged file is replaced: only browsers' certificate exceptions depend on it.
   let pair = await files.readPair('browser.pem').catch(() => null)
   if (pair === null || !isUsable(pair, hosts, clock.now())) {
     pair = await createPair(hosts, clock.now())

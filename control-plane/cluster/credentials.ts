@@ -151,7 +151,7 @@ export class Credentials implements NodeCredentials {
     return this.#issuer?.seed ?? null
   }
 
-  /** Why others refuse the current certificate now; null if it is valid. */
+  /** Why peers reject the current certificate; null if it is valid. */
   fault(): string | null {
     return validityFault(this.#held.certificate, this.#options.clock.now())
   }
@@ -249,7 +249,7 @@ export class Credentials implements NodeCredentials {
   }
 }
 
-/** After two thirds of the lifetime, and before its start. */
+/** Due after two thirds of the lifetime, and before the certificate becomes valid. */
 function isDue({ certificate, identity }: Held, nowMs: number): boolean {
   const validFromMs = certificate.validFromDate.getTime()
   const issuedMs = validFromMs + CERTIFICATE_BACKDATE_MS

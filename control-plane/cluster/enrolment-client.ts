@@ -25,9 +25,9 @@ export type EnrolmentClientOptions = {
   readonly token: TokenText | null
   /** Peer addresses. */
   readonly join: readonly string[]
-  /** Resolves host names, in every round. */
+  /** Resolves host names again in every round. */
   readonly lookup: Lookup | null
-  /** The node is in no cluster yet. */
+  /** The node does not belong to a cluster yet. */
   readonly isFresh: boolean
   /** Whether a node that is its cluster's only member may create an authority, if it has none. */
   readonly mayCreateAuthority: boolean
@@ -119,7 +119,7 @@ async function foundWith(token: TokenText, options: EnrolmentClientOptions): Pro
   return Credentials.own(authority, subject, credentialsOptions)
 }
 
-/** Asks the members in turn for a certificate until one issues or refuses it, for at most ENROL_MS_MAX. */
+/** Requests a certificate from each member in turn until one issues or refuses it, for at most ENROL_MS_MAX. */
 async function enrol(token: TokenText, options: EnrolmentClientOptions): Promise<Credentials> {
   const { subject, credentialsOptions, join } = options
   if (token.fingerprint === '') {
@@ -193,7 +193,7 @@ async function requestFromMembers(
   let last = new RaftwayError('PEER_UNREACHABLE', 'nobody was asked')
   let isHopeless = true
   const asked = [...join]
-  // A follower names the leader. Each member is asked once per round.
+  // A follower returns the leader's address. Each member is queried once per round.
   for (let i = 0; i < asked.length && i < 2 * join.length; i++) {
     try {
       const answer = await call(asked[i] ?? '', { type: 'enrol', body }, ENROL_CALL_MS_MAX)
@@ -224,10 +224,7 @@ function isFinal(error: RaftwayError): boolean {
   )
 }
 
-/**
- * Stores the key before the first request. If the response is lost, the node asks again with the same key, and the
- * token counts one use.
- */
+/** Stores the key before the first request. If the response is lost, the node retries with the same key, and the token counts one use. */
 async function enrolmentKey(files: CredentialsOptions['files']): Promise<KeyObject> {
   const kept = await files.readPair()
   try {

@@ -126,8 +126,8 @@ export class EnrolmentService {
   }
 
   /**
-   * Refuses the name or number of an existing member, and refuses removed members. Names and numbers are public. So a
-   * member whose certificate has expired must prove itself with the key that it enrolled with.
+   * Refuses the name or number of an existing member, and refuses removed members. Names and numbers are public. So a member whose
+   * certificate has expired must authenticate with the key that it enrolled with.
    */
   #checkMember({ name, nodeId, key }: TokenUse & { readonly nodeId: number }): void {
     const { state } = this.#options.plane

@@ -37,7 +37,7 @@ export const formationStateSchema = z.discriminatedUnion('type', [
 export type Proposal = z.infer<typeof proposalSchema>
 
 /**
- * The progress of a node that has no data yet. Every state is on disk before other nodes learn of it.
+ * The progress of a node that has no data yet. Every state is on disk before it is reported to other nodes.
  *
  *   fresh ──► promised ──► founded        promised: bound to one proposal, its own or another node's
  *     │ ▲────────╯                        joining:  has asked to join. It may already be a member without knowing it,

@@ -60,9 +60,8 @@ const KEY = 'forming'
 const NOTHING_SEEN: View = { expect: null, list: new Map(), sees: [], hasCluster: false }
 
 /**
- * Holds the formation state of a node without a cluster. It makes one decision at a time, and stores every change
- * before other nodes learn of it. Answers `hello`, `form-propose`, `form-commit` and `invite`. All other calls get
- * NOT_FORMED.
+ * Holds the formation state of a node without a cluster. It makes one decision at a time, and stores every change before reporting it
+ * to other nodes. Answers `hello`, `form-propose`, `form-commit` and `invite`. All other calls get NOT_FORMED.
  */
 export class FormingResponder {
   readonly #self: () => NodeAddress

@@ -23,7 +23,7 @@ import { Survey, type Round, type SurveyResponse } from './survey.ts'
 const FORM_POLL_MS = 100
 const FORM_JOIN_MS_MAX = 10_000
 const FORM_RETRY_MS_MAX = 5_000
-/** If not every founder responds to a proposal in this time, it is dropped and the node asks others. */
+/** If not every founder responds to a proposal in this time, it is dropped and the node tries others. */
 const FORM_PROPOSAL_MS_MAX = 10_000
 
 export { FormingResponder } from './forming-responder.ts'
@@ -35,7 +35,7 @@ export type FormingOptions = {
   readonly join: readonly string[]
   /** Resolves the join list, in every round; null if all entries are addresses. */
   readonly lookup: Lookup | null
-  /** The member id that this node had before it lost its data. It asks for that member's place. */
+  /** The member id that this node had before it lost its data. It asks to replace that member. */
   readonly replaces?: NodeId
   /** Number of nodes that found the cluster. Null to only join, or to found alone without a join list. */
   readonly expect: number | null
@@ -47,19 +47,19 @@ export type FormingOptions = {
 }
 
 /**
- * Finds a cluster for a node without data. It founds one with other nodes or joins one. Without a join list it founds
- * one alone. Retries until it succeeds. Rejects with STOPPING when aborted, and if the notes cannot be written. The
- * result is durable: after a crash it resolves with the same result.
+ * Finds a cluster for a node without data. It founds one with other nodes or joins one. Without a join list it founds one alone.
+ * Retries until it succeeds. Rejects with STOPPING when aborted, and if the notes cannot be written. The result is durable: after a
+ * crash it resolves with the same result.
  *
- * Founding is a two-phase commit. The proposer is the lowest id of N free nodes that see each other. It binds itself to
- * a proposal and asks the others to do the same. Once all N are bound, it founds the cluster. The others follow when
- * the proposer tells them, or when they meet a node of that cluster.
+ * Founding is a two-phase commit. The proposer is the lowest id of N free nodes that see each other. It binds itself to a proposal and
+ * asks the others to do the same. Once all N are bound, it founds the cluster. The others follow when the proposer notifies them, or
+ * when they contact a node of that cluster.
  *
- * No node is in two clusters. It is bound to one at a time, on disk before other nodes learn of it. The binding is
- * permanent once the node has founded, joined, or asked to join.
+ * No node is in two clusters. It is bound to one at a time, on disk before other nodes learn of it. The binding is permanent once the
+ * node has founded, joined, or asked to join.
  *
- * No two clusters arise from one join list. Founders are more than half of it, so any two sets of founders share a node
- * (`mayFound`), and that node is bound to one of them at a time.
+ * No two clusters arise from one join list. Founders are more than half of it, so any two sets of founders share a node (`mayFound`),
+ * and that node is bound to one of them at a time.
  *
  * A node is released only when the proposed cluster can never exist:
  *
@@ -67,12 +67,12 @@ export type FormingOptions = {
  * - the proposer never founds a proposal that it has released
  * - a bound node learns of the release from the proposer itself, by a request sent after the node was bound
  *
- * Lost, late and repeated messages are harmless. An agreement counts only for the attempt that asked for it. A late
- * proposal binds a node only until it asks the proposer again.
+ * Lost, late and repeated messages are harmless. An agreement counts only for the attempt that asked for it. A late proposal binds a
+ * node only until it asks the proposer again.
  *
- * The price is that of every two-phase commit: while the proposer of an unfinished proposal is down, the bound nodes
- * wait for it. If its disk is lost, another node answers in its place. When the others see that no founder has founded
- * anything, they release the proposal.
+ * The price is that of every two-phase commit: while the proposer of an unfinished proposal is down, the bound nodes wait for it. If
+ * its disk is lost, another node responds at its address. When the others see that no founder has founded anything, they release the
+ * proposal.
  */
 export async function formOrJoin(options: FormingOptions): Promise<Formation> {
   const { responder, join, expect, signal, random } = options
@@ -127,7 +127,7 @@ class Search {
     else if ((await responder.state()) === state) await this.#begin(round)
   }
 
-  /** Waits for `ms`, or until there is news or the search is aborted. */
+  /** Waits for `ms`, or until something changes or the search is aborted. */
   pause(ms: number): Promise<void> {
     const { clock, responder, signal } = this.#options
     return new Promise((resolve) => {
@@ -188,7 +188,7 @@ class Search {
     await this.#drive(state)
   }
 
-  /** For a node bound to a proposal: finds out what became of it. */
+  /** For a node bound to a proposal: determines its outcome. */
   async #settle(promise: Promised, round: Round): Promise<void> {
     const { responder, logger } = this.#options
     const { clusterId, proposer, founders } = promise
@@ -247,7 +247,7 @@ class Search {
     }
   }
 
-  /** Best effort: a founder that misses this message meets a node of the cluster later. */
+  /** Best effort: a founder that misses this message contacts a node of the cluster later. */
   async #tell(founder: NodeAddress, clusterId: string): Promise<void> {
     const { call, logger } = this.#options
     const note = { type: 'form-commit', body: { clusterId } }

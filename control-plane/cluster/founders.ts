@@ -46,7 +46,7 @@ export function listSize(list: JoinList): number {
   return list.size - answered.length + new Set(answered).size
 }
 
-/** Number of nodes that a node knows: those in its list, and itself. */
+/** Number of nodes known to a node: those in its list, and itself. */
 function boxes(list: JoinList, self: NodeId, known: readonly NodeAddress[]): number {
   const own = known.find(({ id }) => id === self)
   const isNamed = own !== undefined && isListed(own, list)

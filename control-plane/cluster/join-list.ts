@@ -2,7 +2,7 @@ import { describeError } from '../../shared/errors.ts'
 import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { HostPort, Lookup } from '../ports.ts'
 
-/** The addresses behind a join list at this moment. */
+/** The addresses that a join list currently resolves to. */
 export type Expansion = {
   /** Peer addresses as `HOST:PORT` without duplicates, by the entry that they come from. */
   readonly peers: ReadonlyMap<string, readonly string[]>
@@ -20,7 +20,7 @@ function serviceOf(entry: string): string | null {
 }
 
 /**
- * Resolves every entry of a join list. A host name gives all its addresses, a service all addresses of all its hosts.
+ * Resolves every entry of a join list. A host name resolves to all its addresses, and a service to all addresses of all its hosts.
  * Without `lookup`, each entry is used as it is. Never rejects.
  */
 export async function expandJoin(

@@ -6,14 +6,14 @@ import { enrolmentSchema, type EnrolmentResponse, type EnrolmentService } from '
 
 export const ENROL_CALL_MS_MAX = 10_000
 
-/** The request of a node without a certificate. The member responds with an EnrolmentResponse, or names the leader. */
+/** The request of a node without a certificate. The member responds with an EnrolmentResponse, or with the leader's address. */
 const enrolCallSchema = z.strictObject({ token: z.string().max(1_024), request: enrolmentSchema })
 
 export type Referral = { readonly leader: string }
 
 export const referralSchema = z.object({ leader: z.string().min(1).max(300) })
 
-/** Verifies a token. Returns its name and role, or a reason for people. */
+/** Verifies a token. Returns its name and role, or a human-readable reason. */
 export type VerifyToken = (
   text: string,
 ) => { readonly ok: true; readonly name: string; readonly role: string } | RefusedToken
@@ -63,9 +63,8 @@ export const AUTHORITY_CALL = 'authority'
 export const authorityResponseSchema = z.object({ seed: z.string().length(43) })
 
 /**
- * Gives the authority's seed to a member, so that it can issue certificates as leader. The caller must ensure that the
- * connection uses mutual TLS. Throws PEER_REFUSED if the sender is not a member (yet), and NOT_FORMED if this node has
- * no seed.
+ * Sends the authority's seed to a member, so that it can issue certificates as leader. The caller must ensure that the connection uses
+ * mutual TLS. Throws PEER_REFUSED if the sender is not a member (yet), and NOT_FORMED if this node has no seed.
  */
 export function handOverAuthority(
   from: PeerIdentity,

@@ -2,7 +2,7 @@ import { openSecret, sealSecret, type SealKeys } from '../../shared/definitions/
 import { RaftwayError } from '../../shared/errors.ts'
 import type { SeedSeal } from './credential-files.ts'
 
-/** The place that the sealed seed is bound to. */
+/** The location that the sealed seed is bound to. */
 const PLACE = { kind: 'Node', name: 'authority', path: 'seed' } as const
 
 /**

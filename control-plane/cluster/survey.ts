@@ -13,7 +13,7 @@ const SILENT_ROUNDS_MAX = 50
 export type SurveyResponse = {
   readonly id: NodeId
   readonly name: string
-  /** The address that was asked. */
+  /** The address that was queried. */
   readonly asked: string
   /** The cluster that the node belongs to, or null. */
   readonly clusterId: string | null
@@ -63,13 +63,13 @@ export class Survey {
     return this.#list
   }
 
-  /** Whether the join list names only this node. */
+  /** Whether the join list contains only this node. */
   get isAlone(): boolean {
     const { id, peer } = this.#responder.self
     return [...this.#list].every(([entry, meant]) => meant === id || entry === peer)
   }
 
-  /** Asks all known nodes and those at `further` in parallel. All requests are sent after this call began. */
+  /** Queries all known nodes and those at `further` in parallel. All requests are sent after this call began. */
   async ask(further: readonly string[]): Promise<Round> {
     const { self, callers } = this.#responder
     const silent = new Map<string, string>()
@@ -93,7 +93,7 @@ export class Survey {
     for (const sighting of answers) {
       if (sighting === null) continue
       if (this.#list.has(sighting.asked)) this.#list.set(sighting.asked, sighting.id)
-      // A node with two addresses counts once. If one of its responses names a cluster, that response counts.
+      // A node with two addresses counts once. If one of its responses reports a cluster, that response wins.
       const isOlder = (sightings.get(sighting.id)?.clusterId ?? null) !== null
       if (sighting.id !== self.id && !isOlder) sightings.set(sighting.id, sighting)
     }

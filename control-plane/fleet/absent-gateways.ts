@@ -1,10 +1,7 @@
 import { GATEWAYS_MAX } from '../../shared/limits.ts'
 import type { GatewayStatus } from '../ports.ts'
 
-/**
- * Several nodes report the same disconnect, each a little later. Only a report that is newer by more than this counts
- * as news.
- */
+/** Several nodes report the same disconnect, each a little later. Only a report that is newer by more than this counts as an update. */
 const NEWS_MS = 10_000
 
 type Absent = { readonly status: GatewayStatus; readonly heardAt: number }
@@ -27,8 +24,8 @@ export class AbsentGateways {
   }
 
   /**
-   * Records a status that another node remembers. The age of such a status varies slightly with each message, so a
-   * repetition must not count as news.
+   * Records a status that another node remembers. The age of such a status varies slightly with each message, so a repetition must not
+   * count as an update.
    */
   noteReported(status: GatewayStatus, heardAt: number): void {
     const known = this.#known.get(status.name)
@@ -51,7 +48,7 @@ export class AbsentGateways {
     return [...this.#known.values()].map((known) => statusAt(known, now))
   }
 
-  /** Drops gateways that were last heard longer ago than `keptMs`. */
+  /** Drops gateways that were last seen more than `keptMs` ago. */
   sweep(now: number, keptMs: number): void {
     for (const [name, { heardAt }] of this.#known) {
       if (now - heardAt > keptMs) this.#known.delete(name)

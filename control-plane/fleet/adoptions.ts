@@ -13,9 +13,9 @@ const ADOPTED_CONSUMERS_MAX = 200_000
 const HASH_CHARS = 32
 
 /**
- * Stores a key that an old gateway accepts. Gateways may write no definitions, so this creates nothing but a Consumer for
- * one key, with the Plans in `key-auth.adopt` of the Api, and only until the time given there. Call it on the leader.
- * Returns the revision from which gateways know the key, or null if it was revoked.
+ * Stores a key that an old gateway accepts. Gateways may not write definitions, so this only creates a Consumer for one key, with the
+ * Plans in `key-auth.adopt` of the API, and only until the time given there. Call it on the leader. Returns the revision from which
+ * gateways know the key, or null if it was revoked.
  */
 export async function adoptKey(
   { plane, clock }: { readonly plane: ControlPlane; readonly clock: Clock },
@@ -51,20 +51,20 @@ export async function adoptKey(
     })
     return revision
   } catch (error) {
-    // Somebody imported the key meanwhile.
+    // The key was imported in the meantime.
     if (isTaken(error)) return plane.state.revision
     throw error
   }
 }
 
-/** Returns the spec of the Consumer. Throws FORBIDDEN if no `key-auth` of the Api adopts keys from this address now. */
+/** Returns the spec of the Consumer. Throws FORBIDDEN if no `key-auth` of the API adopts keys from this address now. */
 function adoptedSpec(
   state: Pick<StateReader, 'get'>,
   { api, url, hash, lastFour }: Adoption,
   nowMs: number,
 ): object {
   const definitions = [state.get('Api', api), state.get('Defaults', 'default')]
-  // Defaults apply to an Api only.
+  // Defaults apply only to an API.
   const [own] = definitions
   const all =
     own === undefined ? [] : definitions.flatMap((each) => (each ? adoptionsIn(each) : []))
@@ -75,7 +75,7 @@ function adoptedSpec(
   }
   return {
     ...(plans === undefined ? {} : { plans }),
-    // The old gateway has checked it, if anybody did.
+    // Any verification was done by the old gateway.
     ...(options?.emailVerified === undefined ? {} : { emailVerified: true }),
     credentials: {
       keys: [{ name: 'adopted', hash, ...(lastFour === undefined ? {} : { lastFour }) }],
@@ -103,7 +103,7 @@ function isTaken(error: unknown): boolean {
   )
 }
 
-/** Throws if the cluster has ADOPTED_CONSUMERS_MAX of them. */
+/** Throws if the cluster has ADOPTED_CONSUMERS_MAX adopted Consumers. */
 function checkRoom(state: Pick<StateReader, 'view'>): void {
   const consumers = state.view('Consumer')
   const count = placeOf(consumers, `${ADOPTED_PREFIX}~`) - placeOf(consumers, ADOPTED_PREFIX)
@@ -112,7 +112,7 @@ function checkRoom(state: Pick<StateReader, 'view'>): void {
   throw new RaftwayError('FORBIDDEN', detail)
 }
 
-/** Returns how many names come before a text. They are sorted. */
+/** Returns how many of the sorted names precede `text`. */
 function placeOf(view: SnapshotView, text: string): number {
   let [from, to] = [0, view.count]
   while (from < to) {

@@ -24,7 +24,7 @@ type Dependencies = {
   readonly readings: ReadingService
 }
 
-/** Returns the quotas and rate limits of a Consumer, and their usage. Omits Apis that the caller may not see. Rejects with OVERLOADED. */
+/** Returns the quotas and rate limits of a Consumer, and their usage. Omits APIs that the caller may not see. Rejects with OVERLOADED. */
 export async function consumerUsage(
   api: Dependencies,
   consumer: Consumer,
@@ -122,7 +122,7 @@ function countedOf({ name, limit, windowMs, algorithm, burst, by, scope }: RateL
   return { name, limit, windowMs, algorithm, burst, by, scope }
 }
 
-/** Null if the usage cannot be determined. `first`: index of the limit's first counter in the question. */
+/** Null if the usage cannot be determined. `first`: index of the limit's first counter in the request. */
 function usageOf(
   { limit, counters }: HeldLimit,
   first: number,
@@ -155,7 +155,7 @@ function newestOf(items: readonly UsageItem[]): readonly UsageItem[] {
 }
 
 function limitItem({ limit, from, bucket }: HeldLimit, usage: readonly UsageItem[] | null): Limit {
-  // Does not show who else is exempt from the limit.
+  // Does not reveal which other Consumers are exempt from the limit.
   const { exempt: _, bucket: __, ...told } = limit
   return { ...told, ...(bucket === EVERYWHERE ? {} : { bucket }), from, usage }
 }

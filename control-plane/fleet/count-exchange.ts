@@ -9,7 +9,7 @@ import type { Clock } from '../clock.ts'
 import type { ControlPlane } from '../ports.ts'
 import { CountRounds, type RoundPosition } from './count-rounds.ts'
 
-/** Bytes of shared counts that a node sends to its gateways in a second. Beyond this, it sends them less often. */
+/** Bytes of shared counts that a node sends to its gateways per second. Beyond this, it sends them less often. */
 const COUNTS_BYTES_PER_SECOND_MAX = 64 * 1024 * 1024
 /** The same for the number of messages. Even the smallest one costs a write, and with TLS a record. */
 const COUNTS_LINES_PER_SECOND_MAX = 6_000
@@ -31,7 +31,7 @@ type Polling = Listening & { position: RoundPosition; askedMs: number }
 /** Writes one line in two parts. Other gateways share `rest`. Returns false if the gateway is too slow to get it. */
 type SendLine = (head: string, rest: Buffer) => boolean
 
-/** A gateway with a link. Of its `notices`, closed rounds hold the first `closedNotices`. */
+/** A gateway with a link. The first `closedNotices` of its `notices` are in closed rounds. */
 type Subscriber = Listening & {
   readonly send: SendLine
   askedMs: number
@@ -39,15 +39,15 @@ type Subscriber = Listening & {
   closedNotices: number
 }
 
-/** The counts of one link. `add` takes a notice of the gateway. */
+/** The counts of one link. `add` records a notice from the gateway. */
 export type CountSubscription = { add(counts: readonly Counted[]): void; end(): void }
 
 /**
- * Exchanges the counts of cluster-wide limits between gateways. The node adds all counts to one sum. It encodes that sum
- * once a round and sends it to every gateway with a link. Other gateways poll.
+ * Exchanges the counts of cluster-wide limits between gateways. The node adds all counts to one sum. It encodes that sum once per
+ * round and sends it to every gateway with a link. Other gateways poll.
  *
- * The counts stay in memory and never go into the log. If a node stops, the counts that it has not passed on are lost,
- * which never refuses a request wrongly. Ended sessions are remembered, and also sent to gateways that connect later.
+ * The counts stay in memory and are never written to the log. If a node stops, the counts that it has not passed on are lost, which
+ * never causes a request to be rejected wrongly. Ended sessions are remembered, and also sent to gateways that connect later.
  */
 export class CountExchange {
   readonly #options: CountExchangeOptions
@@ -121,7 +121,7 @@ export class CountExchange {
     return counts
   }
 
-  /** Starts again regularly, so that lost messages are repeated. */
+  /** Restarts from the beginning periodically, so that lost messages are resent. */
   #rewind(listening: Listening, nowMs: number): void {
     if (nowMs - listening.beganMs < ENDED_SESSIONS_AGAIN_MS) return
     listening.next = 0
@@ -181,7 +181,7 @@ export class CountExchange {
     return Buffer.from(`${JSON.stringify(body)}}\n`)
   }
 
-  /** The same in the whole cluster, but secret, so that nobody can choose keys that collide. */
+  /** The same in the whole cluster, but secret, so that clients cannot choose keys that collide. */
   #seed(): [number, number] | null {
     const secret = this.#options.plane.state.access?.clusterSecret
     if (secret === undefined) return null

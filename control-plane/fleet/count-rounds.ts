@@ -9,7 +9,7 @@ export type RoundPosition = { readonly round: number; readonly known: readonly C
 /** The counts of all gateways, summed up by round. A count is added once, however many gateways read it. */
 export class CountRounds {
   readonly #open = new CountSum()
-  /** Oldest first. The last one has the number before that of the open round. */
+  /** Oldest first. The last one directly precedes the open round. */
   readonly #closed: (readonly Counted[])[] = []
   #closedCounts = 0
   #round = 0
@@ -18,12 +18,12 @@ export class CountRounds {
     for (const counted of counts) this.#open.add(counted)
   }
 
-  /** The position of a gateway that knows everything so far. */
+  /** The position of a gateway that has received all counts so far. */
   position(): RoundPosition {
     return { round: this.#round, known: this.#open.copy() }
   }
 
-  /** The counts since a position, as far as they are kept. */
+  /** The counts since a position, if they are still stored. */
   since({ round, known }: RoundPosition): CountSum {
     const sum = new CountSum()
     const first = this.#closed.length - (this.#round - round)

@@ -8,7 +8,7 @@ import { FleetPoster, type PosterOptions } from './fleet-poster.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 import { nextMemory, type Delivered } from './next-memory.ts'
 
-/** How often the leader looks for them, and how many looks in a row must find a member or gateway silent. */
+/** How often the leader checks the fleet, and how many consecutive checks must find a member or gateway silent. */
 const FLEET_LOOK_MS = 500
 
 const NOTHING: Delivered = { ids: new Set(), revision: 0, dropped: 0 }
@@ -28,14 +28,14 @@ type Proposal = {
 }
 
 /**
- * Tells Webhooks what happens to the fleet, on the leader. An event is first committed with its id, and then sent until
- * the Webhook has received it. So the next leader sends it again with the same id, unless it knows that it was received.
+ * Sends fleet events to Webhooks, on the leader. An event is first committed with its id, and then sent until the Webhook has received
+ * it. The next leader therefore resends it with the same id, unless it knows that it was delivered.
  */
 export class FleetEvents {
   readonly #options: FleetEventsOptions
   readonly #stop: () => void
   readonly #posters = new Map<string, FleetPoster>()
-  /** Null while this node does not lead, or no Webhook asks for these events. */
+  /** Null while this node is not the leader, or no Webhook subscribes to these events. */
   #observer: FleetObserver | null = null
   #proposal: Proposal | null = null
 
@@ -96,7 +96,7 @@ export class FleetEvents {
     this.#proposal = { version: next.version, term, delivered }
   }
 
-  /** Whether a proposed memory may still be committed. Settles one that was. */
+  /** Whether a proposed `FleetMemory` may still be committed. Settles one that has been committed. */
   #isProposing(memory: FleetMemory | null, term: number): boolean {
     const proposal = this.#proposal
     if (proposal === null) return false

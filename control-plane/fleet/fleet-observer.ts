@@ -4,7 +4,7 @@ import type { GatewayRegistry } from './gateway-registry.ts'
 import type { FleetView, Seen } from './next-memory.ts'
 
 const FLEET_LOOKS_LOST = 10
-/** A gateway is behind if it lacks the revision of this many looks ago. */
+/** A gateway is behind if it lacks the revision from this many checks ago. */
 const FLEET_LOOKS_BEHIND = 20
 
 type ObserverOptions = {
@@ -13,14 +13,14 @@ type ObserverOptions = {
 }
 
 /**
- * Finds members and gateways with a problem. Counts consecutive looks instead of time, so that a node that was frozen
- * does not report all others.
+ * Detects unhealthy members and gateways. Counts consecutive checks instead of time, so that a node that was frozen does not report
+ * all the others.
  */
 export class FleetObserver {
   readonly #options: ObserverOptions
-  /** How many looks in a row found a member or gateway silent. */
+  /** Number of consecutive checks that found a member or gateway silent. */
   #silent: ReadonlyMap<string, number> = new Map()
-  /** The config revision at the last looks, oldest first. */
+  /** The config revision at the most recent checks, oldest first. */
   #revisions: readonly number[] = []
 
   constructor(options: ObserverOptions) {
@@ -36,7 +36,7 @@ export class FleetObserver {
       return looks
     }
     const { members } = plane.status()
-    // One that has stopped in order is no problem.
+    // A gateway that shut down cleanly is not a problem.
     const running = gateways
       .list()
       .flatMap(({ status }) => (status.gone === undefined ? [status] : []))
@@ -59,7 +59,7 @@ export class FleetObserver {
     return seen
   }
 
-  /** Whether a gateway lacks a revision that is some seconds old. */
+  /** Whether a gateway lacks a revision that is several seconds old. */
   #lagOf({ report }: GatewayStatus): 'behind' | null | undefined {
     const [old] = this.#revisions
     if (report === null || old === undefined) return undefined

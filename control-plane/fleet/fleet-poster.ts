@@ -9,7 +9,7 @@ import type { ControlPlane, FleetEvent, FleetMemory, HistoryRecord } from '../po
 import { authorizationOf } from './webhook-secret.ts'
 import { idOf, type Delivered } from './next-memory.ts'
 
-/** Changes of the config in one call of a Webhook, and definitions named in one of them. */
+/** Maximum config changes per Webhook call, and definitions listed per change. */
 const FLEET_CHANGES_MAX = 20
 const FLEET_CHANGES_NAMED_MAX = 50
 
@@ -22,8 +22,8 @@ export type PosterOptions = {
 }
 
 /**
- * Sends events of the fleet to one Webhook, one call at a time. Repeats a failed call, with growing pauses, until it
- * succeeds. Events of definitions are read from the history, so they need no room while they wait.
+ * Sends fleet events to one Webhook, one call at a time. Retries a failed call with backoff until it succeeds. Definition events are
+ * read from the history, so they use no space while they are pending.
  */
 export class FleetPoster {
   readonly #name: string
@@ -40,18 +40,18 @@ export class FleetPoster {
     this.#options = options
   }
 
-  /** What the Webhook has received since the memory was last replaced. */
+  /** What the Webhook has received since the `FleetMemory` was last replaced. */
   get delivered(): Delivered {
     return { ids: this.#ids, revision: this.#revision, dropped: this.#dropped }
   }
 
-  /** The memory contains now what was delivered up to `then`. */
+  /** The `FleetMemory` now records the deliveries up to `then`. */
   settle(then: Delivered): void {
     this.#ids = new Set([...this.#ids].filter((id) => !then.ids.has(id)))
     this.#dropped -= then.dropped
   }
 
-  /** Sends what waits for the Webhook, if no call runs. */
+  /** Sends the Webhook's pending events, unless a call is in flight. */
   wake(spec: WebhookSpec, memory: FleetMemory): void {
     if (this.#isPosting || this.#options.clock.monotonic() < this.#retryAtMs) return
     const events = memory.waiting
@@ -101,7 +101,7 @@ export class FleetPoster {
     }
   }
 
-  /** The next changes of definitions, as events. History that is gone counts as dropped. */
+  /** The next definition changes, as events. Compacted history counts as dropped. */
   async #changesOf({ after, upTo }: { readonly after: number; readonly upTo: number }): Promise<{
     readonly events: readonly FleetEvent[]
     readonly upTo: number

@@ -4,7 +4,7 @@ import type { GatewayRegistry } from './gateway-registry.ts'
 const LOOK_MS = 1_000
 /** A node redirects gateways only if it has more than this multiple of its share. */
 const SHARE_MAX = 1.1
-/** Part of the surplus that is redirected per check, so that not all gateways reconnect and read the config at once. */
+/** Fraction of the surplus that is redirected per check, so that not all gateways reconnect and read the config at once. */
 const SENT_PART = 1 / 5
 
 type GatewayBalanceOptions = {
@@ -13,8 +13,8 @@ type GatewayBalanceOptions = {
 }
 
 /**
- * Distributes gateways evenly over the nodes. After a rolling restart, most of them are connected to the nodes that
- * restarted first. A node with too many asks some of them to move. Each one moves if it knows a node with room.
+ * Distributes gateways evenly over the nodes. After a rolling restart, most of them are connected to the nodes that restarted first. A
+ * node with too many asks some of them to move. Each one moves if it knows a node with spare capacity.
  */
 export class GatewayBalance {
   readonly #gateways: GatewayBalanceOptions['gateways']

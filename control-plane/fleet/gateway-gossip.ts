@@ -7,10 +7,10 @@ const GATEWAYS_PUBLISH_MS_MIN = 10
 /** The time between two notes grows with the number of gateways, in milliseconds for each. */
 const LIST_MS_EACH = 1 / 10
 const NEWS_MS_EACH = 1 / 100
-/** How long a report without any change may wait for a note. Nobody waits for it. */
+/** How long an unchanged report may be delayed until the next note. No caller waits for it. */
 const UNCHANGED_MS = 1_000
 
-/** The gateways that a node tells the others about, and where it puts what they tell. */
+/** Supplies the gateways that a node publishes, and receives those that other nodes publish. */
 export type GossipSource = {
   readonly plane: Pick<ControlPlane, 'gateways'>
   /** Number of gateways of this node. */
@@ -19,17 +19,17 @@ export type GossipSource = {
   /** One entry of `list`, or null. */
   entry(name: string): GatewayStatus | null
   onList(node: string, gateways: readonly GatewayStatus[]): void
-  /** Returns false if the news builds on something that this node does not know. */
+  /** Returns false if the delta is based on a state that this node does not have. */
   onNews(node: string, news: GatewayNews): boolean
 }
 
 /**
- * Tells other nodes about the gateways of this one. It sends what has changed at once, and the whole list rarely: every
- * few seconds, and when a node has missed news.
+ * Publishes this node's gateways to the other nodes. Sends deltas immediately, and the full list only every few seconds, or when a
+ * node has missed a delta.
  */
 export class GatewayGossip {
   readonly #source: GossipSource
-  /** The sequence number of each node's last news. */
+  /** The sequence number of each node's last delta. */
   readonly #heard = new Map<string, number>()
   readonly #changed = new Set<string>()
   readonly #progressed = new Map<string, Progress>()
@@ -52,7 +52,7 @@ export class GatewayGossip {
     ]
   }
 
-  /** Anything about this gateway may have changed. */
+  /** Any field of this gateway may have changed. */
   changed(name: string): void {
     this.#changed.add(name)
     this.#progressed.delete(name)
@@ -126,7 +126,7 @@ export class GatewayGossip {
     this.#progressed.clear()
   }
 
-  /** Groups neighbours with the same progress. After a change, nearly all gateways have the same. */
+  /** Groups adjacent gateways with the same progress. After a change, nearly all have the same progress. */
   #progress(): GatewayNews['progressed'] {
     const groups: { readonly progress: Progress; readonly names: string[] }[] = []
     for (const [name, progress] of this.#progressed) {

@@ -9,7 +9,7 @@ import { GatewayGossip } from './gateway-gossip.ts'
 
 /** If a node publishes nothing for this long, its gateways count as disconnected. */
 const GATEWAYS_NODE_SILENT_MS = 15_000
-/** A gateway that did not move may know no other node, so it is not asked again for this time. */
+/** A gateway that did not move may know no other node, so it is not asked again for this long. */
 const SENT_ON_AGAIN_MS = 60_000
 const CROWDED = encodeLine({ type: 'crowded' })
 const CONFIRMED = encodeLine({ type: 'confirmed' })
@@ -59,8 +59,8 @@ export type GatewayRegistryOptions = {
 }
 
 /**
- * The gateways of the cluster. Those of this node are known from their watches and reports, the others from notes of
- * the other nodes. After a restart, a node learns them again from the others and from its disk (`kept-gateways.ts`).
+ * The gateways of the cluster. Those of this node are known from their watches and reports, the others from notes of the other nodes.
+ * After a restart, a node recovers them from the others and from its disk (`kept-gateways.ts`).
  */
 export class GatewayRegistry {
   readonly #options: GatewayRegistryOptions
@@ -101,7 +101,7 @@ export class GatewayRegistry {
     gateway.token = token
     gateway.heardAt = performance.now()
     const before = gateway.report
-    // The process may have restarted, so the report of an earlier connection is void.
+    // The process may have restarted, so the report of an earlier connection is obsolete.
     if (gateway.watches === 0 || hasStopped(gateway)) gateway.report = null
     gateway.watches++
     this.#changed(name)
@@ -199,8 +199,8 @@ export class GatewayRegistry {
   }
 
   /**
-   * The status of a gateway, from the node that it is connected to, or that last heard from it. Null if it was removed
-   * or has expired.
+   * The status of a gateway, from the node that it is connected to, or that last received a message from it. Null if it was removed or
+   * has expired.
    */
   status(name: string): GatewayStatus | null {
     const best = this.#bestOf(name, performance.now())
@@ -247,8 +247,8 @@ export class GatewayRegistry {
   }
 
   /**
-   * Asks the other nodes for their connected gateways now, without waiting for their next notes. Resolves when all
-   * available nodes have answered or the time is over.
+   * Queries the other nodes for their connected gateways now, without waiting for their next notes. Resolves when all available nodes
+   * have responded, or on timeout.
    */
   async refresh(timeoutMs: number): Promise<void> {
     for (const [node, names] of await this.#options.plane.gateways.ask(timeoutMs)) {
@@ -337,7 +337,7 @@ export class GatewayRegistry {
     for (const listener of this.#listeners) listener(name, status)
   }
 
-  /** What this node tells the others: its own gateways, and the disconnected ones of all nodes. */
+  /** What this node publishes: its own gateways, and the disconnected ones of all nodes. */
   #published(): readonly GatewayStatus[] {
     const now = performance.now()
     const names = new Set([...this.#own.keys(), ...this.#absent.names()])
@@ -375,7 +375,7 @@ export class GatewayRegistry {
     }
   }
 
-  /** Returns false if this node lacks the list that the news builds on. */
+  /** Returns false if this node lacks the list that the delta is based on. */
   #onNews(node: string, { changed, progressed }: GatewayNews): boolean {
     const now = performance.now()
     const gateways = this.#nodes.get(node)?.gateways

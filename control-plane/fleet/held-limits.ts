@@ -13,7 +13,7 @@ import { AUTHENTICATORS } from '../../plugins/list.ts'
 import type { PluginSet } from '../../shared/plugins/schema.ts'
 import { mergePlugins } from '../../shared/routing/compile/compile-plugins.ts'
 
-/** The Consumer whose limits are wanted. */
+/** The Consumer whose limits are requested. */
 type Caller = {
   readonly name: string
   readonly labels?: Readonly<Record<string, string>> | undefined
@@ -24,7 +24,7 @@ type Caller = {
 export type HeldLimit = {
   readonly limit: RateLimitSpec
   readonly from: Source | { readonly type: 'api'; readonly name: string }
-  /** The name of an Api, `petstore/0` for a route, or the limit's own bucket. EVERYWHERE: all Apis share the count. */
+  /** The name of an API, `petstore/0` for a route, or the limit's own bucket. EVERYWHERE: all APIs share the count. */
   readonly bucket: string
   /**
    * One counter, or one for each API key. Null if the key of the counter depends on the request, or nothing is counted.
@@ -33,15 +33,15 @@ export type HeldLimit = {
 }
 
 type HeldCounter = {
-  /** Name of the API key. Null if keys are not counted apart. */
+  /** Name of the API key. Null if keys are not counted separately. */
   readonly credential: string | null
-  /** One text for each part of `by`, as gateways derive them from a request. */
+  /** One string for each part of `by`, as gateways derive them from a request. */
   readonly key: readonly string[]
 }
 
 type ApiKey = NonNullable<NonNullable<ConsumerSpec['credentials']>['keys']>[number]
 
-/** A route of an Api, as access rules and counters name it. */
+/** A route of an API, as access rules and counters identify it. */
 type Place = { readonly api: string; readonly path: string; readonly id: string }
 
 /**
@@ -52,7 +52,7 @@ export class HeldLimits {
   readonly #caller: Caller
   readonly #entitled: Entitled
   readonly #given: GivenLimits
-  /** Whether the Consumer's limits or access rules can differ between routes of one Api. */
+  /** Whether the Consumer's limits or access rules can differ between routes of one API. */
   readonly #tellsRoutes: boolean
   readonly #held = new Map<string, HeldLimit>()
 
@@ -70,14 +70,14 @@ export class HeldLimits {
       limits.some(countsByRoute) || rules.some(({ routes }) => routes !== undefined)
   }
 
-  /** Adds the limits on the routes of an Api. `defaults`: the plugins of Defaults. */
+  /** Adds the limits on the routes of an API. `defaults`: the plugins of Defaults. */
   addApi(api: string, spec: ApiSpec, defaults: PluginSet | null): void {
     const access = this.#entitled.access?.map(({ rule }) => rule)
     const ofApi = mergePlugins(defaults, spec.plugins)
     const isTold = this.#tellsRoutes || ofApi?.['rate-limit']?.limits?.some(countsByRoute) === true
     let isPlainDone = false
     for (const [at, route] of spec.routes.entries()) {
-      // Most routes inherit everything from their Api. We check one of them for all, because there may be a million.
+      // Most routes inherit everything from their API. We check one of them for all, because there may be a million.
       const isPlain = route.plugins === undefined && !isTold
       if (isPlain && isPlainDone) continue
       isPlainDone ||= isPlain
@@ -165,7 +165,7 @@ function countsByRoute(limit: RateLimitSpec): boolean {
   return partsOf(limit).includes('route')
 }
 
-/** Whether a route's limit counts Consumers apart. */
+/** Whether a route's limit counts Consumers separately. */
 function countsCallers(limit: RateLimitSpec): boolean {
   return partsOf(limit).some(
     (part) =>
@@ -181,7 +181,7 @@ function isNamed(rules: readonly AccessRule[] | undefined, { api, path }: Place)
   )
 }
 
-/** Whether a caller's limit replaces the route's for all requests to it. */
+/** Whether a caller's limit replaces the route's limit for all requests to that route. */
 function isTaken(taking: RateLimitSpec | null, place: Place): boolean {
   const rules = taking?.only?.filter(({ methods }) => methods === undefined)
   return rules !== undefined && isNamed(rules, place)

@@ -1,7 +1,7 @@
 import type { FleetEventName } from '../../shared/events.ts'
 import type { FleetCondition, FleetMemory } from '../ports.ts'
 
-/** Events that wait for Webhooks. Beyond this, the oldest are dropped and counted. */
+/** Maximum events queued for Webhooks. Beyond this, the oldest are dropped and counted. */
 export const FLEET_EVENTS_WAITING_MAX = 500
 
 /** The fleet as the leader sees it now. Times are in milliseconds since 1970. */
@@ -18,7 +18,7 @@ export type FleetView = {
     readonly to: string
     readonly failure: { readonly atMs: number; readonly reason: string } | null
   }[]
-  /** The Webhooks for events of the fleet. `revision`: when each was last changed. */
+  /** The Webhooks for fleet events. `revision`: when each was last changed. */
   readonly webhooks: readonly {
     readonly name: string
     readonly revision: number
@@ -26,29 +26,29 @@ export type FleetView = {
   }[]
 }
 
-/** `state` null: all is well. Undefined: unknown, so what was told before stands. */
+/** `state` is null if healthy. It is undefined if unknown, in which case the last reported state still applies. */
 export type Seen<S extends string> = {
   readonly name: string
   readonly state: S | null | undefined
   readonly sinceMs: number
 }
 
-/** What a Webhook has received, but the memory does not contain yet. */
+/** Deliveries to a Webhook that the `FleetMemory` does not record yet. */
 export type Delivered = {
   readonly ids: ReadonlySet<string>
   readonly revision: number
-  /** The number of missed events that it was told. */
+  /** The number of dropped events that were reported to it. */
   readonly dropped: number
 }
 
-/** Computes the next memory. Returns an equal one, apart from its version, if nothing has happened. */
+/** Computes the next `FleetMemory`. If nothing has happened, the result differs only in its version. */
 export function nextMemory(
   before: FleetMemory | null,
   view: FleetView,
   deliveredTo: (webhook: string) => Delivered,
 ): FleetMemory {
   const news = new News(view)
-  // Without a memory, only what happens from now on is news.
+  // Without an earlier state, only future changes are reported.
   if (before !== null && before.leader !== view.leader) {
     const { leader, term } = view
     news.add('leader-changed', String(term), { leader, previous: before.leader, term })
@@ -99,7 +99,7 @@ export function nextMemory(
 
 type Waiting = FleetMemory['waiting'][number]
 
-/** The id of an event: what has happened in which cluster. */
+/** The id of an event, derived from the event and its cluster. */
 export function idOf(clusterId: string, event: FleetEventName, what: string): string {
   return `${clusterId.slice(0, 8)}/${event}/${what}`
 }
@@ -121,7 +121,7 @@ class News {
   }
 }
 
-/** Compares what is seen with what is known. Forgets names that no longer exist. */
+/** Compares the observed state with the recorded one. Drops names that no longer exist. */
 function look<S extends string>(
   seen: readonly Seen<S>[],
   known: Readonly<Record<string, FleetCondition<S>>>,
@@ -143,7 +143,7 @@ function look<S extends string>(
   return next
 }
 
-/** The event without the Webhooks that have received it, or that are gone. Empty if none is left. */
+/** The event without the Webhooks that have received it, or that no longer exist. Empty if none is left. */
 function stillFor(
   waiting: Waiting,
   { webhooks }: FleetView,

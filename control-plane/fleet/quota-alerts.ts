@@ -13,7 +13,7 @@ import type { ControlPlane, UsageStep } from '../ports.ts'
 import { authorizationOf } from './webhook-secret.ts'
 import { entitlementsOf } from './consumer-usage.ts'
 
-/** Unsent alerts of one node. Beyond this, alerts are dropped, and a log line says so. */
+/** Unsent alerts of one node. Beyond this, alerts are dropped and the loss is logged. */
 const ALERTS_WAITING_MAX = 1_000
 
 /** An alert as JSON. It is sent to the URL of a quota as it is, and to a Webhook as one of its `events`. */

@@ -8,7 +8,7 @@ import type { ControlPlane } from '../ports.ts'
 import type { GatewayRegistry } from './gateway-registry.ts'
 
 const READINGS_NODE_MS_MAX = 1_250
-/** Unanswered questions of one node. */
+/** Pending read requests of one node. */
 export const READINGS_WAITING_MAX = 100
 
 type ReadingServiceOptions = {
@@ -17,7 +17,7 @@ type ReadingServiceOptions = {
   readonly gateways: Pick<GatewayRegistry, 'tell'>
 }
 
-/** A question to the gateways of this node, until all have responded. */
+/** A read request to this node's gateways, pending until all have responded. */
 type PendingRead = {
   readonly silent: Set<string>
   readonly readings: GatewayReadings[]
@@ -25,8 +25,8 @@ type PendingRead = {
 }
 
 /**
- * Reads the counters of rate limits from the gateways on request, because only they know them. Asks the gateways of
- * this node through their watches, and the others through their nodes.
+ * Reads the counters of rate limits from the gateways on demand, because only gateways have them. Queries the gateways of this node
+ * through their watches, and the others through their nodes.
  */
 export class ReadingService {
   readonly #options: ReadingServiceOptions

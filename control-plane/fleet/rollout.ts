@@ -65,8 +65,8 @@ export class RolloutBoard {
   }
 
   /**
-   * Resolves when every connected gateway has applied the revision or cannot apply it, or when the time is over.
-   * Disconnected gateways that may still serve requests are listed, but not waited for.
+   * Resolves when every connected gateway has applied the revision or cannot apply it, or on timeout. Disconnected gateways that may
+   * still serve requests are listed, but not waited for.
    */
   wait(request: RolloutRequest): Promise<Rollout> {
     const { promise, resolve } = Promise.withResolvers<Rollout>()

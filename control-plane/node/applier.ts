@@ -224,7 +224,7 @@ export class Applier {
     { result, change, records }: Applied,
     used: readonly AppliedRecord[],
   ): readonly AppliedRecord[] {
-    // Watchers first: a writer that gets its result may ask what watchers have seen.
+    // Notify watchers first: a writer that receives its result may query what watchers have seen.
     if (change !== null) this.#hooks.onChange(change)
     this.#hooks.onWrite(command, result)
     return used.length === 0 ? records : [...used, ...records]

@@ -55,7 +55,7 @@ export class ClusterView {
     return { term: status.term, members }
   }
 
-  /** Stores the leader's progress note. Ignores invalid notes and those of other terms. */
+  /** Stores the leader's progress note. Ignores invalid notes and notes from other terms. */
   onProgressNote(body: unknown): void {
     const note = progressNoteSchema.safeParse(body)
     if (!note.success || note.data.term !== this.#options.raw.term) return
@@ -119,7 +119,7 @@ export class ClusterView {
     return isFresh ? told.note.members.find((member) => member.id === id) : undefined
   }
 
-  /** Whether the node was heard within the longest election timeout, as Raft would judge it. */
+  /** Whether a message from the node arrived within the longest election timeout, as Raft would judge it. */
   #isHeard(id: NodeId): boolean {
     if (id === this.#options.self.id) return true
     const heardMs = this.#options.transport.lastHeardMs(id)

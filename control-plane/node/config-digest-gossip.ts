@@ -26,7 +26,7 @@ const digestNoteSchema = z.object({
   room: z.enum(['plenty', 'low', 'none']),
   /** Omitted by a node without an API. */
   auth: z.enum(['on', 'off']).optional(),
-  /** Omitted by members that make no backups by themselves. */
+  /** Omitted by members without automatic backups. */
   backup: backupReportSchema.optional(),
   alarms: alarmsSchema.optional(),
 })
@@ -45,7 +45,7 @@ export type ConfigDigestGossipOptions = {
   readonly self: { readonly id: NodeId }
   /** Whether this node's API requires tokens. */
   readonly auth?: Auth
-  /** The backups that this node makes by itself. */
+  /** This node's automatic backups. */
   readonly backup?: () => BackupReport | null
   readonly alarms?: Alarms
   /** This node's current state. A snapshot replaces the whole object. */
@@ -56,7 +56,7 @@ export type ConfigDigestGossipOptions = {
   readonly electionMs: number
   /** Called when a member has a different config at the same revision. */
   onDifference(id: NodeId, revision: number): void
-  /** Called when a member's --auth setting starts or stops to differ from this node's. */
+  /** Called when a member's --auth setting starts or stops differing from this node's. */
   onAuth(id: NodeId, auth: Auth): void
 }
 
@@ -80,7 +80,7 @@ export class ConfigDigestGossip {
     this.reset()
   }
 
-  /** The state was replaced, so earlier comparisons are void. */
+  /** The state was replaced, so earlier comparisons are obsolete. */
   reset(): void {
     this.#revisions.fill(-1)
     for (const received of this.#received.values()) received.isSame = null
@@ -145,12 +145,12 @@ export class ConfigDigestGossip {
     return this.#missing !== null && clock.monotonic() - this.#missing.sinceMs >= LATE_MS
   }
 
-  /** The members among `ids` that recently reported enough disk space. */
+  /** The members among `ids` that recently reported enough free space. */
   withRoom(ids: readonly NodeId[]): ReadonlySet<NodeId> {
     return new Set(ids.filter((id) => this.#fresh(id)?.note.room === 'plenty'))
   }
 
-  /** Disk space of a member according to its latest note; null if that note is old or missing. */
+  /** Free space of a member according to its latest note; null if that note is old or missing. */
   roomOf(id: NodeId): DigestNote['room'] | null {
     if (id === this.#options.self.id) return this.#options.space.look()
     return this.#fresh(id)?.note.room ?? null
@@ -162,7 +162,7 @@ export class ConfigDigestGossip {
     return id === self.id ? auth : (this.#received.get(id)?.note.auth ?? null)
   }
 
-  /** The backups that a member makes by itself, according to its latest note; null if unknown or none. */
+  /** A member's automatic backups, according to its latest note; null if unknown or none. */
   backupOf(id: NodeId): BackupReport | null {
     if (id === this.#options.self.id) return this.#options.backup?.() ?? null
     return this.#received.get(id)?.note.backup ?? null

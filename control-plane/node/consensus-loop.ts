@@ -34,15 +34,15 @@ export type LoopHooks = {
 }
 
 /**
- * Drives the consensus core: passes events in, and carries out the resulting work in this order:
+ * Drives the consensus core: passes events in, and executes the resulting work in this order:
  *
  *   event ──► core ──► messages that need no disk ──► transport
  *                 ├──► storage-append ──► one synchronous batch ──► its responses (votes, acknowledgements)
  *                 └──► storage-apply ───► state ──────────────────► its responses
  *                                           └──► disk, later: the log already holds the entries
  *
- * Entries that arrive during a sync share the next one (group commit). A failed sync is never retried. Source: Raft
- * thesis 3.8, 10.2.1; etcd-io/raft doc.go, "asynchronous storage writes".
+ * Entries that arrive during a sync share the next one (group commit). A failed sync is never retried. Source: Raft thesis 3.8,
+ * 10.2.1; etcd-io/raft doc.go, "asynchronous storage writes".
  */
 export class ConsensusLoop {
   readonly #raw: RawNode
@@ -92,7 +92,7 @@ export class ConsensusLoop {
     this.#clock.defer(() => this.#drain())
   }
 
-  /** Like `wake`, but only if the core has work. Many events leave none, such as the second of two acknowledgements. */
+  /** Like `wake`, but only if the core has work. Many events produce none, such as the second of two acknowledgements. */
   wakeIfReady(): void {
     if (!this.#isStopped && this.#raw.hasReady()) this.wake()
   }

@@ -11,7 +11,7 @@ const COMMITTED_BYTES_MAX = 16 * 1024 * 1024
 const INFLIGHT_MESSAGES_MAX = 256
 const INFLIGHT_BYTES_MAX = 64 * 1024 * 1024
 
-/** The core's options. Converts times to ticks, and reads the log with the membership of the applied state. */
+/** Builds the core's options. Converts times to ticks, and reads the log with the membership of the applied state. */
 export function coreOptions(options: NodeOptions, applier: Applier): RaftOptions {
   const { store, tickMs, heartbeatMs, electionMs, logger } = options
   return {

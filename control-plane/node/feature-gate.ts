@@ -4,10 +4,10 @@ import type { Command, NodeAddress } from '../ports.ts'
 import { levelOfCommand } from '../state-machine/feature-level.ts'
 
 /**
- * Keeps entries out of the log that some member could not apply. A new kind of command or definition is proposed only
- * after all members announce its feature level. A node that knows less than the log uses may not join. Proposed entries
- * count immediately, not when they are applied: a joining node as a member, and a command as used. Otherwise both could
- * pass their checks before either is visible.
+ * Keeps entries out of the log that some member could not apply. A new kind of command or definition is proposed only after all
+ * members announce its feature level. A node may not join if its feature level is below the one that the log uses. Proposed entries
+ * count immediately, not when they are applied: a joining node as a member, and a command as used. Otherwise both could pass their
+ * checks before either is visible.
  */
 export class FeatureGate {
   readonly #levelOf: (command: Command) => number
@@ -17,8 +17,8 @@ export class FeatureGate {
   #taken: number = LEAST_LEVEL
 
   /**
-   * `levelOfCommand` returns the level that a command needs; the default is this program's. `applied.state` knows the
-   * level that the log uses. `known` returns all current and joining members, with the releases that they announced.
+   * `levelOfCommand` returns the level that a command needs; the default is this program's. `applied.state` provides the level that
+   * the log uses. `known` returns all current and joining members, with the releases that they announced.
    */
   constructor(
     options: { readonly levelOfCommand?: (command: Command) => number },

@@ -65,7 +65,7 @@ export class GatewayExchange {
     return () => this.#newsListeners.delete(listener)
   }
 
-  /** Notes from members of the cluster are trusted to hold what `publishNews` sent. */
+  /** Notes from cluster members are trusted to contain what `publishNews` sent. */
   onNewsNote(from: NodeId, body: unknown): void {
     const name = this.#options.members().get(from)?.name
     if (name === undefined) return
@@ -83,7 +83,7 @@ export class GatewayExchange {
     return () => this.#countListeners.delete(listener)
   }
 
-  /** Notes from members of the cluster are trusted to hold what `publishCounts` sent. */
+  /** Notes from cluster members are trusted to contain what `publishCounts` sent. */
   onCountsNote(body: unknown): void {
     for (const hear of this.#countListeners) hear(body as readonly Counted[])
   }
@@ -91,7 +91,7 @@ export class GatewayExchange {
   onNote(from: NodeId, body: unknown): void {
     const name = this.#options.members().get(from)?.name
     if (name === undefined) return
-    // Notes from members of the cluster are trusted to hold what `publish` sent.
+    // Notes from cluster members are trusted to contain what `publish` sent.
     for (const hear of this.#listeners) hear(name, body as readonly GatewayStatus[])
   }
 
@@ -106,8 +106,7 @@ export class GatewayExchange {
   }
 
   /**
-   * Asks the other nodes for their connected gateways. Returns names by node, without nodes that do not respond in time.
-   * Never rejects.
+   * Queries the other nodes for their connected gateways. Returns names by node, without nodes that do not respond in time. Never rejects.
    */
   async ask(timeoutMs: number): Promise<ReadonlyMap<string, readonly string[]>> {
     const connected = new Map<string, readonly string[]>()
@@ -123,12 +122,12 @@ export class GatewayExchange {
     this.#readCounters = read
   }
 
-  /** Answers another node. Calls from members are trusted to hold what `readCounters` sent. */
+  /** Responds to another node. Calls from members are trusted to contain what `readCounters` sent. */
   onCountersAsked(body: unknown): Promise<readonly GatewayReadings[]> {
     return this.#readCounters(body as readonly CounterName[])
   }
 
-  /** Reads counters from the gateways of the other nodes. Omits answers that come too late. Never rejects. */
+  /** Reads counters from the gateways of the other nodes. Omits late responses. Never rejects. */
   async readCounters(
     counters: readonly CounterName[],
     timeoutMs: number,
@@ -142,7 +141,7 @@ export class GatewayExchange {
     this.#confirm = tell
   }
 
-  /** Answers another node. */
+  /** Responds to another node. */
   onConfirmed(gateway: unknown): null {
     if (typeof gateway === 'string') this.#confirm(gateway)
     return null

@@ -9,13 +9,10 @@ import type { UsageService } from './usage-service.ts'
 
 /** How often a leader looks for unused counts, and how many owners it checks each time. */
 const USAGE_CHECK_MS = 5_000
-/** The store frees its buffers after this time without writes. The node waits twice as long before it collects. */
+/** The store frees its buffers after this time without writes. The node waits twice as long before it collects garbage. */
 export const STORE_REST_MS = 5_000
 
-/**
- * Runs in the background. Compacts the log and the history, drops unused usage counts, and frees memory while nobody
- * writes.
- */
+/** Runs in the background. Compacts the log and the history, drops unused usage counts, and frees memory while there are no writes. */
 export class Housekeeping {
   readonly #store: NodeStore
   readonly #space: DiskRoom
@@ -71,9 +68,8 @@ export class Housekeeping {
   }
 
   /**
-   * Compacts the log to half of its limit. So compaction is rare, and a follower that is slightly behind needs no
-   * snapshot. Entries that a member needs next are kept as well. Otherwise they would be gone each time a snapshot
-   * arrives.
+   * Compacts the log to half of its limit, so that compaction is rare, and a follower that is slightly behind needs no snapshot.
+   * Entries that a member needs next are kept as well. Otherwise they would be gone each time a snapshot arrives.
    */
   async #compactLog(): Promise<void> {
     const { log, retention, neededFrom } = this.#store

@@ -12,7 +12,7 @@ const CLOSE_CHECK_MS = 5
 
 type LeaderWaiter = (leader: NodeAddress | null) => void
 
-/** Knows the current leader, and transfers leadership. */
+/** Tracks the current leader and transfers leadership. */
 export class Leadership {
   readonly succession: Succession
   readonly #raw: RawNode
@@ -36,8 +36,8 @@ export class Leadership {
   #transfer: Promise<NodeAddress> | null = null
 
   /**
-   * `isHeard` returns whether a node was heard recently. `flush` proposes collected writes, so that none remain when
-   * the log closes for a transfer.
+   * `isHeard` returns whether a node was heard from recently. `flush` proposes collected writes, so that none remain when the log
+   * closes for a transfer.
    */
   constructor(options: {
     readonly raw: RawNode
@@ -61,7 +61,7 @@ export class Leadership {
     this.succession = new Succession(options)
   }
 
-  /** Whether this node led at the last turn of the consensus loop. */
+  /** Whether this node was the leader in the last turn of the consensus loop. */
   get isLeading(): boolean {
     return this.#isLeading
   }
@@ -72,8 +72,8 @@ export class Leadership {
   }
 
   /**
-   * Whether the known leader is still heard as leader. A learner never campaigns, so it never forgets its leader. A
-   * former leader may still be heard, but only as a follower.
+   * Whether leader messages still arrive from the known leader. A learner never campaigns, so it never forgets its leader. A former
+   * leader may still send messages, but only as a follower.
    */
   get hearsLeader(): boolean {
     return this.#raw.hearsLeader
@@ -100,9 +100,9 @@ export class Leadership {
   }
 
   /**
-   * Resolves when this node leads and has applied an entry of its own term. Only then does its state hold all
-   * acknowledged writes (Raft thesis 6.4, 8). Rejects with NOT_LEADER, or with NO_LEADER, also on timeout. Nothing was
-   * proposed then, so the caller may retry, here or elsewhere.
+   * Resolves when this node is the leader and has applied an entry of its own term. Only then does its state hold all acknowledged
+   * writes (Raft thesis 6.4, 8). Rejects with NOT_LEADER, or with NO_LEADER (including on timeout). Nothing was proposed then, so the
+   * caller may retry, here or elsewhere.
    */
   async untilWritable(timeoutMs: number): Promise<void> {
     // During a transfer the log accepts nothing. Afterwards another node usually leads.
@@ -128,9 +128,9 @@ export class Leadership {
   }
 
   /**
-   * Transfers leadership to the given voter, or to the one with the longest log (from `among`, if given). Resolves when
-   * it leads. If a voter does not take over within an election timeout, the next one is tried. A named voter is asked
-   * again. Rejects with MEMBERSHIP_REFUSED if there is no candidate, and with TIMEOUT if no transfer succeeded.
+   * Transfers leadership to the given voter, or to the one with the longest log (from `among`, if given). Resolves when that voter is
+   * the leader. If a voter does not take over within an election timeout, the next one is tried. A named voter is asked again. Rejects
+   * with MEMBERSHIP_REFUSED if there is no candidate, and with TIMEOUT if no transfer succeeded.
    */
   async transfer(
     to: NodeId | null,
@@ -156,7 +156,7 @@ export class Leadership {
     }
   }
 
-  /** Tries the successors in turn until one takes over or the time is up. */
+  /** Tries the successors in turn until one takes over or the deadline passes. */
   async #transferToAny(deadlineMs: number, among?: ReadonlySet<NodeId>): Promise<NodeAddress> {
     const tried = new Set<NodeId>()
     for (;;) {
@@ -238,7 +238,7 @@ export class Leadership {
 
   onSoftState(softState: SoftState): void {
     this.#isLeading = softState.role === 'leader'
-    // Callers that wait for this node to accept writes must ask another node.
+    // Callers that wait for this node to accept writes must retry on another node.
     if (!this.#isLeading)
       this.#appliedTerms.rejectAll(new RaftwayError('NO_LEADER', 'this node no longer leads'))
     if (softState.leader === this.#leader) return
@@ -248,8 +248,8 @@ export class Leadership {
   }
 
   /**
-   * A member's process has ended. If it was the leader, a successor is elected at once. If it was the transfer target,
-   * the transfer fails.
+   * A member's process has ended. If it was the leader, a successor is elected immediately. If it was the transfer target, the
+   * transfer fails.
    */
   onGone(id: NodeId): void {
     this.succession.onGone(id)

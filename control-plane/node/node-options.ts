@@ -20,7 +20,7 @@ import type { BootstrapPort } from './bootstrap.ts'
 export type NodeOptions = {
   readonly identity: Identity
   readonly self: NodeAddress
-  /** Members met while joining. Used until the state contains the members. */
+  /** Members discovered while joining. Used until the state contains the members. */
   readonly hints: readonly NodeAddress[]
   /** Peer addresses to try if no member responds at its last address. Resolved on each call. */
   readonly seeds: () => Promise<readonly string[]>
@@ -33,7 +33,7 @@ export type NodeOptions = {
   readonly logger: Logger
   /** Seed for election timeouts and read contexts. Must differ at every start. */
   readonly seed: number
-  /** Returns a globally unique text, for idempotency keys and membership requests. */
+  /** Returns a globally unique string, for idempotency keys and membership requests. */
   readonly makeId: () => string
   /** The feature level that a command needs. Default: this program's. */
   readonly levelOfCommand?: (command: Command) => number
@@ -44,7 +44,7 @@ export type NodeOptions = {
   readonly electionMs: number
   /** Whether this node's API requires tokens. Omitted without an API. */
   readonly auth?: Auth
-  /** The backups that this node makes by itself. */
+  /** This node's automatic backups. */
   readonly backup?: () => BackupReport | null
   /** The alarms of this node, which it reports to the other members. */
   readonly alarms?: Alarms

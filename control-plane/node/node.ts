@@ -217,7 +217,7 @@ export class Node implements ControlPlane, PeerHandler {
     return this.#ticker.during(work)
   }
 
-  /** Tells the members that this process is about to pause, so that they start no election. */
+  /** Notifies the members that this process is about to pause, so that they do not start an election. */
   announcePause(): void {
     this.#ticker.announce()
   }
@@ -444,7 +444,7 @@ export class Node implements ControlPlane, PeerHandler {
     this.#isStopping = true
     this.#rejectAll(new RaftwayError('STOPPING', 'this node is stopping', { cause: error }))
     for (const stop of this.#stops) stop()
-    // The loop writes nothing more, so nobody needs to wait for it.
+    // The loop writes nothing more, so there is no need to wait for it.
     void this.#loop.stop()
     this.#members.stop()
     this.#healing.stop()

@@ -52,7 +52,7 @@ export class Proposals {
   #bytes = 0
   /** A large write is being planned. Others wait for it. */
   #planning: Promise<void> | null = null
-  /** Incremented whenever all planned writes become void. */
+  /** Incremented whenever all planned writes are invalidated. */
   #abandoned = 0
 
   /**
@@ -128,7 +128,7 @@ export class Proposals {
     return answer
   }
 
-  /** Plans and encodes a write, or returns its refusal. Starts again if the plan becomes void while it is encoded. */
+  /** Plans and encodes a write, or returns its refusal. Starts over if the plan is invalidated while it is encoded. */
   *#prepare(
     request: WriteRequest,
     context: Omit<PlanContext, 'fingerprint'>,
@@ -156,7 +156,7 @@ export class Proposals {
     while (this.#gathered.length > 0 && !this.#isClosed()) {
       const batch = this.#gathered.splice(0, PROPOSALS_PER_BATCH_MAX)
       if (this.#propose(batch.map(({ payload }) => payload))) continue
-      // The whole batch was refused, so everything planned after it is void too.
+      // The whole batch was refused, so everything planned after it is invalid too.
       this.abandon(new RaftwayError('WRITE_UNCERTAIN', 'the write was not appended to the log'))
     }
   }
@@ -251,10 +251,7 @@ export class Proposals {
     return this.#settlement(command.key)
   }
 
-  /**
-   * A repeated write returns its first result, which is committed. That a write changes nothing must be confirmed
-   * first.
-   */
+  /** A repeated write returns its first result, which is committed. A no-op result must be confirmed first. */
   async #withoutEntry(answer: WriteResponse): Promise<WriteResponse> {
     if (answer.unchanged) await this.#confirmResponse()
     return answer
@@ -316,7 +313,7 @@ function isSmall({ action }: WriteRequest): boolean {
   let routes = 0
   let chars = 0
   for (const each of action.operations) {
-    // Every Api may have to be checked with new Defaults.
+    // Every API may have to be checked with new Defaults.
     if ((each.op === 'put' ? each.definition.kind : each.kind) === 'Defaults') return false
     if (each.op === 'delete') continue
     if (each.definition.kind === 'Api') routes += each.definition.spec.routes.length

@@ -1,6 +1,6 @@
 import type { NodeId } from '../ports.ts'
 
-/** The voters, and which of them were heard recently. This node counts as heard. */
+/** The voters, and which of them were heard from recently. This node is always among those. */
 export type QuorumView = {
   readonly voters: readonly NodeId[]
   readonly isHeard: (id: NodeId) => boolean
@@ -28,7 +28,7 @@ export function changeIssue(view: QuorumView, next: readonly NodeId[]): string |
   )
 }
 
-/** Returns the names of responding and silent voters if the former are no majority, otherwise null. */
+/** Returns the names of responding and silent voters if the former are not a majority, otherwise null. */
 function missingQuorum(
   { isHeard, nameOf }: QuorumView,
   voters: readonly NodeId[],

@@ -3,9 +3,9 @@ import { nextTurn, type Clock } from '../clock.ts'
 /** Longest work between two turns of the event loop. A fraction of a heartbeat, so that none is late. */
 const SLICE_MS = 8
 
-/** Writes with at most this many operations and routes are processed in one go, which takes some milliseconds. */
+/** Writes with at most this many operations and routes are processed in one step, which takes a few milliseconds. */
 export const SMALL_WRITE_OPERATIONS = 128
-/** The same for the size of a write, and of the entries that are applied in one go. */
+/** The same for the size of a write, and of the entries that are applied in one step. */
 export const SMALL_WRITE_BYTES = 256 * 1024
 
 /**

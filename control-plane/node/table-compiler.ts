@@ -8,7 +8,7 @@ import { inSlices } from './slices.ts'
  * second took an eighth of a follower's time per write.
  */
 const GATHER_MS = 5_000
-/** Compile earlier if this many definitions wait. The first write of a new leader waits for them, some 40 ms. */
+/** Compile earlier if this many definitions wait. The first write of a new leader waits for them, about 40 ms. */
 const GATHERED_MAX = 4_096
 
 /**
@@ -43,7 +43,7 @@ export class TableCompiler {
     this.#cancel?.()
     this.#cancel = null
     this.#isRunning = true
-    // The turn that has applied a large write is long enough.
+    // The turn that applied a large write has already run long enough.
     nextTurn(this.#clock)
       .then(() => inSlices(this.#clock, this.#compile()))
       .catch(this.#onError)

@@ -20,15 +20,15 @@ type TickerOptions = {
 }
 
 /**
- * Drives the timers of the core, and keeps a busy leader in office.
+ * Drives the timers of the core, and keeps a busy leader from being replaced.
  *
  * - A late timer counts as one tick, and sockets are read between two ticks. So a busy node does not blame its peers.
  * - A leader sends heartbeats by the clock. Otherwise three slow turns of 100 ms would start an election.
  * - A node announces work that may pause it: a garbage collection after a large write takes 150 ms and more. The members
  *   then wait longer for each other, until BUSY_FACTOR election timeouts after the last announcement.
  *
- * This changes only when elections start. Raft is safe at any speed of its clocks, and reads use no leases (Raft thesis
- * 3.9, 6.4). An ended process is still replaced at once: see `Succession`.
+ * This changes only when elections start. Raft is safe at any speed of its clocks, and reads use no leases (Raft thesis 3.9, 6.4). An
+ * ended process is still replaced immediately: see `Succession`.
  */
 export class Ticker {
   readonly #options: TickerOptions
@@ -74,7 +74,7 @@ export class Ticker {
     }
   }
 
-  /** Tells the members that this node may pause. */
+  /** Notifies the members that this node may pause. */
   announce(): void {
     const { raw, clock, transport, self, applier, heartbeatMs } = this.#options
     this.#announceMs = clock.monotonic() + heartbeatMs

@@ -72,7 +72,7 @@ export class UsageService implements UsagePort {
     return { totals: this.#usage.totalsOf([adjustment]) }
   }
 
-  /** Drops usage counts that nobody needs any more, if this node leads. Each call checks the next group of holders. */
+  /** Drops usage counts that are no longer needed, if this node is the leader. Each call checks the next group of holders. */
   dropUnused(nowMs: number): void {
     if (this.#options.raw.role !== 'leader') return
     const found = this.#findUnused(nowMs)

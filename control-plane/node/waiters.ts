@@ -7,7 +7,7 @@ type Waiter = {
   readonly reject: (error: Error) => void
 }
 
-/** Lets callers wait until a growing number reaches a value. */
+/** Lets callers wait until an increasing number reaches a value. */
 export class Waiters {
   readonly #clock: Clock
   readonly #waiting = new Set<Waiter>()
@@ -18,7 +18,7 @@ export class Waiters {
     this.#reached = reached
   }
 
-  /** Resolves when the number is at least `until`. Rejects with TIMEOUT, which names `what`. */
+  /** Resolves when the number is at least `until`. Rejects with TIMEOUT, whose message mentions `what`. */
   wait(until: number, timeoutMs: number, what: string): Promise<void> {
     if (this.#reached >= until) return Promise.resolve()
     return new Promise((resolve, reject) => {

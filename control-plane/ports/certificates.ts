@@ -5,7 +5,7 @@ import type { CertificateIdentity } from '../../shared/callers/certificate.ts'
 export type NodeCredentials = PairSource & {
   /** Certificate of the authority that issued this one, and those of all nodes and gateways of the cluster. */
   readonly authority: X509Certificate
-  /** The secret of the authority; null until a member hands it over. */
+  /** The secret of the authority; null until a member provides it. */
   readonly seed: Uint8Array | null
 }
 
@@ -23,7 +23,7 @@ export type Proof =
   | { readonly type: 'certificate'; readonly certificate: CertificateIdentity }
   /** The peer presented no certificate. */
   | { readonly type: 'no-certificate' }
-  /** The peer's certificate is not accepted, or the peer used the wrong protocol. The reason is for people. */
+  /** The peer's certificate is not accepted, or the peer used the wrong protocol. The reason is human-readable. */
   | { readonly type: 'refused'; readonly reason: string }
 
 /** The revoked certificates of the cluster. */

@@ -14,7 +14,7 @@ export type Operation =
       readonly ifRevision: number | null
     }
 
-/** Who made a write, and from where, as verified by the node that received it. `author` is the name shown to people. */
+/** Who made a write, and from where, as verified by the node that received it. `author` is the display name. */
 export type Origin = {
   /** `local`, `token:ci` or `certificate:n1`. */
   readonly caller: string
@@ -58,8 +58,8 @@ export type WriteCommand = {
 type MemberCommand = { readonly type: 'member'; readonly address: NodeAddress }
 
 /**
- * The first admin's token, and a secret from which all nodes derive the same keys for hashing. It is in every backup,
- * so it must never authenticate anybody. The first leader creates it. Later commands do not change it.
+ * The first admin's token, and a secret from which all nodes derive the same keys for hashing. It is in every backup, so it must never
+ * be used for authentication. The first leader creates it. Later commands do not change it.
  */
 export type ClusterAccess = {
   /** SHA-256 of the bootstrap token's secret, in hex. */

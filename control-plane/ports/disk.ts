@@ -7,7 +7,7 @@ import type { NodeAddress } from './members.ts'
 import type { HistoryRecord } from './state.ts'
 import type { KeptCount, UsageRecord, UsageSource } from './usage.ts'
 
-/** Disk space: `plenty` allows everything, `low` no new writes, `none` no writes at all. */
+/** Free space level: `plenty` allows everything, `low` allows no new writes, and `none` allows no writes at all. */
 export type Room = 'plenty' | 'low' | 'none'
 
 /** The free space of a node's disk. */
@@ -29,7 +29,7 @@ export type ScrubReport = {
   readonly isDamaged: boolean
 }
 
-/** The data that one applied batch leaves for the disk. It is written atomically, together with the applied index. */
+/** The data to persist for one applied batch. It is written atomically, together with the applied index. */
 export type AppliedBatch = {
   readonly appliedIndex: number
   readonly appliedTerm: number
@@ -37,7 +37,7 @@ export type AppliedBatch = {
   readonly records: readonly AppliedRecord[]
 }
 
-/** The data that one applied entry leaves for the disk. */
+/** The data to persist for one applied entry. */
 export type AppliedRecord =
   | {
       readonly type: 'revision'
@@ -68,7 +68,7 @@ export type IdempotencyRecord = {
 /** The packed Consumers of a state. Only `state-machine/consumers.ts` knows their format. */
 export type RestoredConsumers = { readonly count: number }
 
-/** The state that a node restores at its start. */
+/** The state that a node restores at startup. */
 export type RestoredState = {
   readonly appliedIndex: number
   readonly appliedTerm: number
@@ -110,18 +110,18 @@ export type OutgoingBackup = {
   close(): Promise<void>
 }
 
-/** The backups that a node makes by itself. Times are in milliseconds since 1970. */
+/** A node's automatic backups. Times are in milliseconds since 1970. */
 export type BackupReport = {
   /** The folder or bucket, such as `/var/backups` or `s3://bucket/prefix`. */
   readonly to: string
   readonly everyMs: number
-  /** The last good one. Null if there is none yet. */
+  /** The last successful backup. Null if there is none yet. */
   readonly last: { readonly name: string; readonly atMs: number; readonly revision: number } | null
-  /** Null if the last attempt succeeded. `atMs`: the first failure since the last good one. */
+  /** Null if the last attempt succeeded. `atMs`: the first failure since the last successful backup. */
   readonly failure: { readonly atMs: number; readonly reason: string } | null
 }
 
-/** A snapshot being received. It is staged beside the state, then installed or discarded. */
+/** A snapshot being received. It is staged next to the current state, then installed or discarded. */
 export type IncomingSnapshot = {
   write(chunk: Uint8Array): Promise<void>
   /** Checks that all chunks have arrived undamaged. Throws STORAGE_CORRUPT. */

@@ -2,24 +2,24 @@ import type { FleetEventName } from '../../shared/events.ts'
 
 /** Something that happened to the nodes, the gateways or the config. */
 export type FleetEvent = {
-  /** The same however often the event is sent, and whichever node sends it. */
+  /** Stable across retries, regardless of which node sends the event. */
   readonly id: string
   readonly event: FleetEventName
   /** ISO 8601, by the leader's clock. */
   readonly at: string
-  /** What it is about, such as `member` or `revision`. */
+  /** The subject of the event, such as `member` or `revision`. */
   readonly [field: string]: unknown
 }
 
-/** A state of a member or gateway that Webhooks know about. */
+/** A state of a member or gateway that was reported to Webhooks. */
 export type FleetCondition<S extends string> = { readonly state: S; readonly since: string }
 
 /**
- * What Webhooks were told about the fleet, and what they must still be told. Replicated, so that the next leader
- * continues where the last one ended.
+ * The fleet events that were sent to Webhooks, and those still pending. Replicated, so that the next leader continues where the last
+ * one stopped.
  */
 export type FleetMemory = {
-  /** Grows by one with every change. */
+  /** Incremented with every change. */
   readonly version: number
   /** The last leader that was reported. */
   readonly leader: string
@@ -27,18 +27,18 @@ export type FleetMemory = {
   readonly members: Readonly<Record<string, FleetCondition<'lost'>>>
   /** Gateways with a problem, by name. */
   readonly gateways: Readonly<Record<string, FleetCondition<'behind' | 'gone'>>>
-  /** Since when a node's backups fail, by its name. */
+  /** When each node's backups started failing, by node name. */
   readonly backups: Readonly<Record<string, string>>
   /** Events that some Webhooks have not received yet, oldest first. */
   readonly waiting: readonly { readonly event: FleetEvent; readonly for: readonly string[] }[]
   /**
-   * For each Webhook: the revision up to which it knows all changes of definitions, or null if it does not ask for
-   * them, and how many events it missed.
+   * For each Webhook: the revision up to which it has received all definition changes (null if it does not subscribe to them), and how
+   * many events it missed.
    */
   readonly webhooks: Readonly<
     Record<string, { readonly revision: number | null; readonly dropped: number }>
   >
 }
 
-/** An internal command that replaces the memory. It creates no revision. */
+/** An internal command that replaces the `FleetMemory`. It creates no revision. */
 export type FleetCommand = { readonly type: 'fleet'; readonly memory: FleetMemory | null }

@@ -56,7 +56,7 @@ export type Transport = {
    * drops repeats of an append.
    */
   send(message: Message): boolean
-  /** A caller waits at another member for a commit, so commits must be sent at once for a while. */
+  /** A caller waits at another member for a commit, so commits must be sent immediately for a while. */
   readonly expediteCommits?: () => void
   sendNote(to: NodeId, note: PeerNote): boolean
   /** Calls the node at an address, member or not. Rejects with PEER_UNREACHABLE, TIMEOUT, or the peer's error. */

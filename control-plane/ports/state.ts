@@ -48,7 +48,7 @@ export type SnapshotView = Iterable<Definition> & {
   readonly count: number
   at(place: number): Definition
   nameAt(place: number): string
-  /** The JSON text of the definition at a position, as `JSON.stringify` would give it. */
+  /** The JSON text of the definition at a position, as `JSON.stringify` would return it. */
   textAt(place: number): string
   /** The definitions of each kind whose names come after `name`. */
   after(name: string): Iterable<Definition>
@@ -63,7 +63,7 @@ export type StateReader = {
   readonly count: number
   /** Null until a leader has created it. */
   readonly access: ClusterAccess | null
-  /** What Webhooks know about the fleet; null if none wants to know. */
+  /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
   readonly fleet: FleetMemory | null
   /** The membership of any node, including this one. */
   membershipOf(id: NodeId): Membership

@@ -56,11 +56,11 @@ export type UsageCommand = {
   readonly atMs: number
   readonly reports: readonly UsageReport[]
   readonly adjustments: readonly UsageAdjustment[]
-  /** Counts that nobody can use any more, according to the leader. Each is dropped if its period is over at `atMs`. */
+  /** Counts that can no longer be used, according to the leader. Each is dropped if its period has ended at `atMs`. */
   readonly unused?: readonly CountName[] | undefined
 }
 
-/** The data that a usage command leaves for the disk. */
+/** The data to persist for a usage command. */
 export type UsageRecord =
   | { readonly type: 'usage-count'; readonly count: KeptCount }
   | { readonly type: 'usage-count-forgotten'; readonly count: CountName }
@@ -73,11 +73,11 @@ export type UsageStep = UsageTotal & { readonly before: number }
 /** The usage of Consumers as the HTTP API sees it. */
 export type UsagePort = {
   /**
-   * Counts a report. This node must lead. Resolves when a majority has it, or at once if the report is empty. Rejects
+   * Counts a report. This node must be the leader. Resolves when a majority has it, or immediately if the report is empty. Rejects
    * with NOT_LEADER, WRITE_UNCERTAIN (send the same report again), OVERLOADED or FEATURE_UNAVAILABLE.
    */
   count(report: UsageReport): Promise<UsageResponse>
-  /** Corrects a count. This node must lead. Rejects like `count`. */
+  /** Corrects a count. This node must be the leader. Rejects like `count`. */
   adjust(adjustment: UsageAdjustment): Promise<UsageResponse>
   /** The applied usage of a Consumer, or of a shared quota (`calls:org=acme`). Null if there is none. */
   of(consumer: string): ConsumerUsage | null

@@ -46,7 +46,7 @@ export function restoreConfState(raft: Raft, confState: ConfState): void {
   assert(isSameConfState(confState, reached), 'a restored membership is the one that was stored')
 }
 
-/** Activates `members`, and commits or replicates accordingly if this node leads. */
+/** Activates `members`, and commits or replicates accordingly if this node is the leader. */
 function switchTo(raft: Raft, members: Members): ConfState {
   const { tracker } = raft
   tracker.adopt(members)

@@ -15,7 +15,7 @@ export function becomeFollower(raft: Raft, term: number, leader: NodeId): void {
   raft.log?.info(`${hex(raft.id)} became follower at term ${raft.term}`)
 }
 
-/** Starts an election, unless this node leads, may not vote, or has not applied a committed membership change. */
+/** Starts an election, unless this node is the leader, may not vote, or has not applied a committed membership change. */
 export function hup(raft: Raft, campaign: Campaign): void {
   const { log } = raft
   if (raft.role === 'leader') {

@@ -21,10 +21,7 @@ export function handleLeaderMessage(raft: Raft, message: LeaderMessage): void {
   else onSnapshot(raft, message)
 }
 
-/**
- * Appends entries if the preceding entry matches. Otherwise rejects with a hint where the logs may match. Raft thesis
- * 3.5.
- */
+/** Appends entries if the preceding entry matches. Otherwise rejects with a hint about where the logs may match. Raft thesis 3.5. */
 function onAppend(raft: Raft, message: MessageOf<'app'>): void {
   const { raftLog } = raft
   const { prev, from } = message
@@ -63,7 +60,7 @@ function onSnapshot(raft: Raft, message: MessageOf<'snap'>): void {
   acknowledge(raft, message.from, reached)
 }
 
-/** Replaces log and membership by the snapshot's. Returns false if the snapshot is not needed. Raft thesis 5.1. */
+/** Replaces log and membership with the snapshot's. Returns false if the snapshot is not needed. Raft thesis 5.1. */
 function restore(raft: Raft, snapshot: SnapshotMeta): boolean {
   const { log, raftLog } = raft
   if (snapshot.index <= raftLog.committed) return false

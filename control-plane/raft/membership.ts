@@ -178,7 +178,7 @@ class Draft {
     this.incoming.add(id)
   }
 
-  /** A voter of the outgoing half becomes a learner later: no node may vote and learn at once. */
+  /** A voter of the outgoing half becomes a learner later: no node may be a voter and a learner at the same time. */
   #makeLearner(id: NodeId): void {
     const progress = this.#progress.get(id)
     if (progress === undefined) return this.#admit(id, true)

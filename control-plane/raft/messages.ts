@@ -13,13 +13,13 @@ export type EntryId = { readonly term: number; readonly index: number }
 
 export type EntryType = 'normal' | 'conf-change' | 'conf-change-v2'
 
-/** One log entry. The log owns `data`, and nobody modifies it. Empty for a leader's first entry. */
+/** One log entry. The log owns `data`, which is never modified. Empty for a leader's first entry. */
 export type Entry = {
   readonly term: number
   readonly index: number
   readonly type: EntryType
   readonly data: Uint8Array
-  /** Bytes that this entry counts in every limit. Computed once, when the entry is created or decoded. */
+  /** Bytes that this entry counts towards every limit. Computed once, when the entry is created or decoded. */
   readonly size: number
 }
 

@@ -52,7 +52,7 @@ export type RaftOptions = {
   readonly log: RaftLogger | null
 }
 
-/** Returns the first contradiction in `options` in words, or null. */
+/** Describes the first contradiction in `options`, or returns null. */
 export function optionsIssue(options: RaftOptions): string | null {
   if (!Number.isSafeInteger(options.id) || options.id <= 0) {
     return 'id must be a positive safe integer'

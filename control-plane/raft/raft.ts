@@ -120,7 +120,7 @@ export class Raft {
     this.postponedReads = []
   }
 
-  /** Random in [n, 2n - 1] ticks, so that two nodes rarely campaign at once (Raft thesis 3.4). */
+  /** Random in [n, 2n - 1] ticks, so that two nodes rarely campaign at the same time (Raft thesis 3.4). */
   drawElectionTimeout(): void {
     const { electionTicks } = this.options
     this.electionTimeout = electionTicks + this.#random.below(electionTicks)

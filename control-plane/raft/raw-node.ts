@@ -80,7 +80,7 @@ export class RawNode {
     return this.#raft.leader
   }
 
-  /** Whether this node leads, or has heard from its leader within the shortest election timeout. */
+  /** Whether this node is the leader, or has heard from its leader within the shortest election timeout. */
   get hearsLeader(): boolean {
     const { role, leader, electionElapsed, options } = this.#raft
     if (role === 'leader') return true
@@ -91,7 +91,7 @@ export class RawNode {
     return this.#raft.term
   }
 
-  /** Whether this node leads and is transferring leadership. It refuses proposals until the transfer ends. */
+  /** Whether this node is the leader and is transferring leadership. It refuses proposals until the transfer ends. */
   get isHandingOver(): boolean {
     return this.#raft.leadTransferee !== NO_NODE
   }
@@ -116,7 +116,7 @@ export class RawNode {
     tick(this.#raft)
   }
 
-  /** Makes a leader send heartbeats now, beside those that its ticks cause. */
+  /** Makes a leader send heartbeats now, in addition to those that its ticks cause. */
   heartbeat(): void {
     this.#local('beat', NO_NODE)
   }
@@ -322,10 +322,7 @@ export class RawNode {
     }
   }
 
-  /**
-   * Synchronous mode: acknowledgements are sent with the Ready, after its writes. The node's own ones wait for
-   * `advance`.
-   */
+  /** Synchronous mode: acknowledgements are sent with the Ready, after its writes. The node's own acknowledgements wait for `advance`. */
   #holdForAdvance(ready: Ready & { readonly messages: Message[] }): void {
     const raft = this.#raft
     for (const message of raft.messagesAfterPersist) {
@@ -377,8 +374,8 @@ function restart(options: RaftOptions): Raft {
 }
 
 /**
- * The response that releases the unstable log, or null if nothing is unstable. It names the last entry of the whole log
- * and carries the current term, because of this race:
+ * The response that releases the unstable log, or null if nothing is unstable. It identifies the last entry of the whole log and
+ * carries the current term, because of this race:
  *
  *   1. entries of leader A are being written here
  *   2. leader B replaces them, and its entries are queued for writing
@@ -386,8 +383,8 @@ function restart(options: RaftOptions): Raft {
  *   4. the write of 1 is reported. Its last entry equals the unstable one, but releasing now would expose B's
  *      entries, which are written next
  *
- * So a response with an earlier term is ignored. To release those entries later, every append names the last entry.
- * That includes appends that write only a hard state, and each term change causes one.
+ * So a response with an earlier term is ignored. To release those entries later, every append identifies the last entry. That includes
+ * appends that write only a hard state, and each term change causes one.
  */
 function storageAppendResponse(raft: Raft, ready: Ready): MessageOf<'storage-append-resp'> | null {
   const hasUnstable = raft.raftLog.unstable.length > 0

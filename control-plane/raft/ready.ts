@@ -13,10 +13,9 @@ export type ReadState = { readonly index: number; readonly context: string }
  * Work for the shell, to be done in this order. Null and empty fields need no work.
  *
  *   synchronous mode   write hardState, entries and snapshot (durably if `mustSync`); then send the messages;
- *                      apply the snapshot, then `committed`; then call `advance()`
- *   asynchronous mode  send the messages at once. Those to `APPEND_THREAD` and `APPLY_THREAD` carry the other
- *                      fields and the responses to deliver when that work is done. Do not call `advance()`
- *
+ *                      apply the snapshot, then `committed`; then call `advance()`\n  asynchronous mode  send the messages
+ * immediately. Those to `APPEND_THREAD` and `APPLY_THREAD` carry the other
+ *                      fields and the responses to deliver when that work is done. Do not call `advance()`\n
  * The caller owns the arrays. Their entries are shared and must not be modified.
  */
 export type Ready = {
@@ -63,6 +62,6 @@ export type Status = {
   readonly leadTransferee: NodeId
   readonly confState: ConfState
   readonly hasJointMembership: boolean
-  /** Progress of every member by ascending id; null unless this node leads. */
+  /** Progress of every member by ascending id; null unless this node is the leader. */
   readonly progress: ReadonlyMap<NodeId, ProgressStatus> | null
 }

@@ -80,7 +80,7 @@ function forward(raft: Raft, message: MessageOf<'transfer-leader' | 'read-index'
     const from = message.from === NO_NODE ? raft.id : message.from
     raft.send({ ...message, from, to: raft.leader, term: 0 })
   } else {
-    // `from` names the transfer target, even when the request is forwarded.
+    // `from` identifies the transfer target, even when the request is forwarded.
     raft.send({ ...message, to: raft.leader, term: raft.term })
   }
 }

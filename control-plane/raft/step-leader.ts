@@ -97,7 +97,7 @@ function stepAboutMember(raft: Raft, message: MemberMessage): void {
   }
 }
 
-/** Steps down if no quorum responded within an election timeout: another node may already lead. Raft thesis 6.2. */
+/** Steps down if no quorum responded within an election timeout: another node may already be the leader. Raft thesis 6.2. */
 function checkQuorum(raft: Raft): void {
   if (!raft.tracker.isQuorumActive()) {
     raft.log?.warning(`${hex(raft.id)} stepped down to follower since quorum is not active`)
@@ -109,8 +109,8 @@ function checkQuorum(raft: Raft): void {
 }
 
 /**
- * Finds an earlier index to probe. The follower names the last entry that may match. Terms only rise along a log, so
- * the leader's entries above it with a higher term cannot match. They are skipped at once.
+ * Finds an earlier index to probe. The follower reports the last entry that may match. Terms only rise along a log, so the leader's
+ * entries above it with a higher term cannot match. They are skipped in one step.
  *
  *   index     1 2 3 4 5 6 7 8 9
  *   leader    1 3 3 3 5 5 5 5 5

@@ -109,8 +109,8 @@ export function* decodeInSteps(data: Uint8Array): Generator<undefined, Command> 
 }
 
 /**
- * What only a later version knows: the command's type or level, or the kind of a definition in it. Null if all is
- * known.
+ * The part of a command that only a later version supports: its type or level, or the kind of a definition in it. Null if everything
+ * is supported.
  */
 function laterOf(command: unknown): string | null {
   if (command === null || typeof command !== 'object' || !('type' in command)) return null

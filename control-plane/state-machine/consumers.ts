@@ -20,7 +20,7 @@ export class Consumers implements RestoredConsumers {
   /** Digest of a credential → id of its Consumer. */
   readonly #credentials = new NameTable((id, digest) => this.#digestsOf(id).includes(digest))
 
-  /** The Consumer that was looked at last: one with many keys is asked for each of them. Null after a change. */
+  /** The most recently read Consumer, because one with many keys is looked up once per key. Null after a change. */
   #latest: { readonly id: number; readonly digests: readonly string[] } | null = null
 
   get count(): number {
@@ -33,10 +33,7 @@ export class Consumers implements RestoredConsumers {
     return id === 0 ? null : this.definitions.nameOf(id)
   }
 
-  /**
-   * Adds a Consumer from its canonical text. A Consumer with only keys is not parsed; a million of them take some
-   * seconds.
-   */
+  /** Adds a Consumer from its canonical text. A Consumer with only keys is not parsed; a million of them take a few seconds. */
   restore(name: string, text: Buffer): void {
     this.#latest = null
     const id = this.definitions.put(name, text)

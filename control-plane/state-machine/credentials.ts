@@ -53,7 +53,7 @@ function digestOf(...parts: readonly string[]): string {
   return hash('sha256', parts.join('\0'), 'buffer').toString('latin1', 0, DIGEST_CHARS)
 }
 
-/** The credentials that changes remove from Consumers and give to them, in the order of their effect. */
+/** The credentials that changes remove from Consumers and add to them, in the order in which they take effect. */
 export function credentialChangesOf(changes: readonly StoredChange[]): readonly {
   readonly digest: string
   readonly from: string | null

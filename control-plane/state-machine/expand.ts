@@ -71,7 +71,7 @@ export function* expandAction(
     }
     case 'replace': {
       const paths = yield* pathsOf(action.definitions, 'definitions')
-      // A config that was read may have such definitions. They stay as they are.
+      // An exported config may contain such definitions. They are left unchanged.
       const own = action.definitions.filter(({ kind }) => writerOf(kind) === null)
       const definitions = yield* mapInSteps(own, (each) => asStored(config, each))
       return withinBound(yield* difference(config, definitions, scope), paths)
@@ -207,8 +207,8 @@ function* difference(
  * - no Consumer is added or deleted, and each keeps its credentials
  * - a Consumer that was created later stays as it is with its Plans, even under the name of an earlier one
  *
- * So a rollback re-admits nobody (through a revoked key, a disabled or deleted Consumer, or an old Secret), and locks
- * out nobody who got access later.
+ * A rollback therefore never restores access (through a revoked key, a disabled or deleted Consumer, or an old Secret), and never
+ * revokes access that was granted later.
  */
 function* rolledBack(
   config: ConfigView,
@@ -236,9 +236,9 @@ function* rolledBack(
 
 function mayPrune(definition: Definition, scope: WriteRequest['scope']): boolean {
   if (scope === undefined) return true
-  // It changes the Apis of all teams, whatever its labels.
+  // It affects the APIs of all teams, regardless of its labels.
   if (definition.kind === 'Defaults') return false
-  // Gateways create them, so they are in no team's files.
+  // Gateways create these, so they do not appear in any team's files.
   if (definition.kind === 'Consumer' && definition.name.startsWith(ADOPTED_PREFIX)) return false
   return isInScope(scope, definition) && scope.kinds?.includes(definition.kind) !== false
 }

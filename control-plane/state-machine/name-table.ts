@@ -3,11 +3,10 @@ const SLOTS_MIN = 64
 const LOAD_MAX = 0.75
 
 /**
- * Maps names to ids in 16 bytes a name, without storing the names. The callback `isNameOf` compares a name with that of
- * an id.
+ * Maps names to ids in 16 bytes per name, without storing the names. The callback `isNameOf` compares a name with that of an id.
  *
- * A hash table with open addressing and linear probing (Knuth 6.4). It stores each name's hash beside its id, so other
- * names are rarely compared.
+ * A hash table with open addressing and linear probing (Knuth 6.4). It stores each name's hash next to its id, so other names are
+ * rarely compared.
  */
 export class NameTable {
   readonly #isNameOf: (id: number, name: string) => boolean
@@ -48,8 +47,7 @@ export class NameTable {
     let hole = taken
     this.#count--
     const mask = this.#ids.length - 1
-    // Closes the gap. Each entry in the run moves up, unless its own slot lies behind the hole. Otherwise searches
-    // would end too early.
+    // Closes the gap. Each entry in the run moves up, unless its home slot comes after the hole. Otherwise searches would end too early.
     for (let slot = (hole + 1) & mask; this.#ids[slot] !== 0; slot = (slot + 1) & mask) {
       const home = (this.#hashes[slot] ?? 0) & mask
       if (((slot - home) & mask) < ((slot - hole) & mask)) continue

@@ -40,7 +40,7 @@ export class Overlay {
     return this.#layers.size === 0 ? applied : merged(applied, new Map(this.#layers))
   }
 
-  /** The definitions of one kind, in no stated order. */
+  /** The definitions of one kind, in unspecified order. */
   listOf(kind: Kind): readonly Definition[] {
     const applied = this.#state.list(kind)
     const untouched = applied.filter(({ name }) => !this.#layers.has(definitionKey(kind, name)))

@@ -10,12 +10,12 @@ import type { Definition } from '../../shared/definitions/kinds.ts'
 import { NameTable } from './name-table.ts'
 import { TextStore, type TextView } from './text-store.ts'
 
-/** Added or removed names before the order is rebuilt, which takes some milliseconds for a million. */
+/** Added or removed names before the order is rebuilt, which takes a few milliseconds for a million. */
 const UNORDERED_MAX = 4_096
 
 /**
- * Stores up to a million Consumers as packed text outside the JavaScript heap, and parses them on demand. A Consumer
- * with one key takes some 130 bytes. The cost of `get`, `put` and `delete` does not depend on their number.
+ * Stores up to a million Consumers as packed text outside the JavaScript heap, and parses them on demand. A Consumer with one key
+ * takes about 130 bytes. The cost of `get`, `put` and `delete` does not depend on their number.
  *
  *   name ─► id ─► packed text       An id belongs to a definition as long as it exists.
  *   order: ids by name              Added and removed ids are collected, and merged when the definitions are listed.
@@ -109,7 +109,7 @@ export class PackedDefinitions {
       if (this.#unordered.length >= UNORDERED_MAX) this.#sort()
       return
     }
-    // Restored names come in order, and most imported ones too.
+    // Restored names arrive in order, as do most imported ones.
     if (this.#ordered === this.#order.length) {
       const order = new Uint32Array(2 * this.#ordered)
       order.set(this.#order)

@@ -101,20 +101,20 @@ type Step = {
   readonly revision: number
   readonly results: readonly OperationResult[]
   readonly changes: readonly StoredChange[]
-  /** The table that it leaves. */
+  /** The routing table after this step. */
   readonly table: RoutingTable
 }
 
 /**
- * Plans writes against the state that all pending proposals will leave. Proposals are applied in order, so a planned
- * write is certain to apply while this leader leads.
+ * Plans writes against the state that all pending proposals will leave. Proposals are applied in order, so a planned write is certain
+ * to apply as long as this node remains the leader.
  *
  *   applied state ◄── step ◄── step ◄── step ◄── the next plan
  *        ▲            oldest pending
  *        └─ `settled` advances it
  *
- * Planning costs O(changes), except for `replace` and `rollback`, which compare the whole config. Plan only after an
- * entry of this leader's own term is applied: the planner does not know the pending entries of earlier leaders.
+ * Planning costs O(changes), except for `replace` and `rollback`, which compare the whole config. Plan only after an entry of this
+ * leader's own term is applied: the planner does not know the pending entries of earlier leaders.
  */
 export class WritePlanner {
   readonly #state: ReplicatedState
@@ -138,7 +138,7 @@ export class WritePlanner {
     return this.#inFlight.at(-1)?.revision ?? this.#state.revision
   }
 
-  /** Changes whenever a plan that was not taken yet becomes void. */
+  /** Changes whenever a plan that was not taken yet is invalidated. */
   get epoch(): number {
     return this.#epoch
   }
@@ -153,9 +153,9 @@ export class WritePlanner {
   }
 
   /**
-   * Turns a request into a command that is certain to apply while this leader leads. Does not change the planner;
-   * `taken` does. Throws INVALID_DEFINITION with all issues by their path, REVISION_CONFLICT and DEFINITION_NOT_FOUND
-   * with `extra.currentRevision`, IDEMPOTENCY_KEY_REUSED or INVALID_REQUEST.
+   * Turns a request into a command that is certain to apply as long as this node remains the leader. Does not change the planner;
+   * `taken` does. Throws INVALID_DEFINITION with all issues by their path, REVISION_CONFLICT and DEFINITION_NOT_FOUND with
+   * `extra.currentRevision`, IDEMPOTENCY_KEY_REUSED or INVALID_REQUEST.
    */
   plan(request: WriteRequest, context: PlanContext): Plan {
     return runToEnd(this.#planOnce(request, context))
@@ -211,7 +211,7 @@ export class WritePlanner {
     if (forbidden.length > 0) throw forbiddenError(forbidden, expanded)
     const listOf = (kind: Kind): readonly Definition[] => this.#overlay.listOf(kind)
     const referred = yield* referredSecretIssues(changes, scope, listOf)
-    // The deletion of a Secret in use is invalid, like that of an Upstream. A name that others use is forbidden.
+    // The deletion of a Secret in use is invalid, like that of an Upstream. Taking a name that others use is forbidden.
     const taken = referred.filter(({ name }) => find('Secret', name) === undefined)
     if (taken.length > 0) throw forbiddenError(taken, expanded)
     if (referred.length > 0) throw compileError(referred, expanded)
@@ -359,8 +359,8 @@ function forbiddenError(issues: readonly CompileIssue[], expanded: Expanded): Ra
 }
 
 /**
- * An issue may concern a definition that the write does not contain, such as an Api whose Upstream is deleted. Then the
- * path names that definition.
+ * An issue may concern a definition that the write does not contain, such as an API whose Upstream is deleted. Then the path
+ * identifies that definition.
  */
 function placedIssues(issues: readonly CompileIssue[], { paths }: Expanded): readonly Issue[] {
   return issues.slice(0, ISSUES_MAX).map(({ kind, name, path, message }) => {

@@ -26,9 +26,9 @@ type Subject = {
 }
 
 /**
- * Refuses to write definitions outside the caller's scope, before or after the change. Throws FORBIDDEN with all paths.
- * For an edit, throws DEFINITION_NOT_FOUND, as if there were none. Yields after each definition. Must run before all
- * other checks: their errors could reveal the definitions of others.
+ * Refuses to write definitions outside the caller's scope, before or after the change. Throws FORBIDDEN with all paths. For an edit,
+ * throws DEFINITION_NOT_FOUND, as if there were none. Yields after each definition. Must run before all other checks: their errors
+ * could reveal other teams' definitions.
  */
 export function* refuseOutOfScope(
   action: WriteRequest['action'],
@@ -57,8 +57,8 @@ export function* refuseOutOfScope(
 }
 
 /**
- * Deleted Apis that a Sink or Webhook of the caller still names. Another team could take the name, and the caller would
- * get its records. `listOf` returns definitions from before the changes.
+ * Deleted APIs that a Sink or Webhook of the caller still references. Another team could reuse the name, and the caller would receive
+ * its records. `listOf` returns definitions from before the changes.
  */
 export function orphanedNameIssues(
   changes: readonly StoredChange[],
@@ -79,7 +79,7 @@ export function orphanedNameIssues(
   })
 }
 
-/** The Apis that a Sink or Webhook selects by name alone. */
+/** The APIs that a Sink or Webhook selects by name alone. */
 function apisNamedBy({ kind, spec }: Definition, scope: TokenScope): readonly string[] {
   if (kind === 'Webhook') return spec.apis ?? []
   if (kind !== 'Sink' || isInScope(scope, { labels: spec.only?.labels ?? {} })) return []
@@ -157,8 +157,8 @@ function issueOfLabels(scope: TokenScope): Issue {
 }
 
 /**
- * An internal Api often checks no caller, and may add Secrets to requests. So a team may call only its own, and those
- * that `current` calls already.
+ * An internal API often does not authenticate callers, and may add Secrets to requests. A team may therefore call only its own, and
+ * those that `current` already calls.
  */
 function issuesOfCalls(
   spec: ApiSpec,
@@ -176,7 +176,7 @@ function issuesOfCalls(
   })
 }
 
-/** A Webhook receives data about callers. So it may only cover Apis that the caller may see. */
+/** A Webhook receives data about callers, so it may only cover APIs that the caller may see. */
 function issuesOfWebhook(
   { apis, events }: WebhookSpec,
   isOwnApi: (name: string) => boolean,
@@ -194,7 +194,7 @@ function issuesOfWebhook(
   return [...issues, ...issuesOfApis(apis, 'spec.apis', isOwnApi)]
 }
 
-/** A Sink receives records of callers. So it must select Apis that the caller may see. */
+/** A Sink receives records about callers, so it must select APIs that the caller may see. */
 function issuesOfSink(
   { only = {} }: SinkSpec,
   scope: WriteScope,

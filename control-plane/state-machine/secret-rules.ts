@@ -19,7 +19,7 @@ type Rules = {
   /** Whether the caller may write this Secret, and so may refer to it. */
   readonly mayWrite: (secret: Secret | null) => boolean
   readonly secretOf: (name: string) => Secret | null
-  /** The URL that must not get the Secret, of those that a use of it means. Null: all may. */
+  /** Returns a destination URL of this use that must not receive the Secret. Null if all may. */
   readonly forbiddenUrl: (secret: Secret | null, url: string) => string | null
 }
 
@@ -47,7 +47,7 @@ export function* secretRuleIssues(
     const key = definitionKey(kind, name)
     return written.has(key) ? written.get(key) : caller.find(kind, name)
   }
-  /** Many Apis may send the same Secret to the same Upstream, which may have a thousand targets. */
+  /** Many APIs may send the same Secret to the same Upstream, which may have a thousand targets. */
   const known = new Map<string, string | null>()
   const forbiddenTarget = (secret: Secret, name: string): string | null => {
     const key = `${secret.name} ${name}`
@@ -90,8 +90,8 @@ export function* secretRuleIssues(
 }
 
 /**
- * Secrets that changed Sinks name, and that do not exist. Without its Secret, a Sink would gather records on the disks
- * of gateways until somebody notices.
+ * Secrets that changed Sinks reference but that do not exist. Without its Secret, a Sink would accumulate records on gateway disks
+ * until an operator notices.
  */
 export function missingSecretIssues(
   changes: readonly StoredChange[],
@@ -115,7 +115,7 @@ export function missingSecretIssues(
 
 /**
  * Issues with Secrets that are deleted, created or relabeled while unchanged definitions refer to them. References are by name, so
- * such a definition would get the value of whoever creates the name next. `listOf` returns definitions from before the
+ * such a definition would get the value of the next Secret created with that name. `listOf` returns definitions from before the
  * changes. Yields after each definition.
  */
 export function* referredSecretIssues(
@@ -152,7 +152,7 @@ export function* referredSecretIssues(
     for (const use of secretUsesOf(referrer)) {
       const secret = concerned.get(use.secret)
       if (secret === undefined || (secret !== null && secret.kind !== 'Secret')) continue
-      // An admin who writes both in one call means them to belong together.
+      // An admin who writes both in one call intends them to belong together.
       const isMeant = written.has(definitionKey(referrer.kind, referrer.name))
       const message = referrerIssue(secret, { referrer, use }, scope, isMeant ? [] : teams)
       if (message === null) continue
@@ -163,10 +163,10 @@ export function* referredSecretIssues(
   return issues
 }
 
-/** Whoever chooses the value of these Secrets can log in as anybody. */
+/** Anyone who sets the value of these Secrets can log in as any user. */
 const LOGIN_KEY = /\.plugins\.(?:jwt\.keys|oidc\.sessionSecret)\b/
 
-/** `secret` is the new Secret, or null if it is deleted. A team does not learn the names of others' definitions. */
+/** `secret` is the new Secret, or null if it is deleted. The names of other teams' definitions are not revealed. */
 function referrerIssue(
   secret: Secret | null,
   { referrer, use }: { readonly referrer: Definition; readonly use: SecretUse },
@@ -217,7 +217,7 @@ function faultOf(use: SecretUse, definition: Definition, rules: Rules): Fault | 
 
 /** Why a caller that may not write Secrets must not refer to this one here; null if it may. */
 function referenceIssue(secret: Secret | null, { kind, labels = {} }: Definition): string | null {
-  // The Secret might be created later, by somebody who does not know about this reference.
+  // The Secret might be created later, by a user who is unaware of this reference.
   if (secret === null) return 'which does not exist'
   const { usableBy } = secret.spec
   if (usableBy === undefined) return 'which this caller may not name'

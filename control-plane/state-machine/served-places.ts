@@ -31,7 +31,7 @@ export function readPlaces(hosts: readonly string[]): ServedPlaces {
   return { places, text: more > 0 ? `${text} and ${more} more` : text }
 }
 
-/** The parts of a definition that lie outside these places. Omits a part only if it certainly lies within them. */
+/** The parts of a definition that are outside these locations. Omits a part only if it is certainly within them. */
 export function outsideOf(definition: DefinitionInput, served: ServedPlaces): readonly Issue[] {
   switch (definition.kind) {
     case 'Api':

@@ -7,7 +7,7 @@ export type KindView = {
   readonly count: number
   /** 0 ≤ place < count. */
   at(place: number): Definition
-  /** The JSON text of the definition at a position, as `JSON.stringify` would give it. */
+  /** The JSON text of the definition at a position, as `JSON.stringify` would return it. */
   textAt(place: number): string
   nameAt(place: number): string
   /** Position of the first definition whose name comes after `name`. */

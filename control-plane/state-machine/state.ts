@@ -34,7 +34,7 @@ import { Usage, type UsageApplied } from './usage.ts'
  */
 const REMOVED_MAX = 1_000
 
-/** Routes that `compileSome` should compile in one step, which takes some milliseconds. */
+/** Routes that `compileSome` should compile in one step, which takes a few milliseconds. */
 export const ROUTES_AT_ONCE = 64
 
 /** The effect of one command. Without changes, `change` is null and `records` is empty. */
@@ -147,7 +147,7 @@ export class ReplicatedState {
     return this.#access
   }
 
-  /** What Webhooks know about the fleet; null if none wants to know. */
+  /** The fleet state reported to Webhooks; null if no Webhook subscribes to it. */
   get fleet(): FleetMemory | null {
     return this.#fleet
   }
@@ -300,7 +300,7 @@ export class ReplicatedState {
     return [{ type: 'access', access }]
   }
 
-  /** Replaces what Webhooks know about the fleet. Returns the records for the disk. */
+  /** Replaces the fleet state reported to Webhooks. Returns the records for the disk. */
   applyFleet(memory: FleetMemory | null): readonly AppliedRecord[] {
     this.#fleet = memory
     return [{ type: 'fleet', memory }]

@@ -23,19 +23,19 @@ const PAGE_IDS = 1_024
 type Segment = { readonly bytes: Buffer; end: number; live: number }
 
 /**
- * The place of each text by id: its segment number times UNITS, plus its unit in the segment. 0: no text. Pages that a
- * view uses are copied before a change.
+ * The location of each text by id: its segment number times UNITS, plus its unit in the segment. 0: no text. Pages that a view uses
+ * are copied before a change.
  */
 type Places = readonly Uint32Array[]
 
 /** Maps ids to bytes. `set` and `delete` cost the size of the text, and sometimes that of a segment. */
 export class TextStore {
-  /** The first segment is unused, so that place 0 is free. */
+  /** The first segment is unused, so that location 0 is free. */
   #segments: (Segment | null)[] = [null]
   readonly #freeSegments: number[] = []
   #current = 0
   readonly #places: Uint32Array[] = []
-  /** Whether a page is used by no view. */
+  /** Whether a page is not shared with any view. */
   readonly #isOwn: boolean[] = []
   readonly #liveMin: number
 
@@ -79,7 +79,7 @@ export class TextStore {
     return textAt(this.#segments, this.#placeOf(id))
   }
 
-  /** A view of the current content. Later writes do not affect it. Costs some thousand pointers. */
+  /** A view of the current content. Later writes do not affect it. Costs a few thousand pointers. */
   view(): TextView {
     this.#isOwn.fill(false)
     return new TextView([...this.#segments], [...this.#places])
@@ -113,7 +113,7 @@ export class TextStore {
     return number * UNITS + at / UNIT
   }
 
-  /** Marks the text at a place as obsolete. */
+  /** Marks the text at a location as obsolete. */
   #release(place: number): void {
     const number = Math.floor(place / UNITS)
     const segment = this.#segments[number]

@@ -7,14 +7,13 @@ import type { ConsumerUsage, CountName, QuotaUsage } from '../ports.ts'
 import type { ReplicatedState } from './state.ts'
 
 /**
- * Finds counts that nobody needs any more: their key, Consumer or quota is gone, and their period is over or never
- * ends. A shared count is dropped after a whole unused period, because its users are unknown. Valid for one moment of
- * the state.
+ * Finds counts that are no longer needed: their key, Consumer or quota no longer exists, and their period has ended or never ends. A
+ * shared count is dropped after a whole unused period, because its users are unknown. Valid for a single point in time.
  */
 export class UnusedCounts {
   readonly #state: Pick<ReplicatedState, 'get' | 'view'>
   readonly #nowMs: number
-  /** Quotas by Api. The empty name holds those of all Plans, because a token may select any Plan. */
+  /** Quotas by API. The empty name holds those of all Plans, because a token may select any Plan. */
   readonly #quotas = new Map<string, readonly QuotaSpec[]>()
 
   constructor(state: Pick<ReplicatedState, 'get' | 'view'>, nowMs: number) {

@@ -2,7 +2,7 @@ import { isFuture, samePeriodAt } from '../../shared/callers/quota-period.ts'
 import type { UsageCount } from '../../shared/protocols/usage-protocol.ts'
 import type { PeriodUsage, QuotaUsage } from '../ports.ts'
 
-/** Periods that are kept beside the current one. A clock may jump this often before the right period is lost. */
+/** Periods that are kept in addition to the current one. A clock may jump this often before the right period is lost. */
 const PERIODS_KEPT = 3
 
 type Asked = Pick<UsageCount, 'startMs' | 'periodMs'>
@@ -36,7 +36,7 @@ export function periodFor(
   return { ...period, used: known.find((each) => each.startMs === period.startMs)?.used ?? 0 }
 }
 
-/** The period that an operator means: the current one, unless a wrong clock started it. */
+/** The period that an operator's adjustment applies to: the current one, unless a wrong clock started it. */
 export function periodToAdjust(usage: QuotaUsage, atMs: number): Period {
   const current = currentOf(usage)
   if (!isFuture(usage.startMs, atMs)) return current
@@ -63,7 +63,7 @@ export function withCurrent(
   return { ...current, previous, ...(others.length > 0 && { others }) }
 }
 
-/** Updates a period that is over, if it is still kept. */
+/** Updates a period that has ended, if it is still kept. */
 export function withEarlier(usage: QuotaUsage, { startMs, used }: Period): QuotaUsage {
   const update = (each: PeriodUsage) => (each.startMs === startMs ? { startMs, used } : each)
   const { previous, others } = usage

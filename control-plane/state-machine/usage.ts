@@ -36,8 +36,8 @@ export type UsageApplied = {
 }
 
 /**
- * The usage of Consumers, individual and shared. Depends only on the commands, so it is the same on every node. A count
- * is kept until its period is over, even after its Consumer is deleted.
+ * The usage of Consumers, individual and shared. Depends only on the commands, so it is the same on every node. A count is kept until
+ * its period ends, even after its Consumer is deleted.
  */
 export class Usage {
   /** A shared count is its own holder, so it stays when one of its Consumers is deleted. */
@@ -64,8 +64,8 @@ export class Usage {
   }
 
   /**
-   * The totals of the counts in a report at the leader's time `atMs`. Omits unknown ones. A gateway gets each total
-   * under the period that it asked for, so it enforces the quota even while its clock is ahead.
+   * The totals of the counts in a report at the leader's time `atMs`. Omits unknown ones. A gateway gets each total under the period
+   * that it requested, so it enforces the quota even while its clock is ahead.
    */
   totalsFor(counts: readonly UsageCount[], atMs: number): UsageTotal[] {
     return counts.flatMap((count) => {
@@ -73,7 +73,7 @@ export class Usage {
       const usage = this.#usageOf(consumer, quota)
       if (usage === undefined) return []
       const { startMs, periodMs, used } = periodFor(count, usage, atMs)
-      // A period outside the calendar begins with its first use. Until then, gateways get one that is over.
+      // A period outside the calendar begins with its first use. Until then, gateways get one that has ended.
       const hasBegun = startMs !== atMs || startMs === usage.startMs
       const beganMs = hasBegun ? startMs : Math.max(0, atMs - periodMs)
       return [{ consumer, quota, startMs: count.startMs ?? beganMs, used }]
@@ -140,8 +140,8 @@ export class Usage {
   }
 
   /**
-   * Drops a count whose period is over. Returns whether anything changed. An endless count is not dropped at once,
-   * because its key may be created again. It expires after the longest possible period.
+   * Drops a count whose period has ended. Returns whether anything changed. An endless count is not dropped immediately, because its
+   * key may be created again. It expires after the longest possible period.
    */
   #release({ holder, quota }: CountName, atMs: number): boolean {
     const usage = this.#usageOf(holder, quota)
@@ -207,10 +207,7 @@ export class Usage {
     return { type: 'usage-source', source: known }
   }
 
-  /**
-   * The limit is higher than the number of running gateways. So the sources with the oldest reports are gone, and will
-   * not repeat a report.
-   */
+  /** The limit exceeds the number of running gateways, so the sources with the oldest reports have stopped and will not repeat a report. */
   #forgetSources(): UsageRecord[] {
     const more = Math.max(0, this.#sources.size - USAGE_SOURCES_MAX)
     const old = [...this.#sources.keys().take(more)]
@@ -231,8 +228,8 @@ class ChangedCounts {
 }
 
 /**
- * Whether the count's period ended before the current one began. A longer period that contains the current one is new:
- * the quota has changed. A current period from the future gives way to any other.
+ * Whether the count's period ended before the current one began. A longer period that contains the current one is new: the quota has
+ * changed. A current period from the future yields to any other.
  */
 function isLate({ startMs, periodMs }: UsageCount, current: QuotaUsage, atMs: number): boolean {
   if (startMs === null || isFuture(current.startMs, atMs)) return false

@@ -1,7 +1,7 @@
 /** The reflected polynomial of CRC-32C (Castagnoli), RFC 3720 B.4. */
 const POLYNOMIAL = 0x82f6_3b78
 
-/** Eight tables with 256 entries: the effect of a byte that 0 to 7 bytes follow. */
+/** Eight tables with 256 entries: the effect of a byte followed by 0 to 7 further bytes. */
 const TABLES = makeTables()
 
 /**

@@ -8,7 +8,7 @@ import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { DiskRoom, Room } from '../ports.ts'
 
-/** How old the measured free space may be, and how often it is measured without writes. */
+/** Maximum age of the free space measurement, and the measuring interval when there are no writes. */
 const DISK_LOOK_MS = 5
 const DISK_POLL_MS = 250
 
@@ -28,13 +28,12 @@ function freeBytesOf(dir: string): number {
 /**
  * Monitors the free space of the data directory's disk, against a reserve R:
  *
- *   plenty   R or more: everything goes on
+ *   plenty   R or more: normal operation
  *   low      less than R: new writes are refused and large tasks wait; replication continues
  *   none     less than R / 2: nothing is written at all
  *
- * When the disk is nearly full, a ballast file of R / 2 is created. It is deleted when no space is left. So the
- * database's background work and a restart still have space, even if other programs fill the disk completely. The freed
- * space does not count as free.
+ * When the disk is nearly full, a ballast file of R / 2 is created. It is deleted when no space is left. So the database's background
+ * work and a restart still have space, even if other programs fill the disk completely. The freed space does not count as free.
  */
 export class DiskSpace implements DiskRoom {
   readonly #dir: string
@@ -87,7 +86,7 @@ export class DiskSpace implements DiskRoom {
     return this.#free
   }
 
-  /** The current level, at most DISK_LOOK_MS old. Reading it takes some microseconds. */
+  /** The current level, at most DISK_LOOK_MS old. Reading it takes a few microseconds. */
   look(): Room {
     const nowMs = this.#clock.monotonic()
     if (nowMs - this.#lookedMs < DISK_LOOK_MS) return this.#room
@@ -186,7 +185,7 @@ type DiskSpaceOptions = {
   readonly reserveBytes: number
   readonly clock: Clock
   readonly logger: Logger
-  /** Returns the free bytes. Tests replace it; the default asks the file system. */
+  /** Returns the free bytes. Tests replace it; the default queries the file system. */
   readonly freeBytesOf?: (dir: string) => number
 }
 

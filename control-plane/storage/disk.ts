@@ -47,9 +47,7 @@ export type Disk = {
   pages(range: KeyRange, options?: WalkOptions): AsyncGenerator<[Buffer, Buffer][]>
   /** The first key in a range, or null. */
   firstKey(range: KeyRange): Promise<Buffer | null>
-  /**
-   * Deletes a range, not atomically and in parallel with other writes. Use it only for data that nobody reads any more.
-   */
+  /** Deletes a range, not atomically and in parallel with other writes. Use it only for data that is no longer read. */
   clear(range: KeyRange): Promise<void>
   /** Approximate size of a range on disk. May not include recent writes. */
   approximateBytes(range: KeyRange): Promise<number>

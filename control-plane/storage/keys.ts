@@ -6,16 +6,16 @@ import type { NodeId } from '../raft/messages.ts'
 //   h <generation: 4> h <revision: 8> <0: 4>   history: who, when, why, and the first changes
 //   h <generation: 4> h <revision: 8> <n: 4>   further changes from the nth on, counted from 1, so that no value grows large
 //   m <name>                        meta: identity, where the log begins, generation, notes
-//   s <generation: 4> <suffix>      the rest of the state. A snapshot is staged under a generation of its own; making it
-//                                   the state is writing one number.
+//   s <generation: 4> <suffix>      the rest of the state. A snapshot is staged under a generation of its own; activating it
+//                                   means writing one number.
 //     suffix:  a                    applied index, revision, hash, membership
 //              d <kind>/<name>      definitions
 //              k <index: 8>         idempotency records
 //              p <node id: 8>       members
 //              s <name>             internal data by name
 //
-// LevelDB merges new data with everything between its first and last key. History only grows at its end, so it comes
-// before all other keys. Then old history is never within that range, and is not rewritten with each merge.
+// LevelDB merges new data with everything between its first and last key. History only grows at its end, so it comes before all other
+// keys. Then old history is never within that range, and is not rewritten with each merge.
 
 const HISTORY = 0x68
 const META = 0x6d
@@ -156,7 +156,7 @@ function writeNumber64(bytes: Buffer, value: number, at: number): void {
   bytes.writeUInt32BE(value % 2 ** 32, at + 4)
 }
 
-/** Allocates a suffix in one piece: the section's letter, a text, and `roomBytes` more. Every write creates several. */
+/** Allocates a suffix in one buffer: the section's letter, a text, and `roomBytes` more. Every write creates several. */
 function inSection(section: Section, text: string, roomBytes: number): Buffer {
   const suffix = Buffer.allocUnsafe(1 + Buffer.byteLength(text) + roomBytes)
   suffix[0] = section

@@ -42,7 +42,7 @@ export class LevelDisk implements Disk {
   readonly #syncFile: SyncFile
   #tail: Promise<void> = Promise.resolve()
   #failure: RaftwayError | null = null
-  /** Bytes written since the last flush. An upper bound for the buffer, because LevelDB also flushes by itself. */
+  /** Bytes written since the last flush. An upper bound for the buffer, because LevelDB also flushes on its own. */
   #writtenBytes = 0
   readonly #failed = Promise.withResolvers<RaftwayError>()
 

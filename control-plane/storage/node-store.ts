@@ -47,7 +47,7 @@ const NODE_ID = 'node-id'
 /** The log of every founder starts as if it was compacted up to this entry. */
 const FOUNDING = { term: 1, index: 1 }
 
-/** What a store needs besides its database. */
+/** The dependencies of a store, other than its database. */
 export type StoreOptions = {
   readonly logger: Logger
   readonly clock: Pick<Clock, 'defer' | 'after'>
@@ -58,7 +58,7 @@ export type StoreOptions = {
   readonly space?: Pick<DiskRoom, 'look'> | undefined
   /** Creates the id of a new node. Random, so that two nodes of a cluster never get the same one. */
   readonly makeNodeId: () => NodeId
-  /** The running version. Tests may pretend another one. */
+  /** The running version. Tests may override it. */
   readonly release?: Release
 }
 
@@ -286,7 +286,7 @@ export class NodeStore {
     return asBackup(await openSnapshot(this.#disk, this.#state.generation, this.retention), about)
   }
 
-  /** Starts to stage a snapshot beside the state. End it with `installSnapshot` or `discard`. */
+  /** Starts to stage a snapshot next to the current state. End it with `installSnapshot` or `discard`. */
   receiveSnapshot(meta: SnapshotMeta): Promise<IncomingSnapshot> {
     return Promise.resolve(this.#stage(meta, []))
   }

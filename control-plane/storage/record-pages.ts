@@ -40,7 +40,7 @@ async function* ahead<Page>(pages: AsyncGenerator<Page, void>): AsyncGenerator<P
 
 function readNext<Page>(pages: AsyncGenerator<Page, void>): Promise<IteratorResult<Page, void>> {
   const next = pages.next()
-  // The consumer gets the error when it reads this page. If it has stopped before, nobody does.
+  // The consumer gets the error when it reads this page. If it stops earlier, the error is ignored.
   next.catch(() => {})
   return next
 }

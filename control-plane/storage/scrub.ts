@@ -23,8 +23,8 @@ export type ScrubCheck = {
 class Ended extends Error {}
 
 /**
- * Reads all stored data repeatedly and slowly. So damage is found while other members still have intact copies. Each
- * pass reads at a limited rate, followed by a pause.
+ * Reads all stored data repeatedly and slowly, so that damage is found while other members still have intact copies. Each pass reads
+ * at a limited rate, followed by a pause.
  */
 export class Scrub {
   readonly #checks: readonly ScrubCheck[]
@@ -43,7 +43,7 @@ export class Scrub {
   #isStopped = false
   #wake: () => void = () => {}
 
-  /** The first pass starts after `restMs`, because the start has just verified the data. */
+  /** The first pass starts after `restMs`, because startup has just verified the data. */
   constructor(options: {
     readonly checks: readonly ScrubCheck[]
     readonly bytesPerSecond: number

@@ -58,7 +58,7 @@ export function readVarint(
   return null
 }
 
-/** Far above the size of a table block, which has some kilobytes. */
+/** Far above the size of a table block, which is a few kilobytes. */
 const SNAPPY_BYTES_MAX = 64 * 1024 * 1024
 
 /** A number of up to four bytes. */

@@ -73,7 +73,7 @@ export const EMPTY_MARK: AppliedMark = {
   compactedRevision: 0,
 }
 
-/** The changes of a mark by a batch. */
+/** The fields of a mark that a batch changes. */
 export type Reached = Pick<AppliedMark, 'appliedIndex' | 'appliedTerm' | 'confState'> &
   Partial<AppliedMark>
 
@@ -100,7 +100,7 @@ export function putRemoved(generation: number, ids: readonly NodeId[]): Write {
   return putState(generation, REMOVED_SUFFIX, ids)
 }
 
-/** Deletes what Webhooks know about the fleet. */
+/** Deletes the fleet state reported to Webhooks. */
 export function forgetFleet(generation: number): Write {
   return deleteState(generation, FLEET_SUFFIX)
 }

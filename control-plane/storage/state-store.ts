@@ -20,8 +20,8 @@ import {
 const GENERATION = 'generation'
 const FIRST_GENERATION = 1
 /**
- * Encodes at most this much before the event loop may run, which takes a few milliseconds. A transaction with some
- * hundred definitions fits.
+ * Encodes at most this much before the event loop may run, which takes a few milliseconds. A transaction with a few hundred
+ * definitions fits.
  */
 const BYTES_AT_ONCE = 512 * 1024
 const DEFINITIONS_AT_ONCE = 1_000
@@ -168,7 +168,7 @@ export class StateStore {
     this.#tail = writing.catch(() => {})
   }
 
-  /** Writes the collected batches. Without disk space, they are left to the log. Ends all waits. */
+  /** Writes the collected batches. Without disk space, they remain only in the log. Ends all waits. */
   async close(): Promise<void> {
     this.#isClosing = true
     await this.settled()

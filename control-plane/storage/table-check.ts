@@ -84,7 +84,7 @@ async function tablesOf(path: string): Promise<readonly string[]> {
 
 /** Checks one table at the speed of `pace`. Throws STORAGE_CORRUPT with the offset of the first damaged block. */
 async function checkTable(path: string, pace: Pace | null): Promise<void> {
-  // Reads the whole file at once. A table has some megabytes, and thousands of small reads would be slower.
+  // Reads the whole file at once. A table is a few megabytes, and thousands of small reads would be slower.
   const offset = await findTableDamage(await readFile(path), pace)
   if (offset !== null) throw damaged(path, offset)
 }

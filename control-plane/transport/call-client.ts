@@ -60,8 +60,8 @@ export class CallClient {
   }
 
   /**
-   * The peer knows this node's identity from the time of connecting. If this node has joined or founded a cluster
-   * since, the peer may refuse it. Then a new connection presents the new identity.
+   * The peer knows this node's identity as it was when connecting. If this node has joined or founded a cluster since, the peer may
+   * refuse it. Then a new connection presents the new identity.
    */
   async #ask(peer: string, note: PeerNote, timeoutMs: number): Promise<CallResponse> {
     const link = this.#link(peer)
@@ -129,7 +129,7 @@ class CallLink {
     return this.#connection !== null
   }
 
-  /** Whether the connection takes no new calls and closes after the pending ones. */
+  /** Whether the connection accepts no new calls and closes after the pending ones. */
   get isEnding(): boolean {
     return this.#isLastCall
   }
@@ -169,7 +169,7 @@ class CallLink {
     this.close(new RaftwayError('PEER_UNREACHABLE', `${this.#peer}: the connection was idle`))
   }
 
-  /** Takes no new calls, and closes after the pending ones. */
+  /** Accepts no new calls, and closes after the pending ones. */
   closeWhenDone(): void {
     this.#isLastCall = true
     this.#maybeClose()

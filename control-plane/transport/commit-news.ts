@@ -1,16 +1,15 @@
 import type { Clock } from '../clock.ts'
 import type { Message, NodeId } from '../raft/messages.ts'
 
-/** How long a new commit index waits for entries to travel with. */
+/** How long a new commit index is delayed so that it can be sent with entries. */
 export const COMMIT_NEWS_HELD_MS = 2
-/** After a forwarded write, the commit index does not wait for this long. */
+/** For this long after a forwarded write, the commit index is not delayed. */
 export const COMMIT_NEWS_HURRY_MS = 200
 
 /**
- * Delays commit notifications, because the next entries usually carry the same commit index. A leader sends every new
- * commit index to its members at once, in a message without entries. If one client writes sequentially, this delay
- * saves half of all messages and their responses, and the client gets its response sooner. While a caller waits at a
- * member, the notifications are sent immediately.
+ * Delays commit notifications, because the next entries usually carry the same commit index. A leader sends every new commit index to
+ * its members immediately, in a message without entries. If one client writes sequentially, this delay saves half of all messages and
+ * their responses, and the client gets its response sooner. While a caller waits at a member, the notifications are sent immediately.
  *
  * Losing them is safe: Raft tolerates lost messages, and heartbeats carry the commit index too.
  */

@@ -69,14 +69,14 @@ export class Connection {
     this.#decoder.allow(frameBytesMax)
   }
 
-  /** Sends a frame. Nobody may modify it afterwards. Dropped if the connection is closed. */
+  /** Sends a frame. It must not be modified afterwards. Dropped if the connection is closed. */
   send(frame: Uint8Array): void {
     if (this.#closed !== null) return
     this.#cork()
     this.#link.write(frame)
   }
 
-  /** Sends a frame and waits until the network can take more. Rejects if the connection closes. */
+  /** Sends a frame and waits until the network can accept more. Rejects if the connection closes. */
   async sendAndDrain(frame: Uint8Array): Promise<void> {
     this.send(frame)
     if (this.#link.writableNeedDrain) await this.#drained()
@@ -103,7 +103,7 @@ export class Connection {
    */
   beat(nowMs: number): void {
     this.send(PING)
-    // A paused connection reads nothing, so silence says nothing about the peer.
+    // A paused connection reads nothing, so silence indicates nothing about the peer.
     if (this.#isPaused) return
     if (nowMs - this.#heardMs > PEER_SILENT_MS_MAX) {
       this.close(unreachable(this.remote, `nothing came for ${PEER_SILENT_MS_MAX} ms`))

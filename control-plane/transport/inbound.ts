@@ -184,8 +184,8 @@ export class Inbound {
   }
 
   /**
-   * Refuses nodes that have enrolled but not joined yet: their certificate names no cluster. An unknown node whose
-   * certificate names the cluster is accepted. It may have joined while this node was down.
+   * Refuses nodes that have enrolled but not joined yet: their certificate contains no cluster id. An unknown node whose certificate
+   * contains the cluster id is accepted. It may have joined while this node was down.
    */
   #refusalOfNewcomer(from: PeerIdentity, proof: Proof): RaftwayError | null {
     if (proof.type !== 'certificate' || proof.certificate.clusterId !== null) return null

@@ -8,11 +8,11 @@ import type { MessageOf } from '../raft/messages.ts'
 import type { Connection } from './connection.ts'
 import type { Adopt } from './greeting.ts'
 
-/** Bytes queued for one peer. Beyond this, messages are dropped; consensus repeats those that matter. */
+/** Bytes queued for one peer. Beyond this, messages are dropped; consensus resends those that matter. */
 export const PEER_QUEUE_BYTES_MAX = 64 * 1024 * 1024
 const PEER_RECONNECT_MS_MIN = 50
 const PEER_RECONNECT_MS_MAX = 2_000
-/** A connection that lasted this long counts as good: the next attempt follows immediately. */
+/** A connection that lasted this long counts as healthy: the next attempt follows immediately. */
 const LASTED_MS = 250
 /** With more queued bytes than this, a link counts as congested. */
 const CONGESTED_BYTES = 256 * 1024
@@ -34,8 +34,8 @@ export type PeerLinkOptions = {
  *      ▲            │          │
  *      └────────────┴──────────┘
  *
- * Messages are queued while connecting. If connecting fails or the connection breaks, the queue is dropped. Raft
- * repeats what still matters, and a resent message could overtake a newer one.
+ * Messages are queued while connecting. If connecting fails or the connection breaks, the queue is dropped. Raft resends what still
+ * matters, and a resent message could overtake a newer one.
  */
 export class PeerLink {
   readonly address: NodeAddress
@@ -48,10 +48,10 @@ export class PeerLink {
   #isDialling = false
   #timer: NodeJS.Timeout | undefined
   #isGone = false
-  /** Failed attempts since the last good connection. */
+  /** Failed attempts since the last healthy connection. */
   #failures = 0
   #openedMs = 0
-  /** When the last good connection broke, or the first attempt failed. */
+  /** When the last healthy connection broke, or the first attempt failed. */
   #lostMs = 0
   #isWarned = false
   #lastAppend: { readonly term: number; readonly after: number; readonly count: number } | null =
@@ -74,8 +74,8 @@ export class PeerLink {
   }
 
   /**
-   * Whether the previous append had the same entries, and the link is still congested. A leader repeats a probe after
-   * each heartbeat, and one entry may have 16 MiB. Call it for every append, and send those that are no repeats.
+   * Whether the previous append had the same entries, and the link is still congested. A leader repeats a probe after each heartbeat,
+   * and one entry may be 16 MiB. Call it for every append, and send those that are not repeats.
    */
   isRepeat({ term, prev, entries }: MessageOf<'app'>): boolean {
     const last = this.#lastAppend
@@ -160,7 +160,7 @@ export class PeerLink {
     this.#options.onUnreachable()
   }
 
-  /** Logs the first failure, unless the member is still starting. Warns only if the member stays away. */
+  /** Logs the first failure, unless the member is still starting. Warns only if the member stays unreachable. */
   #logFailure(error: unknown): void {
     const nowMs = performance.now()
     if (this.#failures === 1) {

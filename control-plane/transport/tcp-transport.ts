@@ -31,7 +31,7 @@ import { encodeJson, FRAME, PROTOCOLS, type Protocols, type Purpose } from './wi
 
 /** Attempts to reach a member at the address in the log, before its own announced address is tried. */
 export const PEER_ATTEMPTS_BY_LOG = 4
-/** How often each side of a link sends something, at least. A link that is silent for PEER_SILENT_MS_MAX is dead. */
+/** Each side of a link sends data at least this often. A link that is silent for PEER_SILENT_MS_MAX is dead. */
 export const PEER_PING_MS = 1_000
 
 /** Connections always use the machine's clock. */
@@ -101,7 +101,7 @@ export class TcpTransport implements Transport {
   static async listen(options: TransportOptions): Promise<TcpTransport> {
     let transport: TcpTransport | null = null
     const listener = await (options.links ?? TCP_LINKS).listen(options, (link) => {
-      // The connection came before the constructor finished. The peer will retry.
+      // The connection arrived before the constructor finished. The peer will retry.
       if (transport === null) link.stream.destroy()
       else transport.#accept(link)
     })

@@ -235,7 +235,7 @@ async function listenSecurely(
     onFirstByte(socket, (byte) => {
       clearTimeout(timer)
       if (byte === HANDSHAKE_BYTE) {
-        // Hundreds of handshakes may start at once, and each takes half a millisecond.
+        // Hundreds of handshakes may start concurrently, and each takes half a millisecond.
         takeTurn(() => void (socket.destroyed || server.emit('connection', socket)))
         return
       }

@@ -5,8 +5,8 @@ import { isNetwork, Networks } from './networks.ts'
 import { canonical, isOwnAddress, type Machine } from './own-hosts.ts'
 
 /**
- * Networks denied by default: link-local addresses, and the metadata addresses where clouds give a machine its
- * credentials (AWS and Google over IPv6, Alibaba, Azure).
+ * Networks denied by default: link-local addresses, and the metadata addresses that provide cloud credentials (AWS and Google over
+ * IPv6, Alibaba, Azure).
  */
 export const DENIED_NETWORKS: readonly string[] = [
   '169.254.0.0/16',
@@ -22,9 +22,7 @@ function isDeniedNetwork(text: string): boolean {
   return text === 'default' || text === 'none' || isNetwork(text)
 }
 
-/**
- * Expands the networks that an operator lists. An empty list or `default` gives DENIED_NETWORKS, `none` gives nothing.
- */
+/** Expands the networks that an operator lists. An empty list or `default` yields DENIED_NETWORKS, and `none` yields an empty list. */
 export function deniedNetworks(given: readonly string[]): readonly string[] {
   if (given.length === 0) return DENIED_NETWORKS
   return given.flatMap((text) => {
@@ -38,11 +36,11 @@ export type OwnPort = {
   /** An address or a host name. A name stands for every address of this machine. */
   readonly host: string
   readonly port: number
-  /** For people, such as `the status port of this gateway`. */
+  /** A human-readable name, such as `the status port of this gateway`. */
   readonly name: string
 }
 
-/** The places that calls from definitions may not reach. Plain data, so that threads can share it by message. */
+/** The destinations that calls from definitions may not reach. Plain data, so that threads can share it by message. */
 export type DeniedPlaces = {
   readonly networks: readonly string[]
   /** Grows as ports open. */
@@ -54,8 +52,8 @@ export type DeniedPlaces = {
 const ANY_ADDRESS = new Networks(['0.0.0.0', '::'])
 
 /**
- * Keeps calls from definitions away from places that only this machine can reach: ports on loopback, and the
- * credentials that a cloud gives it. The authors of definitions choose the URLs, so they must not choose these.
+ * Blocks calls from definitions to destinations that only this machine can reach: loopback ports and cloud credential endpoints.
+ * Authors of definitions choose the URLs, so they must not be able to reach these.
  */
 export class DeniedTargets {
   readonly #ownPorts: readonly OwnPort[]

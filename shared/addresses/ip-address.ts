@@ -72,7 +72,7 @@ function parseV6(text: string): IpAddress | null {
   if (host == null) return null
   const bytes = new Uint8Array(V6_BYTES)
   let [at, gap, group, digits] = [0, V6_BYTES, 0, 0]
-  // By character, because lists of networks are long: with `split`, an address takes almost twice as long.
+  // Parses character by character, because lists of networks are long: with `split`, an address takes almost twice as long.
   for (let i = 1; i < host.length; i++) {
     const code = host.charCodeAt(i)
     if (code !== COLON && i < host.length - 1) {

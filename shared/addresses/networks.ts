@@ -5,8 +5,8 @@ type Range = { readonly from: IpAddress; readonly to: IpAddress }
 /**
  * A set of networks, stored as sorted ranges that do not overlap. A lookup is a binary search.
  *
- * IPv4 and IPv6 are apart. A network of mapped addresses (`::ffff:10.0.0.0/104`) counts as IPv4. IPv4 ranges are
- * numbers in one array, so a search among thousands touches little memory.
+ * IPv4 and IPv6 are stored separately. A network of mapped addresses (`::ffff:10.0.0.0/104`) counts as IPv4. IPv4 ranges are numbers
+ * in one array, so a search among thousands touches little memory.
  */
 export class Networks {
   /** First and last address of each range, alternating. */
@@ -104,7 +104,7 @@ function merged(ranges: readonly Range[]): readonly Range[] {
 
 /** Converts an IPv4 address to a number. */
 function numberOf(address: IpAddress): number {
-  // By index: an iterator takes almost twice as long.
+  // Indexed access: an iterator takes almost twice as long.
   const high = ((address[0] ?? 0) << 8) | (address[1] ?? 0)
   const low = ((address[2] ?? 0) << 8) | (address[3] ?? 0)
   return ((high << 16) | low) >>> 0

@@ -20,11 +20,10 @@ export function isHostPattern(text: string): boolean {
 }
 
 /**
- * The hosts that a port without credentials answers to: this machine's addresses, localhost, its host name, and those
- * that the operator lists.
+ * The hosts that a port without credentials accepts: this machine's addresses, localhost, its host name, and those that the operator lists.
  *
- * This protects against DNS rebinding. An attacker's web page can point its own name at this machine and read every
- * response. But the browser still sends that name as Host.
+ * This protects against DNS rebinding. An attacker's web page can point its own name at this machine and read every response. But the
+ * browser still sends that name as Host.
  */
 export class OwnHosts {
   readonly #machine: Machine

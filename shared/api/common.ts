@@ -35,7 +35,7 @@ const rolloutSchema = z.strictObject({
   ),
 })
 
-/** A member of the response to every write that has waited. */
+/** A response field of every write that waited for gateways. */
 export const ROLLOUT = {
   rollout: rolloutSchema
     .optional()
@@ -92,7 +92,7 @@ export const limitSchema = z
   .default(100)
   .describe('Maximum number of items.')
 
-/** The query of a read. Unless it asks for stale data, the node catches up before the handler runs. */
+/** The query of a read. Unless it allows stale data, the node catches up before the handler runs. */
 export const READ_QUERY = {
   consistency: z
     .enum(['linearizable', 'stale'])

@@ -139,7 +139,7 @@ const rolledBackSchema = writtenManySchema.extend({
     .describe('Credentials and Secrets that would be good again with `access`.'),
 })
 
-/** One line of a watch. Gateways get some others too. */
+/** One line of a watch. Gateways receive additional line types. */
 const watchLineSchema = z.discriminatedUnion('type', [
   z.strictObject({ type: z.literal('snapshot'), revision: revisionSchema, count: z.int() }),
   z.strictObject({ type: z.literal('definition'), definition: anyDefinitionSchema }),
@@ -218,7 +218,7 @@ const decisionSchema = z.strictObject({
   candidates: z.array(z.strictObject(candidate)),
 })
 
-/** The routing decision for a request. `next` is the decision in the internal Api that gets the request next. */
+/** The routing decision for a request. `next` is the decision in the internal API that receives the request next. */
 export const routeExplanationSchema: z.ZodType<RouteExplanation> = decisionSchema.extend({
   matched: matchedSchema
     .extend({ next: z.lazy(() => routeExplanationSchema).optional() })

@@ -6,7 +6,7 @@ import { LIMIT_MAX, PASSWORD_CHARS_MAX, SECRET_CHARS_MAX, USERNAME_CHARS_MAX } f
 import { timeSchema, READ_QUERY, revisionSchema, ROLLOUT, WRITE } from './common.ts'
 import { type Frozen, type ResponseOf, defineContracts } from './contract.ts'
 
-/** Default for how long a rotated key stays valid beside the new one. */
+/** Default for how long a rotated key stays valid alongside the new one. */
 const KEY_OVERLAP_SECONDS_DEFAULT = 86_400
 /** Longest lifetime that a call can give a key, new or rotated. */
 const KEY_SECONDS_MAX = 10 * 366 * 86_400

@@ -86,7 +86,7 @@ export type Right =
   | 'rollback'
   | 'operate'
 
-/** Rights to act as a gateway. A call that needs one names the gateway. */
+/** Rights to act as a gateway. A call that needs one specifies the gateway. */
 type GatewayRight = 'follow' | 'report'
 
 /** The right that a call needs, limited to a kind or a gateway if the call concerns only one. `open` needs no right. */

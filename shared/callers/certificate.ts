@@ -9,7 +9,7 @@ export type CertificateRole = 'node' | 'gateway'
 /** The token with which the holder of a certificate enrolled. */
 export type TokenMark = {
   readonly name: string
-  /** SHA-256 of the token's secret, in hex. It tells the token from a later one with the same name. */
+  /** SHA-256 of the token's secret, in hex. It distinguishes the token from a later one with the same name. */
   readonly hash: string
   /** The cluster in which the holder enrolled. Others may have the same authority, but have their own revisions. */
   readonly clusterId: string
@@ -17,13 +17,13 @@ export type TokenMark = {
   readonly revision: number
 }
 
-/** What a certificate of the cluster authority says about its holder. */
+/** The holder's identity in a certificate of the cluster authority. */
 export type CertificateIdentity = {
   readonly role: CertificateRole
   readonly name: string
   /** Null for a gateway. */
   readonly nodeId: number | null
-  /** Null in a node's first certificate, which is made before the cluster exists. */
+  /** Null in a node's first certificate, which is issued before the cluster exists. */
   readonly clusterId: string | null
   /** Null if a node issued the certificate for itself. */
   readonly token: TokenMark | null
@@ -35,7 +35,7 @@ export type CertificateIdentity = {
   readonly validToMs: number
 }
 
-/** Whether a certificate is valid. If not, `reason` explains it to people. */
+/** Whether a certificate is valid. If not, `reason` is a human-readable explanation. */
 export type Judgement =
   | { readonly ok: true; readonly identity: CertificateIdentity }
   | { readonly ok: false; readonly reason: string }
@@ -95,7 +95,7 @@ function markIn(text: unknown): TokenMark | null {
 }
 
 /**
- * Reads the holder's identity from a certificate, whoever issued it. Returns null if the fields are not those that the
+ * Reads the holder's identity from a certificate, regardless of its issuer. Returns null if the fields are not those that the
  * authority writes.
  */
 export function identityOf(certificate: X509Certificate): CertificateIdentity | null {

@@ -5,8 +5,8 @@ export type Claims = Readonly<Record<string, unknown>> & { readonly [KEY_OWNER]?
 export const KEY_OWNER = Symbol('key owner')
 
 /**
- * Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none, or if the issuer says that
- * it has not verified the claim (OpenID Connect Core 5.1): users can enter any address.
+ * Returns a claim by its exact name, or else by a path into nested objects. Undefined if there is none, or if the issuer marks the
+ * claim as unverified (OpenID Connect Core 5.1): users can enter any address.
  */
 export function claimAt(claims: Claims, path: string): unknown {
   if (path === 'email' || path === 'phone_number') {
@@ -23,7 +23,7 @@ export function claimAt(claims: Claims, path: string): unknown {
   return value
 }
 
-/** Like `claimAt`, for a claim that decides about access. `email` counts only if it is known to be verified. */
+/** Like `claimAt`, for a claim used in access decisions. `email` counts only if it is known to be verified. */
 export function verifiedClaimAt(
   claims: Claims,
   path: string,
@@ -58,7 +58,7 @@ export function wordsOf(value: unknown): readonly string[] {
     : []
 }
 
-/** Returns a claim that is a number of seconds, else null. */
+/** Returns a claim that is a number of seconds, or null. */
 export function secondsOf(value: unknown): number | null {
   return typeof value === 'number' && Number.isFinite(value) ? value : null
 }

@@ -1,12 +1,10 @@
 /**
- * Compresses the JSON texts of Consumers. Nodes and gateways keep up to a million of them. Common fragments become one
- * byte, and 64 hex digits become 32 bytes. JSON has no raw control characters, so these bytes are free:
+ * Compresses the JSON texts of Consumers. Nodes and gateways keep up to a million of them. Common fragments become one byte, and 64
+ * hex digits become 32 bytes. JSON has no raw control characters, so these bytes are free:
  *
- * 0: as the first byte, the text follows uncompressed.
- * 1: the next 32 bytes were 64 hex digits.
- * 2 to 31: the fragments below.
+ * 0: as the first byte, the text follows uncompressed. 1: the next 32 bytes were 64 hex digits. 2 to 31: the fragments below.
  *
- * A usual Consumer with one key takes 110 bytes instead of 300.
+ * A typical Consumer with one key takes 110 bytes instead of 300.
  */
 const FRAGMENTS = [
   '{"kind":"Consumer","name":"',
@@ -221,7 +219,7 @@ function marked(fragments: readonly Fragment[]): Uint8Array {
   return marks
 }
 
-/** All fragments as a trie: node × 128 + byte → next node, or 0 if no fragment continues so. */
+/** All fragments as a trie: node × 128 + byte → next node, or 0 if no fragment continues with that byte. */
 const NEXT = new Uint16Array(ASCII * (1 + FRAGMENTS.join('').length))
 /** Node → code of the fragment that ends there, or 0. */
 const CODES = new Uint8Array(NEXT.length / ASCII)
@@ -243,7 +241,7 @@ const IS_PLAIN = new Uint8Array(256)
 for (let byte = CONTROLS_END; byte < IS_PLAIN.length; byte++)
   IS_PLAIN[byte] = byte < ASCII && NEXT[byte] !== 0 ? 0 : 1
 
-/** `unpackText` writes here before it makes a string. */
+/** `unpackText` writes here before it creates a string. */
 let scratch = Buffer.alloc(4_096)
 
 function larger(full: Buffer): Buffer<ArrayBuffer> {

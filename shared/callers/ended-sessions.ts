@@ -10,8 +10,8 @@ export type EndedSession = {
 }
 
 /**
- * Encodes an ended session as the count of a shared limit that admits nothing. Real limits never look so, because a
- * limit of 0 has nothing to count. This way it needs no protocol of its own.
+ * Encodes an ended session as the count of a shared limit that admits nothing. Real limits never have this form, because a limit of 0
+ * has nothing to count. This way it needs no protocol of its own.
  */
 function countedOf({ a, b, untilMs }: EndedSession, nowMs: number): Counted {
   const leftMs = Math.max(1, Math.min(LIMIT_WINDOW_MS_MAX, Math.ceil(untilMs - nowMs)))
@@ -24,12 +24,10 @@ export function endedSessionIn(counted: Counted, nowMs: number): EndedSession | 
   return limit === 0 ? { a, b, untilMs: nowMs + leftMs } : null
 }
 
-/**
- * Ended sessions, in the order in which this process learned of them. Beyond ENDED_SESSIONS_MAX it forgets the oldest.
- */
+/** Ended sessions, in the order in which this process received them. Beyond ENDED_SESSIONS_MAX the oldest are evicted. */
 export class EndedSessions {
   #all: EndedSession[] = []
-  /** Number of sessions forgotten so far: the position of the first one left. */
+  /** Number of sessions evicted so far, which is the position of the first remaining one. */
   #position = 0
   readonly #known = new Set<string>()
 
@@ -53,10 +51,7 @@ export class EndedSessions {
     return this.#all.filter(({ untilMs }) => untilMs > nowMs)
   }
 
-  /**
-   * Adds the sessions from `position` on to a report, as far as there is room. Returns the position to continue from. 0
-   * means all.
-   */
+  /** Adds the sessions from `position` on to a report, as many as fit. Returns the position to continue from. 0 means all. */
   tell(position: number, sum: CountSum, nowMs: number): number {
     let at = Math.max(0, position - this.#position)
     for (; at < this.#all.length; at++) {

@@ -19,17 +19,17 @@ export type Entitled = {
   /** If true, these limits replace all limits of routes, whatever their names. */
   readonly replacesLimits: boolean
   readonly quotas: readonly { readonly quota: QuotaSpec; readonly from: Source }[]
-  /** Null: every Api is allowed. */
+  /** Null: every API is allowed. */
   readonly access: readonly { readonly rule: AccessRule; readonly from: Source }[] | null
 }
 
-/** The fields of a Consumer that matter here. Null for a caller who has Plans but is no Consumer. */
+/** The fields of a Consumer that matter here. Null for a caller who has Plans but is not a Consumer. */
 type Own = Pick<ConsumerSpec, 'roles' | 'limits' | 'replaceLimits' | 'quotas' | 'plans'> | null
 
 /**
- * Merges a Consumer's own entitlements with those of its Plans. Roles and access rules add up. If several limits or
- * quotas share a name, the Consumer's wins, then that of the Plan with the highest priority, then the first by name. A
- * caller whose Plans all do not exist may call nothing.
+ * Merges a Consumer's own entitlements with those of its Plans. Roles and access rules are combined. If several limits or quotas share
+ * a name, the Consumer's wins, then that of the Plan with the highest priority, then the first by name. If none of a caller's Plans
+ * exist, it may not call anything.
  */
 export function entitledOf(
   consumer: Own,

@@ -7,7 +7,7 @@ export type KeyParts = {
   text(text: string): void
   /** Adds an integer of at most 32 bits. */
   number(value: number): void
-  /** Marks the key as made up: the client can choose a part of it, and so create any number of keys. */
+  /** Marks the key as client-controlled: the client can choose a part of it, and so create any number of keys. */
   madeUp(): void
 }
 

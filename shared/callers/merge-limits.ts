@@ -1,12 +1,12 @@
 import type { RateLimitSpec } from '../definitions/consumers/rate-limit.ts'
 
-/** The bucket of limits that only Consumers and Plans have. No Api can have this name. */
+/** The bucket of limits that only Consumers and Plans have. No API can have this name. */
 export const EVERYWHERE = '*'
 
 /** A limit as it applies on a route. */
 export type MergedLimit = {
   readonly limit: RateLimitSpec
-  /** The bucket, unless the limit names one. */
+  /** The bucket, unless the limit specifies one. */
   readonly bucket: string
   /** The caller's limit of the same name, if it replaces this one for some requests only. Null if there is none. */
   readonly takenBy: RateLimitSpec | null
@@ -20,8 +20,8 @@ export type GivenLimits = {
 }
 
 /**
- * Merges the limits of a route with the caller's. A caller's limit replaces the route's of the same name, and counts in
- * its bucket. A limit that only the caller has, or that is for some requests only, counts across all Apis.
+ * Merges the limits of a route with the caller's. A caller's limit replaces the route's of the same name, and counts in its bucket. A
+ * limit that only the caller has, or that is for some requests only, counts across all APIs.
  */
 export function mergeLimits(
   route: readonly RateLimitSpec[],
@@ -35,7 +35,7 @@ export function mergeLimits(
     const bucket = limit.bucket ?? routeBucket
     if (taking === null) return [{ limit, bucket, takenBy: null }]
     if (taking.only === undefined) return [{ limit: taking, bucket, takenBy: null }]
-    // A bucket of its own, apart from what the route's limit still counts.
+    // A separate bucket from the one in which the route's limit still counts.
     return [
       { limit: taking, bucket: EVERYWHERE, takenBy: null },
       { limit, bucket, takenBy: taking },

@@ -8,7 +8,7 @@ export function countsTokens({ count }: Counted): boolean {
   return count !== undefined && count !== 'requests'
 }
 
-/** Whether a limit or quota applies only to calls of models. */
+/** Whether a limit or quota applies only to model calls. */
 export function isForModels(spec: Counting): boolean {
   return countsTokens(spec) || spec.models !== undefined || [spec.by].flat().includes('model')
 }

@@ -14,9 +14,7 @@ export function sharedName(
   return `${name}:${by.label}=${labels[by.label]}`
 }
 
-/**
- * The name of a certificate where the quota counts each credential apart. Other credentials have names of their own.
- */
+/** The name of a certificate, for quotas that count each credential separately. Other credentials have their own names. */
 export function certificateName(fingerprint: string): string {
   return fingerprint.slice(0, 16)
 }
@@ -27,7 +25,7 @@ export function certificateName(fingerprint: string): string {
  */
 export function holderOf(consumer: string, counted: string): string {
   const colon = counted.indexOf(':')
-  // A colon behind a slash is part of a credential's name.
+  // A colon after a slash is part of a credential's name.
   return colon < 0 || counted.lastIndexOf('/', colon) >= 0 ? consumer : counted
 }
 

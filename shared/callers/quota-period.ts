@@ -53,7 +53,7 @@ export function periodEnd(
   }
 }
 
-/** Whether a period starts so long after `nowMs` that one of the two clocks must be wrong. */
+/** Whether a period starts so far after `nowMs` that one of the two clocks must be wrong. */
 export function isFuture(startMs: number, nowMs: number): boolean {
   return startMs > nowMs + CLOCK_SKEW_MS_MAX
 }

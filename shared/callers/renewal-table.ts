@@ -23,7 +23,7 @@ export class RenewalTable {
   readonly #entries = new Map<string, Entry>()
   #chars = 0
 
-  /** Returns the state of a renewal for a caller. Null if nobody has claimed it. */
+  /** Returns the state of a renewal for a caller. Null if it is unclaimed. */
   find({ key, owner }: RenewalCall, nowMs: number): RenewalState | null {
     const entry = this.#entries.get(key)
     if (entry === undefined || entry.untilMs <= nowMs) return null

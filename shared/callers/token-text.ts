@@ -4,10 +4,7 @@ import { TOKEN_CHARS_MAX } from '../limits.ts'
 /** The purpose of a token: `t` calls the API, `j` enrols a node or gateway, `f` founds a cluster. */
 export type TokenLetter = 't' | 'j' | 'f'
 
-/**
- * The parts of a token. Its text is `rwt_ci.<secret>.<fingerprint>`: people copy it, and clients send it as bearer
- * token.
- */
+/** The parts of a token. Its text is `rwt_ci.<secret>.<fingerprint>`: users copy it, and clients send it as a bearer token. */
 export type TokenText = {
   readonly letter: TokenLetter
   /** Name of the Token definition. */

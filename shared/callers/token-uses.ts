@@ -11,11 +11,10 @@ export type TokenUse = { readonly name: string; readonly key: string }
 export type TokenResponse = 'known' | 'free' | 'other-name' | 'used-up'
 
 /**
- * Checks whether a node or gateway may enrol with a token. The token may limit the `names` and the number of uses
- * (`maxUses`).
+ * Checks whether a node or gateway may enrol with a token. The token may limit the `names` and the number of uses (`maxUses`).
  *
- * A gateway is known by its name, because it may lose its key. A node is known by name and key, so that a token found
- * in a shell history admits nobody.
+ * A gateway is identified by its name, because it may lose its key. A node is identified by name and key, so that a token found in a
+ * shell history cannot be reused.
  */
 export function tokenResponse(spec: TokenSpec, use: TokenUse): TokenResponse {
   const { role, enrolled = [] } = spec
@@ -42,7 +41,7 @@ function usesMaxOf({ role, names, maxUses }: TokenSpec): number | null {
   return role === 'gateway' && names === undefined ? 1 : null
 }
 
-/** Describes in words whom a token admits: `gw1`, `edge-*`, `the next gateway that comes`. */
+/** Describes whom a token admits: `gw1`, `edge-*`, `the next gateway that comes`. */
 export function namesOfToken(spec: TokenSpec): string {
   const { role, names, enrolled = [] } = spec
   if (names !== undefined) return names.join(', ')
@@ -55,8 +54,8 @@ export function namesOfToken(spec: TokenSpec): string {
 }
 
 /**
- * Returns a Token as it will be stored. If the new text leaves out the list of enrolled nodes or gateways, the old list
- * stays. A new Token for gateways starts with an empty list.
+ * Returns a Token as it will be stored. If the new text omits the list of enrolled nodes or gateways, the old list stays. A new Token
+ * for gateways starts with an empty list.
  */
 export function withUses(spec: TokenSpec, standing: TokenSpec | undefined): TokenSpec {
   if (spec.enrolled !== undefined || (spec.role !== 'gateway' && spec.role !== 'node')) return spec

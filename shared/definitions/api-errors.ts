@@ -22,7 +22,7 @@ const OWN_HEADERS =
 const codeSchema = z.enum(CODES)
 const templateSchema = z.string().max(ERROR_TEMPLATE_CHARS_MAX)
 
-/** How an Api changes the errors that the gateway sends to its clients. */
+/** How an API changes the errors that the gateway sends to its clients. */
 export const apiErrorsSchema = z
   .strictObject({
     format: z

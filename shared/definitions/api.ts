@@ -235,7 +235,7 @@ const versionSchema = z
     message: 'needs either `header` or `query`',
   })
 
-/** The spec of an Api: hosts, routes and upstreams. */
+/** The spec of an API: hosts, routes and upstreams. */
 export const apiSpecSchema = z
   .strictObject({
     internal: z

@@ -4,8 +4,7 @@ import { formatAddress, parseAddress } from '../addresses/ip-address.ts'
 // No schemas here, so that gateways can load this file.
 
 /**
- * Returns the hosts that a Certificate is shown for, in lower case: its own list, or the DNS names and IP addresses in it (RFC 6125
- * 6.4).
+ * Returns the hosts that a Certificate is served for, in lower case: its own list, or the DNS names and IP addresses in it (RFC 6125 6.4).
  */
 export function hostsOfCertificate({
   hosts,

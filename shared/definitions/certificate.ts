@@ -15,7 +15,7 @@ export const pemSchema = z
   .max(CERTIFICATE_CHARS_MAX)
   .regex(/^\s*-----BEGIN CERTIFICATE-----/, 'must be certificates as PEM')
 
-/** The spec of a Certificate: what gateways show on their https port, and which client certificates they accept. */
+/** The spec of a Certificate: what gateways present on their https port, and which client certificates they accept. */
 export const certificateSpecSchema = z
   .strictObject({
     hosts: z

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { pluginsSchema } from '../plugins/schema.ts'
 import { apiErrorsSchema } from './api-errors.ts'
 
-/** The spec of Defaults: what every Api has unless it says otherwise. */
+/** The spec of Defaults: settings that apply to every API unless it overrides them. */
 export const defaultsSpecSchema = z.strictObject({
   plugins: pluginsSchema
     .optional()

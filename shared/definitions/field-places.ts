@@ -12,8 +12,8 @@ type Places = ReadonlyMap<string, string>
 const known = new WeakMap<z.ZodType, Places>()
 
 /**
- * Finds where a schema has a field: `routes` for the `path` of an Api, an empty text at the top level. Returns null if
- * no place has it.
+ * Finds where a schema has a field: `routes` for the `path` of an API, or an empty string at the top level. Returns null if the field
+ * is not found.
  */
 export function placeOfField(schema: z.ZodType, name: string): string | null {
   let places = known.get(schema)
@@ -42,7 +42,7 @@ function placesIn(root: z.ZodType): Places {
   return places
 }
 
-/** Returns the object schemas that a value may match, itself or as list element. */
+/** Returns the object schemas that a value may match, directly or as a list element. */
 function objectsIn(given: z.ZodType): readonly z.ZodObject[] {
   const schema = unwrap(given)
   if (schema instanceof z.ZodObject) return [schema]

@@ -39,7 +39,7 @@ export function check<T>(schema: z.ZodType<T>, value: unknown, at = ''): Checked
 function countParts(value: unknown, large: Set<unknown>): number {
   if (typeof value !== 'object' || value === null) return 1
   let count = 1
-  // `for … in` makes a text of each index of an array.
+  // `for … in` converts each array index to a string.
   if (Array.isArray(value)) for (const each of value) count += countParts(each, large)
   else for (const name in value) count += countParts((value as Members)[name], large)
   if (count > PARTS_MAX) large.add(value)
@@ -64,7 +64,7 @@ class Finder {
     this.#large = large
   }
 
-  /** Whether the value itself has another type than the schema. */
+  /** Whether the value's type differs from the schema's. */
   get isOtherType(): boolean {
     return this.#isOtherType
   }
@@ -118,7 +118,7 @@ class Finder {
       const isPlugin = /(^|\.)plugins$/.test(at)
       return isPlugin ? 'unknown plugin: your own ones need --plugins' : 'unknown field'
     }
-    // The object around has a field of this name. Who writes it here means another one: `path` of `rewrite` is `to`.
+    // The enclosing object has a field of this name. Used here, it means a different one: `path` in `rewrite` means `to`.
     const above = at.replaceAll(/\.\d+(?=\.|$)/g, '')
     if (place !== '' && above.startsWith(`${this.#root}.${place}.`))
       return `unknown field: here are ${Object.keys(schema.shape).join(', ')}`
@@ -191,7 +191,7 @@ function secretWords(value: unknown): string {
 
 function isAboutType(issue: z.core.$ZodIssue, value: unknown): boolean {
   if (issue.code === 'invalid_type') return true
-  // A text is never a typo for a literal such as `false`, and `true` is its contrary.
+  // A string is never a typo for a literal such as `false`, and `true` is its opposite.
   return (
     issue.code === 'invalid_value' &&
     (value === true || issue.values.every((each) => typeof each !== typeof value))

@@ -11,7 +11,7 @@ export const cookieNameSchema = z
   .max(COOKIE_NAME_CHARS_MAX)
   .regex(/^[!#$%&'*+.^_`|~0-9A-Za-z-]+$/, 'must be a cookie name')
 
-/** The part of a request that decides its target. Requests with the same value go the same way. */
+/** The part of a request that decides its target. Requests with the same value get the same target. */
 export const keySourceSchema = z
   .strictObject({
     header: headerNameSchema.optional().describe('Name of a request header.'),

@@ -18,7 +18,7 @@ import type { WebhookSpec } from './webhook.ts'
 /** The name of the token that the first leader creates. Definitions may not use it. */
 export const BOOTSTRAP_NAME = 'bootstrap'
 
-/** Facts about one kind of definition. */
+/** Metadata for one kind of definition. */
 export type KindSpec = {
   /** The feature that members need before a definition of this kind may be written. Default `base`. */
   readonly since?: Feature
@@ -33,8 +33,8 @@ export type KindSpec = {
    */
   readonly hashes?: readonly SecretPath[]
   /**
-   * Whether the kind grants or takes away rights. Only admins write such definitions, and only one by one. Replacing
-   * the whole config or rolling back leaves them alone. Otherwise a rollback would revive a revoked token.
+   * Whether the kind grants or revokes rights. Only admins write such definitions, and only individually. Replacing the whole config
+   * or rolling back leaves them alone. Otherwise a rollback would revive a revoked token.
    */
   readonly isAccess?: true
   /**
@@ -174,7 +174,7 @@ export type Definition = DefinitionInput & {
   readonly createdRevision: number
 }
 
-/** Whether definitions of the kind grant or take away rights. */
+/** Whether definitions of the kind grant or revoke rights. */
 export function isAccessKind(kind: Kind): boolean {
   const spec: KindSpec = KINDS[kind]
   return spec.isAccess === true

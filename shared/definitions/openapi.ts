@@ -9,20 +9,20 @@ import { isObject, type Members } from '../openapi/json.ts'
 import { requestIssues } from '../openapi/operation-rules.ts'
 
 /**
- * Lists, objects and names in all JSON Schemas that stand in a definition as such. Each node and gateway parses them with the
- * definition, in one go. A text with an OpenAPI document has other bounds.
+ * Total lists, objects and names in all inline JSON Schemas of a definition. Each node and gateway parses them with the definition, in
+ * one step. OpenAPI documents have separate limits.
  */
 const SCHEMA_PARTS_MAX = 30_000
 
-/** The JSON text of an OpenAPI document. `documentIssues` checks what it says. */
+/** The JSON text of an OpenAPI document. `documentIssues` validates its content. */
 export const openApiSchema = z.string()
 
-/** A JSON Schema for a part of requests. `documentIssues` checks what it says. */
+/** A JSON Schema for a part of requests. `documentIssues` validates its content. */
 export const jsonSchemaSchema = z.custom<Members>(isObject, 'must be a JSON Schema: an object')
 
 /**
- * Finds the mistakes in the OpenAPI documents and JSON Schemas of a definition. `at` is the place of its `spec`. Large ones take
- * longer than a node may be held up, so it yields in between. Flaws that are tolerated are added to `notes`.
+ * Finds errors in the OpenAPI documents and JSON Schemas of a definition. `at` is the path of its `spec`. Yields periodically, because
+ * large documents would block a node for too long. Tolerated flaws are added to `notes`.
  */
 export function* documentIssues(
   spec: unknown,

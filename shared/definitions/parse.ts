@@ -25,7 +25,7 @@ const NEEDED_MEMBERS = ['kind', 'name', 'spec']
 /** Members that exports contain, so that an export can be applied unchanged. */
 const IGNORED_MEMBERS = ['revision', 'createdRevision']
 
-/** Like `parseDefinitionInSteps`, in one go. */
+/** Like `parseDefinitionInSteps`, without yielding. */
 export function parseDefinition(input: unknown, at = ''): Checked<DefinitionInput> {
   return runToEnd(parseDefinitionInSteps(input, at))
 }

@@ -31,12 +31,12 @@ const selection = {
     .describe('Only responses that have this tag in their `Cache-Tag` header.'),
 }
 
-/** Which stored responses a purge is about. All members must fit; without any, it is about all. */
+/** Selects the cached responses to purge. All fields must match; an empty selection matches everything. */
 export const purgeSelectionSchema = z.strictObject(selection)
 
 export type PurgeSelection = z.infer<typeof purgeSelectionSchema>
 
-/** The spec of the one definition that tells gateways what was purged. */
+/** The spec of the one definition that distributes purges to gateways. */
 export const purgeSpecSchema = z.strictObject({
   forgotten: z
     .int()
@@ -58,13 +58,13 @@ export type PurgeSpec = z.infer<typeof purgeSpecSchema>
 /** The name of that definition. */
 export const PURGE_NAME = 'recent'
 
-/** The spec after one more purge. The oldest ones are forgotten when there are too many. */
+/** The spec after one more purge. The oldest ones are dropped when there are too many. */
 export function withPurge(
   { forgotten, purges: before }: PurgeSpec,
   selection: PurgeSelection,
   nowMs: number,
 ): PurgeSpec {
-  // Later purges have larger numbers, also if the clock of a new leader is behind.
+  // Later purges have larger numbers, even if the clock of a new leader is behind.
   const at = Math.max(nowMs, forgotten + 1, (before.at(-1)?.at ?? 0) + 1)
   const purges = [...before, { at, ...selection }]
   let chars = JSON.stringify(purges).length

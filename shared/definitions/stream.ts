@@ -6,7 +6,7 @@ import { hasOwnTargets, ONLY_IN_APIS, PROXY_HEADERS, upstreamSchema } from './up
 /** Hosts of one Stream. @limit Definitions */
 const HOSTS_PER_STREAM_MAX = 256
 
-/** The spec of a Stream: a port, and where its connections go, byte for byte. */
+/** The spec of a Stream: a port, and the upstream to which its connections are forwarded unchanged. */
 export const streamSpecSchema = z
   .strictObject({
     port: z

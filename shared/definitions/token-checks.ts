@@ -38,7 +38,7 @@ export const remoteTimeoutSchema = z.int().min(10).max(REMOTE_TIMEOUT_MS_MAX)
 
 export const remoteSecondsSchema = z.int().min(0).max(REMOTE_CACHE_SECONDS_MAX)
 
-/** Where a request carries its token. Gateways look in this order: header, query, cookie. */
+/** Where a request carries its token. Gateways check in this order: header, query, cookie. */
 export const tokenPlaces = {
   header: z
     .union([headerNameSchema, z.literal(false)])
@@ -78,7 +78,7 @@ export const audiencesSchema = z
   .optional()
   .describe('`aud` must contain one of these. Default: any.')
 
-/** Which tokens are accepted beside access tokens that any holder may use. */
+/** Which tokens are accepted in addition to bearer access tokens. */
 export const tokenPurpose = {
   otherTypes: z
     .array(z.string().min(1).max(64))

@@ -4,10 +4,10 @@ import { hostSchema, labelsSchema } from './common.ts'
 /** Labels and hosts in the scope of one token. Nodes forward them in a header of each call. */
 const TOKEN_SCOPE_BYTES_MAX = 8 * 1_024
 
-/** A path that all servers read alike: no escapes, parameters, dot segments or double slashes. */
+/** A path that all servers interpret the same way: no escapes, parameters, dot segments or double slashes. */
 const PLAIN_PATH = /^(\/(?!\.{1,2}(\/|$))[\p{L}\p{M}\p{N}._~!$&'()+=:@-]+)*\/?$/u
 
-/** A host as in `hosts` of an Api, optionally with the start of a path. */
+/** A host as in `hosts` of an API, optionally with a path prefix. */
 const servedPlaceSchema = z.string().refine((text) => {
   const { host, path } = splitPlace(text)
   return hostSchema.safeParse(host).success && PLAIN_PATH.test(path)

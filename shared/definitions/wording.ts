@@ -2,8 +2,7 @@ import { z } from 'zod'
 import { suggest } from '../text/suggest.ts'
 
 /**
- * Turns an issue of zod into a message that names the cure. `value` is undefined if it is missing or unknown. The
- * message never quotes it.
+ * Turns a zod issue into a message that includes the remedy. `value` is undefined if it is missing or unknown. The message never quotes it.
  */
 export function wordsOf(issue: z.core.$ZodIssue, schema: z.ZodType, value: unknown): string {
   switch (issue.code) {
@@ -41,7 +40,7 @@ function typeWords(expected: string, schema: z.ZodType, value: unknown): string 
   if (expected === 'boolean') return 'must be true or false'
   if (expected === 'int') return 'must be a whole number'
   if (expected === 'number') return `must be a number${numberCure(value)}`
-  // `enabled:true` is a single text in YAML.
+  // `enabled:true` is a single string in YAML.
   const isGlued = typeof value === 'string' && /^[\w-]+:[^\s/]/.test(value)
   return `must be ${formOf(schema)}${isGlued ? ': a space is missing behind a colon' : ''}`
 }

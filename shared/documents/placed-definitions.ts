@@ -15,7 +15,7 @@ export type PlacedDefinition = {
   readonly place: (path: string) => string
 }
 
-/** Reports each definition that occurs twice, with both places. */
+/** Reports each definition that occurs twice, with both locations. */
 export function findRepeats(placed: readonly PlacedDefinition[]): readonly string[] {
   const first = new Map<string, PlacedDefinition>()
   const repeats: string[] = []
@@ -28,7 +28,7 @@ export function findRepeats(placed: readonly PlacedDefinition[]): readonly strin
   return repeats
 }
 
-/** Adds places in the input files to the compiler's issues. */
+/** Adds input file locations to the compiler's issues. */
 export function placeIssues(
   issues: readonly CompileIssue[],
   placed: readonly PlacedDefinition[],

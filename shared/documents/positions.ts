@@ -8,8 +8,8 @@ export type PositionMap = {
 }
 
 /**
- * Finds positions with the syntax tree of the YAML parser. JSON is YAML, so this serves both. The tree is built on
- * first use, because it costs 30 times as much as parsing JSON (3.5 s against 0.1 s for 4.7 MB).
+ * Finds positions with the syntax tree of the YAML parser. JSON is YAML, so this serves both. The tree is built on first use, because
+ * it costs 30 times as much as parsing JSON (3.5 s versus 0.1 s for 4.7 MB).
  */
 export function positionsIn(file: string, text: string): PositionMap {
   let tree: { readonly roots: readonly (Node | null)[]; readonly lines: LineCounter } | null = null

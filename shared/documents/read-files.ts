@@ -11,7 +11,7 @@ const INPUT_DEPTH_MAX = 32
 /** One input text. `file` is its path, or `<stdin>`. */
 export type InputText = { readonly file: string; readonly text: string }
 
-/** A file or folder that is unreadable, too large or empty. The message names it. */
+/** A file or folder that is unreadable, too large or empty. The message includes its path. */
 export class UnreadableInput extends Error {
   override readonly name = 'UnreadableInput'
 }
@@ -20,11 +20,11 @@ export class UnreadableInput extends Error {
 const DEFINITION_FILES = /\.(ya?ml|json)$/i
 
 /**
- * Lists the files that a path stands for. A file stands for itself. A folder is searched recursively for files whose
- * names match (default: *.yaml, *.yml and *.json), in order of name.
+ * Lists the files that a path refers to. A file yields itself. A folder is searched recursively for files whose names match (default:
+ * *.yaml, *.yml and *.json), in order of name.
  *
- * Hidden files and folders are skipped, such as `.github`, or `..data` in a mounted Kubernetes ConfigMap. The list may
- * be empty. Throws UnreadableInput.
+ * Hidden files and folders are skipped, such as `.github`, or `..data` in a mounted Kubernetes ConfigMap. The list may be empty.
+ * Throws UnreadableInput.
  */
 export async function findFiles(
   path: string,

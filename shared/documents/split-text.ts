@@ -20,8 +20,8 @@ export type SplitText = {
 }
 
 /**
- * Splits an input text into candidates: YAML documents, or one JSON value. Lists, `{definitions: […]}` (an export) and
- * `{items: […]}` stand for their elements. Empty documents are skipped.
+ * Splits an input text into candidates: YAML documents, or one JSON value. Lists, `{definitions: […]}` (an export) and `{items: […]}`
+ * are expanded to their elements. Empty documents are skipped.
  */
 export function splitText(input: InputText): SplitText {
   return looksLikeJson(input) ? splitJson(input) : splitYaml(input)

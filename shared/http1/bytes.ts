@@ -1,4 +1,4 @@
-/** Byte → 1 if it belongs to the class. Strict parsing costs one lookup a byte. */
+/** Byte → 1 if it belongs to the class. Strict parsing costs one lookup per byte. */
 type ByteClass = Uint8Array
 
 /** Characters of a token: methods, field names, connection options (RFC 9110 5.6.2). */

@@ -28,7 +28,7 @@ export const FIELD = {
    * and so on.
    */
   OF_PROXIES: 22,
-  /** Some servers take the path from these fields instead of the request line. They are never forwarded. */
+  /** Some servers read the path from these fields instead of the request line. They are never forwarded. */
   URL_OVERRIDE: 23,
 } as const
 

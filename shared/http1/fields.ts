@@ -71,7 +71,7 @@ export class Fields {
     )
   }
 
-  /** Replaces each value by what `edit` returns for it. Null removes the field. Drops the start line. */
+  /** Replaces each value with what `edit` returns for it. Null removes the field. Drops the start line. */
   rewrite(edit: (value: string, i: number) => string | null): void {
     const given = Array.from({ length: this.count }, (_, i) => {
       return { name: this.nameAt(i), value: edit(this.valueAt(i), i), id: this.idAt(i) }
@@ -135,8 +135,8 @@ export class Fields {
   }
 
   /**
-   * Whether a field has one of these lower-case names, of up to 31 characters. `sizes` has a bit for the length of each, so
-   * that nearly all fields cost one comparison.
+   * Whether a field has one of these lower-case names, of up to 31 characters. `sizes` has a bit for the length of each, so that
+   * nearly all fields cost only one comparison.
    */
   hasAny(names: readonly string[], sizes: number): boolean {
     const places = this.#places
@@ -164,5 +164,5 @@ export class Fields {
 const HYPHEN = 45
 const UNDERSCORE = 95
 
-/** The fields of a head without any. */
+/** An empty set of fields. */
 export const NO_FIELDS: Fields = new Fields()

@@ -12,9 +12,8 @@ const NOT_CHUNKED = errorMessage('BAD_REQUEST.not-chunked')
 const OTHER_CODING = errorMessage('TRANSFER_CODING_NOT_SUPPORTED')
 
 /**
- * Determines where a body ends, from the fields of its head (RFC 9112 6). Refuses whatever two parsers could read in
- * two ways: repeated lengths even if they agree, a length together with a transfer coding, and any coding but exactly
- * `chunked`.
+ * Determines where a body ends, from the fields of its head (RFC 9112 6). Rejects anything that two parsers could interpret
+ * differently: repeated lengths even if they agree, a length together with a transfer coding, and any coding but exactly `chunked`.
  */
 export class Framing {
   /** Null if there is no Content-Length. */
@@ -74,7 +73,7 @@ export class Framing {
   }
 }
 
-/** Whether a tab stands beside the value. The whitespace is legal, but parsers disagree about it. */
+/** Whether a tab is adjacent to the value. The whitespace is legal, but parsers disagree about it. */
 function hasTab(bytes: Uint8Array, from: number, to: number): boolean {
   for (let at = from - 1; bytes[at] === SPACE || bytes[at] === TAB; at--) {
     if (bytes[at] === TAB) return true

@@ -1,4 +1,4 @@
-/** Fields that only the gateway sets: they frame a message, or are between two neighbours only (RFC 9110 7.6.1). */
+/** Fields that only the gateway sets: they frame a message, or are hop-by-hop (RFC 9110 7.6.1). */
 const OF_GATEWAY: ReadonlySet<string> = new Set([
   'host',
   'connection',
@@ -12,7 +12,7 @@ const OF_GATEWAY: ReadonlySet<string> = new Set([
   'upgrade',
 ])
 
-/** Whether plugins and definitions may set a field, whatever the case of its name. */
+/** Whether plugins and definitions may set a field, regardless of the case of its name. */
 export function isEditable(name: string): boolean {
   return !OF_GATEWAY.has(name.toLowerCase())
 }

@@ -30,8 +30,8 @@ export const USUAL_BOUNDS = headBounds({
 })
 
 /**
- * Why a message is refused: it breaks RFC 9112, or two parsers could read it in two ways. The connection closes
- * afterwards. Clients learn what is wrong, but we never quote what they sent.
+ * Why a message is rejected: it violates RFC 9112, or two parsers could interpret it differently. The connection closes afterwards.
+ * The error tells the client what is wrong, but never quotes what it sent.
  */
 export type Refusal = ErrorMessage
 

@@ -5,27 +5,27 @@ import type { Fields } from './fields.ts'
 import { TOO_LARGE, type Refusal } from './head-bounds.ts'
 import { readUntidyLine, type LinePlaces } from './untidy-line.ts'
 
-/** The bytes end before the head, or the part being read, does. */
+/** The input ends before the end of the head, or of the part being read. */
 export const MORE = -1
 /** The head is refused. `refusal` has the reason. */
 export const REFUSED = -2
 
 /**
- * The target of a HeadReader: the head of a request or response, or trailers. `Fault` is the type of errors that
- * clients are not told about.
+ * The target of a HeadReader: the head of a request or response, or trailers. `Fault` is the type of errors that are not reported to
+ * clients.
  */
 export type HeadSink<Fault = never> = {
   readonly fields: Fields
   /** Longest start line with its CRLF, or 0 if there is none. `tooLong` is the error for a longer one. */
   readonly startLineBytesMax: number
   readonly tooLong: Refusal | Fault
-  /** Most bytes from the start line to the empty line. */
+  /** Maximum bytes from the start line to the empty line. */
   readonly headBytesMax: number
   readonly headFieldsMax: number
   readonly tooManyFields: Refusal
   /** Whether to skip one empty line before a request (RFC 9112 2.2). */
   readonly mayFollowEmptyLine: boolean
-  /** Whether to repair ambiguous lines as RFC 9112 says, instead of refusing them. */
+  /** Whether to repair ambiguous lines as RFC 9112 specifies, instead of refusing them. */
   readonly isLenient?: boolean
   refusal: Refusal | Fault | null
   clear(): void
@@ -44,23 +44,23 @@ export type HeadSink<Fault = never> = {
 
 const NO_NAME = errorMessage('BAD_REQUEST.field-name')
 const BAD_VALUE = errorMessage('BAD_REQUEST.field-value')
-/** Most bytes of a refused line that we show. */
+/** Maximum bytes of a rejected line that are shown. */
 const SHOWN_BYTES_MAX = 60
 const NO_BYTES = Buffer.alloc(0)
 
 /**
- * Reads heads one after another, however their bytes are split. A head usually arrives in one piece, and is then read
- * in place, each byte once.
+ * Reads heads one after another, however their bytes are split. A head usually arrives in one chunk, and is then read in place, each
+ * byte once.
  *
- * An incomplete head is kept line by line, so no split costs more than its bytes. Every split gives the same result,
- * because a line is judged only when its LF is there or its limit is exceeded.
+ * An incomplete head is kept line by line, so no split costs more than its bytes. Every split gives the same result, because a line is
+ * checked only when its LF has arrived or its limit is exceeded.
  */
 export class HeadReader<Fault = never> {
   readonly #sink: HeadSink<Fault>
   readonly #fieldsMax: number
   #held: Buffer = NO_BYTES
   #heldLength = 0
-  /** Start of the head, and of the current line: in `#held` if bytes are held, otherwise in the current piece. */
+  /** Start of the head, and of the current line: in `#held` if bytes are held, otherwise in the current chunk. */
   #base = 0
   #line = 0
   #isStarted = false
@@ -90,8 +90,8 @@ export class HeadReader<Fault = never> {
   }
 
   /**
-   * Reads on in `bytes[at, end)`. Returns where the bytes after the head begin, once the sink is filled. Returns MORE
-   * if it consumed all bytes, or REFUSED with the sink's `refusal` set.
+   * Continues reading in `bytes[at, end)`. Returns where the bytes after the head begin, once the sink is filled. Returns MORE if it
+   * consumed all bytes, or REFUSED with the sink's `refusal` set.
    */
   read(bytes: Buffer, at: number, end: number): number {
     if (this.#heldLength > 0) return this.#readHeld(bytes, at, end)
@@ -102,7 +102,7 @@ export class HeadReader<Fault = never> {
     return next
   }
 
-  /** Describes the refused line for people: its number and name. The value may be a secret, so it is left out. */
+  /** Describes the rejected line by its number and name. The value is omitted, because it may be a secret. */
   refusedLine(bytes: Buffer, end: number): string {
     const isHeld = this.#heldLength > 0
     const [from, to] = [isHeld ? this.#held : bytes, isHeld ? this.#heldLength : end]

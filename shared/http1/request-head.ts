@@ -62,7 +62,7 @@ export class RequestHead implements HeadSink {
   expectsContinue = false
   /** Whether the client allows the connection to be reused. This and the next two are set with the complete head. */
   isPersistent = true
-  /** Whether the client asks for another protocol (RFC 9110 7.8). HTTP/1.0 cannot. */
+  /** Whether the client requests a protocol upgrade (RFC 9110 7.8). HTTP/1.0 cannot. */
   wantsUpgrade = false
   /** Length of the body in bytes, or null if it is chunked (RFC 9112 6.3). */
   bodyLength: number | null = 0

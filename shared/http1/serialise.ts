@@ -1,4 +1,4 @@
-/** Registered reason phrases. Clients ignore them, but people read them (RFC 9112 4). */
+/** Registered reason phrases. Clients ignore them, but humans read them (RFC 9112 4). */
 const REASONS: Readonly<Record<number, string>> = {
   100: 'Continue',
   101: 'Switching Protocols',
@@ -91,7 +91,7 @@ export function lastChunk(trailers: string): string {
 
 export const CLOSE_LINE = 'Connection: close\r\n'
 
-/** Header lines that tell the client to keep the connection, unused, for `ms`. */
+/** Header lines that tell the client to keep an idle connection open for `ms`. */
 export function keepAliveLines(ms: number): string {
   const seconds = Math.floor(ms / 1_000)
   const hint = seconds === 0 ? '' : `Keep-Alive: timeout=${seconds}\r\n`

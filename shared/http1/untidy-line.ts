@@ -8,11 +8,11 @@ export type LinePlaces = {
 }
 
 /**
- * Reads a malformed field line of a response, `bytes[line, lf)`, where RFC 9112 lets recipients accept it: it ends in
- * LF alone or has a CR within (2.2), has whitespace before the colon (5.1), or continues the previous line (5.2).
- * `nameEnd` is `line` for a continuation.
+ * Reads a malformed field line of a response, `bytes[line, lf)`, where RFC 9112 lets recipients accept it: it ends in LF alone or has
+ * a CR within (2.2), has whitespace before the colon (5.1), or continues the previous line (5.2). `nameEnd` is `line` for a
+ * continuation.
  *
- * Returns null if the line makes no sense, and `empty` for the line that ends a head.
+ * Returns null if the line cannot be parsed, and `empty` for the line that ends a head.
  */
 export function readUntidyLine(
   bytes: Uint8Array,

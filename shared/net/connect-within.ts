@@ -1,8 +1,8 @@
 import type { ClientRequest } from 'node:http'
 
 /**
- * Aborts a request if its connection takes longer than `ms`. The TLS handshake counts, unless it has a time of its own:
- * `handshakeMs`, from the moment of the TCP connection.
+ * Aborts a request if its connection takes longer than `ms`. This includes the TLS handshake, unless that has its own timeout,
+ * `handshakeMs`, which starts when TCP connects.
  */
 export function connectWithin(request: ClientRequest, ms: number, handshakeMs?: number): void {
   const abortAfter = (waitMs: number, what: string) =>

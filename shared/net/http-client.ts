@@ -25,7 +25,7 @@ export type HttpCall = {
   readonly responseBytesMax?: number
   readonly truncates?: boolean
   readonly followsRedirects?: boolean
-  /** Called for each TLS connection. By default, certificates are verified against the authorities of the system. */
+  /** Called for each TLS connection. By default, certificates are verified against the system's certificate authorities. */
   readonly tls?: () => Pick<
     ConnectionOptions,
     'ca' | 'rejectUnauthorized' | 'secureContext' | 'servername'
@@ -74,7 +74,7 @@ export async function httpRequest(call: HttpCall): Promise<HttpResponse> {
   }
 }
 
-/** The headers of a response as pairs of name and value, as the Fetch API takes them. */
+/** The headers of a response as name-value pairs for the Fetch API. */
 export function headerPairs({ headers }: HttpResponse): [string, string][] {
   return Object.entries(headers).flatMap(([name, values = []]) =>
     [values].flat().map((value): [string, string] => [name, value]),

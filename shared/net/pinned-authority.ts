@@ -9,10 +9,9 @@ const AUTHORITY_CONNECT_MS_MAX = 2_000
 const AUTHORITY_RESPONSE_BYTES_MAX = 64 * 1024
 
 /**
- * Fetches the certificate of a node's cluster authority, as PEM, and checks it against a fingerprint. The request
- * carries no secret.
+ * Fetches the certificate of a node's cluster authority, as PEM, and checks it against a fingerprint. The request carries no secret.
  *
- * Throws PEER_REFUSED if the certificate is another one, and PEER_UNREACHABLE if the node does not respond.
+ * Throws PEER_REFUSED if the certificate does not match, and PEER_UNREACHABLE if the node does not respond.
  */
 export async function fetchAuthority(origin: string, fingerprint: string): Promise<string> {
   const text = await ask(`${origin}/v1/authority`).catch((cause: unknown) => {

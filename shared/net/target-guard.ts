@@ -18,8 +18,8 @@ const DENIALS_KEPT_MAX = 1_000
 const TELL_AGAIN_MS = 600_000
 
 /**
- * Checks every connection that a definition causes, and every file that it names. It checks the address at the moment of dialling, because the DNS
- * records of a name can change after any earlier check.
+ * Checks every connection that a definition causes, and every file that it references. It checks the address at the moment of
+ * dialling, because the DNS records of a name can change after any earlier check.
  */
 export class TargetGuard {
   readonly #denied: DeniedTargets
@@ -39,8 +39,8 @@ export class TargetGuard {
   }
 
   /**
-   * Returns the options that `connect` of node:net and node:tls needs beside host and port. Throws UPSTREAM_DENIED for
-   * a denied address. If a name resolves only to denied addresses, the connection fails with that error.
+   * Returns the options that `connect` of node:net and node:tls needs in addition to host and port. Throws UPSTREAM_DENIED for a
+   * denied address. If a name resolves only to denied addresses, the connection fails with that error.
    */
   dialOptions(host: string, port: number): { readonly lookup: LookupFunction } {
     const name = host.replace(/^\[(.*)\]$/, '$1')
@@ -50,7 +50,7 @@ export class TargetGuard {
     return { lookup: (...asked) => this.#lookUp({ target, port }, ...asked) }
   }
 
-  /** Returns the real path of a file that a definition names. Throws UPSTREAM_DENIED outside the allowed folders. */
+  /** Returns the real path of a file that a definition references. Throws UPSTREAM_DENIED outside the allowed folders. */
   filePath(path: string): string {
     const allowed = allowedPath(path, this.#allowedFolders)
     if (allowed !== null) return allowed

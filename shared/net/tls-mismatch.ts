@@ -4,8 +4,8 @@ import { describeError } from '../errors.ts'
 const PLAIN_RESPONSE = /:(?:wrong version number|packet length too long):/
 
 /**
- * Explains a failed request to a node if the scheme of `url` is the likely cause: a port with TLS closes plain
- * connections without a word. Returns null for other errors.
+ * Explains a failed request to a node if the scheme of `url` is the likely cause: a port with TLS closes plain connections without a
+ * response. Returns null for other errors.
  */
 export function tlsMismatch(error: Error, url: string): string | null {
   if (PLAIN_RESPONSE.test(describeError(error)))

@@ -37,7 +37,7 @@ export async function sendWebhook(
   }
 }
 
-/** The delay before a failed call is repeated. */
+/** The delay before a failed call is retried. */
 export function webhookRetryMs(step: number): number {
   return backoffMs(step, RETRY_MS_MIN, RETRY_MS_MAX)
 }

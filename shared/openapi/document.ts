@@ -17,7 +17,7 @@ const OPENAPI_PATHS_MAX = 2_500
 export type OpenApi = {
   readonly version: '3.0' | '3.1' | '3.2'
   readonly root: Members
-  /** Whether schemas may have names besides their places: `$id` or `$anchor`. */
+  /** Whether schemas may have identifiers other than their locations: `$id` or `$anchor`. */
   readonly hasAnchors: boolean
   /** In the order of the document. */
   readonly operations: readonly Operation[]
@@ -34,7 +34,7 @@ export type Operation = {
   readonly value: Members
   /** The object of its path, which may have `parameters` for all operations. */
   readonly item: Members
-  /** Where it stands in the document, such as `paths./pets.get`. */
+  /** Its location in the document, such as `paths./pets.get`. */
   readonly place: string
 }
 
@@ -56,8 +56,8 @@ const NO_BASES: ReadonlySet<string> = new Set()
 export const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
 
 /**
- * Reads the JSON text of a document. Paths of issues begin at the document. Yields in between, because large documents take
- * longer than a process may be held up.
+ * Parses the JSON text of a document. Issue paths are relative to the document. Yields periodically, because large documents would
+ * block the process for too long.
  */
 export function* readOpenApi(text: string): Generator<undefined, OpenApiResult> {
   const { lists } = sizeOfJson(Buffer.from(text))
@@ -233,8 +233,8 @@ function bySegments(served: Iterable<ServedPath>): OpenApi['paths'] {
 }
 
 /**
- * The paths of servers, each without a slash at its end. The empty path is always among them, because a gateway may
- * remove the path of the server.
+ * The paths of servers, each without a trailing slash. The empty path is always among them, because a gateway may remove the path of
+ * the server.
  */
 function basePaths(servers: readonly unknown[]): ReadonlySet<string> {
   const paths = new Set<string>()
@@ -260,12 +260,12 @@ function basePath(url: string, variables: unknown): string {
 }
 
 /**
- * Returns an object of the document. Follows `$ref` within the document. Null if there is no object, or if the reference
- * leads elsewhere.
+ * Returns an object of the document. Follows `$ref` within the document. Null if there is no object, or if the reference points
+ * outside the document.
  */
 export function deref(root: Members, given: unknown): Members | null {
   let value = given
-  // More references in a row are a circle.
+  // A longer chain of references is treated as a cycle.
   for (let hops = 0; hops < 32; hops++) {
     if (!isObject(value)) return null
     const ref = value['$ref']

@@ -33,7 +33,7 @@ function documentsOf({ value, path }: Part): readonly GivenDocument[] {
   })
 }
 
-/** Returns the members or elements of what stands in a member. */
+/** Returns the members or elements of a member's value. */
 export function partsOf(value: unknown, name: string, at: readonly string[] = []): readonly Part[] {
   const holder = memberOf(value, name)
   if (holder === null || typeof holder !== 'object') return []

@@ -1,17 +1,17 @@
 import type { OpenApi, Operation } from './document.ts'
 import { matchPath, readingsOf, segmentsOf } from './path-template.ts'
 
-/** An operation that a request calls, and the values in its path, still with their escapes. */
+/** An operation that a request calls, and the values in its path, still percent-encoded. */
 export type FoundOperation = {
   readonly operation: Operation
   readonly values: ReadonlyMap<string, string>
-  /** Other values that the same path can stand for. */
+  /** Alternative parameter values that the same path can represent. */
   readonly readings: readonly ReadonlyMap<string, string>[]
 }
 
 /**
- * Finds the operation for a request. Null if the document has none. If several paths match, fixed text wins over a
- * parameter, and a path without the method is passed over. HEAD falls back to GET.
+ * Finds the operation for a request. Null if the document has none. If several paths match, fixed text wins over a parameter, and a
+ * path without the method is skipped. HEAD falls back to GET.
  */
 export function findOperation(
   openApi: OpenApi,

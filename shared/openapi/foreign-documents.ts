@@ -10,8 +10,8 @@ type ForeignDocument = {
 }
 
 /**
- * Finds OpenAPI documents that are written in YAML, and JSON Schemas that are texts. Clusters and gateways keep documents as
- * JSON, because YAML takes a hundred times as long to read. `value` is a definition, or the body of a call with several.
+ * Finds OpenAPI documents that are written in YAML, and JSON Schemas that are given as strings. Clusters and gateways keep documents
+ * as JSON, because YAML takes a hundred times as long to read. `value` is a definition, or the body of a call with several.
  */
 export function foreignDocumentsIn(value: unknown): readonly ForeignDocument[] {
   const lists = ['operations', 'definitions'].flatMap((name) => partsOf(value, name))

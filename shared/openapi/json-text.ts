@@ -13,8 +13,8 @@ type JsonText =
   | { readonly ok: false; readonly reason: string }
 
 /**
- * Returns a definition whose OpenAPI documents are JSON, as clusters and gateways need them. Issues name the documents
- * that are not well-formed. Notes name those that were stripped to make the definition fit.
+ * Returns a definition whose OpenAPI documents are JSON, as clusters and gateways need them. Issues list the documents that are not
+ * well-formed. Notes list those that were stripped to make the definition fit.
  */
 export function withJsonDocuments(definition: unknown): {
   readonly value: unknown
@@ -52,7 +52,7 @@ function withSmallerDocuments(definition: unknown): {
       const message = `reduced from ${from} KiB to ${to} KiB by removing what validation does not need: descriptions, examples, responses, x- fields and unused components`
       notes.push({ path: path.join('.'), message })
     } catch {
-      // The text is not JSON, or is nested too deeply. The check of the definition refuses it.
+      // The text is not JSON, or is nested too deeply. Definition validation rejects it.
     }
   }
   return { value, notes }
@@ -69,7 +69,7 @@ function jsonTextOf(yaml: string): JsonText {
       return { ok: false, reason: `line ${line}, column ${col}: ${fault.message}` }
     }
     const value: unknown = document.toJS({ maxAliasCount: BODY_DEPTH_MAX }) ?? null
-    // One member a line, so that differences between revisions can be read.
+    // One member per line, so that diffs between revisions are readable.
     const json = JSON.stringify(value, null, 1)
     return { ok: true, json }
   } catch (error) {

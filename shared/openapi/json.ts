@@ -1,4 +1,4 @@
-/** An object of JSON. */
+/** A JSON object. */
 export type Members = Readonly<Record<string, unknown>>
 
 export function isObject(value: unknown): value is Members {
@@ -11,7 +11,7 @@ export function memberOf(value: unknown, name: string): unknown {
   return (value as Members)[name]
 }
 
-/** Returns what a JSON Pointer in a URL fragment names: `#/components/schemas/Pet` (RFC 6901 6). Undefined: nothing. */
+/** Resolves a JSON Pointer in a URL fragment: `#/components/schemas/Pet` (RFC 6901 6). Undefined if it matches nothing. */
 export function resolvePointer(root: unknown, pointer: string): unknown {
   if (pointer === '#' || pointer === '') return root
   if (!pointer.startsWith('#/')) return undefined
@@ -31,12 +31,12 @@ function unescaped(text: string): string {
   try {
     decoded = decodeURIComponent(text)
   } catch {
-    // It stays as it is written.
+    // Keep it as written.
   }
   return decoded.replaceAll('~1', '/').replaceAll('~0', '~')
 }
 
-/** Whether a text is meant as an object of JSON. One in YAML may also begin with a brace, but then without quotes. */
+/** Whether a text is meant as a JSON object. A YAML one may also begin with a brace, but then without quotes. */
 export function isJsonLike(text: string): boolean {
   return /^\s*\{\s*["}]/.test(text)
 }

@@ -12,7 +12,7 @@ const PARAMETER = new RegExp(
   'y',
 )
 
-/** Parses a Content-Type (RFC 9110 8.3.1). Null if it is malformed: a target could read it in another way. */
+/** Parses a Content-Type (RFC 9110 8.3.1). Null if it is malformed: a target could interpret it differently. */
 export function parseMediaType(text: string): MediaType | null {
   const match = TYPE.exec(text)
   if (match === null) return null
@@ -32,7 +32,7 @@ export function parseMediaType(text: string): MediaType | null {
   return { type: (match[1] ?? '').toLowerCase(), parameters }
 }
 
-/** Returns the value for the closest range: the type itself, then all of its group, then any. Undefined: none fits. */
+/** Returns the value for the closest range: the type itself, then all of its group, then any. Undefined if none matches. */
 export function closestRange<T>(ranges: ReadonlyMap<string, T>, type: string): T | undefined {
   const slash = type.indexOf('/')
   return ranges.get(type) ?? ranges.get(`${type.slice(0, slash)}/*`) ?? ranges.get('*/*')

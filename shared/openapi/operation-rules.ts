@@ -21,7 +21,7 @@ const OPENAPI_PARAMETERS_MAX = 500
 /** Parameters and media types of all operations. Operations may share them, and each counts. */
 const OPENAPI_INPUTS_MAX = 50_000
 
-/** What requests of an operation must have. */
+/** The requirements for requests to an operation. */
 export type OperationRules = {
   readonly parameters: readonly Parameter[]
   /** Null: no body. */
@@ -61,8 +61,8 @@ export class RulesOfDocument {
 }
 
 /**
- * Finds the mistakes in all that a document says about requests. Yields in between. `patterns`: of all that count together.
- * Tolerated flaws are added to `notes`.
+ * Finds errors in everything that a document specifies about requests. Yields periodically. `patterns` is shared by all documents that
+ * count towards one limit. Tolerated flaws are added to `notes`.
  */
 export function* requestIssues(
   openApi: OpenApi,
@@ -101,7 +101,7 @@ export function* requestIssues(
   return yield* schemaIssues(schemas, { findsMisspelt: false, notes })
 }
 
-/** Counts what is written, before any of it is compiled. */
+/** Counts the inputs as written, before any are compiled. */
 function countInputs(
   { root }: OpenApi,
   { item, value }: Operation,
@@ -125,7 +125,7 @@ function schemasOf({ parameters, body }: OperationRules): readonly SchemaNode[] 
   ].filter((schema) => schema !== null)
 }
 
-/** Null: the document names a dialect that is not known. */
+/** Null if the document specifies an unknown dialect. */
 function dialectFor({ root, version }: OpenApi): Dialect | null {
   if (version === '3.0') return OPENAPI_30
   const { jsonSchemaDialect: given } = root

@@ -3,11 +3,11 @@ import type { Texts } from '../json-schema/text-values.ts'
 /** How a parameter with several values is written (OpenAPI 3.1.1, 4.8.12.4). */
 export type Style = {
   readonly style: string
-  /** Each value has a place of its own, such as a parameter of the query. */
+  /** Each value is sent separately, for example as its own query parameter. */
   readonly isExploded: boolean
 }
 
-/** What the schema of a parameter wants. */
+/** The shape that a parameter's schema expects. */
 export type Shape = 'text' | 'list' | 'object'
 
 /** Separators within one value, as the client may send them: plain or escaped. */
@@ -16,7 +16,7 @@ const SEPARATORS: ReadonlyMap<string, RegExp> = new Map([
   ['pipeDelimited', /\||%7C/i],
 ])
 
-/** Decodes a text of a URL. Malformed escapes stay as they are. */
+/** Decodes a URL component. Malformed escapes are left unchanged. */
 export function decodeText(text: string, hasPlus: boolean): string {
   const spaced = hasPlus ? text.replaceAll('+', ' ') : text
   if (!spaced.includes('%')) return spaced
@@ -27,7 +27,7 @@ export function decodeText(text: string, hasPlus: boolean): string {
   }
 }
 
-/** Splits a value at the separator of its style, and decodes the parts: an escaped comma separates nothing. */
+/** Splits a value at the separator of its style, and decodes the parts: an escaped comma is not a separator. */
 export function splitValue(
   raw: string,
   { style, isExploded }: Style,
@@ -53,7 +53,7 @@ function pairsOf(parts: readonly string[]): readonly (readonly [string, string])
   return parts.flatMap((name, at) => (at % 2 === 0 ? [[name, parts[at + 1] ?? ''] as const] : []))
 }
 
-/** Reads a value in a path. Null if it does not begin as its style demands. */
+/** Reads a value in a path. Null if it does not begin as its style requires. */
 export function readPathValue(raw: string, name: string, style: Style, shape: Shape): Texts | null {
   if (style.style === 'label') {
     if (!raw.startsWith('.')) return null

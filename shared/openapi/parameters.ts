@@ -12,7 +12,7 @@ import {
   type Style,
 } from './parameter-styles.ts'
 
-/** The parts of a request that parameters are read from. Values still have their escapes. */
+/** The parts of a request that parameters are read from. Values are still percent-encoded. */
 export type RequestParts = {
   readonly path: ReadonlyMap<string, string>
   readonly query: string
@@ -24,13 +24,13 @@ export type RequestParts = {
 
 /** A parameter of an operation, ready to check requests. */
 export type Parameter = {
-  /** Null: any value will do. */
+  /** Null: any value is accepted. */
   readonly schema: SchemaNode | null
   /** Checks a request. Issues begin with `path`, `query`, `headers` or `cookies`. */
   readonly check: (request: RequestParts, run: Run) => boolean
 }
 
-/** Values that cannot be read as their style demands. */
+/** Values that cannot be read as their style requires. */
 const MALFORMED = Symbol('malformed')
 type Read = Texts | undefined | typeof MALFORMED
 
@@ -53,7 +53,7 @@ const ROOMS: ReadonlyMap<unknown, string> = new Map([
 /** OpenAPI 3.1.1, 4.8.12.2.1: these are described elsewhere. */
 const NO_PARAMETERS = ['accept', 'content-type', 'authorization']
 
-/** Returns the parameters of an operation. Its own replace those of its path with the same name and place. */
+/** Returns the parameters of an operation. Its own replace those of its path with the same name and location. */
 export function parametersOf(
   { root }: OpenApi,
   { item, value, place }: Operation,
@@ -88,7 +88,7 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
   const isJson = media !== undefined && /[/+]json\b/i.test(media[0])
   const style = styleOf(given, String(room))
   let reader: ((request: RequestParts) => Read) | null = null
-  // Its shape needs compiled schemas, which take their time.
+  // Its shape depends on compiled schemas, which are slow to build.
   const read = (request: RequestParts): Read => {
     const shape = isJson || schema === null ? 'text' : shapeOf(schema)
     reader ??= readerOf(String(room), { name, style, shape, schema })
@@ -132,7 +132,7 @@ function styleOf({ style, explode }: Members, room: string): Style {
   return { style: name, isExploded: typeof explode === 'boolean' ? explode : name === 'form' }
 }
 
-/** Returns what a schema wants where everything is text. */
+/** Returns the shape that a schema expects in a location where all values are strings. */
 export function shapeOf(schema: SchemaNode): Shape {
   const types = typesOf(schema)
   if (types.has('array')) return 'list'
@@ -166,7 +166,7 @@ function readerOf(room: string, description: Description): (request: RequestPart
   }
 }
 
-/** Values of a header have no escapes, and may have spaces behind a comma. */
+/** Header values are not percent-encoded, and may have spaces after a comma. */
 function trimmed(raw: string, { style, shape }: Description): Texts {
   const plain = raw.replaceAll('%', '%25')
   return splitValue(shape === 'text' ? plain : plain.replaceAll(/,\s+/g, ','), style, shape)
@@ -199,7 +199,7 @@ function deepMembers(
   return pairs.length === 0 ? undefined : (deepTexts(pairs, schema) ?? MALFORMED)
 }
 
-/** `x=1&y=2`: each property of the schema is a parameter by itself. */
+/** `x=1&y=2`: each property of the schema is a separate parameter. */
 function explodedMembers(
   given: ReadonlyMap<string, readonly string[]>,
   schema: SchemaNode | null,

@@ -3,11 +3,11 @@ import { normalPath } from '../routing/match/normal-path.ts'
 /** A path of an OpenAPI document, such as `/reports/{month}.{format}`. */
 export type PathTemplate = {
   readonly segments: readonly Segment[]
-  /** Orders templates with as many segments: fixed text comes before a parameter, from the left. */
+  /** Orders templates with the same number of segments: fixed text comes before a parameter, from the left. */
   readonly rank: string
 }
 
-/** Fixed texts with a parameter between each two. A segment without parameters has one text. */
+/** Literal strings, with a parameter between each pair. A segment without parameters has one string. */
 type Segment = { readonly texts: readonly string[]; readonly names: readonly string[] }
 
 export function compilePath(path: string): PathTemplate {
@@ -33,7 +33,7 @@ export function segmentsOf(path: string): readonly string[] {
   return normalPath(path).slice(1).split('/')
 }
 
-/** Returns the values of the parameters, still with their escapes. Null if the path does not match. */
+/** Returns the values of the parameters, still percent-encoded. Null if the path does not match. */
 export function matchPath(
   { segments }: PathTemplate,
   given: readonly string[],
@@ -53,8 +53,8 @@ export function matchPath(
 const SPLITS_MAX = 64
 
 /**
- * Returns the ways to read a matching path: `a.b.json` fits `{name}.{ext}` in two. Those with longer first values come
- * first. Empty if no segment has several parameters.
+ * Returns the possible interpretations of a matching path: `a.b.json` matches `{name}.{ext}` in two ways. Those with longer first
+ * values come first. Empty if no segment has several parameters.
  */
 export function readingsOf(
   template: PathTemplate,
@@ -93,7 +93,7 @@ export function readingsOf(
   )
 }
 
-/** Each parameter has at least one character, and ends where the text behind it first occurs. */
+/** Each parameter has at least one character, and ends where the text after it first occurs. */
 function matchSegment(
   { names, texts }: Segment,
   given: string,

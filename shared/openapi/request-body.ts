@@ -3,16 +3,16 @@ import { deref, type OpenApi, type Operation } from './document.ts'
 import { isObject, memberOf, type Members } from './json.ts'
 import { parseMediaType } from './media-types.ts'
 
-/** The bodies that an operation takes. */
+/** The bodies that an operation accepts. */
 export type RequestBodyRules = {
   readonly isRequired: boolean
   /** By media type or range, in lower case. */
   readonly media: ReadonlyMap<string, BodyMedia>
 }
 
-/** What a body of one media type must be. */
+/** The rules for a body of one media type. */
 export type BodyMedia = {
-  /** Null: any content will do. */
+  /** Null: any content is accepted. */
   readonly schema: SchemaNode | null
   /** OpenAPI 3.2: for each item of a stream, such as a line of JSON Lines. */
   readonly itemSchema: SchemaNode | null
@@ -22,7 +22,7 @@ export type BodyMedia = {
 
 const NOTHING: Members = {}
 
-/** Returns the bodies that an operation takes. Null: it describes none. */
+/** Returns the bodies that an operation accepts. Null if it describes none. */
 export function requestBodyOf(
   { root }: OpenApi,
   { value, place }: Operation,

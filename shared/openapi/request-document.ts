@@ -24,7 +24,7 @@ const ANNOTATIONS =
   `$comment contentEncoding contentMediaType contentSchema default deprecated description
   example examples externalDocs title writeOnly xml`.split(/\s+/)
 
-/** The fields that checks of requests read. */
+/** The fields that request validation reads. */
 const FIELDS: Readonly<Record<Exclude<Kind, 'data'>, Readonly<Record<string, Field>>>> = {
   document: {
     ...all('openapi swagger jsonSchemaDialect', 'data'),
@@ -76,7 +76,7 @@ export function requestDocument(text: string): string {
   )
   const isShared = plain.length > DEFINITION_BYTES_MAX / 2 && !DEPENDS_ON_LOCATION.test(plain)
   const json = isShared ? JSON.stringify(withSharedSchemas(root, properties)) : plain
-  // One line for each path, so that differences between revisions can be read.
+  // One line per path, so that diffs between revisions are readable.
   return json.replaceAll('},"/', '},\n"/')
 }
 
@@ -106,7 +106,7 @@ function withSharedSchemas(root: unknown, texts: ReadonlyMap<unknown, string>): 
   return { ...(document as Members), 'x-shared': shared }
 }
 
-/** Pointers to all schemas in `components`. A reference may name one by its `$id` or anchor. */
+/** Pointers to all schemas in `components`. A reference may identify one by its `$id` or anchor. */
 function schemaPointers(root: unknown): readonly string[] {
   return Object.keys(resolvePointer(root, '#/components/schemas') ?? {}).map((name) => {
     const step = encodeURIComponent(name.replaceAll('~', '~0').replaceAll('/', '~1'))
@@ -115,9 +115,9 @@ function schemaPointers(root: unknown): readonly string[] {
 }
 
 type Walk = {
-  /** The references that were found, and what they must lead to. */
+  /** The references that were found, and the kind that each must resolve to. */
   readonly references: Map<string, Kind>
-  /** Returns what stands in place of the stripped schema of a property. */
+  /** Returns the replacement for the stripped schema of a property. */
   readonly onProperty: (source: unknown, copy: unknown) => unknown
 }
 
@@ -167,7 +167,7 @@ function stripped(value: unknown, kind: Kind, walk: Walk): unknown {
   })
 }
 
-/** Leaves out the members for which `map` returns undefined. */
+/** Omits the members for which `map` returns undefined. */
 function mapMembers(value: Members, map: (member: unknown, name: string) => unknown): Members {
   const entries = Object.entries(value).map(([name, member]) => [name, map(member, name)] as const)
   return Object.fromEntries(entries.filter(([, member]) => member !== undefined))

@@ -16,7 +16,7 @@ export type PluginManifest = {
 
 /** What a plugin's options mean for the rest of a definition. Each function gets the options, and paths are relative to them. */
 export type DefinitionRules = {
-  /** The Upstreams that the plugin calls. They must exist, and cannot be deleted while it names them. */
+  /** The Upstreams that the plugin calls. They must exist, and cannot be deleted while it references them. */
   readonly upstreams?: (
     options: never,
   ) => readonly { readonly path: string; readonly upstream: string }[]
@@ -35,7 +35,7 @@ export type NamedSecret = {
   readonly path: string
   /** Undefined: the option is not set. */
   readonly secret: string | undefined
-  /** Who receives the value: the route's targets, a URL, or an Upstream. Omitted: it stays in the gateway, or is checked when sent. */
+  /** The recipient of the value: the route's targets, a URL, or an Upstream. Omitted: it stays in the gateway, or is checked when sent. */
   readonly sentTo?:
     | 'targets'
     | ({ readonly path: string } & (
@@ -52,7 +52,7 @@ type PluginError = {
   readonly message: string
 }
 
-/** An access record field. Analytics can filter by every field, groups by texts, and reports totals of numbers. */
+/** An access record field. Analytics can filter by every field, groups by text fields, and reports totals of numbers. */
 export type PluginField = {
   /**
    * `count` is an integer, `amount` has nine decimals, and `millis` three. Numbers are never negative. An unset `count` or
@@ -64,7 +64,7 @@ export type PluginField = {
   /** The label in the console, and in tables of totals. */
   readonly title?: string
   /**
-   * How many different values a text has. Analytics includes `low` fields in its rollups, and does not group by `unique` ones.
+   * How many distinct values a text field has. Analytics includes `low` fields in its rollups, and does not group by `unique` ones.
    * Databases use no dictionary for `high` and `unique`.
    */
   readonly cardinality?: 'low' | 'high' | 'unique'

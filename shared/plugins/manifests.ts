@@ -60,7 +60,7 @@ export function withRules(
 ): readonly { readonly name: string; readonly rules: DefinitionRules; readonly options: never }[] {
   return Object.entries(plugins ?? {}).flatMap(([name, options]) => {
     const rules = RULES.get(name)
-    // The rules of each plugin take its own options.
+    // The rules of each plugin accept its own options.
     return rules === undefined || !options ? [] : [{ name, rules, options: options as never }]
   })
 }

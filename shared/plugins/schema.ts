@@ -27,11 +27,11 @@ const OPTIONS_OR_OFF = Object.fromEntries(
   ]),
 ) as OrOff<Options> // Has the same keys.
 
-/** The plugins of an Api or a route, by name. `false` disables a plugin of Defaults or of the Api. */
+/** The plugins of an API or a route, by name. `false` disables a plugin of Defaults or of the API. */
 export const pluginsOrOffSchema = z.strictObject(OPTIONS_OR_OFF).partial()
 
-/** The plugins that apply to a route: its own, and those of its Api and of Defaults that it does not replace. */
+/** The plugins that apply to a route: its own, and those of its API and of Defaults that it does not replace. */
 export type PluginSet = z.infer<typeof pluginsSchema>
 
-/** What an Api or a route says of plugins. */
+/** The plugin settings of an API or a route. */
 export type PluginsOrOff = z.infer<typeof pluginsOrOffSchema>

@@ -12,7 +12,7 @@ import {
 
 type Unpack = (bytes: Buffer, options: { readonly maxOutputLength: number }) => Promise<Buffer>
 
-/** RFC 9659: at most 8 MB. Without the bound, each body could ask for 128 MB. */
+/** RFC 9659: at most 8 MB. Without the bound, each body could request 128 MB. */
 const ZSTD_PARAMS = { [constants.ZSTD_d_windowLogMax]: 23 }
 const unpackZstd = promisify<Buffer, ZstdOptions, Buffer>(zstdDecompress)
 
@@ -24,7 +24,7 @@ const UNPACK: Readonly<Record<string, Unpack>> = {
   zstd: (bytes, options) => unpackZstd(bytes, { ...options, params: ZSTD_PARAMS }),
 }
 
-/** Whether `unpacked` knows a content coding. Null: the body has none. */
+/** Whether `unpacked` supports a content coding. Null: the body has none. */
 export function isKnownCoding(coding: string | null): boolean {
   return coding === null || Object.hasOwn(UNPACK, coding)
 }
@@ -48,7 +48,7 @@ export async function unpacked(
   try {
     const body = await UNPACK[coding]?.(bytes, { maxOutputLength: bytesMax })
     if (body === undefined) return null
-    // The last 4 bytes of each part of gzip have its length (RFC 1952 2.3.1).
+    // The last 4 bytes of each gzip member contain its length (RFC 1952 2.3.1).
     const isGzip = coding.endsWith('gzip')
     return isGzip && bytes.readUInt32LE(bytes.length - 4) !== body.length ? null : body
   } catch {
@@ -56,7 +56,7 @@ export async function unpacked(
   }
 }
 
-/** Returns the length of the first frame, as its blocks say (RFC 8878 3.1.1). Wrong for a damaged one. */
+/** Returns the length of the first frame, according to its blocks (RFC 8878 3.1.1). Wrong for a damaged one. */
 function lengthOfZstdFrame(bytes: Buffer): number {
   const flags = bytes[4] ?? 0
   const hasWindow = (flags & 0x20) === 0

@@ -2,9 +2,9 @@ import { realpathSync } from 'node:fs'
 import { isAbsolute, relative, resolve, sep } from 'node:path'
 
 /**
- * Resolves a path that untrusted input names, with `..` and symbolic links. Returns null unless it lies below one of the
- * folders, and outside `.git`, where pipelines keep their tokens. A missing file is judged by its name, so that the
- * result does not reveal which files exist elsewhere.
+ * Resolves a path from untrusted input, including `..` and symbolic links. Returns null unless it is below one of the folders and
+ * outside `.git`, where pipelines keep their tokens. A missing file is checked by its name, so that the result does not reveal which
+ * files exist elsewhere.
  */
 export function allowedPath(path: string, folders: readonly string[]): string | null {
   const real = realPathOf(path)

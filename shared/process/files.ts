@@ -22,7 +22,7 @@ export async function syncDirectory(path: string): Promise<void> {
   }
 }
 
-/** Whether this is an error of the system with this code, such as ENOENT. */
+/** Whether this is a system error with this code, such as ENOENT. */
 export function hasCode(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code
 }

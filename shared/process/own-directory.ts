@@ -34,7 +34,7 @@ export async function makeOwnDirectory(path: string, logger: Logger): Promise<vo
 /**
  * Creates a directory and its missing parents. Does nothing if it exists. Throws the system's error.
  *
- * Node's recursive `mkdir` does not end on every file system (Node 26.10). This function tries each directory once.
+ * Node's recursive `mkdir` does not terminate on every file system (Node 26.10). This function tries each directory once.
  */
 export async function makeDirectory(path: string, mode?: number): Promise<void> {
   if (await isDirectory(path)) return
@@ -62,7 +62,7 @@ async function isOpen(path: string): Promise<boolean> {
   return ((await lstat(path)).mode & OTHERS) !== 0
 }
 
-/** Skips symbolic links, because their targets lie elsewhere. */
+/** Skips symbolic links, because their targets are elsewhere. */
 async function closeAll(directory: string): Promise<void> {
   for (const entry of await readdir(directory, { withFileTypes: true })) {
     const path = join(directory, entry.name)

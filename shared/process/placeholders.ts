@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 
-/** A text that must not be shown, and the names of the Secrets that it is made of. */
+/** A text that must not be shown, and the names of the Secrets that it contains. */
 export type SecretValue = { readonly text: string; readonly names: readonly string[] }
 
 /** Placeholders with their values. Plain data, so that threads can exchange it. */
@@ -10,8 +10,8 @@ export type PlacedSecrets<Value = SecretValue> = readonly (readonly [string, Val
 const PLACEHOLDER = /secret-[0-9a-f]{32}-/g
 
 /**
- * Random texts that plugins and scripts get in place of Secrets. A placeholder is valid only in the instance that knows
- * it, so one that leaks to a log or a client is useless.
+ * Random strings that plugins and scripts get in place of Secrets. A placeholder is valid only in the instance that registered it, so
+ * one that leaks to a log or a client is useless.
  */
 export class Placeholders<Value extends SecretValue = SecretValue> {
   readonly #values: Map<string, Value>
@@ -44,7 +44,7 @@ export class Placeholders<Value extends SecretValue = SecretValue> {
     return this.#replace(text, (value) => encode(value.text))
   }
 
-  /** Replaces the placeholders with the names of their Secrets, for people. */
+  /** Replaces the placeholders with the names of their Secrets, for display. */
   named(text: string): string {
     return this.#replace(text, ({ names }) => names.map((name) => `{{secret.${name}}}`).join(''))
   }

@@ -9,7 +9,7 @@ import { runInNewContext } from 'node:vm'
 export const SETTLE_LOOK_MS = 1_000
 const SETTLE_BUSY_PERCENT_MAX = 5
 const SETTLE_LATE_MS_MAX = 50
-/** The thread collects again once its heap has grown by this much since the last time, and this long after it. */
+/** The thread collects again only after its heap has grown by this much, and this much time has passed. */
 export const SETTLE_GROWTH_BYTES = 8 * 1024 * 1024
 export const SETTLE_AGAIN_MS = 15_000
 /** With more live objects than this, a collection would pause the thread for a tenth of a second. */
@@ -19,17 +19,15 @@ const SETTLE_HEAP_BYTES_MAX = 64 * 1024 * 1024
 type Settled = { readonly atMs: number; readonly usedBytes: number; readonly residentBytes: number }
 
 /**
- * Frees the memory that this thread no longer needs, whenever it is idle: garbage of its start, of load, and of many
- * changes. V8 alone would keep it for a minute, and some of it forever, because it collects only when there is new
- * garbage.
+ * Frees the memory that this thread no longer needs, whenever it is idle: garbage from startup, load and config changes. V8 alone
+ * would keep it for a minute, and some of it forever, because it collects only when there is new garbage.
  *
- * A collection blocks the thread for 15 to 60 ms. So it waits for a nearly idle second, on a machine that is not busy,
- * and for enough garbage. It skips heaps with many live objects.
+ * A collection blocks the thread for 15 to 60 ms. So it waits for a nearly idle second, on a machine that is not busy, and for enough
+ * garbage. It skips heaps with many live objects.
+ * \n`againMs` is the minimum time between two collections (Infinity: collect once). Load right after a collection has to allocate
+ * everything again. If load is intermittent, it waits for `restMs` without load.
  *
- * `againMs` is the least time between two collections (Infinity: collect once). Load right after a collection has to
- * allocate everything anew. If load comes and goes, wait for `restMs` without any.
- *
- * A heap that has grown may hold garbage or live objects. Only a collection tells, and it may take a second.
+ * A heap that has grown may hold garbage or live objects. Only a collection can determine which, and it may take a second.
  * `onLongPause` is called before such a collection.
  */
 export function settleHeap(

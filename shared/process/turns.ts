@@ -10,8 +10,8 @@ const waiting = new Set<() => void>()
 let beganMs: number | null = null
 
 /**
- * Runs `work` at once if this event-loop turn has time left. Otherwise queues it for a later turn, oldest first. So
- * hundreds of large calls at once never delay a leader's heartbeats.
+ * Runs `work` immediately if this event-loop turn has time left. Otherwise queues it for a later turn, oldest first, so that hundreds
+ * of concurrent large calls never delay a leader's heartbeats.
  */
 export function takeTurn(work: () => void): void {
   if (hasTime() && waiting.size === 0) work()

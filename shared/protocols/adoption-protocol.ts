@@ -6,18 +6,18 @@ const hashSchema = z.string().regex(/^[0-9a-f]{64}$/, 'must be 64 hex digits')
 
 /** A key that another gateway has accepted. The key itself never leaves the gateway that got it. */
 export const adoptionSchema = z.strictObject({
-  /** The Api whose `key-auth` says where to ask. */
+  /** The API whose `key-auth` specifies where to verify the key. */
   api: nameSchema,
   /** `adopt.url` of that plugin. */
   url: z.string().max(URL_CHARS_MAX),
   /** As in `credentials.keys` of a Consumer. */
   hash: hashSchema,
-  /** The hash of the key in lower case. It names the Consumer, so only one spelling of a key is adopted. Default: `hash`. */
+  /** The hash of the key in lower case. It determines the Consumer's name, so only one spelling of a key is adopted. Default: `hash`. */
   lowerCaseHash: hashSchema.optional(),
   lastFour: z.string().length(4).optional(),
 })
 
 export type Adoption = z.infer<typeof adoptionSchema>
 
-/** How names of adopted Consumers begin. The hash of the key follows, so two gateways create the same Consumer. */
+/** The name prefix of adopted Consumers. The hash of the key follows, so two gateways create the same Consumer. */
 export const ADOPTED_PREFIX = 'adopted-'

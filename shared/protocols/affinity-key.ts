@@ -3,7 +3,7 @@ export const AFFINITY_KEY_HEADER = 'raftway-affinity-key'
 
 export const AFFINITY_KEY_BYTES = 32
 
-/** Reads a key from its text. Null: it is none. */
+/** Parses a key. Null if the text is not a key. */
 export function readAffinityKey(text: string): Buffer | null {
   const key = Buffer.from(text, 'base64url')
   return key.length === AFFINITY_KEY_BYTES ? key : null

@@ -20,7 +20,7 @@ const countedSchema: z.ZodType<Counted> = z.tuple([
   z.int().min(1),
 ])
 
-/** The counts of one gateway since its last report. An empty report only asks for those of others. */
+/** The counts of one gateway since its last report. An empty report only requests those of others. */
 export const countsReportSchema = z.strictObject({ counts: z.array(countedSchema).max(COUNTS_MAX) })
 
 export type CountsResponse = {

@@ -9,7 +9,7 @@ export const COUNTS_MAX = 10_000
 /** Algorithms that gateways can share. The index is the number on the wire. */
 export const SHARED_ALGORITHMS = ['sliding-window', 'fixed-window', 'token-bucket'] as const
 
-/** Sums the counts of many reports by key. */
+/** One count of a shared limit, as gateways and nodes exchange it. */
 export type Counted = [
   a: number,
   b: number,
@@ -44,7 +44,7 @@ export class CountSum {
     return this.#counts.size
   }
 
-  /** Returns false if there is no room for a new key. */
+  /** Returns false if there is no capacity for a new key. */
   add(counted: Counted): boolean {
     const key = keyOf(counted)
     const known = this.#counts.get(key)
@@ -57,7 +57,7 @@ export class CountSum {
     return true
   }
 
-  /** Takes a count back. A key that has nothing left is dropped. */
+  /** Subtracts a count. A key that reaches zero is dropped. */
   subtract(counted: Counted): void {
     const key = keyOf(counted)
     const known = this.#counts.get(key)
@@ -84,7 +84,7 @@ export class CountSum {
 
 const COUNT_AT = 6
 
-/** 53 of the 64 bits of a key. A number is found faster than a text, and the keys are hashes with a secret seed. */
+/** 53 of the 64 bits of a key. A number is faster to look up than a string, and the keys are hashes with a secret seed. */
 function keyOf(counted: Counted): number {
   return counted[0] * 2 ** 21 + (counted[1] & (2 ** 21 - 1))
 }
@@ -95,7 +95,7 @@ function isWithin(value: unknown, min: number, max: number): boolean {
 
 /** Sends entries of its own with the counts that gateways exchange. */
 export type CountSource = {
-  /** Adds the entries after `position` to the sum, and returns the new position. A node that is new starts at 0. */
+  /** Adds the entries after `position` to the sum, and returns the new position. A new node starts at 0. */
   tell(position: number, sum: CountSum): number
   /** Removes this source's entries from a node's message, and returns the others. */
   hear(counts: readonly Counted[]): readonly Counted[]

@@ -40,7 +40,7 @@ export function keyOfEnrolment(request: EnrolmentRequest): KeyObject | null {
     const signature = Buffer.from(request.signature, 'base64url')
     return verify(null, signedText(request), key, signature) ? key : null
   } catch {
-    return null // Not a key. OpenSSL's error would help nobody.
+    return null // Not a key. OpenSSL's error would not be helpful.
   }
 }
 

@@ -1,4 +1,4 @@
-/** Splits a stream of bytes into lines. Buffers at most one line and one piece. */
+/** Splits a stream of bytes into lines. Buffers at most one line and one chunk. */
 export class LineSplitter {
   readonly #bytesMax: number
   #parts: Buffer[] = []
@@ -14,9 +14,9 @@ export class LineSplitter {
   }
 
   /**
-   * Passes each complete line to `onLine`, without its end. The line's bytes are only valid during the call. An
-   * incomplete line waits for the next piece. Stops early if `onLine` returns false. Returns false then, or if a line
-   * has more than `bytesMax` bytes.
+   * Passes each complete line to `onLine`, without its line ending. The line's bytes are only valid during the call. An incomplete
+   * line waits for the next chunk. Stops early if `onLine` returns false. Returns false then, or if a line has more than `bytesMax`
+   * bytes.
    */
   push(piece: Buffer, onLine: (line: Buffer) => boolean): boolean {
     let from = 0

@@ -1,8 +1,7 @@
-// A link is a gateway's watch that carries lines in both directions. No schemas here, so that gateways can load this
-// file.
+// A link is a gateway's watch that carries lines in both directions. No schemas here, so that gateways can load this file.
 //
-// The gateway asks for it with `Upgrade` on `GET /v1/watch` (RFC 9110 7.8). A proxy may drop that header, and the node
-// then sends a plain watch. The gateway posts its reports, as it also does with those that are too long for a line.
+// The gateway requests it with `Upgrade` on `GET /v1/watch` (RFC 9110 7.8). A proxy may drop that header, and the node then sends a
+// plain watch. The gateway then sends its reports with POST, as it does with those that are too long for a line.
 import type { CountsResponse } from './count-protocol.ts'
 import type { Counted } from './count-sum.ts'
 import type { UsageReport } from './usage-protocol.ts'
@@ -11,13 +10,13 @@ import type { GatewayReport } from './watch-protocol.ts'
 /** The value of `Upgrade`. */
 export const LINK_PROTOCOL = 'raftway-link'
 
-/** How every line of the link begins. The lines of the watch between them begin otherwise. */
+/** The prefix of every link line. The watch lines between them have a different prefix. */
 export const LINK_LINE_START = '{"link":'
 
-/** The part of a report that every change of the config changes. */
+/** The part of a report that changes with every config change. */
 export type Progress = Pick<GatewayReport, 'revision' | 'hash' | 'routes'>
 
-/** Whether `report` says what `before` said, apart from its progress. */
+/** Whether `report` equals `before`, apart from its progress. */
 export function isSameButProgress(before: GatewayReport | null, report: GatewayReport): boolean {
   if (before === null) return false
   return (
@@ -48,9 +47,9 @@ export type LinkCall =
   | { readonly link: 'report'; readonly body: GatewayReport }
   | { readonly link: 'usage'; readonly body: UsageReport }
 
-/** A line of a gateway that gets no response. Nodes ignore those that they do not know. */
+/** A line from a gateway that gets no response. Nodes ignore unknown ones. */
 export type LinkNotice =
-  /** The last report of this link holds, with these values. */
+  /** The last report on this link still applies, with these values. */
   | { readonly link: 'applied'; readonly body: Progress }
   /** The node sends the counts of the cluster for the next COUNTS_FORGOTTEN_MS. Without counts, it sends the seed now. */
   | { readonly link: 'counts'; readonly body: { readonly counts: readonly Counted[] } }
@@ -61,9 +60,9 @@ export type LinkNotice =
  */
 export type OwnNotices = readonly [after: number, through: number]
 
-/** A line of a node. Gateways ignore those that they do not know. */
+/** A line from a node. Gateways ignore unknown ones. */
 export type LinkLine =
-  /** `status` is that of HTTP. The body of a report's response is `{ gateways }`, the size of the fleet. */
+  /** `status` is an HTTP status. The body of a report's response is `{ gateways }`, the size of the fleet. */
   | {
       readonly link: 'response'
       readonly id: number

@@ -14,7 +14,7 @@ export type CountedLimit = Pick<
 export type CounterName = {
   readonly limit: CountedLimit
   readonly bucket: string
-  /** The values that the limit counts by: one text for each part of `by`. */
+  /** The values that the limit counts by: one string for each part of `by`. */
   readonly key: readonly string[]
 }
 
@@ -41,13 +41,13 @@ const readingsSchema = z.array(readingSchema).max(WORKERS_MAX)
 /** The response of a gateway: `POST /v1/gateways/{name}/readings`. */
 export const readingsResponseSchema = z.strictObject({
   ask: z.string().max(READING_ID_CHARS_MAX),
-  /** In the order of the question. */
+  /** In the order of the request. */
   readings: z.array(readingsSchema).max(COUNTERS_READ_MAX),
 })
 
 export type Readings = z.infer<typeof readingsSchema>
 
-/** The readings of a node's gateways, in the order of the question. */
+/** The readings of a node's gateways, in the order of the request. */
 export const gatewayReadingsSchema = z
   .array(
     z.strictObject({

@@ -1,17 +1,17 @@
 import { z } from 'zod'
 import { NAME_CHARS_MAX, USAGE_COUNTS_MAX, USERNAME_CHARS_MAX } from '../limits.ts'
 
-/** Longest name of a quota, with its Api and a credential. User names are the longest credentials. */
+/** Longest name of a quota, with its API and a credential. User names are the longest credentials. */
 const USAGE_ID_CHARS_MAX = 2 * NAME_CHARS_MAX + 2 + USERNAME_CHARS_MAX
 
 const countSchema = z.strictObject({
   consumer: z.string().min(1).max(NAME_CHARS_MAX),
   /**
-   * Name of the quota: `calls`, or `calls@shop` for that of a route. `calls/main` counts one key apart.
-   * `calls:org=acme` is shared by label.
+   * Name of the quota: `calls`, or `calls@shop` for that of a route. `calls/main` counts one key separately. `calls:org=acme` is
+   * shared by label.
    */
   quota: z.string().min(1).max(USAGE_ID_CHARS_MAX),
-  /** Usage since the last report. 0 only asks for the total. */
+  /** Usage since the last report. 0 only requests the total. */
   used: z.int().min(0),
   /** Start of a calendar period. Null: the period begins with the first use after the last one. */
   startMs: z.int().min(0).nullable(),
@@ -44,5 +44,5 @@ const totalSchema = z.strictObject({
 /** See `UsageResponse`. */
 export const usageResponseSchema = z.strictObject({ totals: z.array(totalSchema) })
 
-/** The response to a report: a total for each count in it, for the calendar period that the count names. */
+/** The response to a report: a total for each count in it, for the calendar period that the count specifies. */
 export type UsageResponse = { readonly totals: readonly UsageTotal[] }

@@ -1,4 +1,4 @@
-/** Gateways that reconnect in a second after their node has gone. Each waits a random time to make it so. */
+/** Gateways that reconnect per second after their node is lost. Each waits a random time to achieve this rate. */
 const RECONNECTS_PER_SECOND_MAX = 2_500
 
 // No schemas here, so that gateways can load this file.

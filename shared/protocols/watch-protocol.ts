@@ -27,14 +27,14 @@ export type WatchLine =
   | {
       readonly type: 'bookmark'
       readonly revision: number
-      /** Why this node may miss recent changes, for people. Absent while the node follows the cluster. */
+      /** A human-readable reason why this node may lack recent changes. Absent while the node follows the cluster. */
       readonly stale?: string
     }
   | { readonly type: 'compacted'; readonly revision: number }
   | { readonly type: 'closed'; readonly code: string; readonly reason: string }
   /**
-   * Only for gateways, as are the next types, and possible at any position. The node has too many gateways. A gateway
-   * that knows a node with room moves there.
+   * Only for gateways, as are the next types, and possible at any position. The node has too many gateways. A gateway that knows a
+   * node with spare capacity moves there.
    */
   | { readonly type: 'crowded' }
   /** An operator has confirmed that the gateway may replace its config with that of this node's cluster. */

@@ -11,7 +11,7 @@ type FieldSpec = Omit<PluginField, 'type'> & {
   readonly type: FieldType
   /** The value is never null. */
   readonly isRequired?: true
-  /** Whether analytics can group by the field. Default: by texts that are not unique. */
+  /** Whether analytics can group by the field. Default: true for text fields that are not unique. */
   readonly isGroup?: boolean
 }
 

@@ -44,7 +44,7 @@ export function readBlock(
   const reader = new ByteReader(bytes, from + BLOCK_HEAD_BYTES, end)
   const missing = new Map(Object.entries(into.columns))
   const fields = readFields(reader, missing)
-  // Each value takes a byte at least. So a small block cannot claim many rows.
+  // Each value takes at least one byte, so a small block cannot claim many rows.
   if (rows * fields.length > end - reader.at)
     throw damaged('a block has fewer records than it says')
   for (let row = 0; row < rows; row++) {

@@ -5,17 +5,17 @@ import { RECORD_FIELDS, type AccessRecord, type FieldValues } from './access-rec
 import { readBlock } from './block-reader.ts'
 import { RecordWriter } from './record-writer.ts'
 
-/** A batch of access records for a node or a Sink: compressed, uncompressed, and how many records. */
+/** Limits for a batch of access records for a node or a Sink: compressed size, uncompressed size, and number of records. */
 export const RECORDS_BODY_BYTES_MAX = 4 * 1024 * 1024
 const RECORDS_PLAIN_BYTES_MAX = 8 * 1024 * 1024
 
-/** Access records as one array a field. All have `count` values. */
+/** Access records as one array per field. All have `count` values. */
 export type RecordColumns = {
   readonly count: number
   readonly columns: { readonly [F in keyof AccessRecord]: readonly AccessRecord[F][] }
 }
 
-/** Larger levels take more time than a gateway has. Records compress well anyway. */
+/** Higher levels are too slow for a gateway. Records compress well anyway. */
 const COMPRESSION = { params: { [constants.ZSTD_c_compressionLevel]: 1 } } as const
 
 /** Encodes records as one batch. */

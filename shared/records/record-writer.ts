@@ -1,16 +1,16 @@
 import { RECORD_TEXT_CHARS_MAX } from '../limits.ts'
 import { RECORD_FIELDS, type FieldType, type FieldValues } from './access-record.ts'
 
-// A block of records. Numbers are varints: seven bits a byte, the lowest first.
+// A block of records. Numbers are varints: seven bits per byte, the lowest first.
 //
 //   0      4       8
 //   ├──────┼───────┼──────────────────────┼──────────────────────────────┤
-//   │ rows │ bytes │ fields: kind, name   │ rows: one value a field      │
+//   │ rows │ bytes │ fields: kind, name   │ rows: one value per field    │
 //   └──────┴───────┴──────────────────────┴──────────────────────────────┘
 //                  ╰── bytes ────────────────────────────────────────────╯
 //
-// A block names its fields. So a node can read the blocks of newer gateways: it skips the fields that it does not
-// know. A text that repeats is stored once a block.
+// A block lists its fields, so a node can read the blocks of newer gateways: it skips the fields that it does not know. A text that
+// repeats is stored once per block.
 
 export const BLOCK_HEAD_BYTES = 8
 
@@ -23,19 +23,19 @@ export const WIRE_KINDS: Readonly<Record<FieldType, number>> = {
   millis: 3,
 }
 
-/** An `amount` is sent as a whole number of these parts, so it ends at about nine million. */
+/** An `amount` is sent as a whole number of these parts, so its maximum is about nine million. */
 export const AMOUNT_PARTS = 1e9
 
-/** First number of a text. Larger numbers mean the text with this index among the remembered ones, plus FIRST_KNOWN. */
+/** The first number of an encoded string. Larger numbers are an index into the block's known strings, plus FIRST_KNOWN. */
 export const TEXT_NULL = 0
 const TEXT_ONCE = 1
 export const TEXT_NEW = 2
 export const FIRST_KNOWN = 3
 
-/** Texts of one field that a block remembers. More would keep the strings of many requests in memory. */
+/** Strings per field that a block deduplicates. More would keep the strings of many requests in memory. */
 export const TEXTS_KNOWN_MAX = 1_000
 
-/** All numbers of a row, the longest possible. */
+/** Maximum size of all numbers in a row. */
 const ROW_NUMBERS_BYTES = 10 * RECORD_FIELDS.length
 const BYTES_A_CHAR = 3
 const FIRST_BYTES = 64 * 1_024
@@ -47,7 +47,7 @@ const FIELD_TABLE = fieldTable()
 /** The texts of one field in the current block. */
 class KnownTexts {
   readonly indexes = new Map<string, number>()
-  /** Most requests repeat the text of the one before. */
+  /** Most requests repeat the previous request's string. */
   last: string | null = null
   lastIndex = 0
 }
@@ -114,7 +114,7 @@ export class RecordWriter {
     this.#rows += 1
   }
 
-  /** Writes the difference to the time of the previous record. */
+  /** Writes the difference from the time of the previous record. */
   #time(ms: number): void {
     const whole = Math.trunc(ms)
     const step = whole - this.#lastTime
@@ -122,7 +122,7 @@ export class RecordWriter {
     this.#whole(step < 0 ? -2 * step - 1 : 2 * step)
   }
 
-  /** A whole number of at least 0. */
+  /** A non-negative integer. */
   #whole(value: number): void {
     let rest = value
     for (; rest > SMALL_MAX; rest = Math.floor(rest / 128)) {
@@ -159,7 +159,7 @@ export class RecordWriter {
     this.#literal(size < TEXTS_KNOWN_MAX ? TEXT_NEW : TEXT_ONCE, text)
   }
 
-  /** The mark, the number of bytes, and the text in UTF-8, cut off at its limit. */
+  /** The mark, the number of bytes, and the text in UTF-8, truncated at its limit. */
   #literal(mark: number, whole: string): void {
     const text =
       whole.length > RECORD_TEXT_CHARS_MAX ? whole.slice(0, RECORD_TEXT_CHARS_MAX) : whole

@@ -69,10 +69,10 @@ export function endOfSegment({ bytes, length }: ByteScratch, at: number): number
 }
 
 /**
- * Literal parts of a path pattern, with one whole segment remainder between each two.
+ * Literal parts of a path pattern, with the remainder of one segment between each pair.
  *
- * The bytes of many patterns lie side by side in one slab. That takes far fewer memory pages than an object for each.
- * In a large table, memory is what a match waits for (test/bench/table.ts).
+ * The bytes of many patterns are contiguous in one slab. That takes far fewer memory pages than an object for each. In a large table,
+ * matching is limited by memory latency (test/bench/table.ts).
  */
 export type Literals = {
   /** For each literal, its size in two bytes and its bytes. A size of -1 ends the list. */

@@ -2,10 +2,10 @@ import { hostsOfCertificate } from '../definitions/certificate-hosts.ts'
 import type { Definition } from '../definitions/kinds.ts'
 import type { CompileIssue } from './types.ts'
 
-/** The parts of a Certificate's spec that say which client certificates it accepts. */
+/** The parts of a Certificate's spec that specify which client certificates it accepts. */
 type ClientRules = { readonly mode: string; readonly authorities: string } | undefined
 
-/** Stands for all hosts without a Certificate, which those with `default` serve. */
+/** Represents all hosts without a Certificate, which the `default` Certificates serve. */
 export const DEFAULT_HOST = ''
 
 /** The base64 text of each certificate in a PEM text, without white space. */
@@ -14,7 +14,7 @@ export function pemBodies(pem: string): readonly string[] {
   return Array.from(blocks, ([, body = '']) => body.replaceAll(/\s/g, ''))
 }
 
-/** A text that is equal for equal `clients`, whatever the order and the line breaks of the authorities. */
+/** A string that is equal for equal `clients`, regardless of the order and line breaks of the authorities. */
 export function clientRulesText(clients: ClientRules): string {
   if (clients === undefined) return ''
   return [clients.mode, ...new Set(pemBodies(clients.authorities).toSorted())].join(' ')
@@ -39,9 +39,9 @@ export function wildcardOf(host: string): string {
 }
 
 /**
- * Reports Certificates that would turn client authentication off without anybody noticing: their `clients` differ from those of
- * another one for the same host, or they take a host from a wildcard that requires client certificates. `kept` are the stored
- * Certificates that stay as they are. Conflicts among them are not reported, so that they block no other write.
+ * Reports Certificates that would silently disable client authentication: their `clients` differ from those of another one for the
+ * same host, or they take a host from a wildcard that requires client certificates. `kept` are the stored Certificates that stay as
+ * they are. Conflicts among them are not reported, so that they do not block other writes.
  */
 export function clientRuleIssues(
   written: readonly Definition[],

@@ -1,10 +1,10 @@
 /**
- * A persistent map from hashes to values. The whole routing table is built on it. Two values may have the same hash, so
- * the caller says which one it wants.
+ * A persistent map from hashes to values. The whole routing table is built on it. Two values may have the same hash, so the caller
+ * specifies which one it wants.
  *
- * Open addressing: hash and value lie side by side. A lookup in a map too large for the CPU cache waits for memory once,
- * not once per level as in a tree (test/bench/table.ts). A full shard is split in two, as in extendible hashing. A change
- * copies only its own shard.
+ * Open addressing: hash and value are adjacent. A lookup in a map too large for the CPU cache waits for memory once, not once per
+ * level as in a tree (test/bench/table.ts). A full shard is split in two, as in extendible hashing. A change copies only its own
+ * shard.
  *
  *     shards [ ○ ○ ○ … ]     by the highest bits of the hash; several entries may refer to one shard
  *              └─ slots [ hash value | — | hash value | hash value | — … ]     by the lowest bits
@@ -37,8 +37,8 @@ type Slot<V> = number | V | undefined
 type IsMeant<V> = ((value: V) => boolean) | null
 
 /**
- * Permission to change objects in place that were made with the same token. One change of the table holds one token,
- * and drops it at the end. From then on its objects are shared and immutable. Tokens have no content, only identity.
+ * Permission to mutate objects that were created with the same token. Each table change holds one token and drops it at the end. From
+ * then on its objects are shared and immutable. Tokens have no content, only identity.
  */
 export type Edit = { readonly token: null }
 
@@ -60,14 +60,14 @@ export function find<V extends object>(
   isMeant: IsMeant<V>,
 ): V | undefined {
   if (map === null) return undefined
-  // `shardOf`, written out because every request comes here. There is a shard for each value of the highest bits.
+  // `shardOf`, inlined because it runs for every request. There is a shard for each value of the highest bits.
   const { slots } = map.shards[(hash >>> 1) >>> (31 - map.bits)] as Shard<V>
   return slots[placeOf(slots, hash, isMeant)] as V | undefined // Values have odd indexes.
 }
 
 /**
- * Replaces the wanted value by the result of `change`. `undefined` stands for no value, before and after. Returns the
- * same map if `change` returns its input.
+ * Replaces the wanted value with the result of `change`. `undefined` stands for no value, before and after. Returns the same map if
+ * `change` returns its input.
  */
 export function update<V extends object>(
   map: HashMap<V>,

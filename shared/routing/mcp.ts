@@ -1,17 +1,17 @@
 import type { RequestView } from './types.ts'
 
-/** What a message of the Model Context Protocol asks for. */
+/** The operation that a Model Context Protocol message requests. */
 export type McpOperation = {
   /** The JSON-RPC method. Null: unknown, or the message is a response. */
   readonly method: string | null
-  /** The tool, prompt or resource that it names. */
+  /** The tool, prompt or resource that it refers to. */
   readonly name: string | null
 }
 
-/** Methods that change nothing, or begin something that nobody knows of yet. `tools/call` is none of them. */
+/** Methods that change nothing, or that start something not yet visible to anyone. `tools/call` is not one of them. */
 const REPEATABLE =
   /^(?:initialize|notifications\/initialized|ping|server\/discover|subscriptions\/listen|.+\/list)$/
-/** Clients encode names that are no valid header values. */
+/** Clients encode names that are not valid header values. */
 const ENCODED = /^=\?base64\?(.*)\?=$/
 
 /** Whether a message with this method may reach a server twice. */
@@ -19,7 +19,7 @@ export function isRepeatableMethod(method: string | null): boolean {
   return method !== null && REPEATABLE.test(method)
 }
 
-/** Reads `Mcp-Method` and `Mcp-Name`, which clients send since version 2026-07-28. The body may say something else. */
+/** Reads `Mcp-Method` and `Mcp-Name`, which clients have sent since version 2026-07-28. The body may contradict them. */
 export function operationOfHeaders(request: Pick<RequestView, 'header'>): McpOperation {
   const name = request.header('mcp-name') ?? null
   const encoded = name === null ? undefined : ENCODED.exec(name)?.[1]

@@ -17,7 +17,7 @@ export type StreamDefinition = Extract<Definition, { kind: 'Stream' }>
 export type CompiledStream = {
   readonly name: string
   readonly port: number
-  /** Never empty. Contains only `any` if the Stream names no hosts. */
+  /** Never empty. Contains only `any` if the Stream specifies no hosts. */
   readonly hosts: readonly HostPattern[]
   /** Key of the upstream in the table. */
   readonly upstreamKey: string
@@ -30,11 +30,11 @@ export type CompiledStream = {
   readonly definition: StreamDefinition
 }
 
-/** The Streams of one port, by the server names that clients ask for. */
+/** The Streams of one port, by the server names that clients request. */
 export type StreamPort = {
   readonly port: number
   readonly acceptsProxyProtocol: boolean
-  /** Whether some of the Streams name hosts. Then the gateway must read the client's server name. */
+  /** Whether some of the Streams specify hosts. Then the gateway must read the client's server name. */
   readonly needsName: boolean
   /** By the text of a host pattern: `a.example`, `*.example`, `.example`, `*`. */
   readonly byHost: ReadonlyMap<string, CompiledStream>
@@ -134,8 +134,8 @@ function hostsOf(streams: readonly CompiledStream[]): ReadonlyMap<string, Compil
 }
 
 /**
- * Finds the Stream for a connection: by exact name, then by the longest parent domain, then any. `serverName` is lower
- * case. It is null if the client named no server or does not use TLS.
+ * Finds the Stream for a connection: by exact name, then by the longest parent domain, then any. `serverName` is lower case. It is
+ * null if the client sent no server name or does not use TLS.
  */
 export function matchStream(port: StreamPort, serverName: string | null): CompiledStream | null {
   for (const pattern of patternsOf(serverName)) {
@@ -145,7 +145,7 @@ export function matchStream(port: StreamPort, serverName: string | null): Compil
   return null
 }
 
-/** Yields the patterns that match a name, the most specific first, in the same order as for Apis. */
+/** Yields the patterns that match a name, the most specific first, in the same order as for APIs. */
 export function* patternsOf(serverName: string | null): Generator<string> {
   if (serverName !== null) {
     yield serverName

@@ -56,7 +56,7 @@ export function hasRoute(table: RoutingTable, id: string): boolean {
   return routes !== undefined && Number(id.slice(slash + 1)) < routes.length
 }
 
-/** Whether there is an internal Api with this name. */
+/** Whether there is an internal API with this name. */
 export function hasInternalApi(table: RoutingTable, name: string): boolean {
   return apiOf(table, name)?.definition.spec.internal === true
 }

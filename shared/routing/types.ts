@@ -21,7 +21,7 @@ export type RequestView = {
   readonly query: string
   /** Returns a header by lower-case name. Several of the same name are joined by `, `. */
   header(name: string): string | undefined
-  /** For CORS preflights, which name headers without their values: whether a route's condition on this header counts as met. */
+  /** For CORS preflights, which list headers without their values: whether a route's condition on this header counts as met. */
   readonly mayMeet?: (name: string, route: CompiledRoute) => boolean
 }
 
@@ -51,11 +51,11 @@ export type CompiledUpstream = {
   readonly retries: number
   readonly connectionsMax: number
   readonly keepAliveMs: number
-  /** Age after which a connection takes no more requests. */
+  /** Age after which a connection accepts no more requests. */
   readonly connectionAgeMs: number
   /** `client`, `target`, or the host itself. */
   readonly hostHeader: string
-  /** Whether addresses of targets in responses are translated into those that clients call. */
+  /** Whether target addresses in responses are translated to the addresses that clients use. */
   readonly redirects: 'translate' | 'absolute' | 'keep'
   /** Attributes for the cookies of targets, such as `Secure` or `SameSite=Lax`. */
   readonly cookieFlags: readonly string[]
@@ -92,7 +92,7 @@ export type CompiledHealth = {
   readonly active: ActiveCheck | null
   readonly passive: PassiveJudgement | null
   readonly panicPercent: number
-  /** 0: a new target gets its full share at once. */
+  /** 0: a new target gets its full share immediately. */
   readonly slowStartMs: number
 }
 
@@ -171,26 +171,26 @@ export type StickyOptions =
       readonly attributes: string
     }
 
-/** Which upstream gets copies of requests, and of which share of them. */
+/** Splits the requests of a route among several upstreams. */
 export type CompiledSplit = {
   readonly branches: readonly Branch[]
   /** Sum of the weights, above 0. */
   readonly total: number
-  /** Whether requests are told apart by `on`, or each is drawn for itself. */
+  /** Whether the branch is selected by the key `on`, or at random for each request. */
   readonly isKeyed: boolean
-  /** Null with `isKeyed`: by the address of the client. */
+  /** With `isKeyed`, null means the client's address. */
   readonly on: KeySource | null
 }
 
 export type Branch = {
   readonly upstreamKey: string
   readonly weight: number
-  /** Both empty for a branch that only weighs. */
+  /** Both are empty for a branch that is selected by weight only. */
   readonly headers: readonly Predicate[]
   readonly cookies: readonly Predicate[]
 }
 
-/** Who gets copies of requests, and of which share. */
+/** The upstream that receives copies of requests, and the share of requests that is copied. */
 export type CompiledMirror = { readonly upstreamKey: string; readonly share: number }
 
 /** When to send further attempts. 0 disables an option. */
@@ -231,7 +231,7 @@ export type CompiledTarget = {
   readonly isTls: boolean
   readonly host: string
   readonly port: number
-  /** The name that a TLS target must prove. It is the host, unless discovery found the target under another name. */
+  /** The name that a TLS target must have in its certificate. It is the host, unless discovery found the target under another name. */
   readonly serverName: string
   /** The Host header for this target. */
   readonly authority: string
@@ -242,9 +242,9 @@ export type CompiledTarget = {
 export type CompiledRoute = {
   readonly traits: RouteSettings
   readonly api: string
-  /** `petstore/0`: the name of the Api and the index of the route. */
+  /** `petstore/0`: the name of the API and the index of the route. */
   readonly id: string
-  /** Index in the Api's `routes`. */
+  /** Index in the API's `routes`. */
   readonly at: number
   readonly path: string
   /** A method list counts as one, and so does each header and query parameter. */
@@ -253,11 +253,11 @@ export type CompiledRoute = {
   readonly conditions: string
   /** Key of the upstream in the table. */
   readonly upstreamKey: string
-  /** What applies with Defaults is in `pluginsOf`. */
+  /** `pluginsOf` returns the effective plugins, including those of Defaults. */
   readonly ownPlugins: OwnPlugins
 }
 
-/** What a route says beside its path, its upstream and its plugins. Routes that say the same share it, whatever their Api. */
+/** A route's settings other than its path, upstream and plugins. Routes with equal settings share one object, even across APIs. */
 export type RouteSettings = {
   readonly match: Match
   /** Null: all requests go to `upstreamKey`. Otherwise `upstreamKey` is one of several. */
@@ -271,35 +271,35 @@ export type RouteSettings = {
   readonly recordSample: number | null
   /** Whether requests without TLS are redirected to https. */
   readonly isHttpsOnly: boolean
-  /** The header line that tells caches by which header clients choose a version of the Api. Null: there is none. */
+  /** The Vary line for the header with which clients select a version of the API. Null if there is none. */
   readonly varyLine: string | null
   /** What to do with a request for another route whose path a target could read as this one's. */
   readonly ambiguousPaths: AmbiguousPaths
   /** Whether paths may have dot segments that stay within the route. Only for `match: prefix`. */
   readonly allowsDots: boolean
-  /** The Api's error settings, shared like `ownPlugins`. Null: those of Defaults apply. */
+  /** The API's error settings, shared like `ownPlugins`. Null: those of Defaults apply. */
   readonly ownErrors: ApiErrors | null
-  /** Changes beside a prefix of the path. Null for nearly all routes. */
+  /** Rewrites other than a path prefix. Null for nearly all routes. */
   readonly rewrite: AddressRewrite | null
   /** Maps the client's path to the path for the target. Returns the same string if nothing changes. */
   readonly rewritePath: (path: string) => string
   /**
-   * Maps a path in a response to what the client would call it. `called`: the path of the client's request. Returns the
-   * same string if the route does not replace a prefix.
+   * Maps a path in a response to the corresponding client path. `called`: the path of the client's request. Returns the same string if
+   * the route does not replace a prefix.
    */
   readonly restorePath: (path: string, called: string) => string
 }
 
 /**
- * What an Api and its route say of plugins. Routes that say nothing share the object of their Api, and tables share it
- * while nothing changes.
+ * The plugin settings of an API and its route. Routes without their own settings share their API's object, and tables share it while
+ * nothing changes.
  */
 export type OwnPlugins = {
   readonly api: PluginsOrOff | undefined
   readonly route: PluginsOrOff | undefined
-  /** What applies without Defaults. Null: nothing. */
+  /** The effective plugins without Defaults. Null if there are none. */
   readonly merged: PluginSet | null
-  /** Whether Defaults say nothing here: they have already applied to the Api that calls an internal one. */
+  /** Whether Defaults do not apply here, because they were already applied to the API that calls this internal one. */
   readonly isInternal: boolean
 }
 
@@ -314,7 +314,7 @@ export type RoutingChange =
 /** An issue that involves other definitions. `path` begins at the definition: `spec.routes.0.upstream`. */
 export type CompileIssue = Issue & { readonly kind: Kind; readonly name: string }
 
-/** A definition that cannot be used here. Its last good version, if any, stays in force. */
+/** A definition that cannot be used here. Its last good version, if any, stays active. */
 export type Quarantined = { readonly kind: Kind; readonly name: string; readonly reason: string }
 
 export type ExplainedCandidate = {
@@ -335,15 +335,15 @@ export type StricterRoute = {
   readonly ambiguousPaths: AmbiguousPaths
 }
 
-/** Who configures a setting of a route. */
+/** Where a route's setting is configured. */
 export type SettingSource = 'Defaults' | 'Api' | 'route'
 
 /** A plugin, `errors` or `https` of a route, and where it comes from: `plugins.cors` from Defaults. */
 export type ExplainedSetting = {
   readonly name: string
-  /** Several: their options are merged. */
+  /** If there are several, their options are merged. */
   readonly from: readonly SettingSource[]
-  /** The plugin is switched off there. */
+  /** The plugin is disabled there. */
   readonly off?: true
 }
 
@@ -358,16 +358,16 @@ export type Explanation = {
         readonly targetPath: string
         /** The query for the target. Omitted if it is empty. */
         readonly targetQuery?: string
-        /** Set if the target gets another method than the client's. */
+        /** Set if the target receives a different method than the client sent. */
         readonly targetMethod?: string
         readonly settings: readonly ExplainedSetting[]
         /** Set if the gateway responds in place of the target. */
         readonly response?: ExplainedResponse
         /** Set for a request with `Mcp-Method` to an MCP server. */
         readonly mcp?: ExplainedMcpCall
-        /** Set if a target could read the path as one of this route. */
+        /** Set if a target could interpret the path as belonging to this route. */
         readonly stricter?: StricterRoute
-        /** The decision in the internal Api that gets the request next. */
+        /** The decision in the internal API that receives the request next. */
         readonly next?: Explanation
       })
     | null
@@ -379,20 +379,20 @@ export type ExplainedMcpCall = {
   readonly method: string
   /** The tool, prompt or resource. */
   readonly name?: string
-  /** Whether the gateway sends it again after a failure. */
+  /** Whether the gateway retries it after a failure. */
   readonly repeatable: boolean
   /** Who may call the tool, if the route has `mcp-tools`: `everybody`, `Consumer/anna`, `role editor`, `Plan/gold`. */
   readonly allowed?: readonly string[]
 }
 
-/** A response of the gateway in place of the target. */
+/** A response that the gateway sends instead of the target. */
 export type ExplainedResponse = {
   readonly plugin: string
   /** Omitted if it depends on the request. */
   readonly status?: number
 }
 
-/** A request to explain. Without `atMs` (milliseconds since 1970), plugins that refuse at some times are not judged. */
+/** A request to explain. Without `atMs` (milliseconds since 1970), time-dependent plugins are not evaluated. */
 export type ExplainedRequest = RequestView & { readonly atMs?: number }
 
 export type { Definition, DefinitionChange }

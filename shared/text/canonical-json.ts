@@ -1,8 +1,8 @@
 type Members = Readonly<Record<string, unknown>>
 
 /**
- * Returns a JSON value with sorted object keys, so that `JSON.stringify` of equal values gives equal text. The order
- * survives parsing and printing: integer-like keys first, as JavaScript has them, then by code unit.
+ * Returns a JSON value with sorted object keys, so that `JSON.stringify` of equal values gives equal text. The order survives parsing
+ * and printing: integer-like keys first, as JavaScript orders them, then by code unit.
  *
  * Omits members that are `undefined`. Parts that are already canonical are not copied, so the result may share them.
  */
@@ -51,7 +51,7 @@ function isInOrder(keys: readonly string[]): boolean {
   return true
 }
 
-/** Sets a member of an object, whatever its name. */
+/** Sets a member of an object, regardless of its name. */
 export function setOwn(copy: Record<string, unknown>, key: string, value: unknown): void {
   if (key !== '__proto__') {
     copy[key] = value
@@ -71,7 +71,7 @@ export function canonicalJson(value: unknown): string {
   return JSON.stringify(canonical(value))
 }
 
-/** Returns the canonical text for people and git: indented by two spaces, with a final newline. */
+/** Returns the canonical text for display and git: indented by two spaces, with a final newline. */
 export function readableJson(value: unknown): string {
   return `${JSON.stringify(canonical(value), null, 2)}\n`
 }

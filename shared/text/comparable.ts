@@ -15,7 +15,7 @@ export function userPart(definition: Comparable): Comparable {
   return hasLabels ? { kind, name, labels, spec } : { kind, name, spec }
 }
 
-/** Whether users wrote the same in both. */
+/** Whether the user-written fields of both are equal. */
 export function isSame(a: Comparable, b: Comparable): boolean {
   return canonicalJson(userPart(a)) === canonicalJson(userPart(b))
 }

@@ -76,7 +76,7 @@ export function renderErrorTemplate(
     if (typeof part === 'string') text += part
     else {
       const value = valueOf(part.name)
-      // A status is a number in JSON, unless it stands in quotation marks.
+      // A status is a number in JSON, unless it is in quotation marks.
       const mayBeNumber = part.name === 'status' && !part.isQuoted && escaping === 'json'
       if (value === undefined) text += part.raw
       else if (mayBeNumber && /^\d+$/.test(value)) text += value
@@ -122,7 +122,7 @@ function escapedMarkup(value: string): string {
   })
 }
 
-/** Variables that every error has. Templates may use these, and those that an Api adds. */
+/** Variables that every error has. Templates may use these, and those that an API adds. */
 export const ERROR_VARIABLES: readonly string[] = [
   'code',
   'message',
@@ -142,8 +142,8 @@ export const ERROR_VARIABLES: readonly string[] = [
 const HOSTILE = `a "b" 'c' <d> & \\ , ;\n{{e}}`
 
 /**
- * Checks a template. Returns null, or the reason why it is unusable, in one sentence: braces that are no variable, or a
- * result that is no valid JSON or XML. Gateways omit `xmlFault`, so that they need no XML parser: nodes have checked the template.
+ * Checks a template. Returns null, or the reason why it is unusable, in one sentence: braces that are not a variable, or a result that
+ * is not valid JSON or XML. Gateways omit `xmlFault`, so that they need no XML parser: nodes have checked the template.
  */
 export function errorTemplateFault(
   text: string,

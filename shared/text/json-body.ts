@@ -11,7 +11,7 @@ const VALIDATED_NAMES_MAX = 10_000
 /** Properties of all objects in a JSON body. @limit Request validation */
 const VALIDATED_NAMES_IN_ALL_MAX = 50_000
 
-/** A JSON text as targets may read it, or why it cannot be one. */
+/** A JSON text as targets may interpret it, or why it is invalid. */
 export type JsonBody =
   | {
       /** One value. Two, if some object has a name twice: parsers take either the last value or the first. */
@@ -22,7 +22,7 @@ export type JsonBody =
 /** The second reading takes twenty times as long. Hardly any client repeats a name. */
 const REPEATING_BYTES_MAX = 128 * 1024
 
-/** Parses a body. Its levels, lists and names are counted first, because they decide how long the rest takes. */
+/** Parses a body. Its levels, lists and names are counted first, because they determine how long the rest takes. */
 export function parseJsonBody(bytes: Buffer): JsonBody {
   const size = sizeOfJson(bytes)
   const { names } = size
@@ -33,7 +33,7 @@ export function parseJsonBody(bytes: Buffer): JsonBody {
   try {
     const value: unknown = JSON.parse(text)
     const known = countNames(value)
-    // `1e999` would pass as a number, and be another value for the target.
+    // `1e999` would pass as a number, but be a different value for the target.
     if (!Number.isFinite(known)) return { fault: 'has a number that is too large' }
     if (known === names) return { values: [value] }
     if (bytes.length > REPEATING_BYTES_MAX) return { fault: 'has a name twice in one object' }
@@ -75,7 +75,7 @@ function countNames(value: unknown): number {
 /** A bracket, comma or colon, or a text, number or word. */
 const TOKEN = /\s*([[\]{},:]|"[^"\\]*(?:\\.[^"\\]*)*"|[^\s[\]{},:"]+)/y
 
-/** Reads a well-formed JSON text, in which the first value of a name counts. */
+/** Parses well-formed JSON, keeping the first value of a repeated name. */
 class FirstWins {
   readonly #text: string
   #at = 0

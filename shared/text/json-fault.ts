@@ -19,7 +19,7 @@ export function findJsonFault(text: string): JsonFault | null {
   let fault: JsonFault | null = null
   const stop = (found: JsonFault): never => {
     fault = found
-    throw new Error(found.message) // The parser would recover and read on.
+    throw new Error(found.message) // The parser would recover and continue.
   }
   const afterValue = (): string =>
     open.length === 0 ? 'the end' : `"," or "${open.at(-1) === null ? ']' : '}'}"`

@@ -4,7 +4,7 @@ import { findJsonFault } from './json-fault.ts'
 
 /** Members of one list or object in a body. No call needs more. */
 export const BODY_MEMBERS_MAX = 32_768
-/** Text parsed in one step, which takes some milliseconds in the worst case. */
+/** Text parsed in one step, which takes a few milliseconds in the worst case. */
 const PIECE_CHARS = 64 * 1024
 
 /** An error in a JSON text. `at`: its position, or null if it concerns the whole text. */
@@ -27,8 +27,8 @@ type Members = Record<string, unknown>
 type Unfinished = { readonly value: unknown; readonly name: string | null }
 
 /**
- * Like JSON.parse, but yields in between, so that the caller can do other work: 16 MiB can take seconds. Throws BadJson, also
- * for repeated members, and beyond BODY_DEPTH_MAX and BODY_MEMBERS_MAX.
+ * Like JSON.parse, but yields in between, so that the caller can do other work: 16 MiB can take seconds. Throws BadJson, including for
+ * repeated members, and beyond BODY_DEPTH_MAX and BODY_MEMBERS_MAX.
  */
 export function* parseJsonInSteps(text: string): Generator<undefined, unknown> {
   const cutter = new Cutter(text)

@@ -7,8 +7,8 @@ export const DIFF_EDITS_MAX = 2_000
 export type DiffLine = { readonly type: 'same' | 'removed' | 'added'; readonly text: string }
 
 /**
- * Returns the shortest line diff of two texts. Beyond DIFF_EDITS_MAX
- * edits it returns the whole old text, then the whole new one, because nobody reads such a diff line by line.
+ * Returns the shortest line diff of two texts. Beyond DIFF_EDITS_MAX edits it returns the whole old text, then the whole new one,
+ * because such a diff is too long to read line by line.
  */
 export function diffLines(before: string, after: string): readonly DiffLine[] {
   const [a, b] = [linesOf(before), linesOf(after)]

@@ -5,7 +5,7 @@ const BACKSLASH = 92
 /**
  * Splits a list (RFC 9110 5.6.1) into its elements and trims them. A comma between quotation marks does not separate.
  *
- * Parses from the end, where proxies add their elements. So an unclosed quotation mark of a client cannot swallow them.
+ * Parses from the end, where proxies add their elements, so that a client's unclosed quotation mark cannot swallow them.
  */
 export function listElements(text: string): readonly string[] {
   const elements: string[] = []

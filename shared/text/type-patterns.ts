@@ -10,7 +10,7 @@ export function typeMatcher(patterns: readonly string[]): (contentType: string) 
   return (contentType) => expression.test(contentType)
 }
 
-/** Whether a Content-Type or Accept value begins with a type whose body continues for as long as its client listens. */
+/** Whether a Content-Type or Accept value begins with a type whose body streams for as long as the client is connected. */
 export function isStreamType(type: string | undefined): boolean {
   return type !== undefined && /^(?:text\/event-stream|multipart\/x-mixed-replace)\b/i.test(type)
 }

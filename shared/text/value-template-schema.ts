@@ -3,7 +3,7 @@ import { parseValueTemplate, secretsIn } from './value-template.ts'
 
 const HEADER_TEMPLATE_CHARS_MAX = 4_096
 
-/** A text of one line with variables, such as `for {{client.address}}`. */
+/** A single-line string with variables, such as `for {{client.address}}`. */
 export const valueTemplateSchema = z
   .string()
   .max(HEADER_TEMPLATE_CHARS_MAX)
@@ -13,7 +13,7 @@ export const valueTemplateSchema = z
     if (!parsed.ok) context.addIssue({ code: 'custom', message: parsed.reason })
   })
 
-/** The same for texts that others than the target may see: without Secrets. */
+/** The same without Secrets, for strings that are visible to parties other than the target. */
 export const openTemplateSchema = valueTemplateSchema.refine(
   (text) => secretsIn(text).length === 0,
   { message: 'has a Secret, which only requests may have' },

@@ -1,10 +1,10 @@
-/** A text with variables, taken apart: `Bearer {{secret.backend}}`. */
+/** A parsed string with variables: `Bearer {{secret.backend}}`. */
 type ValueTemplate = readonly (string | Variable)[]
 
-/** `name` is `header`, `consumer.name` and so on; `of` is what stands behind it: the name of a header, a claim, a Secret. */
+/** `name` is `header`, `consumer.name` and so on. `of` is the part after it: the name of a header, claim or Secret. */
 export type Variable = { readonly name: string; readonly of: string }
 
-/** Variables that stand for one value. */
+/** Variables that represent a single value. */
 const PLAIN = [
   'client.address',
   'consumer.name',
@@ -16,14 +16,14 @@ const PLAIN = [
   'request.scheme',
   'request.uri',
 ]
-/** Variables that a name follows. */
+/** Variables that are followed by a name. */
 const NAMED = ['consumer.labels', 'claims', 'header', 'query', 'path', 'secret']
 
 type Parsed =
   | { readonly ok: true; readonly template: ValueTemplate }
   | { readonly ok: false; readonly reason: string }
 
-/** Takes a template apart, or says in one sentence what is wrong with it. */
+/** Parses a template, or describes what is wrong with it in one sentence. */
 export function parseValueTemplate(text: string): Parsed {
   const parts: (string | Variable)[] = []
   for (let at = 0; at < text.length;) {
@@ -38,7 +38,7 @@ export function parseValueTemplate(text: string): Parsed {
   return { ok: true, template: parts }
 }
 
-/** The names of Secrets that a template has. */
+/** The names of the Secrets that a template references. */
 export function secretsIn(text: string): readonly string[] {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return []

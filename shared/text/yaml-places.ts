@@ -1,6 +1,6 @@
 import { isMap, isScalar, isSeq, type Node, type Range } from 'yaml'
 
-/** A part of a text. `to` is the offset behind it. `isWhole`: false if only an ancestor of the value exists. */
+/** A part of a text. `to` is the offset after it. `isWhole`: false if only an ancestor of the value exists. */
 export type TextRange = { readonly from: number; readonly to: number; readonly isWhole: boolean }
 
 /**
@@ -26,7 +26,7 @@ export function locate(root: Node | null, path: readonly string[]): TextRange | 
 
 type Step = {
   readonly value: unknown
-  /** Of the name, or of an element of a list. */
+  /** The range of the name, or of a list element. */
   readonly range: Range | null
   readonly taken: number
 }

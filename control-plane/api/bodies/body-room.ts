@@ -1,19 +1,19 @@
 import { RaftwayError } from '../../../shared/errors.ts'
 
-/** How long a body may take to arrive. It gets more time while it arrives at this rate. */
+/** How long a body may take to arrive. The deadline is extended while it arrives at this rate. */
 export const API_BODY_GRACE_MS = 60_000
 export const API_BODY_BYTES_PER_SECOND_MIN = 16 * 1024
-/** All request bodies in progress: of authenticated callers, and of others. */
+/** Total size of request bodies in flight, for authenticated callers and for all others. */
 const API_BODIES_BYTES_MAX = 256 * 1024 * 1024
 const API_LOCAL_BODIES_BYTES_MAX = 32 * 1024 * 1024
-/** A body that started later is too young for a fair measurement of its rate. */
+/** Minimum age of a body for a meaningful measurement of its rate. */
 const YOUNG_MS = 1_000
-/** Pieces are collected in blocks of this size, because a piece may have a single byte. */
+/** Chunks are collected in blocks of this size, because a chunk may be a single byte. */
 const BLOCK_BYTES = 64 * 1024
 const NOTHING = Buffer.alloc(0)
 
 /**
- * The memory for request bodies, from their first byte to the response. When it is full, the slowest body is dropped.
+ * The body budget: memory for request bodies, from their first byte until the response. When it is exhausted, the slowest body is dropped.
  */
 export class BodyRoom {
   readonly #bytesMax: number
@@ -93,7 +93,7 @@ export class IncomingBody {
     return this.#settle.promise
   }
 
-  /** Adds the next piece, which must not change afterwards. A body in one piece is not copied. */
+  /** Adds the next chunk, which must not change afterwards. A single-chunk body is not copied. */
   add(piece: Buffer): void {
     if (this.#isOver) return
     try {
@@ -101,7 +101,7 @@ export class IncomingBody {
     } catch (error) {
       return this.fail(error)
     }
-    // This body may itself have been dropped to make room for the piece.
+    // This body may itself have been dropped to make room for the chunk.
     if (this.#isOver) return this.#share.release(piece.length)
     if (piece.length === this.#length) this.#blocks = [piece]
     else this.#copy(piece)
@@ -165,7 +165,7 @@ function tooSlow(): RaftwayError {
   return new RaftwayError('REQUEST_TIMEOUT', detail)
 }
 
-/** Separate memory for the bodies of authenticated callers and for all others, so that the latter cannot use it up. */
+/** Separate body budgets for authenticated and unauthenticated callers, so that the latter cannot starve the former. */
 export type BodyRooms = {
   readonly known: BodyRoom
   readonly local: BodyRoom

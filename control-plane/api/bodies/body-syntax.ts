@@ -5,7 +5,7 @@ import { BadJson, parseJsonInSteps } from '../../../shared/text/json-in-steps.ts
 import { withJsonDocuments } from './openapi-documents.ts'
 import { readYaml } from './yaml-body.ts'
 
-/** Few bodies have documents, and only those are searched. */
+/** Few bodies contain OpenAPI documents or schemas, and only those are searched. */
 const DOCUMENTS = /"(openapi|validate)"/
 
 export type BodySyntax = 'json' | 'yaml'

@@ -17,7 +17,7 @@ const CALLS_WITH_LONG_BODIES = new Set(['/v1/config', '/v1/transactions'])
 /** Callers that are not authenticated may send this much, and only JSON. */
 const ANONYMOUS_BODY_BYTES_MAX = 1024
 
-/** The body of a request before parsing. It counts against the memory for bodies until it is disposed. */
+/** The body of a request before parsing. It counts against the body budget until it is disposed. */
 type RawBody = Disposable & { readonly bytes: Buffer; readonly syntax: BodySyntax }
 
 /**
@@ -72,8 +72,8 @@ function bodyBytesMax({ bounds }: ApiContext, path: string): number {
 }
 
 /**
- * Sends a refusal while the client is still sending, and closes the connection a little later. Discards the data that
- * arrives in the meantime. Closing at once would reset the connection, and the client might never see the refusal.
+ * Sends a refusal while the client is still sending, and closes the connection a little later. Discards the data that arrives in the
+ * meantime. Closing immediately would reset the connection, and the client might never see the refusal.
  */
 export function lingerAfterRefusal(
   request: IncomingMessage,

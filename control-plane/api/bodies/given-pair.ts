@@ -20,8 +20,8 @@ export type GivenPairOptions = {
 }
 
 /**
- * The certificate and key of `--api-cert` and `--api-key`. Reloads them when the files change, so that tools for
- * renewal need not notify this process. Ignores files that do not match yet, for example between two renames.
+ * The certificate and key of `--api-cert` and `--api-key`. Reloads them when the files change, so that renewal tools need not notify
+ * this process. Ignores files that do not match yet, for example between two renames.
  */
 export class GivenPair implements PairSource {
   readonly #options: GivenPairOptions

@@ -8,14 +8,14 @@ import type { FromYamlThread, ToYamlThread } from './yaml-thread.ts'
  * @limit Cluster and admin API
  */
 const YAML_BODY_BYTES_MAX = 128 * 1024
-/** How long parsing one may take, and how many bodies may wait. */
+/** Time limit for parsing one body, and the number of bodies that may be queued. */
 const YAML_BODY_MS_MAX = 10_000
 const YAML_BODIES_WAITING_MAX = 16
 
 // The compiled package contains only JavaScript.
 const THREAD_FILE = import.meta.url.endsWith('.ts') ? './yaml-thread.ts' : './yaml-thread.js'
 const THREAD_MIB_MAX = 256
-/** The thread ends after this time without a body. */
+/** The thread exits after being idle for this long. */
 const THREAD_REST_MS = 10_000
 
 let thread: Worker | null = null

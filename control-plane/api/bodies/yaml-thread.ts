@@ -9,7 +9,7 @@ import { withoutSource, yamlFaults } from '../../../shared/text/yaml-message.ts'
 
 export type ToYamlThread = {
   readonly text: string
-  /** How the JSON is written. `lines`: one member a line, so that differences between revisions can be read. */
+  /** JSON layout. `lines`: one member per line, so that diffs between revisions are readable. */
   readonly layout: 'short' | 'lines'
 }
 
@@ -38,7 +38,7 @@ function asJson({ text, layout }: ToYamlThread): FromYamlThread {
     if (faults.length > 0) return { faults }
     const value: unknown = document.toJS({ maxAliasCount: BODY_DEPTH_MAX })
     const json = JSON.stringify(value, finite, layout === 'lines' ? 1 : 0)
-    // Only aliases make a text so much longer.
+    // Only aliases can expand a text this much.
     if (json.length <= API_CALL_BODY_BYTES_MAX) return { json }
     return { refusal: 'repeats too much by aliases: write less of it' }
   } catch (error) {

@@ -41,7 +41,7 @@ function shownBackup({ to, everyMs, last, failure }: BackupReport): Member['back
   }
 }
 
-/** A change that needs a majority. If there is none, the error names the missing members. */
+/** A change that needs a majority. If there is none, the error lists the missing members. */
 function changeCall<C extends Contract>(contract: C, handler: Handler<C>): Call {
   return rawCall(contract, async (call) => {
     const { api, response } = call

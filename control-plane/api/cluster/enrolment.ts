@@ -37,8 +37,8 @@ async function enrol({ api, request }: Incoming, body: unknown) {
 }
 
 /**
- * Throws FORBIDDEN if a gateway's name belongs to another token. The gateway itself may take its name to a new token: it
- * presents its certificate together with that token.
+ * Throws FORBIDDEN if a gateway's name belongs to another token. The gateway itself may move its name to a new token by presenting its
+ * certificate together with that token.
  */
 function checkName(
   { authenticator }: ApiContext,

@@ -27,7 +27,7 @@ export function isForwarded(request: Pick<IncomingMessage, 'headers'>): boolean 
 /** How often a forwarded call checks whether its target still leads. */
 const LEADER_CHECK_MS = 50
 
-/** A call that only the leader can carry out. */
+/** A call that only the leader can execute. */
 export type LeaderCall = {
   readonly method: 'PUT' | 'POST' | 'DELETE'
   /** Path and query for the leader. */
@@ -39,13 +39,13 @@ export type LeaderCall = {
   /** The caller, authenticated by the node that received the call. The leader relies on it. */
   readonly caller: Caller
   /**
-   * Whether repeating the call is safe, because it has a key. Otherwise there is no further attempt once the result of
-   * one is unknown.
+   * Whether the call is safe to retry, because it has an idempotency key. Otherwise it is not retried after an attempt with an unknown
+   * outcome.
    */
   readonly isRepeatable: boolean
   /** Called before the call is sent to another node. Throws to refuse it. */
   beforeForwarding?(): void
-  /** Runs the call on this node, which must lead. */
+  /** Runs the call on this node, which must be the leader. */
   local(): Promise<ResponseContent>
 }
 
@@ -74,7 +74,7 @@ type Attempt =
   | { readonly type: 'answered'; readonly answer: ResponseContent }
   | {
       readonly type: 'failed'
-      /** The node that was asked. */
+      /** The node that received the request. */
       readonly by: NodeId
       readonly isUncertain: boolean
       readonly reason: string
@@ -102,7 +102,7 @@ export type ForwarderOptions = {
   readonly leaderWaitMs: number
 }
 
-/** Forwards calls to the leader, and repeats them if the leader changes. */
+/** Forwards calls to the leader, and retries them if the leader changes. */
 export class Forwarder {
   readonly #options: ForwarderOptions
   readonly #inFlight = new Set<Under>()
@@ -114,8 +114,8 @@ export class Forwarder {
   }
 
   /**
-   * Returns the leader's response, or this node's own if it leads. Repeats attempts that reached no leader until the
-   * time is over. Then throws NO_LEADER, or WRITE_UNCERTAIN if one of them may have been carried out.
+   * Returns the leader's response, or this node's own if it is the leader. Retries attempts that reached no leader until the timeout.
+   * Then throws NO_LEADER, or WRITE_UNCERTAIN if one of them may have been executed.
    */
   async carryOut(call: LeaderCall): Promise<ResponseContent> {
     const { plane, clock } = this.#options
@@ -149,7 +149,7 @@ export class Forwarder {
     await this.#options.port.close()
   }
 
-  /** Waits for `ms`, or until another node than the one that was asked leads. */
+  /** Waits for `ms`, or until a node other than `asked` becomes leader. */
   async #untilAnotherLeads(asked: NodeId, ms: number): Promise<void> {
     const { plane, clock } = this.#options
     const deadline = clock.monotonic() + ms
@@ -248,7 +248,7 @@ export class Forwarder {
   }
 }
 
-/** Responses of a node that does not lead, or no longer leads. */
+/** Responses from a node that is not, or is no longer, the leader. */
 const REFUSALS = ['NOT_LEADER', 'NO_LEADER', 'WRITE_UNCERTAIN', 'STOPPING', 'NOT_FORMED'] as const
 type Refusal = (typeof REFUSALS)[number]
 
@@ -299,10 +299,9 @@ function isNeverSent(error: unknown): boolean {
 }
 
 /**
- * Whether a refused repeat leaves the result of the earlier attempt open. It does if the node could not carry it out,
- * or if the refusal depends on the current state: the earlier attempt may still be under way. So an invalid definition
- * leaves it open, because another one may have taken its route or key for a while. A request that cannot be read could
- * not be read the first time either.
+ * Whether a rejected retry leaves the outcome of the earlier attempt unknown. It does if the node could not execute it, or if the
+ * rejection depends on the current state, because the earlier attempt may still be in flight. This includes an invalid definition:
+ * another one may have claimed its route or key temporarily. A malformed request was malformed the first time too.
  */
 function leavesOpen(status: number): boolean {
   return status >= 300 && !FAULTS_OF_REQUEST.includes(status)

@@ -4,7 +4,7 @@ import { FORWARD_MS_MAX } from '../../limits.ts'
 import type { ResponseContent } from '../response.ts'
 import { NOT_CONNECTED, type ForwardedRequest } from './forward.ts'
 
-/** Unused connections are closed after this time, before the leader closes them while a request is on its way. */
+/** Unused connections are closed after this time, before the leader closes them while a request is in flight. */
 const IDLE_MS_MAX = 3_000
 const SWEEP_MS = 500
 const NO_BYTES = Buffer.alloc(0)
@@ -19,10 +19,9 @@ type Pending = {
 }
 
 /**
- * One connection to the leader that pipelines requests (RFC 9112 9.3.2). All requests of one turn of the event loop
- * leave in one write. If the connection breaks, all pending requests fail, so they must be repeatable. With 256 clients
- * of a cluster, a write takes two thirds of the processor time that it takes with one request a connection
- * (`npm run bench -- cluster`).
+ * One connection to the leader that pipelines requests (RFC 9112 9.3.2). All requests of one turn of the event loop are sent in one
+ * write. If the connection breaks, all pending requests fail, so they must be repeatable. With 256 clients of a cluster, a write takes
+ * two thirds of the processor time that it takes with one request per connection (`npm run bench -- cluster`).
  */
 export class LeaderPipeline {
   readonly #host: string
@@ -130,7 +129,7 @@ export class LeaderPipeline {
 
   #fail(cause: Error): void {
     if (this.#failure !== null) return
-    // Without a connection, no request has left.
+    // Without a connection, no request has been sent.
     this.#failure =
       this.#socket === null
         ? Object.assign(new Error(cause.message, { cause }), { code: NOT_CONNECTED })
@@ -144,7 +143,7 @@ export class LeaderPipeline {
   }
 }
 
-/** Joins texts of Latin-1 characters and bytes. One write is cheaper than a list of small ones. */
+/** Concatenates Latin-1 strings and buffers. One write is cheaper than several small ones. */
 function joined(pieces: readonly (string | Buffer)[]): Buffer {
   let length = 0
   for (const piece of pieces) length += piece.length

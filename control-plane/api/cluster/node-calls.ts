@@ -10,7 +10,7 @@ import {
   type LeaderClientOptions,
 } from './leader-client.ts'
 
-/** How long a node that this one does not hear may take to respond. */
+/** Response timeout for a node from which this one receives no messages. */
 const SILENT_MS_MAX = 1_000
 
 export type NodeCallsOptions = LeaderClientOptions & { readonly plane: ControlPlane }
@@ -25,7 +25,7 @@ export type NodeCall = {
   readonly timeoutMs: number
 }
 
-/** Calls the APIs of other nodes, for questions that each node answers for itself. */
+/** Calls the APIs of other nodes, for requests that each node answers from its own data. */
 export class NodeCalls {
   readonly #options: NodeCallsOptions
   readonly #agent: Agent
@@ -46,8 +46,8 @@ export class NodeCalls {
   }
 
   /**
-   * Resolves with the response's body if its status is 2xx. Otherwise rejects with the other node's error, or with the
-   * error of the connection. The timeout counts until the head of the response has arrived.
+   * Resolves with the response's body if its status is 2xx. Otherwise rejects with the other node's error, or with the error of the
+   * connection. The timeout applies until the response head arrives.
    */
   async open(
     node: Pick<MemberStatus, 'api' | 'healthy'>,
@@ -96,7 +96,7 @@ function errorOf(text: string): Error {
     const { code, detail } = JSON.parse(text) as { code?: unknown; detail?: unknown }
     if (isErrorCode(code)) return new RaftwayError(code, String(detail))
   } catch {
-    // Not a document of ours.
+    // Not one of our problem documents.
   }
   return new Error('the node did not respond as expected')
 }

@@ -7,7 +7,7 @@ import type { OutgoingBackup } from '../../ports.ts'
 
 /** Concurrent backups of one node. Each one delays the removal of deleted data. @limit Cluster and admin API */
 const BACKUPS_MAX = 2
-/** How long a client may receive nothing of its backup before it is disconnected. */
+/** How long a backup download may stall before the client is disconnected. */
 const BACKUP_STALL_MS_MAX = 30_000
 
 /** `GET /v1/snapshot`: a backup of the whole replicated state, with token hashes and sealed secrets, in one file. */

@@ -49,7 +49,7 @@ function isMember({ state }: ControlPlane, nodeId: NodeId): boolean {
   return state.membershipOf(nodeId) === 'member'
 }
 
-/** This node does not lead, or is not up to date yet. */
+/** This node is not the leader, or is not up to date yet. */
 function notLeaderError({ self }: ControlPlane, cause: unknown): RaftwayError {
   const detail = `${self.name} cannot verify forwarded requests yet.`
   return new RaftwayError('NOT_LEADER', detail, { cause })

@@ -19,13 +19,13 @@ const ENCODINGS = [
 
 /** The names of all other files contain a hash of their content. */
 const PAGE = 'index.html'
-/** The names that a build writes. None leads out of its folder. */
+/** File names that a build produces. None can escape its folder. */
 const FILE_NAME = /^\w[\w.-]{0,200}$/
 const KEPT_FOR_EVER = 'public, max-age=31536000, immutable'
 
 /** Headers of the console's files, and what the page may do. */
 export type ConsolePolicy = {
-  /** Origins of the other members. The page asks them whether they respond, when its own node does not. */
+  /** Origins of the other members. The page probes them when its own node does not respond. */
   readonly otherNodes: () => readonly string[]
 }
 
@@ -33,8 +33,8 @@ export type ConsolePolicy = {
 export type ConsoleServer = (request: IncomingMessage, response: ServerResponse) => boolean
 
 /**
- * Creates the server of the web console: `/console/` and the files beside it, which need no token. `GET /` leads there
- * if the client prefers HTML. `dir` holds the build.
+ * Creates the web console server: `/console/` and its assets, which need no token. `GET /` redirects there if the client prefers HTML.
+ * `dir` contains the build.
  */
 export function createConsoleServer(policy: ConsolePolicy, dir = buildDir()): ConsoleServer {
   return (request, response) => {
@@ -156,7 +156,7 @@ function protection({ otherNodes }: ConsolePolicy): Readonly<Record<string, stri
   }
 }
 
-/** `dist/console`. In the package, the compiled files lie in `dist` themselves. */
+/** `dist/console`. In the package, the compiled files are themselves in `dist`. */
 function buildDir(): string {
   const isCheckout = extname(import.meta.url) === '.ts'
   const path = isCheckout ? '../../../dist/console/' : '../../../console/'

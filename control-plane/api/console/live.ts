@@ -6,19 +6,19 @@ import type { ApiContext } from '../context.ts'
 
 /** Open live streams of the console on one node. A browser has one for all its tabs. */
 const LIVE_STREAMS_MAX = 200
-/** Changes within this time are told together. People do not see the difference. */
+/** Changes within this interval are sent together. Users do not notice the delay. */
 const GATHER_MS = 100
-/** How often the stream says that the node is still there. */
+/** Interval of the stream's keep-alive lines. */
 const ALIVE_MS = 3_000
 
-/** More changes than this are told as `isAll`. */
+/** More changes than this are reported as `isAll`. */
 const CHANGES_TOLD_MAX = 200
 
 /**
- * `GET /v1/live`: newline-delimited JSON that tells what has changed, but not how: `{"type":"changed","revision":7,
- * "changes":[{"kind":"Api","name":"petstore"}],"isAll":false}`. Beside definitions there are the kinds `cluster` and
- * `gateways`, without a name. The console then reads what it shows again. A caller who may see only some definitions is
- * told no names.
+ * `GET /v1/live`: newline-delimited JSON that reports what has changed, but not how: `{"type":"changed","revision":7,
+ * "changes":[{"kind":"Api","name":"petstore"}],"isAll":false}`. In addition to definitions, there are the kinds `cluster` and
+ * `gateways`, without a name. The console then reloads the data it displays. A caller who may see only some definitions receives no
+ * names.
  */
 export function liveCall(): Call {
   let open = 0
@@ -74,7 +74,7 @@ function tellChanges(api: ApiContext, request: Request, response: Response): voi
       const now = membersText(api)
       if (now !== members) add('cluster')
       members = now
-      // A client that does not read gets what it missed in one line later.
+      // A client that is not reading receives the missed changes later, in one line.
       if (response.writableNeedDrain) return
       const isSilent = clock.monotonic() - toldAtMs >= ALIVE_MS
       if (told.size === 0 && !isAll && !isSilent) return
@@ -98,7 +98,7 @@ function tellChanges(api: ApiContext, request: Request, response: Response): voi
   write({ type: 'hello', node: plane.self.name, revision: revision() })
 }
 
-/** What the console shows of the members. It changes only when one comes, goes, leads, or is lost. */
+/** The member data that the console shows. It changes only when a member joins, leaves, becomes leader or becomes unreachable. */
 function membersText({ plane }: ApiContext): string {
   const { leader, members } = plane.status()
   return JSON.stringify([

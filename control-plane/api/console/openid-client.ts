@@ -19,22 +19,22 @@ const loginSchema = z.strictObject({
   state: z.string(),
   nonce: z.string(),
   verifier: z.string(),
-  /** The address that the provider sends people back to. */
+  /** The URL that the provider redirects the user back to. */
   redirectUri: z.string(),
-  /** The view of the console that they came from. */
+  /** The console view that the user came from. */
   view: z.string(),
 })
 
-/** What the browser keeps between the start of a login and its end. */
+/** State that the browser stores during a login. */
 export type Login = Readonly<z.infer<typeof loginSchema>>
 
-/** Somebody who has signed in. */
+/** A signed-in user. */
 export type SignedIn = {
   readonly name: string
   readonly role: OpenIdOptions['roles'][number]['role']
 }
 
-/** Logs people in at an OpenID provider: authorization code flow with PKCE (RFC 7636), state and nonce. */
+/** Logs users in with an OpenID provider: authorization code flow with PKCE (RFC 7636), state and nonce. */
 export class OpenIdClient {
   readonly #options: OpenIdOptions
 
@@ -42,12 +42,12 @@ export class OpenIdClient {
     this.#options = options
   }
 
-  /** The host of the provider, by which people recognise it. */
+  /** The provider's host name, shown to users. */
   get host(): string {
     return new URL(this.#options.issuer).host
   }
 
-  /** Returns where to send the browser, and what it has to keep. Throws IDENTITY_UNAVAILABLE. */
+  /** Returns the redirect URL and the state that the browser must store. Throws IDENTITY_UNAVAILABLE. */
   async start(
     redirectUri: string,
     view: string,
@@ -71,8 +71,8 @@ export class OpenIdClient {
   }
 
   /**
-   * Exchanges the code for who signed in. Throws LOGIN_FAILED if the response belongs to another login, is not valid, or
-   * gives no role, and IDENTITY_UNAVAILABLE if the provider does not respond.
+   * Exchanges the code for the user's identity. Throws LOGIN_FAILED if the response belongs to another login, is invalid or grants no
+   * role, and IDENTITY_UNAVAILABLE if the provider does not respond.
    */
   async finish(login: Login, given: URLSearchParams): Promise<SignedIn> {
     if (given.get('state') !== login.state)
@@ -153,7 +153,7 @@ export function openIdClient(given: {
   return openId === null ? null : new OpenIdClient(openId)
 }
 
-/** Reads what the browser has kept. Null if it is damaged. */
+/** Parses the state that the browser stored. Null if it is malformed. */
 export function readLogin(text: string): Login | null {
   try {
     const parsed = loginSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString()))
@@ -167,7 +167,10 @@ export function writeLogin(login: Login): string {
   return Buffer.from(JSON.stringify(login)).toString('base64url')
 }
 
-/** Users choose their own address and number. They count only if the provider has verified them (OpenID Connect Core 5.1). */
+/**
+ * Users choose their own email address and phone number, so these are trusted only if the provider has verified them (OpenID Connect
+ * Core 5.1).
+ */
 function withoutUnverified(claims: Claims): Claims {
   const isUnverified = (name: string): boolean =>
     ['email', 'phone_number'].includes(name) && claims[`${name}_verified`] !== true
@@ -179,7 +182,7 @@ function nameOf({ email, sub }: Claims): string {
   return name.slice(0, HOST_CHARS_MAX - 'openid/'.length)
 }
 
-/** The values of a claim. Dots lead into it: `realm_access.roles`. A claim whose own name has dots counts too. */
+/** The values of a claim. Dots select nested fields: `realm_access.roles`. A claim whose own name contains dots also matches. */
 function valuesOf(claims: Claims, claim: string): readonly unknown[] {
   const inner = claim
     .split('.')

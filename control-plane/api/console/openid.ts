@@ -11,15 +11,15 @@ const LOGIN_COOKIE = 'raftway-login'
 const LOGIN_SECONDS_MAX = 600
 
 /**
- * Login by OpenID: the console leads to `start`, the provider back to `/v1/openid`. The paths are chosen so that browsers
- * limit each cookie to the right folder by themselves, behind every prefix.
+ * OpenID login: the console redirects to `start`, and the provider redirects back to `/v1/openid`. The paths are chosen so that
+ * browsers automatically scope each cookie to the right folder, under any path prefix.
  */
 export const OPENID_CALLS: readonly Call[] = [
   rawCall(NODE.startLogin, start),
   rawCall(NODE.finishLogin, finish),
 ]
 
-/** `base`: the address of the API, as the browser sees it. `view`: where in the console people were. */
+/** `base`: the address of the API, as the browser sees it. `view`: the console view that the user came from. */
 async function start({ api, response, query }: Incoming<typeof NODE.startLogin>): Promise<void> {
   const client = clientOf(api)
   const base = URL.parse(query.base)
@@ -52,7 +52,7 @@ async function finish({
     const isSecure = login.redirectUri.startsWith('https:')
     const key =
       session === null ? '' : deliverSession(session, { request, response, identity, isSecure })
-    // Browsers send a fragment to no server. The page removes the key from it.
+    // Browsers never send the fragment to a server. The page removes the key from it.
     const view = login.view.startsWith('#/') ? login.view.slice(1) : '/'
     redirect(response, `../console/#key=${key}${view}`)
   } catch (error) {
@@ -62,7 +62,7 @@ async function finish({
   }
 }
 
-/** A page for people, because the provider has sent their browser here. */
+/** An HTML page, because the provider redirected the user's browser here. */
 function sendFailure(response: Response, error: RaftwayError): void {
   const reason = error.message.replace(/[&<>"]/g, (sign) => `&#${sign.charCodeAt(0)};`)
   response.statusCode = ERROR_CODES[error.code].status

@@ -45,7 +45,7 @@ export function assertOwnPage({ method = 'GET', headers }: RequestHead): void {
   const { origin, host } = headers
   const site = headers['sec-fetch-site']
   const isReading = method === 'GET' || method === 'HEAD'
-  // Browsers leave Sec-Fetch-Site out for plain HTTP from other machines. There Origin has to do.
+  // Browsers omit Sec-Fetch-Site for plain HTTP from other machines. In that case only Origin is available.
   const isOwn =
     site === undefined
       ? origin === undefined || URL.parse(origin)?.host === host?.toLowerCase()
@@ -58,13 +58,11 @@ export function assertOwnPage({ method = 'GET', headers }: RequestHead): void {
 }
 
 /**
- * Returns the values of Set-Cookie that start a session, or end it (`text` null). The browser itself limits the cookie to
- * the folder of the call, which is right behind every prefix. Page scripts cannot read it.
+ * Returns the values of Set-Cookie that start a session, or end it (`text` null). The browser itself limits the cookie to the folder
+ * of the call, which is correct under any path prefix. Page scripts cannot read it.
+ * \n`isSecure`: the browser sees https. A proxy may have terminated TLS, so only the page's URL shows this.
  *
- * `isSecure`: the browser sees https. A proxy may have ended TLS, so only the address of the page tells.
- *
- * Over plain HTTP there are two: browsers that refuse `Secure` there keep the first, the others replace it by the
- * second.
+ * Over plain HTTP there are two: browsers that refuse `Secure` there keep the first, the others replace it with the second.
  */
 export function sessionCookies(
   identity: Identity | null,

@@ -71,7 +71,7 @@ function hasSession(api: ApiContext, request: Request): boolean {
   try {
     return sessionOf(request, api.plane.identity) !== null
   } catch {
-    return true // There is one, but not for this page.
+    return true // A session exists, but not for this page.
   }
 }
 

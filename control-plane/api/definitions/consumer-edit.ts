@@ -24,7 +24,7 @@ type ConsumerEdit<Told> = {
   /** Identifies a repeated call. Must not contain secrets: see `WriteRequest`. */
   readonly asked: Readonly<Record<string, unknown>> & { readonly call: keyof typeof MESSAGES }
   readonly change: (spec: ConsumerSpec) => ConsumerSpec
-  /** Whether the stored credentials are those of this attempt. Omitted if the call creates no secret. */
+  /** Whether the stored credentials were created by this attempt. Omitted if the call creates no secret. */
   readonly stands?: (spec: ConsumerSpec) => boolean
   /** Additional members of the response. `secret` is included only if it was stored. */
   readonly tell: () => {

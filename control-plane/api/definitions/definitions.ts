@@ -193,8 +193,8 @@ function namedBody(body: unknown, kind: Kind, name: string): unknown {
 }
 
 /**
- * The revision guard of the command. `present` is checked here and not at the commit: if the definition is deleted in
- * between, the write creates it again.
+ * The revision guard of the command. `present` is checked here and not at commit time: if the definition is deleted in between, the
+ * write creates it again.
  */
 async function revisionOf(
   api: ApiContext,

@@ -11,10 +11,7 @@ import { seenByName } from './shown.ts'
 import { runInSlices } from '../../../shared/process/slices.ts'
 import { Issues } from '../input.ts'
 
-/**
- * `GET /v1/explain`: the route that a request would take, or the Stream for a connection, and why the next candidates
- * do not match.
- */
+/** `GET /v1/explain`: the route that a request would match, or the Stream for a connection, and why the next candidates do not match. */
 export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, query }) => {
   const { state } = api.plane
   const { revision } = state
@@ -28,10 +25,7 @@ export const EXPLAIN_CALL = localCall(CONFIG.explain, async ({ api, request, que
   return { revision, ...shownRoutes(explained, (name) => sees('Api', name)) }
 })
 
-/**
- * Removes Apis that the caller may not see. `hidden`: such an Api matches the request, or has a path that could match
- * it.
- */
+/** Removes APIs that the caller may not see. `hidden`: such an API matches the request, or has a path that could match it. */
 function shownRoutes(
   { matched, candidates }: Explanation,
   sees: (api: string) => boolean,

@@ -12,7 +12,7 @@ import { invalidParameter } from '../input.ts'
 import { writeCall } from '../write.ts'
 import type { HistoryRecord, Origin } from '../../ports.ts'
 
-/** Calls for the history, for differences between two revisions, and for going back. */
+/** Calls for the history, for diffs between two revisions, and for rollbacks. */
 export const HISTORY_CALLS: readonly Call[] = [
   rawCall(CONFIG.getHistory, getHistory),
   rawCall(CONFIG.getDiff, getDiff),
@@ -20,7 +20,7 @@ export const HISTORY_CALLS: readonly Call[] = [
   writeCall(CONFIG.revert, planRevert),
 ]
 
-/** On a node that only this machine can reach, the origin says nothing. */
+/** On a node that only this machine can reach, the origin carries no information. */
 function isThisMachine({ caller, address }: Origin): boolean {
   return caller === 'local' && (address.startsWith('127.') || address === '::1')
 }
@@ -110,7 +110,7 @@ async function configAt(api: ApiContext, revision: number): Promise<Iterable<Def
 
 type Difference = ResponseOf<typeof CONFIG.getDiff>['changes'][number]
 
-/** The definitions whose content differs. Rewriting a definition without a change is no difference. */
+/** The definitions whose content differs. Rewriting a definition without a change does not count. */
 async function differences(
   before: Iterable<Definition>,
   after: Iterable<Definition>,

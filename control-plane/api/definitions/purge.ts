@@ -10,7 +10,7 @@ import { type Planner, runWrite } from '../write.ts'
 import { findShown } from './shown.ts'
 import { parseBodyOf } from '../input.ts'
 
-/** `POST /v1/cache/purge`. Who may write an Api may purge it. */
+/** `POST /v1/cache/purge`. A caller who may write an API may purge it. */
 export const PURGE_CALL = rawCall(CONFIG.purgeCache, (call) =>
   runWrite(call, planPurge, definitionKey('Purge', PURGE_NAME)),
 )
@@ -40,7 +40,7 @@ const planPurge: Planner<typeof CONFIG.purgeCache, unknown> = async (
   }
 }
 
-/** Throws DEFINITION_NOT_FOUND if the Api does not exist, and FORBIDDEN if it belongs to others. */
+/** Throws DEFINITION_NOT_FOUND if the API does not exist, and FORBIDDEN if it is outside the caller's scope. */
 async function assertMayPurge(
   api: ApiContext,
   request: ApiRequest,
@@ -52,7 +52,7 @@ async function assertMayPurge(
     const detail = `This token is for definitions with ${labelsText(scope)} only: name an Api that has it.`
     throw new RaftwayError('FORBIDDEN', detail)
   }
-  // An earlier leader may have created the Api, and this one may not have applied that yet.
+  // An earlier leader may have created the API, and this one may not have applied that yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const found = findShown(api, request, { kind: 'Api', name: selection.api })
   if (scope === undefined || isInScope(scope, found)) return

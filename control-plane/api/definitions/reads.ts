@@ -1,7 +1,7 @@
 import type { ApiContext } from '../context.ts'
 import type { WatchStart } from '../watch/watcher.ts'
 
-/** The parts of the API that a read uses. */
+/** The dependencies of a read. */
 export type ReadContext = Pick<ApiContext, 'plane' | 'leaderWaitMs' | 'bounds'>
 
 /**
@@ -25,7 +25,7 @@ const NEWEST_MS_MAX = 1_000
  */
 export async function catchUpForGateway({ plane }: Pick<ReadContext, 'plane'>): Promise<void> {
   if (plane.leader() === null) return
-  // Watchers are told if this node does not follow the cluster.
+  // Watchers are notified if this node is not following the cluster.
   await plane.readBarrier(NEWEST_MS_MAX).catch(() => {})
 }
 

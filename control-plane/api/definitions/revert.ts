@@ -14,10 +14,10 @@ import { seenBy, type Sees } from './shown.ts'
 import type { HistoryChange, Operation } from '../../ports.ts'
 
 /**
- * `POST /v1/revert`: undoes the changes of some revisions, and leaves later ones alone. Refused with REVISION_CONFLICT
- * if somebody has changed one of the definitions since.
+ * `POST /v1/revert`: undoes the changes of some revisions, and leaves later ones alone. Refused with REVISION_CONFLICT if one of the
+ * definitions has changed since.
  *
- * Like a rollback, it lets nobody in again: revoked keys stay revoked, and deleted Consumers stay deleted.
+ * Like a rollback, it never restores access: revoked keys stay revoked, and deleted Consumers stay deleted.
  */
 export const planRevert: Planner<typeof CONFIG.revert> = async ({ api, request }, body) => {
   const revisions = body.revisions.toSorted((a, b) => a - b)
@@ -48,14 +48,14 @@ async function changesOf(
   throw new RaftwayError('REVISION_NOT_FOUND', `There is no revision ${revision} to revert.`)
 }
 
-/** Throws FORBIDDEN without a name. Later checks would tell a team the names of the definitions of others. */
+/** Throws FORBIDDEN without a name. Later checks would reveal the names of other teams' definitions. */
 function assertSeen({ before, after }: HistoryChange, revision: number, sees: Sees): void {
   if ([before, after].every((each) => each === null || sees(each))) return
   const detail = `Revision ${revision} changed definitions that this token may not see.`
   throw new RaftwayError('FORBIDDEN', detail)
 }
 
-/** The guard holds while the definition is as the change left it. */
+/** The guard passes only if the definition has not been modified since the change. */
 function undoing({ kind, name, before, after }: HistoryChange): readonly Operation[] {
   if (isLeftAlone(kind)) return []
   const ifRevision = after?.revision ?? 0

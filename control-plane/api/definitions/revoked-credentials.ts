@@ -28,9 +28,9 @@ type Addition = {
 type Changed = { readonly createdRevision: number; readonly additions: readonly Addition[] }
 
 /**
- * Finds credentials in a transaction that an existing Consumer once had, and that were revoked, disabled or rotated
- * since. New credentials are told from revoked ones by the history. If it no longer covers the whole life of the
- * Consumer, each added credential is an issue. Call it on the leader.
+ * Finds credentials in a transaction that an existing Consumer once had, and that were revoked, disabled or rotated since. New
+ * credentials are distinguished from revoked ones by the history. If it no longer covers the whole life of the Consumer, each added
+ * credential is an issue. Call it on the leader.
  */
 export async function findRevoked(
   api: ApiContext,
@@ -75,7 +75,7 @@ async function changedConsumers(
     // A new leader may not have applied the revocation yet.
     await (caughtUp ??= plane.readBarrier(bounds.catchUpMs))
     const current = plane.state.get('Consumer', name)
-    // A write to the Consumer of another team is refused later, and must learn nothing here.
+    // A write to another team's Consumer is rejected later, and this check must not leak anything about it.
     if (current?.kind !== 'Consumer' || !sees(current)) continue
     const ends = new Map(termsOf(api, current).map(({ secret, endMs }) => [secret, endMs]))
     const additions = termsOf(api, operation.definition).flatMap(({ path, secret, endMs }) => {

@@ -8,7 +8,7 @@ import type { Planner } from '../write.ts'
 import type { ApiContext } from '../context.ts'
 import { sliced } from '../../../shared/process/slices.ts'
 
-/** The response names at most this many withheld credentials. */
+/** The response lists at most this many withheld credentials. */
 const WITHHELD_NAMED_MAX = 1_000
 
 /** Credentials that a rollback makes valid again, and credentials of Consumers that it removes. */

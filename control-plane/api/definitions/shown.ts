@@ -30,7 +30,7 @@ export function seenByName(
 }
 
 /**
- * Finds a definition by its name. Throws DEFINITION_NOT_FOUND also if the caller may not see it, so that its existence
+ * Finds a definition by its name. Throws DEFINITION_NOT_FOUND if it is missing or the caller may not see it, so that its existence
  * stays hidden.
  */
 export function findShown<K extends Kind>(

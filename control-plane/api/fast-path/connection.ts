@@ -32,10 +32,7 @@ export class FastConnection {
   /** Received data that was not processed yet. */
   #pieces: Buffer[] = []
   #length = 0
-  /**
-   * Minimum length of the next complete request. A body may arrive in thousands of pieces, and is concatenated only
-   * once.
-   */
+  /** Minimum length of the next complete request. A body may arrive in thousands of chunks, and is concatenated only once. */
   #wanted = 0
   #isServing = false
   #isUsed = false
@@ -96,7 +93,7 @@ export class FastConnection {
     if (isWaiting && !this.#isServing) this.#options.socket.end()
   }
 
-  /** Waits for more data, unless none can come. */
+  /** Waits for more data, unless none can arrive. */
   #resume(): void {
     if (this.#hasEnded) this.#options.socket.end()
     else this.#options.socket.resume()

@@ -124,8 +124,8 @@ function takeOver(
 }
 
 /**
- * Calls `begin` after the client has sent data, which stays readable, and when this connection's turn comes. A TLS
- * handshake takes half a millisecond, and hundreds may start at once.
+ * Calls `begin` after the client has sent data, which stays readable, and when this connection's turn comes. A TLS handshake takes
+ * half a millisecond, and hundreds may start concurrently.
  */
 function onFirstBytes(socket: Socket, begin: (bytes: Buffer) => void): void {
   const end = (): void => void socket.destroy()

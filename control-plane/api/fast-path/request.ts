@@ -80,10 +80,7 @@ const head = new RequestHead(
 )
 const reader = new HeadReader(head)
 
-/**
- * Parses a simple request: a short head that arrived at once, no repeated headers, and a body with Content-Length or
- * none.
- */
+/** Parses a simple request: a short head that arrived in one chunk, no repeated headers, and a body with Content-Length or none. */
 export function readFastRequest(bytes: Buffer, from: number, source: FastSource): FastRead {
   reader.reset()
   const bodyAt = reader.read(bytes, from, bytes.length)

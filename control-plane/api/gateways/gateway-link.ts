@@ -23,9 +23,9 @@ const LINK_CALLS_MAX = 4
 
 const progressSchema = gatewayReportSchema.pick({ revision: true, hash: true, routes: true })
 
-/** Pieces up to this size are read at once. Larger ones wait for their turn. */
+/** Chunks up to this size are parsed immediately. Larger ones are queued. */
 const SMALL_BYTES_MAX = 4 * 1024
-/** Lines that are read in one step. A piece may hold thousands, and refusing them takes longer than an election. */
+/** Lines that are read in one step. A chunk may contain thousands, and refusing them takes longer than an election. */
 const STEP_LINES_MAX = 8
 /** A gateway with more unsent bytes misses a round of counts. */
 const QUEUED_BYTES_MAX = 256 * 1024
@@ -43,8 +43,8 @@ let lastApplied: { readonly line: Buffer; readonly progress: Progress } | null =
 type Outcome = Pick<ResponseContent, 'status' | 'body'>
 
 /**
- * Reads what a gateway writes on the connection of its watch: see `shared/protocols/link-protocol.ts`. Lines name no
- * gateway, so each acts under the name that its watch was admitted with. Nothing is read after the watch has ended.
+ * Reads what a gateway writes on the connection of its watch: see `shared/protocols/link-protocol.ts`. Lines carry no gateway name, so
+ * each acts under the name that its watch was admitted with. Nothing is read after the watch has ended.
  */
 export class GatewayLink {
   readonly #api: ApiContext
@@ -61,7 +61,7 @@ export class GatewayLink {
     this.#counts = api.counts.subscribe((head, rest) => this.#sendCounts(head, rest))
   }
 
-  /** Reads until the connection closes. `first` has arrived with the request. */
+  /** Reads until the connection closes. `first` arrived with the request. */
   listen(first: Buffer): void {
     const { socket } = this.#gateway
     socket.once('close', () => this.#counts.end())
@@ -162,7 +162,7 @@ export class GatewayLink {
   }
 }
 
-/** The position after STEP_LINES_MAX lines, or the end of a piece with fewer. */
+/** The position after STEP_LINES_MAX lines, or the end of a chunk with fewer. */
 function endOfStep(piece: Buffer): number {
   let end = 0
   for (let lines = 0; lines < STEP_LINES_MAX && end < piece.length; lines++)
@@ -170,7 +170,7 @@ function endOfStep(piece: Buffer): number {
   return end
 }
 
-/** Skips counts that this release does not know. They must not cost a gateway its watch. */
+/** Skips counts that this release does not support. They must not terminate the gateway's watch. */
 function countsOf(body: unknown): readonly Counted[] {
   const { counts } = Object(body) as Readonly<Record<string, unknown>>
   return Array.isArray(counts) ? counts.filter(isCounted) : []

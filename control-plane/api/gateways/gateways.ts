@@ -91,8 +91,8 @@ function namedGateway(api: ApiContext, name: string): GatewayStatus {
 }
 
 /**
- * Members about the served config are null until the gateway has reported. `behind` is in revisions, `lastReportMs` is
- * the age of the last report.
+ * Fields that describe the served config are null until the gateway has reported. `behind` is in revisions, `lastReportMs` is the age
+ * of the last report.
  */
 function gatewayItem(status: GatewayStatus, revision: number) {
   const { name, node, token = null, connected, gone, lastReportMs, report } = status

@@ -45,7 +45,7 @@ export const REPORT_CALLS: readonly Call[] = [
   leaderCall(GATEWAYS.renewSession, ({ api }, call) => decideRenewal(api, call)),
 ]
 
-/** Names the machine of a gateway that listens on all of its addresses. */
+/** Fills in the address of a gateway that listens on all interfaces. */
 export function reachable(report: GatewayReport, remote: string | undefined): GatewayReport {
   const port = /^(?:0\.0\.0\.0|\[::\])(:\d+)$/.exec(report.http ?? '')?.[1]
   if (port === undefined || remote === undefined) return report

@@ -9,12 +9,12 @@ import type { ControlPlane } from '../../ports.ts'
 import type { Forwarder } from '../cluster/forward.ts'
 import type { ResponseContent } from '../response.ts'
 
-/** Reports with used quota that a node passes to the log in a second. Gateways add up their use while they wait. */
+/** Quota usage reports per second that a node passes to the log. Gateways accumulate usage while they wait. */
 export const USAGE_REPORTS_PER_SECOND_MAX = 1_000
-/** Counts of usage reports that wait in a node for their turn. */
+/** Maximum number of counts in the usage reports queued on a node. */
 const USAGE_COUNTS_WAITING_MAX = 500_000
 
-/** The pause after a batch grows with its reports, up to a bound. So a lone report hardly waits. */
+/** The pause after a batch grows with the number of its reports, up to a limit, so a single report is barely delayed. */
 const PAUSE_MS_EACH = 10
 const PAUSE_MS_MAX = 50
 
@@ -37,12 +37,12 @@ type UsageRelayOptions = {
 }
 
 /**
- * Passes the usage reports of this node's gateways to the leader, many in one call. Reports with use go into the log, so
- * their rate is bounded. A gateway sends one report at a time, and adds up its use while it waits.
+ * Forwards the usage reports of this node's gateways to the leader in batches. Reports with usage are written to the log, so their
+ * rate is limited. A gateway sends one report at a time, and accumulates usage while it waits.
  */
 export class UsageRelay {
   readonly #options: UsageRelayOptions
-  /** Reports that only ask for totals. They do not wait for the log. */
+  /** Reports that only query totals. They do not wait for the log. */
   readonly #asking: Queue = { waiting: [], reportsMax: GATEWAYS_MAX, endPause: null }
   readonly #using: Queue = {
     waiting: [],
@@ -69,7 +69,7 @@ export class UsageRelay {
     return response.promise
   }
 
-  /** Refuses the reports that still wait. Their gateways send them to another node. */
+  /** Rejects the queued reports. Their gateways send them to another node. */
   close(): void {
     const stopping = new RaftwayError('STOPPING', 'This node is stopping.')
     for (const { waiting, endPause } of [this.#asking, this.#using]) {
@@ -83,7 +83,7 @@ export class UsageRelay {
     const pauseMs = Math.min(PAUSE_MS_MAX, due.length * PAUSE_MS_EACH)
     queue.endPause =
       due.length === 0 ? null : this.#options.clock.after(pauseMs, () => this.#next(queue))
-    // `#pass` gives its errors to the reports.
+    // `#pass` rejects the reports with its errors.
     for (const batch of batchesOf(due)) void this.#pass(batch)
   }
 
@@ -111,7 +111,7 @@ export class UsageRelay {
       headers: { 'content-type': 'application/json' },
       body: Buffer.from(JSON.stringify({ reports })),
       isForwarded: false,
-      // Repeatable calls share a connection with writes, which must not wait for usage. Gateways repeat by themselves.
+      // Repeatable calls share a connection with writes, which must not wait for usage. Gateways retry on their own.
       isRepeatable: false,
       async local() {
         const body = await countBatch(plane, reports)
@@ -137,7 +137,7 @@ function responsesOf({ body }: ResponseContent): readonly UsageResponse[] {
   return members.responses
 }
 
-/** An empty report takes room too. */
+/** An empty report counts towards the size too. */
 function sizeOf({ counts }: UsageReport): number {
   return counts.length + 1
 }

@@ -4,7 +4,7 @@ import { consumerUsage } from '../../fleet/consumer-usage.ts'
 import { type Call, type Incoming, leaderCall, localCall } from '../calls.ts'
 import { findShown, seenBy } from '../definitions/shown.ts'
 
-/** Calls with which people read and change the quota usage of Consumers. */
+/** Calls that read and change the quota usage of Consumers. */
 export const USAGE_CALLS: readonly Call[] = [
   localCall(CONSUMERS.getUsage, ({ api, request, params: { name } }) =>
     consumerUsage(api, findShown(api, request, { kind: 'Consumer', name }), seenBy(api, request)),

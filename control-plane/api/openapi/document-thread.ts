@@ -1,4 +1,4 @@
-// Generates the public OpenAPI document. That takes 0.4 s, for which consensus must not wait.
+// Generates the public OpenAPI document. That takes 0.4 s, and must not block consensus.
 import { parentPort } from 'node:worker_threads'
 import { apiCalls } from '../call-table.ts'
 import { openApi } from './document.ts'

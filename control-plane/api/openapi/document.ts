@@ -21,10 +21,10 @@ import { VERSION } from '../../../shared/version.ts'
 import { missingRight } from '../../access/rights.ts'
 import { labelsSchema, nameSchema } from '../../../shared/definitions/common.ts'
 
-/** What OpenAPI calls a schema object. */
+/** An OpenAPI Schema Object. */
 type JsonSchema = Readonly<Record<string, unknown>>
 
-/** An OpenAPI document, as far as our own code reads it. */
+/** The parts of an OpenAPI document that our own code reads. */
 export type OpenApi = {
   readonly openapi: string
   readonly paths: Readonly<Record<string, Readonly<Record<string, object>>>>
@@ -84,7 +84,7 @@ const problemSchema = z.looseObject({
     .describe('Each mistake with its place.'),
 })
 
-/** Schemas by name: each stands once in the document, however often it is used. */
+/** Schemas by name: each appears once in the document, however often it is used. */
 class Components {
   readonly #registry = z.registry<{ id: string }>()
 
@@ -204,7 +204,7 @@ function operationObject(components: Components, contract: Contract): object {
   }
 }
 
-/** The roles whose tokens are good for a call. */
+/** The roles that may make a call. */
 function whoMay(need: Need): string {
   if (need === 'open') return 'Needs no token.'
   const roles = ROLES.filter((role) => missingRight({ role, kinds: null }, need) === null)

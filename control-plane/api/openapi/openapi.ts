@@ -4,7 +4,7 @@ import { NODE } from '../../../shared/api/cluster.ts'
 import { sendResponse } from '../response.ts'
 import { rawCall } from '../calls.ts'
 
-// A compiled package has no TypeScript to run.
+// The compiled package contains only JavaScript.
 const THREAD_FILE = import.meta.url.endsWith('.ts')
   ? './document-thread.ts'
   : './document-thread.js'

@@ -4,7 +4,7 @@ import { holdsSecrets, redact } from '../../access/redact.ts'
 import { markFor, type WatchView } from './snapshot-text.ts'
 import type { AppliedChange, StateReader } from '../../ports.ts'
 
-/** Few texts are encoded faster in one call. */
+/** Up to this number of strings, joining them and encoding once is faster. */
 const JOINED_PARTS_MAX = 1_024
 
 /** An applied revision, encoded once for all watchers. */
@@ -25,7 +25,7 @@ export function encodeChange(
   const parts = [`{"type":"change","revision":${revision},"hash":"${hash}","changes":[`]
   for (const each of changes) {
     const comma = parts.length === 1 ? '' : ','
-    // A definition goes out as the text that was hashed.
+    // A definition is sent as the exact text that was hashed.
     if (each.op === 'put')
       parts.push(`${comma}{"op":"put","definition":`, each.definition.text, '}')
     else parts.push(comma + JSON.stringify(each))
@@ -44,7 +44,7 @@ export function lineInView(
 ): Buffer {
   if (view === 'sealed' || !isSecret) return line
   const mark = markFor(view, state)
-  // This module has encoded the line.
+  // This module encoded the line.
   const change = JSON.parse(line.toString()) as Extract<WatchLine, { type: 'change' }>
   const changes = change.changes.map((each): DefinitionChange =>
     each.op === 'delete' ? each : { op: 'put', definition: redact(each.definition, mark) },
@@ -64,8 +64,8 @@ function bytesOf(parts: readonly string[]): Buffer {
 export type ConfigPoint = { readonly revision: number; readonly hash: string }
 
 /**
- * The latest changes, encoded, in revision order without gaps. So a quick reconnect needs no disk access. Limited by
- * the size of the lines, but always keeps the latest one.
+ * The latest changes, encoded, in revision order without gaps, so a quick reconnect needs no disk access. Limited by the size of the
+ * lines, but always keeps the latest one.
  */
 export class RecentChanges {
   readonly #bytesMax: number

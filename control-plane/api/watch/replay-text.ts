@@ -25,7 +25,7 @@ type RevisionRange = {
 /** The data for a line. */
 type StoredRecord = { readonly revision: number; readonly changes: readonly StoredChange[] }
 
-/** Approximate size of the lines that are read from disk in one step. */
+/** Approximate size of the lines read from disk in one step. */
 const STRETCH_BYTES = 128 * 1024
 
 /**
@@ -41,7 +41,7 @@ export class ReplayText {
   readonly #bounds: ReplayBounds
   /** In ascending order without gaps. */
   readonly #ranges: RevisionRange[] = []
-  /** Stretches with a text. The most recently used comes last. */
+  /** Ranges whose text is cached, least recently used first. */
   readonly #kept = new Set<RevisionRange>()
   #keptBytes = 0
   /** Number of revisions for the next read. Small if revisions are large. */
@@ -57,8 +57,8 @@ export class ReplayText {
   }
 
   /**
-   * The next lines after a revision older than `newest`. The lines may lead up to `newest`. Returns null if the disk
-   * has not caught up yet. Rejects with REVISION_COMPACTED.
+   * The next lines after a revision older than `newest`. The lines may extend to `newest`. Returns null if the disk has not caught up
+   * yet. Rejects with REVISION_COMPACTED.
    */
   async after(revision: number, newest: ConfigPoint): Promise<ReplayLines | null> {
     for (;;) {
@@ -117,10 +117,7 @@ export class ReplayText {
     }
   }
 
-  /**
-   * Reads a stretch that extends the text towards a revision, or one whose text was dropped. Reads nothing older than
-   * requested.
-   */
+  /** Reads a range that extends the text towards a revision, or one whose text was dropped. Reads nothing older than requested. */
   async #read(revision: number, newest: ConfigPoint): Promise<boolean> {
     const { compactedRevision } = this.#state
     if (revision < compactedRevision) {
@@ -215,7 +212,7 @@ export class ReplayText {
     return stretch
   }
 
-  /** Keeps the text of a stretch, and drops the least recently used ones. */
+  /** Caches the text of a range, and evicts the least recently used ones. */
   #keep(stretch: RevisionRange): void {
     if (!this.#kept.delete(stretch)) this.#keptBytes += bytesOf(stretch)
     this.#kept.add(stretch)

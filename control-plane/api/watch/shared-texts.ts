@@ -14,7 +14,7 @@ const TEXT_KEPT_MS = 1_000
 
 const SECRET_KINDS = KIND_NAMES.filter((kind) => holdsSecrets({ kind }))
 
-/** A shared text. The user must give it back. */
+/** A shared text. The caller must release it. */
 export type Acquired<T> = { readonly text: T; release(): void }
 
 type Shared<T> = {
@@ -86,7 +86,7 @@ export class SharedTexts {
     if (this.#snapshot?.text === text) this.#snapshot = null
   }
 
-  /** Frees texts that are older than `needing`, until it can keep `bytes` more. Returns whether it can. */
+  /** Frees texts older than `needing` until there is free space for `bytes` more. Returns whether that succeeded. */
   #makeRoom(needing: SnapshotText, bytes: number): boolean {
     let all = bytes
     for (const { keptBytes } of this.#kept) all += keptBytes

@@ -5,8 +5,8 @@ import { marksOf } from '../../access/shown-hashes.ts'
 import type { SnapshotView, StateReader } from '../../ports.ts'
 
 /**
- * What a watcher may see. `sealed`: everything that is hashed, with sealed secrets, for gateways with the key. The
- * others only see that a secret exists. They see the hashes of keys and passwords, or not even these.
+ * What a watcher may see. `sealed`: everything that is hashed, with sealed secrets, for gateways with the key. The other views only
+ * show that a secret exists, and differ in whether they show the hashes of keys and passwords.
  */
 export type WatchView = 'sealed' | 'with-hashes' | 'without-hashes'
 
@@ -15,7 +15,7 @@ export function markFor(view: WatchView, state: Pick<StateReader, 'access'>): Ma
   return view === 'without-hashes' ? marksOf(state.access) : null
 }
 
-/** How a piece is written: as its lines, or as one `packed` line of a link. */
+/** How a chunk is written: as its lines, or as one `packed` line of a link. */
 export type PieceForm = 'plain' | 'packed'
 
 /** Text encoded before other work may run. */
@@ -32,13 +32,13 @@ export class SnapshotText {
   readonly count: number
   readonly #definitions: SnapshotView
   readonly #mark: MarkOfHash | null
-  /** Index after the last definition of each piece, identical for all readers. */
+  /** Index after the last definition of each chunk, identical for all readers. */
   readonly #ends: number[] = []
   #kept: Record<PieceForm, (Buffer | undefined)[]> | null = { plain: [], packed: [] }
   #keptBytes = 0
   readonly #mayKeep: (bytes: number) => boolean
 
-  /** `mayKeep` says whether there is room for so many more bytes. */
+  /** `mayKeep` returns whether there is free space for that many more bytes. */
   constructor(state: StateReader, view: WatchView, mayKeep: (bytes: number) => boolean) {
     this.#mayKeep = mayKeep
     this.view = view
@@ -53,7 +53,7 @@ export class SnapshotText {
     return this.#keptBytes
   }
 
-  /** The piece number `at`; null after the last one. Pieces must be read in order. */
+  /** Returns chunk number `at`, or null after the last one. Chunks must be read in order. */
   piece(at: number, form: PieceForm): Buffer | null {
     const kept = this.#kept?.[form][at]
     if (kept !== undefined) return kept
@@ -104,7 +104,7 @@ export function snapshotBytesOf(definitions: SnapshotView): number {
   return samples === 0 ? 0 : (chars * count) / samples
 }
 
-/** Definitions resemble each other, so the fastest level already takes away most of their bytes. */
+/** Definitions are similar, so even the fastest compression level removes most of their bytes. */
 function packedLineOf(text: string): string {
   const body = deflateRawSync(text, { level: 1 }).toString('base64')
   return `${JSON.stringify({ link: 'packed', body } satisfies LinkLine)}\n`

@@ -22,13 +22,13 @@ export type WatchHubOptions = {
   readonly logger: Logger
   readonly bounds: ApiBounds
   readonly metrics: Pick<Metrics, 'onWatcherCutOff'>
-  /** Resolves after other waiting work has run. Called between two pieces for a watcher that catches up. */
+  /** Resolves after other waiting work has run. Called between two chunks for a watcher that catches up. */
   readonly otherWork: () => Promise<void>
 }
 
 /** How often a node checks whether it follows the cluster. */
 const STALE_CHECK_MS = 250
-/** Watchers are informed only after this time, so that an election does not make them reconnect elsewhere. */
+/** Watchers are notified only after this time, so that an election does not make them reconnect elsewhere. */
 const STALE_AFTER_MS = 1_000
 
 /** All watches of a node. Each applied change is encoded once, and sent to all live watchers in the same turn. */
@@ -57,7 +57,7 @@ export class WatchHub implements WatchSource {
         for (const watcher of this.#live) watcher.deliver(encoded)
       }),
       plane.onReset(() => this.#reset()),
-      // Twice as often as promised, so that a late timer does not break the promise.
+      // Twice as often as guaranteed, so that a late timer does not break the guarantee.
       clock.every(Math.ceil(bounds.bookmarkMs / 2), () => this.#bookmark()),
       clock.every(STALE_CHECK_MS, () => this.#lookWhetherStale()),
     ]
@@ -147,7 +147,7 @@ export class WatchHub implements WatchSource {
     this.#options.logger.warn(fields, 'a watcher was too slow and was disconnected')
   }
 
-  /** Informs all watchers that the node stops. */
+  /** Notifies all watchers that the node is stopping. */
   close(): void {
     for (const stop of this.#stops) stop()
     for (const watcher of this.#watchers) watcher.end('STOPPING', 'this node is stopping')
@@ -175,7 +175,7 @@ export class WatchHub implements WatchSource {
     return encodeLine({ type: 'bookmark', revision, ...(stale !== null && { stale }) })
   }
 
-  /** Informs watchers when this node stops or resumes following the cluster. */
+  /** Notifies watchers when this node stops or resumes following the cluster. */
   #lookWhetherStale(): void {
     const { plane, clock } = this.#options
     const reason = plane.notReadyReason()

@@ -25,7 +25,7 @@ export const WATCH_CALL = rawCall(CONFIG.watch, watch)
 
 type WatchCall = Incoming<typeof CONFIG.watch>
 
-/** What a valid request asks for. */
+/** The parameters of a valid watch request. */
 type WantedWatch = {
   readonly gateway: string | undefined
   readonly labels: Readonly<Record<string, string>>
@@ -40,8 +40,8 @@ export function asksForLink({ method, url = '', headers }: IncomingMessage): boo
 }
 
 /**
- * The call for a request that `asksForLink`. `first` has arrived behind the request. Every role that may follow may
- * also report, so the link needs no other right than the watch.
+ * The call for a request that `asksForLink`. `first` is the data that arrived after the request. Every role that may watch may also
+ * report, so the link needs no additional right.
  */
 export function linkCall(socket: Socket, first: Buffer): Call {
   return rawCall(CONFIG.watch, async ({ api, request, query }) => {
@@ -62,7 +62,7 @@ function viewOf(api: ApiContext, request: ApiRequest, gateway: string | undefine
   return seesHashes(api, request) ? 'with-hashes' : 'without-hashes'
 }
 
-/** The key for sessions of clients, the same on all nodes. While the API is open to all, so is the cluster's id. */
+/** The key for client session affinity, the same on all nodes. While the API is open, the cluster id is public too. */
 function affinityKeyOf({ plane }: ApiContext): string {
   const secret = plane.state.access?.clusterSecret ?? plane.identity?.clusterId ?? ''
   return createHmac('sha256', secret).update('raftway sessions of clients').digest('base64url')

@@ -10,7 +10,7 @@ import type { StateReader } from '../../ports.ts'
 /** How long a disconnected watcher may still read the pending data, including the reason. */
 const LINGER_MS = 1_000
 
-/** From this number of definitions on, encoding a snapshot takes some milliseconds. */
+/** With this many definitions or more, encoding a snapshot takes several milliseconds. */
 const LARGE_SNAPSHOT_COUNT = 1_000
 
 /** The output of a watch: a response whose headers were sent. `close` always follows `error`. */
@@ -54,7 +54,7 @@ export type WatchStart =
   | { readonly type: 'after'; readonly revision: number }
   | { readonly type: 'reset' }
 
-/** The needs of a watcher. */
+/** The options of a watcher. */
 export type WatcherNeeds = {
   readonly view: WatchView
   /** `config`: the watcher needs only the resulting config. It gets a snapshot if that is smaller than the changes. */
@@ -193,7 +193,7 @@ export class Watcher {
     while (this.#at < recent.floor.revision) {
       const lines = await replay.after(this.#at, recent.floor)
       if (this.#isOver || this.#mustReset) return
-      // Changes are announced before they are on disk, so this replay is tried again.
+      // Changes are announced before they are on disk, so this replay is retried.
       if (lines === null) return nextTurn(clock)
       this.#at = lines.until
       await this.#send(lines.text)

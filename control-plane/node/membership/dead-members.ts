@@ -7,7 +7,7 @@ import type { Applier } from '../applier.ts'
 import type { Leadership } from '../leadership.ts'
 import type { MembershipChanges } from './membership-changes.ts'
 
-/** How often a leader looks for dead members to remove, at least. */
+/** Longest interval between a leader's checks for dead members. */
 const DEAD_CHECK_MS_MAX = 1_000
 
 /** When a silent member is removed automatically. */
@@ -31,11 +31,11 @@ export type DeadMembersOptions = {
 }
 
 /**
- * Removes members that were silent for a long time, if the operator has enabled it. Runs on the leader, removes one
- * member at a time, and only while enough voters remain and a majority of them responds.
+ * Removes members that were silent for a long time, if the operator has enabled it. Runs on the leader, removes one member at a time,
+ * and only while enough voters remain and a majority of them responds.
  *
- * Silence is added up from check to check while this node leads. Each check adds little more than its interval. So a
- * machine that slept, or a new leader, does not count time in which it could not listen.
+ * Silence accumulates from check to check while this node is the leader. Each check adds little more than its interval. So a machine
+ * that slept, or a new leader, does not count time in which it could not listen.
  */
 export class DeadMembers {
   readonly #options: DeadMembersOptions

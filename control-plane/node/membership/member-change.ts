@@ -14,7 +14,7 @@ const addressSchema = z.strictObject({
 
 /** Extra data of a membership change in the log: the id of the request, and the address of the added node. */
 export type MemberContext = {
-  /** Identifies the request, so that its caller learns when the change is applied. */
+  /** Identifies the request, so that its caller is notified when the change is applied. */
   readonly request: string
   readonly address: NodeAddress | null
 }
@@ -49,7 +49,7 @@ const joinSchema = addressSchema.extend({
 /** A request to join. */
 export type Join = {
   readonly address: NodeAddress
-  /** The member whose place the node asks for, or null. */
+  /** The member that the node asks to replace, or null. */
   readonly replaces: NodeId | null
 }
 

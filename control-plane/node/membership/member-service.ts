@@ -31,7 +31,7 @@ export type MemberServiceOptions = {
   readonly state: () => ReplicatedState
   /** The members with their latest known addresses. */
   readonly known: () => readonly NodeAddress[]
-  /** Answers questions of other members about the gateways of this node. */
+  /** Responds to other members' requests about this node's gateways. */
   readonly gateways: Pick<GatewayExchange, 'onAsked' | 'onCountersAsked' | 'onConfirmed'>
   readonly readBarrier: (timeoutMs: number) => Promise<void>
   /** The cluster has removed this node. */
@@ -74,8 +74,8 @@ export class MemberService {
   }
 
   /**
-   * Removes a member. Throws NOT_LEADER, MEMBER_NOT_FOUND, and the errors of `MembershipChanges.remove`. A leader that
-   * should remove itself first transfers leadership. Then it throws NOT_LEADER, so that the caller asks the new leader.
+   * Removes a member. Throws NOT_LEADER, MEMBER_NOT_FOUND, and the errors of `MembershipChanges.remove`. A leader that should remove
+   * itself first transfers leadership. Then it throws NOT_LEADER, so that the caller retries on the new leader.
    */
   async remove(name: string): Promise<void> {
     const { identity, self, leadership, membership, transport, logger } = this.#options
@@ -89,7 +89,7 @@ export class MemberService {
     }
     await membership.remove(name)
     if (member === undefined || member.id === self.id) return
-    // The removed member gets no more commits, not even its own removal. So it is told directly, if it is up.
+    // The removed member gets no more commits, not even its own removal. It is therefore notified directly, if it is up.
     transport
       .call(member.peer, { type: 'removed', body: identity.clusterId }, MEMBER_CALL_MS_MAX)
       .catch((error: unknown) =>
@@ -117,7 +117,7 @@ export class MemberService {
     return (await leadership.transfer(wanted?.id ?? null, TRANSFER_MS_MAX)).name
   }
 
-  /** Answers another node. Throws MEMBERSHIP_REFUSED for calls that only nodes without a cluster answer. */
+  /** Responds to another node. Throws MEMBERSHIP_REFUSED for calls that only nodes without a cluster handle. */
   async onCall(from: PeerIdentity, call: PeerNote): Promise<unknown> {
     const { identity, self } = this.#options
     switch (call.type) {
@@ -206,7 +206,7 @@ export class MemberService {
     this.#assertMayAsk(from, address)
     if (!leadership.isLeading) {
       const leader = leadership.leader()
-      // The node asks the leader itself.
+      // The joining node contacts the leader directly.
       if (leader !== null) return { leader: leader.peer }
       if (!this.#options.state().members.has(address.id))
         throw new RaftwayError('NO_LEADER', 'no leader is known: try again')
@@ -221,8 +221,8 @@ export class MemberService {
   }
 
   /**
-   * Checks that a node asks for itself. Removed members may not rejoin with their old data. Throws
-   * PEER_REFUSED or MEMBER_REMOVED.
+   * Checks that a node makes the request on its own behalf. Removed members may not rejoin with their old data. Throws PEER_REFUSED or
+   * MEMBER_REMOVED.
    */
   #assertMayAsk(from: PeerIdentity, { id, name }: NodeAddress): void {
     if (from.id !== id || from.name !== name) {
@@ -245,8 +245,8 @@ export class MemberService {
   }
 
   /**
-   * Gives a member that lost its data its place back, as a learner with a new id. It must not vote or acknowledge under
-   * the old id, because it has forgotten its promises. The same change removes the old id.
+   * Readmits a member that lost its data, as a learner with a new id. It must not vote or acknowledge under the old id, because it has
+   * forgotten its promises. The same change removes the old id.
    */
   async #replace(id: NodeId, address: NodeAddress): Promise<void> {
     const { membership, transport, electionMs, logger } = this.#options

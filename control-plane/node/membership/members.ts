@@ -111,7 +111,7 @@ export class Members {
     )
   }
 
-  /** Whether a node was heard within the shortest election timeout. */
+  /** Whether a node was heard from within the shortest election timeout. */
   isHeard(id: NodeId): boolean {
     return (this.#options.transport.lastHeardMs(id) ?? Infinity) < this.#options.electionMs
   }
@@ -127,7 +127,7 @@ export class Members {
       : 'the state is catching up with the leader'
   }
 
-  /** Proposes what Webhooks know about the fleet. False if this node may not know the latest memory. */
+  /** Proposes the fleet state that is reported to Webhooks. Returns false if this node may not have the latest `FleetMemory`. */
   rememberFleet(memory: FleetMemory | null): boolean {
     const { raw, applier, wake } = this.#options
     // Only after applying an entry of its own term does a leader know all earlier ones (Raft thesis 6.4).
@@ -199,15 +199,15 @@ export class Members {
 }
 
 /**
- * The first log entry that a recently heard member needs next; Infinity if this node does not lead. A member that gets
- * a snapshot next needs the entries after it.
+ * The first log entry that a recently active member needs next; Infinity if this node is not the leader. A member that gets a snapshot
+ * next needs the entries after it.
  */
 function neededFrom(raw: Pick<RawNode, 'status' | 'firstIndex'>): number {
   const { id, progress } = raw.status()
   let needed = Infinity
   for (const [member, { match, pendingSnapshot, recentActive }] of progress ?? []) {
     const next = Math.max(match, pendingSnapshot) + 1
-    // Entries that are already gone cannot be kept.
+    // Entries that are already compacted cannot be kept.
     if (member !== id && recentActive && next >= raw.firstIndex) needed = Math.min(needed, next)
   }
   return needed

@@ -10,7 +10,7 @@ import { changeIssue } from '../quorum-check.ts'
 
 /** A learner that lacks at most this many committed entries counts as caught up. */
 const CAUGHT_UP_ENTRIES = 64
-/** A learner gets a vote after this many consecutive checks. */
+/** A learner is promoted after this many consecutive checks. */
 const CAUGHT_UP_CHECKS = 5
 
 type PendingChange = { readonly resolve: () => void; readonly reject: (error: Error) => void }
@@ -21,7 +21,7 @@ export type MembershipOptions = {
   readonly clock: Clock
   readonly logger: Logger
   readonly timeoutMs: number
-  /** Whether a node was heard recently. Always true for this node. */
+  /** Whether a node was heard from recently. Always true for this node. */
   readonly isHeard: (id: NodeId) => boolean
   readonly makeId: () => string
   proposeMember(address: NodeAddress): Outcome

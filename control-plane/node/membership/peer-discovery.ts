@@ -39,11 +39,11 @@ export type PeerDiscoveryOptions = {
  * Keeps member addresses current:
  *
  * - If this node's name or address differs from the membership, it informs the leader until they match.
- * - If it has heard no leader for two election timeouts, it contacts all known and seed addresses. It asks each node
+ * - If it has not heard from a leader for two election timeouts, it contacts all known and seed addresses. It asks each node
  *   for its identity, for the members that it knows, and whether this node is still a member.
  *
- * It decides nothing by itself. Addresses are only hints: each connection verifies the peer's id. Membership changes go
- * through the log. The node considers itself removed only after a member's linearizable read.
+ * It makes no decisions itself. Addresses are only hints: each connection verifies the peer's id. Membership changes go through the
+ * log. The node considers itself removed only after a member's linearizable read.
  */
 export class PeerDiscovery {
   readonly #options: PeerDiscoveryOptions
@@ -51,7 +51,7 @@ export class PeerDiscovery {
   #isBusy = false
   #isStopped = false
   #loggedMs = -Infinity
-  /** Since when no leader was heard; null while there is one. */
+  /** When contact with the leader was lost; null while there is a leader. */
   #leaderlessMs: number | null = null
 
   constructor(options: PeerDiscoveryOptions) {
@@ -64,7 +64,7 @@ export class PeerDiscovery {
     this.#stop()
   }
 
-  /** The members with their latest known addresses. What a member reported itself wins over the log. */
+  /** The members with their latest known addresses. An address that a member reported itself takes precedence over the log. */
   known(): readonly NodeAddress[] {
     const { state, transport, self } = this.#options
     return [...state().members.values()].map((member) =>
@@ -111,7 +111,7 @@ export class PeerDiscovery {
     }
   }
 
-  /** Contacts all possible members. Learns their addresses, and whether this node is still a member. */
+  /** Contacts all possible members. Discovers their addresses, and whether this node is still a member. */
   async #contactMembers(): Promise<void> {
     const { self } = this.#options
     const seeds = await this.#options.seeds()
@@ -159,7 +159,7 @@ export class PeerDiscovery {
       members.map(({ peer }) =>
         transport.call(peer, note, MEMBER_CALL_MS_MAX).then(
           ({ body }) => body,
-          // Without a leader, the member cannot tell.
+          // Without a leader, the member cannot answer this.
           () => null,
         ),
       ),

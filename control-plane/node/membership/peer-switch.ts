@@ -20,7 +20,7 @@ export class PeerSwitch implements PeerHandler {
   }
 
   onMessage(message: Message): void {
-    // Messages before that are dropped. Raft repeats what the node has missed.
+    // Earlier messages are dropped. Raft resends what the node has missed.
     this.#node?.onMessage(message)
   }
 

@@ -12,7 +12,7 @@ type Notes = {
   put(key: string, value: unknown): Promise<void>
 }
 
-/** Stores that the cluster has removed this node. Returns the error that stops the node: MEMBER_REMOVED. */
+/** Records that the cluster has removed this node. Returns the error that stops the node: MEMBER_REMOVED. */
 export async function noteRemoval(
   notes: Notes,
   node: { readonly name: string; readonly identity: Identity; readonly atMs: number },

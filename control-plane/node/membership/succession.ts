@@ -14,12 +14,12 @@ type Turn = {
 }
 
 /**
- * Starts an election immediately if there is certainly no leader: its process has ended, which its connections show at
- * once, or the cluster was just founded. The election timeout is only needed for leaders that fall silent.
+ * Starts an election immediately if there is certainly no leader: its process has ended, which its connections show immediately, or
+ * the cluster was just founded. The election timeout is only needed for leaders that fall silent.
  *
- * This is an optimisation, and safe. The node forgets its leader, so that it may vote, and campaigns with a pre-vote. A
- * majority that has also lost the leader must grant it: Raft thesis 4.2.3, 9.6. The voters take turns by ascending id,
- * or each would vote for itself. A voter whose log is behind only loses its turn.
+ * This is an optimisation, and safe. The node forgets its leader, so that it may vote, and campaigns with a pre-vote. A majority that
+ * has also lost the leader must grant it: Raft thesis 4.2.3, 9.6. The voters take turns by ascending id, or each would vote for
+ * itself. A voter whose log is behind only loses its turn.
  */
 export class Succession {
   readonly #raw: RawNode

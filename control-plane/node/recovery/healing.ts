@@ -40,12 +40,11 @@ export type HealingOptions = {
 }
 
 /**
- * Repairs a node whose config differs from the others', by replacing its state. Its log and its acknowledgements are
- * correct; only the state computed from them is wrong.
+ * Repairs a node whose config differs from the others', by replacing its state. Its log and its acknowledgements are correct; only the
+ * state computed from them is wrong.
  *
- * The majority decides which node is wrong. A follower that differs from the leader requests the leader's state, unless
- * a majority of the voters agrees with the follower. A leader that differs from a majority transfers leadership, and
- * then is such a follower.
+ * The majority decides which node is wrong. A follower that differs from the leader requests the leader's state, unless a majority of
+ * the voters agrees with the follower. A leader that differs from a majority transfers leadership, and is then repaired as a follower.
  */
 export class Healing {
   readonly #options: HealingOptions

@@ -10,9 +10,9 @@ type Notes = {
 }
 
 /**
- * Returns STORAGE_CORRUPT if the leader relies on entries that this node has lost, otherwise null. A heartbeat's commit
- * index never exceeds what its receiver has acknowledged. So missing entries were on this disk before. The node cannot
- * tell this from its own data, and the leader would wait forever.
+ * Returns STORAGE_CORRUPT if the leader relies on entries that this node has lost, otherwise null. A heartbeat's commit index never
+ * exceeds what its receiver has acknowledged. So missing entries were on this disk before. The node cannot detect this from its own
+ * data, and the leader would wait forever.
  */
 export function lostEntries(
   message: Message,

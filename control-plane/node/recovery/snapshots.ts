@@ -20,9 +20,8 @@ export type Staged = { readonly meta: SnapshotMeta; readonly incoming: IncomingS
 type Expected = { readonly from: NodeId; staged: Staged | null }
 
 /**
- * Sends snapshots to followers that are too far behind, and receives them from the leader. The Raft message carries
- * only the metadata. The state is read at the current applied index when it is sent. The receiver stages it beside its
- * old state until Raft accepts it.
+ * Sends snapshots to followers that are too far behind, and receives them from the leader. The Raft message carries only the metadata.
+ * The state is read at the current applied index when it is sent. The receiver stages it next to its old state until Raft accepts it.
  */
 export class Snapshots {
   readonly #raw: RawNode

@@ -178,7 +178,7 @@ export class RaftLog {
     return this.unstable.snapshot ?? this.#storage.snapshot()
   }
 
-  /** Replaces the log by a snapshot. A snapshot is always committed. */
+  /** Replaces the log with a snapshot. A snapshot is always committed. */
   restore(snapshot: SnapshotMeta): void {
     this.#log?.info(
       `log [${this.#describe()}] starts to restore snapshot ` +

@@ -102,7 +102,7 @@ export class UnstableLog {
     this.#isSnapshotInProgress = false
   }
 
-  /** Replaces everything by a snapshot. */
+  /** Replaces everything with a snapshot. */
   restore(snapshot: SnapshotMeta): void {
     this.offset = snapshot.index + 1
     this.offsetInProgress = this.offset

@@ -43,7 +43,7 @@ export async function* encodeBackup(
   for await (const chunk of chunks) yield encodeFrame(FRAME.chunk, chunk)
 }
 
-/** Decodes a backup piece by piece. Throws BACKUP_DAMAGED with the place of the damage. */
+/** Decodes a backup incrementally. Throws BACKUP_DAMAGED with the position of the damage. */
 export class BackupDecoder {
   readonly #frames = new FrameDecoder()
   #bytes = 0
@@ -83,7 +83,7 @@ export class BackupDecoder {
   }
 
   #readHeader(payload: Uint8Array): void {
-    // The checksum proves that this program wrote it, but maybe another version.
+    // The checksum proves that this program wrote it, but possibly another version.
     const value: unknown = JSON.parse(Buffer.from(payload).toString())
     const format = z.object({ format: z.int() }).safeParse(value).data?.format
     if (format !== FORMAT_VERSION) {

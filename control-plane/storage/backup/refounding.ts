@@ -34,8 +34,8 @@ export function votersOnly(founders: readonly NodeAddress[]): ConfState {
 }
 
 /**
- * The mark of the new cluster's state, and the writes for it. Its history starts with one revision without changes,
- * which names the origin. Earlier history is dropped, because the revisions in between never existed in this cluster.
+ * The mark of the new cluster's state, and the writes for it. Its history starts with one revision without changes, which records the
+ * origin. Earlier history is dropped, because the revisions in between never existed in this cluster.
  */
 export function refoundingWrites(
   base: {

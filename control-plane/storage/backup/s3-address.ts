@@ -3,9 +3,9 @@ import { RaftwayError } from '../../../shared/errors.ts'
 /** An address of the form `s3://BUCKET/KEY?path-style=true`. */
 export type S3Address = {
   readonly bucket: string
-  /** A key, or the beginning of keys. Without a slash at either end. */
+  /** A key or a key prefix, without leading or trailing slash. */
   readonly key: string
-  /** Whether the bucket is part of the path, as most servers but those of AWS want it. */
+  /** Whether the bucket is part of the path, as most non-AWS servers require. */
   readonly isPathStyle: boolean
 }
 
@@ -22,7 +22,7 @@ export function readS3Address(text: string): S3Address {
   throw new RaftwayError('INVALID_REQUEST', detail)
 }
 
-/** Parses an S3 address. Returns null if it is none. */
+/** Parses an S3 address. Returns null if the text is not one. */
 export function parseS3Address(text: string): S3Address | null {
   const [, bucket, path = '', query = ''] =
     /^s3:\/\/([a-z0-9][a-z0-9.-]{1,61}[a-z0-9])(?:\/([^?]*))?(?:\?(.*))?$/.exec(text) ?? []

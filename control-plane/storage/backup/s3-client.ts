@@ -2,14 +2,14 @@ import type * as S3 from '@aws-sdk/client-s3'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { S3Address } from './s3-address.ts'
 
-/** The library, and a client of it. */
+/** The S3 library and a client instance. */
 export type OpenedS3 = { readonly s3: typeof S3; readonly client: S3.S3Client }
 
 const opened = new Map<boolean, OpenedS3>()
 
 /**
- * Loads the S3 client. It reads endpoint, region and credentials from the environment, as the tools of AWS do. Throws
- * INVALID_REQUEST if the optional package is not installed.
+ * Loads the S3 client. It reads endpoint, region and credentials from the environment, as the AWS tools do. Throws INVALID_REQUEST if
+ * the optional package is not installed.
  */
 export async function openS3({ isPathStyle }: Pick<S3Address, 'isPathStyle'>): Promise<OpenedS3> {
   const known = opened.get(isPathStyle)

@@ -4,8 +4,8 @@ import { syncDirectory } from '../../../shared/process/files.ts'
 import type { BackupCheck, BackupContents } from './backup-contents.ts'
 
 /**
- * Writes a stream to a file and verifies it on the way. It writes a temporary file, syncs it and renames it, so `path`
- * never holds half a backup. Throws errors of the check and of the system, after deleting the temporary file.
+ * Writes a stream to a file and verifies it while writing. It writes a temporary file, syncs it and renames it, so `path` never holds
+ * half a backup. Throws errors of the check and of the system, after deleting the temporary file.
  */
 export async function saveBackup(
   path: string,

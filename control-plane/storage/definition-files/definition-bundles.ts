@@ -1,11 +1,10 @@
 import { crc32 } from 'node:zlib'
 import type { SnapshotView } from '../../ports.ts'
 
-// Many definitions per file, for kinds with more than DEFINITION_FILES_OF_A_KIND_MAX of them. File systems, backups and
-// git handle a million small files badly. The hash of its name selects a definition's file, so each change rewrites
-// only one file:
+// Many definitions per file, for kinds with more than DEFINITION_FILES_OF_A_KIND_MAX of them. File systems, backups and git handle a
+// million small files badly. The hash of its name selects a definition's file, so each change rewrites only one file:
 //
-//   consumer/_0a3.json   [                                one definition a line, as it is hashed, in order of name
+//   consumer/_0a3.json   [                                one definition per line, as it is hashed, in order of name
 //                        {"kind":"Consumer","name":"alice", … },
 //                        {"kind":"Consumer","name":"bob", … }
 //                        ]

@@ -166,7 +166,7 @@ export async function writeRevision(dir: string, revision: number): Promise<void
   await syncDirectory(dir)
 }
 
-/** All files that this program manages, in the kinds' folders and beside them. */
+/** All files that this program manages, in the kinds' folders and next to them. */
 async function listFiles(dir: string): Promise<readonly string[]> {
   const paths: string[] = []
   await mkdir(dir, { recursive: true })
@@ -174,7 +174,7 @@ async function listFiles(dir: string): Promise<readonly string[]> {
     if (isOurs(entry.name) && !(entry.isDirectory() && FOLDERS.includes(entry.name)))
       paths.push(entry.name)
   }
-  // A file in the place of a folder must be deleted first: nothing can be written below it.
+  // A file where a folder should be must be deleted first: nothing can be written below it.
   for (const path of paths.splice(0)) {
     if (path !== REVISION_FILE) await rm(join(dir, path), { recursive: true, force: true })
   }

@@ -23,9 +23,9 @@ import { assertRoom } from '../disk-space.ts'
 const DEFINITION_FILES_OF_A_KIND_MAX = 10_000
 /** Pause between two rounds of definition files. Each sync delays those of the log on the same disk. */
 const DEFINITION_FILES_PAUSE_MS = 250
-/** While changes arrive, the writer pauses after each file for this many times as long as writing it took. */
+/** While changes are arriving, the pause after each file is this multiple of the time that writing it took. */
 const DEFINITION_FILES_REST = 100
-/** All such pauses of one round together. */
+/** Maximum total of these pauses in one round. */
 const DEFINITION_FILES_REST_MS_MAX = 600_000
 /** How long a stopping node may write files. */
 const DEFINITION_FILES_CLOSE_MS = 2_000
@@ -43,13 +43,13 @@ type FilesBounds = { readonly ownFilesMax?: number; readonly closeMs?: number }
 type Waiting = { readonly revision: number; readonly resolve: () => void }
 
 /**
- * Writes the applied definitions to files, for people, git, and gateways without a control plane:
+ * Writes the applied definitions to files, for operators, git, and gateways without a control plane:
  *
- *   <dir>/api/petstore.json   one a definition, kind in lower case, canonical
- *   <dir>/REVISION            written last: every file is as this revision has it
+ *   <dir>/api/petstore.json   one per definition, kind in lower case, canonical
+ *   <dir>/REVISION            written last: every file matches this revision
  *
- * The files follow the state without delaying it. Only the latest change of each definition is kept, so there are never
- * more pending changes than definitions. Failed writes are retried with backoff, and never stop the node.
+ * The files follow the state without delaying it. Only the latest change of each definition is kept, so there are never more pending
+ * changes than definitions. Failed writes are retried with backoff, and never stop the node.
  */
 export class DefinitionFiles {
   readonly #dir: string
@@ -137,7 +137,7 @@ export class DefinitionFiles {
     for (const { resolve } of this.#waiting.splice(0)) resolve()
   }
 
-  /** Keeps only the latest change of each definition. Takes so many as fit into a turn, and returns whether some are left. */
+  /** Keeps only the latest change of each definition. Processes as many as fit into a turn, and returns whether any remain. */
   #sortSome(): boolean {
     for (const change of this.#applied.splice(0, CHANGES_A_TURN)) {
       const { kind, name } = change.op === 'put' ? change.definition : change
@@ -243,7 +243,7 @@ export class DefinitionFiles {
     }
   }
 
-  /** Throws STOPPING when the time for closing is over. */
+  /** Throws STOPPING when the shutdown deadline has passed. */
   #assertTime(): void {
     if (this.#isLate) throw new RaftwayError('STOPPING', 'this node is stopping')
   }

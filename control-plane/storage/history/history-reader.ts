@@ -16,7 +16,7 @@ import type { StateStore } from '../state-store.ts'
 
 type Config = { readonly revision: number; view(): Iterable<Definition> }
 
-/** Definitions parsed between two turns of the event loop, which takes some milliseconds. */
+/** Definitions parsed between two turns of the event loop, which takes a few milliseconds. */
 const DEFINITIONS_AT_ONCE = 1_000
 
 /** Reads the history of revisions from disk. Each read waits for all earlier writes. */
@@ -46,8 +46,8 @@ export class HistoryReader {
   }
 
   /**
-   * All definitions at a revision, ordered by kind and name. `current` is the current state. Its view is taken at once,
-   * and the disk must catch up with it first. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND.
+   * All definitions at a revision, ordered by kind and name. `current` is the current state. Its view is taken immediately, and the
+   * disk must catch up with it first. Rejects with REVISION_COMPACTED or REVISION_NOT_FOUND.
    */
   async configAt(revision: number, current: Config): Promise<Definition[]> {
     const now = { revision: current.revision, definitions: [] as Definition[] }

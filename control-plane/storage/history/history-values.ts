@@ -20,9 +20,9 @@ export type HistoryPart = {
   readonly changes: readonly HistoryChange[]
 }
 
-/** A value of this length takes no further changes. */
+/** No further changes are added to a value of this length. */
 const VALUE_CHARS = 64 * 1024
-/** Strings are compared in pieces of this length first, which is three times as fast as by character. */
+/** Strings are compared in chunks of this length first, which is three times as fast as by character. */
 const STEP_CHARS = 64
 const DIFFERENCE = /^(\d+) (\d+) (\d+) (.*)$/s
 

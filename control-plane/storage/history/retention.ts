@@ -60,7 +60,7 @@ export const DEFAULT_RETENTION: Retention = {
 /** A revision and its time in milliseconds since 1970. */
 export type RevisionAge = { readonly revision: number; readonly atMs: number }
 
-/** The part of a store that knows the age of its history. */
+/** The part of a store that reports the age of its history. */
 export type HistoryAges = {
   /** The oldest available revisions, ascending, at most `limit`, up to `upTo`. */
   oldestRevisions(range: {
@@ -84,9 +84,8 @@ export type RetentionPoint = {
 }
 
 /**
- * The highest revision that may be deleted while keeping at least the revisions and hours in `keep`; 0 if none.
- * `oldest` are the oldest available revisions, ascending. The clocks of leaders differ, so the search stops at the
- * first revision that is too young.
+ * The highest revision that may be deleted while keeping at least the revisions and hours in `keep`; 0 if none. `oldest` are the
+ * oldest available revisions, ascending. The clocks of leaders differ, so the search stops at the first revision that is too recent.
  */
 export function compactedUpTo(
   oldest: readonly RevisionAge[],

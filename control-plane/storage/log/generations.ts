@@ -1,7 +1,7 @@
 import type { Disk } from '../disk.ts'
 import { generationOf, generationRanges } from '../keys.ts'
 
-/** Deletes a state that nobody reads any more. After a crash, parts of it may remain. */
+/** Deletes a state that is no longer read. After a crash, parts of it may remain. */
 export async function clearGeneration(disk: Disk, generation: number): Promise<void> {
   for (const range of generationRanges(generation, generation + 1)) await disk.clear(range)
 }

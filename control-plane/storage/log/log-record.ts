@@ -2,11 +2,10 @@ import { crc32 } from 'node:zlib'
 import { makeEntry } from '../../raft/entry.ts'
 import type { Entry, EntryType, HardState } from '../../raft/messages.ts'
 
-// Format of one log batch in a segment: a head, a body, and zeros up to the next multiple of 16 bytes. So a head always
-// lies in one sector, which a disk writes completely or not at all. An invalid head therefore means damage. Numbers are
-// big-endian.
+// Format of one log batch in a segment: a head, a body, and zeros up to the next multiple of 16 bytes. So a head is always within one
+// sector, which a disk writes completely or not at all. An invalid head therefore means damage. Numbers are big-endian.
 //
-//   head    mark: 4 | bytes of the body: 4 | checksum of the body: 4 | checksum of the head and its place: 4
+//   head    mark: 4 | bytes of the body: 4 | checksum of the body: 4 | checksum of the head and its location: 4
 //   body    term: 8 | vote: 8 | commit: 8 | index of the first entry: 8 | entries: 4 | entry … | END
 //   entry   term: 8 | type: 1 | bytes of data: 4 | data
 

@@ -45,7 +45,7 @@ export class LogSegments {
   readonly #options: SegmentOptions
   /** In ascending order without gaps. */
   #begun: Begun[] = []
-  /** The next segment, which may still be being created. Null if it has to wait. Never rejects. */
+  /** The next segment, which may not be fully created yet. Null if it has to wait. Never rejects. */
   #next: Promise<SegmentFile | null> = Promise.resolve(null)
   #isNextAsked = false
   #removals: Promise<void> = Promise.resolve()

@@ -34,7 +34,7 @@ export type LogPlace = {
   readonly logger: Logger
 }
 
-/** The parts of restarting the log. */
+/** The steps of restarting the log. */
 export type LogRestart = {
   /** Writes for the synchronous batch that changes the state. */
   readonly writes: readonly Write[]
@@ -57,8 +57,8 @@ export class LogStore {
   }
 
   /**
-   * Loads the log of a node whose state is at `mark`. Rejects with STORAGE_CORRUPT if a part is damaged or missing, or
-   * if log and state do not fit together.
+   * Loads the log of a node whose state is at `mark`. Rejects with STORAGE_CORRUPT if a part is damaged or missing, or if log and
+   * state are inconsistent.
    */
   static async open(
     { disk, files, options, logger }: LogPlace,
@@ -194,7 +194,7 @@ export class LogStore {
     const { memory } = this
     let start: LogStart | null = null
     await this.#disk.write({
-      // This also makes everything applied up to that index durable, so nobody needs the deleted segments.
+      // This also makes everything applied up to that index durable, so the deleted segments are not needed.
       sync: true,
       batch: () => {
         const [index = 0, segment = 0] = choose() ?? []
@@ -211,7 +211,7 @@ export class LogStore {
     })
   }
 
-  /** Starts at once if nothing is running. After a failed write, every later one fails too. */
+  /** Starts immediately if nothing is running. After a failed write, every later one fails too. */
   async #inTurn(work: () => Promise<void>): Promise<void> {
     while (this.#turn !== null) await this.#turn
     const { promise, resolve } = Promise.withResolvers<void>()

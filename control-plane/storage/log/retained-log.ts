@@ -15,7 +15,7 @@ export type RetainedLogOptions = {
   readonly recentMax: number
 }
 
-/** The facts about an entry that are in memory. */
+/** The metadata of an entry that is kept in memory. */
 type KnownEntry = Pick<Entry, 'term' | 'type'> & {
   /** Location, size and checksum of its data. */
   readonly place: RecordPlace

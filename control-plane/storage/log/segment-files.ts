@@ -36,8 +36,8 @@ const NAME = /^(\d{10})\.segment$/
 const PIECE_BYTES = 1024 * 1024
 
 /**
- * With this flag, a write is durable when it returns. That takes one call in another thread, where a separate sync
- * would be a second one. On other systems than Linux, the flag guarantees less than a sync.
+ * With this flag, a write is durable when it returns. That takes one call in another thread, where a separate sync would be a second
+ * one. On systems other than Linux, the flag guarantees less than a sync.
  */
 const DURABLE = process.platform === 'linux' ? constants.O_DSYNC : 0
 

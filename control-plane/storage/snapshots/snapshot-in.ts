@@ -11,9 +11,8 @@ import { loadState } from '../state-records.ts'
 import { assertKnown } from '../log/written-by.ts'
 
 /**
- * Stages a snapshot in its own generation, beside the active state. Each chunk is durable when `write` resolves, so the
- * batch that installs the snapshot is small. After a crash, an unused generation may remain, and the next start deletes
- * it.
+ * Stages a snapshot in its own generation, next to the active state. Each chunk is durable when `write` resolves, so the batch that
+ * installs the snapshot is small. After a crash, an unused generation may remain, and the next start deletes it.
  */
 export class StagedSnapshot implements IncomingSnapshot {
   readonly meta: SnapshotMeta

@@ -5,7 +5,7 @@ import { methodsSchema, nameSchema } from '../common.ts'
 /** Access rules of one Consumer or Plan. @limit Consumers and rate limits */
 const ACCESS_RULES_MAX = 1_000
 
-/** Selects requests by Api, and optionally by route and method. */
+/** Selects requests by API, and optionally by route and method. */
 const accessRuleSchema = z.strictObject({
   api: nameSchema,
   routes: z

@@ -113,7 +113,7 @@ export const tokenSpecSchema = z
 
 export type TokenSpec = z.infer<typeof tokenSpecSchema>
 
-/** A Revocation lists this many sessions at most. If it is full, all sessions that expire earlier have ended too. */
+/** A Revocation lists at most this many sessions. If it is full, all sessions that expire earlier have ended too. */
 export const CONSOLE_LOGOUTS_MAX = 32
 
 /** Identifies a session of the console. */
@@ -124,7 +124,7 @@ export const sessionMarkSchema = z.strictObject({
 
 export type SessionMark = Readonly<z.infer<typeof sessionMarkSchema>>
 
-/** The spec of a Revocation: it disables a token or certificate everywhere, at once. */
+/** The spec of a Revocation: it disables a token or certificate everywhere, immediately. */
 export const revocationSpecSchema = z
   .strictObject({
     token: nameSchema.optional().describe('The name of a token, or "bootstrap".'),

@@ -1,10 +1,7 @@
 import { canonical } from '../../text/canonical-json.ts'
 import type { ConsumerSpec } from './consumer.ts'
 
-/**
- * The fields that decide whether a Consumer is admitted, with which credential, and from where. The others say what it
- * may do then.
- */
+/** The fields that decide whether a Consumer is admitted, with which credential, and from where. The others specify what it may do then. */
 const ACCESS_MEMBERS = ['enabled', 'expiresAt', 'emailVerified', 'allow', 'credentials'] as const
 
 /** Returns the spec with the access fields of another version of the Consumer. Canonical if both are. */
@@ -18,11 +15,11 @@ export function withAccessOf(spec: ConsumerSpec, other: ConsumerSpec): ConsumerS
 type ClusterOwned = { readonly enabled?: unknown; readonly credentials?: unknown }
 
 /**
- * Returns a Consumer's spec as it will be stored. `enabled` and credentials stay if the new spec omits them, because
- * Consumers are disabled, and keys are created and revoked, in the cluster and not in files.
+ * Returns a Consumer's spec as it will be stored. `enabled` and credentials stay if the new spec omits them, because Consumers are
+ * disabled, and keys are created and revoked, in the cluster and not in files.
  *
- * This holds for each type of credential: a file that lists only `subjects` keeps the `keys`. An empty list removes one
- * type, `credentials: {}` removes all. Canonical if both are.
+ * This applies to each type of credential: a file that lists only `subjects` keeps the `keys`. An empty list removes one type,
+ * `credentials: {}` removes all. Canonical if both are.
  */
 export function withStoredAccess<T extends ClusterOwned>(
   spec: T,
@@ -66,7 +63,7 @@ export function credentialTerms({ credentials = {} }: ConsumerSpec): readonly Cr
   ]
 }
 
-/** Names a credential of a Consumer. An empty object stands for the Consumer itself, which a token may name. */
+/** Identifies a credential of a Consumer. An empty object means the Consumer itself, which a token may reference. */
 export type CredentialName = {
   readonly key?: string
   readonly username?: string
@@ -91,8 +88,7 @@ export function getsInAgain(
 }
 
 /**
- * Lists the credentials that `before` admitted and `after` does not. If the whole Consumer is refused, the list names
- * only it.
+ * Lists the credentials that `before` admitted and `after` does not. If the whole Consumer is refused, the list contains only the Consumer.
  */
 export function getsInNoMore(
   before: ConsumerSpec | null,
@@ -107,10 +103,7 @@ export function getsInNoMore(
   return whole === undefined ? lost : [whole]
 }
 
-/**
- * One credential that works. `proof` is what the caller must show, and from where. `endMs` is when it stops working,
- * since 1970.
- */
+/** One valid credential. `proof` is what the caller must present, and from where. `endMs` is its expiry in milliseconds since 1970. */
 type Entry = { readonly name: CredentialName; readonly proof: string; readonly endMs: number }
 
 function entriesOf(spec: ConsumerSpec | null): readonly Entry[] {

@@ -96,7 +96,7 @@ const credentialsSchema = z.strictObject({
   ),
 })
 
-/** The spec of a Consumer: a person, program or partner who calls Apis. */
+/** The spec of a Consumer: a person, program or partner that calls APIs. */
 export const consumerSpecSchema = z.strictObject({
   enabled: z
     .boolean()

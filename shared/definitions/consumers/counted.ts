@@ -7,7 +7,7 @@ export const MODELS_MAX = 1_000
 /** The name of a model, as clients or providers write it. */
 export const modelNameSchema = z.string().min(1).max(MODEL_NAME_CHARS_MAX)
 
-/** The fields of limits and quotas for calls to models. */
+/** The fields of limits and quotas for model calls. */
 export const COUNTED_FIELDS = {
   count: z
     .enum(['requests', 'tokens', 'input-tokens', 'output-tokens'])

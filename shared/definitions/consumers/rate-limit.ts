@@ -69,7 +69,7 @@ const COUNTED = [
   'models',
 ] as const
 
-/** How often requests may come. */
+/** A limit on the request rate. */
 const rateLimitSchema = z
   .strictObject({
     name: nameSchema.describe(

@@ -14,7 +14,7 @@ export function openedText(keys: SealKeys, place: SecretPlace, value: unknown): 
   throw new Error(reason ?? `the sealed ${what} is damaged`)
 }
 
-/** Returns why a secret cannot be opened, as far as we can tell without trying. Null: nothing speaks against it. */
+/** Returns why a secret cannot be opened, as far as can be determined without trying. Null if no problem is known. */
 export function whyClosed(keys: SealKeys, what: string, value: unknown): string | null {
   if (typeof value === 'string') return null
   if (!isSealed(value)) return `the ${what} is shown, not given: it was redacted`

@@ -78,7 +78,7 @@ export function sealSecret(key: SealKey, place: SecretPlace, value: string): str
   return `${key.id}.${Buffer.concat([sealed, cipher.getAuthTag()]).toString('base64url')}`
 }
 
-/** Opens a text that `sealSecret` made. */
+/** Opens a text that `sealSecret` created. */
 export function openSecret(keys: SealKeys, place: SecretPlace, sealed: string): Opened {
   const keyId = keyIdOf(sealed)
   const key = keys.find(({ id }) => id === keyId)

@@ -13,8 +13,8 @@ const ENTRY =
   /^(https?:\/\/)?(\*\.)?(\[[0-9a-f:.]+\]|[a-z0-9_-]+(?:\.[a-z0-9_-]+)*\.?)(:[0-9]{1,5})?$/i
 
 /**
- * Parses `host`, `host:port`, or `*.host` for every name below it. `http://` may stand before any of them. Without it,
- * only https is allowed. Returns null for anything else.
+ * Parses `host`, `host:port`, or `*.host` for every name below it. `http://` may precede any of them. Without it, only https is
+ * allowed. Returns null for anything else.
  */
 export function readSecretHost(text: string): SecretHost | null {
   const [, scheme = 'https://', below, host = '', port = ''] = ENTRY.exec(text) ?? []
@@ -31,9 +31,9 @@ export function readSecretHost(text: string): SecretHost | null {
 }
 
 /**
- * Whether a Secret with these `hosts` may be sent to a URL. The URL is parsed as HTTP clients do, so a login before the
- * host does not mislead us. Without `hosts` a Secret may go anywhere. `names` are sent in Host or SNI. They select
- * the server behind a shared address, so `hosts` must have them too, with any port.
+ * Whether a Secret with these `hosts` may be sent to a URL. The URL is parsed as HTTP clients do, so userinfo before the host cannot
+ * bypass the check. Without `hosts` a Secret may be sent anywhere. `names` are sent in Host or SNI. They select the server behind a
+ * shared address, so `hosts` must list them too, with any port.
  */
 export function maySendTo(
   hosts: readonly string[] | undefined,

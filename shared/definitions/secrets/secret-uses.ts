@@ -16,12 +16,12 @@ export type SecretUse = {
   readonly sentTo: SentTo | null
 }
 
-/** Before the name of an Upstream, in place of the URLs of its targets. */
+/** Prefix for the name of an Upstream, used in place of its target URLs. */
 export const NAMED_UPSTREAM = 'upstream:'
 
 type SentTo = { readonly url: string; readonly path: string }
 
-/** Finds the Secrets that a definition names. */
+/** Finds the Secrets that a definition references. */
 export function secretUsesOf(definition: Definition | DefinitionInput): readonly SecretUse[] {
   const uses: SecretUse[] = []
   const { kind, spec } = definition
@@ -51,7 +51,7 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
 type ApiPart = Pick<Extract<DefinitionInput, { kind: 'Api' }>['spec'], 'plugins' | 'upstream'>
 type RoutePart = ApiPart & { readonly split?: unknown }
 
-/** The targets that get the headers of an Api for certain. A route may have another upstream, or plugins that change this. */
+/** The targets that are certain to receive an API's headers. A route may have another upstream, or plugins that change this. */
 function targetsOfApi(spec: ApiPart & { readonly routes: readonly RoutePart[] }): SentTo[] {
   const isPlain = ({ plugins, split, upstream }: RoutePart): boolean =>
     plugins === undefined && split === undefined && upstream === undefined
@@ -68,14 +68,14 @@ function targetsOf({ upstream }: ApiPart, path: string): SentTo[] {
   if (upstream === undefined) return []
   if (typeof upstream === 'string')
     return [{ url: `${NAMED_UPSTREAM}${upstream}`, path: `${path}.upstream` }]
-  // A Secret with `hosts` never goes from one Api to another.
+  // A Secret with `hosts` is never passed from one API to another.
   if (upstream.api !== undefined)
     return [{ url: `api:${upstream.api}`, path: `${path}.upstream.api` }]
   const targets = upstream.targets ?? []
   return targets.map(({ url }, at) => ({ url, path: `${path}.upstream.targets.${at}.url` }))
 }
 
-/** `targets` get the headers for requests. */
+/** `targets` receive the request headers. */
 function collectPlugins(
   { value: plugins, path }: Placed,
   targets: readonly SentTo[],

@@ -8,7 +8,7 @@ const SEALED_CHARS_MAX = 3 * SECRET_CHARS_MAX * 2
 /** Hosts that one Secret may be sent to. @limit Definitions */
 const SECRET_HOSTS_MAX = 64
 
-/** The kinds of definitions that can name a Secret. */
+/** The kinds of definitions that can reference a Secret. */
 export const KINDS_NAMING_SECRETS = ['Api', 'Defaults', 'Webhook', 'Sink'] as const
 
 /** The message for an invalid secret. It never quotes the value. */
@@ -47,7 +47,7 @@ const hostsSchema = z
   )
   .max(SECRET_HOSTS_MAX)
 
-/** Whether a schema is that of a secret. `describe` makes copies, so we compare the definition. */
+/** Whether a schema is that of a secret. `describe` creates copies, so we compare the definition. */
 export function isSecretSchema(schema: z.ZodType | undefined): boolean {
   return schema?.def === secretSchema.def
 }

@@ -4,13 +4,13 @@ import type { SinkSpec } from './sink.ts'
 
 /** A server that a Sink connects to. */
 export type SinkDestination = {
-  /** `https://HOST:PORT` with TLS, else `http://HOST:PORT`, whatever protocol the server speaks. */
+  /** `https://HOST:PORT` with TLS, otherwise `http://HOST:PORT`, whatever protocol the server speaks. */
   readonly url: string
-  /** Where the definition names it. */
+  /** Its path in the definition. */
   readonly path: string
 }
 
-/** The servers that a Sink sends its Secrets to. A secret access key of S3 only signs, and is sent nowhere. */
+/** The servers that a Sink sends its Secrets to. An S3 secret access key is only used for signing, and is never sent. */
 export function destinationsOf(spec: SinkSpec): readonly SinkDestination[] {
   const { clickhouse, http, kafka, opensearch, otlp, postgres } = spec
   const named = { http, clickhouse, opensearch, otlp }

@@ -9,7 +9,7 @@ const SINK_BROKERS_MAX = 100
 /** Names of topics, tables, indexes, buckets and users. */
 const SINK_NAME_CHARS_MAX = 255
 
-// The places that can receive access records. One schema each, in the order of the reference page.
+// The destinations that can receive access records. One schema each, in the order of the reference page.
 
 /** The fields that a Sink can refer to. */
 export const RECORD_FIELD_NAMES = RECORD_FIELDS.map(({ name }) => name)

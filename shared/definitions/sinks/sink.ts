@@ -3,7 +3,7 @@ import { DESCRIPTION_CHARS_MAX } from '../../limits.ts'
 import { labelsSchema, nameSchema } from '../common.ts'
 import { RECORD_FIELD_NAMES, SINK_PLACES } from './places.ts'
 
-/** Apis, labels and statuses that a Sink can select records by. */
+/** APIs, labels and statuses that a Sink can select records by. */
 const SINK_APIS_MAX = 1_000
 const SINK_STATUSES_MAX = 100
 /** Records in one batch for a Sink. @limit Access records and metrics */
@@ -52,7 +52,7 @@ const batchSchema = z.strictObject({
     .describe('How long a gateway gathers records. Default 2; for s3 300.'),
 })
 
-const TYPES = Object.keys(SINK_PLACES) as readonly SinkType[] // The names of a constant object.
+const TYPES = Object.keys(SINK_PLACES) as readonly SinkType[] // The keys of a constant object.
 
 /** The spec of a Sink: it receives the access records of gateways. */
 export const sinkSpecSchema = z

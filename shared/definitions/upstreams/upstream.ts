@@ -97,7 +97,7 @@ export const PROXY_HEADERS = ['none', 'v1', 'v2'] as const
 
 export type ProxyHeaderSent = (typeof PROXY_HEADERS)[number]
 
-/** The spec of an Upstream, whether it is a definition or inline in an Api. */
+/** The spec of an Upstream, whether it is a definition or inline in an API. */
 export const upstreamSpecSchema = z
   .strictObject({
     targets: z
@@ -252,7 +252,7 @@ export const upstreamSpecSchema = z
     },
   )
 
-/** Whether an upstream that is no part of an Api has targets of its own. */
+/** Whether an upstream that is not part of an API has targets of its own. */
 export function hasOwnTargets(upstream: string | UpstreamSpec): boolean {
   return typeof upstream === 'string' || upstream.api === undefined
 }
@@ -266,7 +266,7 @@ export const namedUpstreamSchema = upstreamSpecSchema.refine(hasOwnTargets, {
   message: ONLY_IN_APIS,
 })
 
-/** Also takes a URL, for editors and clients that check definitions before a node expands them. */
+/** Also accepts a URL, for editors and clients that check definitions before a node expands them. */
 const NAME_OR_URL = new RegExp(`${NAME_PATTERN.source}|^[a-z]+://[^\\s/]+/?$`)
 
 /** The name of an Upstream, or its spec inline. A single URL is short for the spec (`short-forms.ts`). */

@@ -34,22 +34,22 @@ import { runToEnd } from '../../steps.ts'
 
 export type Adopted = {
   readonly table: RoutingTable
-  /** All definitions in quarantine now, whichever change put them there. In order of kind and name. */
+  /** All currently quarantined definitions, regardless of which change caused it. Ordered by kind and name. */
   readonly quarantined: readonly Quarantined[]
   /** Keys of upstreams that were added, changed or removed. */
   readonly upstreamsChanged: readonly string[]
-  /** Those of them that must run before their first request. */
+  /** The subset that must start before their first request. */
   readonly upstreamsWatched: readonly string[]
 }
 
 /**
  * Applies changes one by one. A gateway must continue with every definition that it can use.
  *
- * A definition is quarantined if it does not compile, or needs an Upstream that does not exist. Its last good version
- * stays in force, and so does every Upstream that this version needs. The quarantine ends with the definition's next
- * version, its deletion, or the arrival of the missing Upstream.
+ * A definition is quarantined if it does not compile, or needs an Upstream that does not exist. Its last good version stays active,
+ * and so does every Upstream that this version needs. The quarantine ends with the definition's next version, its deletion, or the
+ * arrival of the missing Upstream.
  *
- * If Defaults cannot be used here, new versions of Apis wait for them, because they may rely on their protection.
+ * If Defaults cannot be used here, new versions of APIs wait for them, because they may rely on their protection.
  *
  * Unreachable routes are accepted, because they do no harm.
  */
@@ -68,7 +68,7 @@ export function* adoptInSteps(
   for (const { key, change, waitsForOthers } of pendingOf(table)) {
     if (waitsForOthers && !work.has(key)) work.set(key, change)
   }
-  // An Upstream is added before the Apis that need it, and removed after them.
+  // An Upstream is added before the APIs that need it, and removed after them.
   for (const phase of PHASES) {
     if (phase === 'Stream') adoptStreams(draft, work)
     for (const [key, change] of work) {
@@ -98,7 +98,7 @@ function phaseOf(change: RoutingChange): Phase {
 
 type PlanDefinition = Extract<Definition, { kind: 'Plan' }>
 
-/** All changes but those of Streams, which are applied together. */
+/** All changes except those to Streams, which are applied together. */
 type OneByOne =
   | {
       readonly op: 'put'
@@ -184,8 +184,8 @@ function reasonOf(issues: readonly CompileIssue[]): string {
 }
 
 /**
- * Removes the last good version of Apis in quarantine if new Defaults take protection from it. The new version may have
- * that protection itself, but cannot be used here.
+ * Removes the last good version of quarantined APIs if new Defaults leave it unprotected. The new version may have that protection
+ * itself, but cannot be used here.
  */
 function dropUnprotected(draft: TableDraft, before: CompiledDefaults): void {
   const { defaults } = draft.table

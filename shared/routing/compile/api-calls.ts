@@ -10,8 +10,8 @@ import { placesOf } from './upstream-places.ts'
 type Changes = ReadonlyMap<string, RoutingChange>
 
 /**
- * Reports calls from Api to Api that the changes make impossible: the called Api is missing or not internal, Apis call each
- * other in a circle, or a request would pass more than API_CALLS_MAX calls.
+ * Reports calls between APIs that the changes make impossible: the called API is missing or not internal, the calls form a cycle, or a
+ * request would exceed API_CALLS_MAX calls.
  */
 export function issuesOfCalls(table: RoutingTable, latest: Changes): readonly CompileIssue[] {
   const issues: CompileIssue[] = []
@@ -45,7 +45,7 @@ function issuesOfApi(table: RoutingTable, name: string): readonly CompileIssue[]
   return [{ kind: 'Api', name, path, message }]
 }
 
-/** The length of the longest chain that begins at an Api. Infinity: it comes back to the Api. */
+/** The length of the longest call chain that starts at an API. Infinity if the chain is a cycle. */
 function callsFrom(name: string, next: (api: string) => readonly string[]): number {
   let reached: ReadonlySet<string> = new Set([name])
   for (let length = 0; length <= API_CALLS_MAX; length++) {
@@ -78,7 +78,7 @@ function guessApi(table: RoutingTable, name: string): string {
   return meant === null ? '' : `, did you mean "${meant}"?`
 }
 
-/** Lists every place where an Api calls another one. */
+/** Lists every location where an API calls another one. */
 export function placesOfCalls(
   spec: ApiSpec | undefined,
 ): readonly { readonly path: string; readonly api: string }[] {

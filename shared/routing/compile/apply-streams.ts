@@ -138,7 +138,7 @@ function others(byPort: StreamsByPort, stream: CompiledStream): readonly Compile
   return (byPort.get(stream.port) ?? []).filter((other) => other !== stream)
 }
 
-/** Ends the message about a missing Upstream with a suggestion. Empty if there is none. */
+/** A suggestion to append to the message about a missing Upstream. Empty if there is none. */
 export function guessUpstream(table: RoutingTable, name: string): string {
   const prefix = definitionKey('Upstream', '')
   const known: string[] = []

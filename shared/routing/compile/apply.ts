@@ -119,7 +119,7 @@ function takeAway(
   else draft.replaceUpstream(key, null)
 }
 
-/** Whether Defaults log callers in otherwise than before. Only then can they make an unchanged Api invalid. */
+/** Whether the login settings in Defaults have changed. Only then can they make an unchanged API invalid. */
 function haveNewLogins({ defaults: before }: RoutingTable, { defaults }: RoutingTable): boolean {
   return !sameJson(before.plugins?.oidc, defaults.plugins?.oidc)
 }
@@ -156,7 +156,7 @@ export function compileNamedUpstream(
   return before !== undefined && sameJson(before.spec, spec) ? before : compileUpstream(key, spec)
 }
 
-/** Reports every place where an Api names an Upstream that does not exist. */
+/** Reports every location where an API references an Upstream that does not exist. */
 export function missingUpstreams(table: RoutingTable, api: CompiledApi): readonly CompileIssue[] {
   const missing = api.references.filter(
     (name) => upstreamAt(table, definitionKey('Upstream', name)) === undefined,
@@ -172,7 +172,7 @@ export function missingUpstreams(table: RoutingTable, api: CompiledApi): readonl
     })
 }
 
-/** Reports Upstreams that the script of Defaults asks and that do not exist, when either side changes. */
+/** Reports missing Upstreams that the script in Defaults calls, when either side changes. */
 function missingForDefaults(
   table: RoutingTable,
   latest: ReadonlyMap<string, RoutingChange>,
@@ -189,7 +189,7 @@ function missingForDefaults(
     })
 }
 
-/** Reports every place where an Api names an Upstream with TCP targets. Those are for Streams. */
+/** Reports every location where an API references an Upstream with TCP targets. Those are for Streams. */
 export function unfitUpstreams(table: RoutingTable, api: CompiledApi): readonly CompileIssue[] {
   if (api.references.length === 0) return NO_ISSUES
   const isUnfit = (name: string): boolean => {
@@ -207,7 +207,7 @@ export function unfitUpstreams(table: RoutingTable, api: CompiledApi): readonly 
     })
 }
 
-/** Reports Upstreams that get a TCP target while an unchanged Api uses them. */
+/** Reports Upstreams that get a TCP target while an unchanged API uses them. */
 function unfitForApis(
   table: RoutingTable,
   latest: ReadonlyMap<string, RoutingChange>,
@@ -228,7 +228,7 @@ function unfitForApis(
 
 const NO_ISSUES: readonly CompileIssue[] = []
 
-/** Reports unchanged Apis and Streams that use an Upstream which the changes delete. */
+/** Reports unchanged APIs and Streams that use an Upstream which the changes delete. */
 function neededUpstreams(
   table: RoutingTable,
   latest: ReadonlyMap<string, RoutingChange>,
@@ -237,7 +237,7 @@ function neededUpstreams(
   for (const change of latest.values()) {
     if (change.op === 'put' || change.kind !== 'Upstream') continue
     for (const name of usersOf(table, change.name)) {
-      // Changed Apis were already checked for missing Upstreams.
+      // Changed APIs were already checked for missing Upstreams.
       if (latest.has(definitionKey('Api', name))) continue
       const spec = apiOf(table, name)?.definition.spec
       for (const { path, upstream } of spec === undefined ? [] : referencesOf(spec)) {

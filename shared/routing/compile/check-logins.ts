@@ -8,8 +8,8 @@ import type { CompiledApi } from './compile-api.ts'
 import { pluginsOf, type CompiledDefaults } from './compile-defaults.ts'
 
 /**
- * Reports callback and logout paths of `oidc` that do not lead back. The browser returns to them after a login. Only a
- * route of the same Api with the same provider, client and cookies can handle it there.
+ * Reports callback and logout paths of `oidc` that no suitable route handles. The browser returns to them after a login. Only a route
+ * of the same API with the same provider, client and cookies can handle it there.
  */
 export function issuesOfLogins(
   { definition, routes }: CompiledApi,
@@ -65,7 +65,7 @@ function faultOf(
   return isKnown ? null : `is taken by route ${taker.at}, whose oidc is another one`
 }
 
-/** Returns the route of an Api that serves a GET of this path. */
+/** Returns the route of an API that serves a GET of this path. */
 function takerOf(path: string, routes: readonly RouteEntry[]): RouteEntry | undefined {
   const walk = walkOf({ method: 'GET', host: '', path, query: '', header: () => undefined })
   return routes.toSorted(compareRoutes).find((route) => {

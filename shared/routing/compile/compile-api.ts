@@ -21,20 +21,20 @@ export type UpstreamDefinition = Extract<Definition, { kind: 'Upstream' }>
 /** Simple routes compiled between two yields. */
 const ROUTES_AT_ONCE = 64
 
-/** A compiled Api. References and reachability of its routes are not checked yet. */
+/** A compiled API. References and reachability of its routes are not checked yet. */
 export type CompiledApi = {
   readonly definition: ApiDefinition
-  /** For routes without plugins of their own. */
+  /** For routes without their own plugins. */
   readonly ownPlugins: OwnPlugins
-  /** Null if the Api defines none. */
+  /** Null if the API defines none. */
   readonly ownErrors: ApiErrors | null
-  /** The routes that compile, in order. In a table, these are all routes of the Api. */
+  /** The routes that compile, in order. In a table, these are all routes of the API. */
   readonly routes: readonly RouteEntry[]
-  /** Upstreams written inline in the Api or its routes. */
+  /** Upstreams written inline in the API or its routes. */
   readonly upstreams: readonly InlineUpstream[]
   /** Names of the Upstreams that it uses, without duplicates. */
   readonly references: readonly string[]
-  /** Names of the internal Apis that it calls, without duplicates. */
+  /** Names of the internal APIs that it calls, without duplicates. */
   readonly calls: readonly string[]
 }
 
@@ -49,7 +49,7 @@ export type InlineUpstream = {
   compiled: CompiledUpstream | null
 }
 
-/** Returns the hosts of an Api. Never empty. Duplicates are possible only if the Api has an issue. */
+/** Returns the hosts of an API. Never empty. Duplicates are possible only if the API has an issue. */
 export function hostsServed({ name, spec }: ApiDefinition): readonly HostPattern[] {
   const { hosts, internal } = spec
   if (internal === true) {
@@ -60,8 +60,8 @@ export function hostsServed({ name, spec }: ApiDefinition): readonly HostPattern
 }
 
 /**
- * Compiles an Api and reports every issue within it. Unchanged parts of `before`, the previous version, are reused as
- * the same objects, so the table need not touch them.
+ * Compiles an API and reports every issue within it. Unchanged parts of `before`, the previous version, are reused as the same
+ * objects, so the table need not touch them.
  *
  * Yields between routes, because compiling a thousand regular expressions takes longer than an election timeout.
  */
@@ -78,7 +78,7 @@ export function* compileApi(
   checkHosts(spec, report)
   const ownPlugins = ownPluginsOfApi(spec, before)
   const settings = settingsOf(definition, before)
-  // Not by `push`: a growing array reserves room for 17 elements.
+  // Avoids `push`: a growing array reserves space for 17 elements.
   const compiled: (RouteEntry | null)[] = Array.from(spec.routes, () => null)
   let regexSize = sizeOfRegexesIn(spec.plugins)
   for (const [at, route] of spec.routes.entries()) {
@@ -141,7 +141,7 @@ function isThere(route: RouteEntry | null): route is RouteEntry {
   return route !== null
 }
 
-/** Lists every place where an Api names an Upstream. */
+/** Lists every location where an API references an Upstream. */
 export function referencesOf(
   spec: ApiSpec,
 ): readonly { readonly path: string; readonly upstream: string }[] {
@@ -211,7 +211,7 @@ function settingsOf(definition: ApiDefinition, before: CompiledApi | undefined):
   }
 }
 
-/** Shared by all Apis without such settings. */
+/** Shared by all APIs without such settings. */
 const PLAIN_TRAITS: ApiSettings['traits'] = new Map()
 
 /** Returns the entry of the previous version if it is the same. */
@@ -234,7 +234,7 @@ function reused(
   return isSame ? old : null
 }
 
-/** The route's own upstream, the first branch of its split, or the upstream of the Api. A mirror does not answer requests. */
+/** The route's own upstream, the first branch of its split, or the upstream of the API. A mirror does not answer requests. */
 function upstreamKeyOf(route: RouteSpec, at: number, api: ApiSettings): string | null {
   if (route.upstream === undefined && route.split === undefined) return api.upstreamKey
   const [own] = placesOf(route)
@@ -261,7 +261,7 @@ function inlineUpstreams(
   return upstreams
 }
 
-/** Reports TCP targets in the inline upstreams of an Api. Those are for Streams. */
+/** Reports TCP targets in the inline upstreams of an API. Those are for Streams. */
 function checkTargets(spec: ApiSpec, report: Report): void {
   const check = (path: string, upstream: ApiSpec['upstream']): void => {
     const at = isInline(upstream) ? tcpTargetAt(upstream) : -1

@@ -12,8 +12,8 @@ import { withRules } from '../../plugins/manifests.ts'
 export type DefaultsDefinition = Extract<Definition, { kind: 'Defaults' }>
 
 /**
- * What all Apis have unless they say otherwise. Routes do not contain it: they are joined with it on first use. So a
- * change of Defaults costs the same however many routes there are.
+ * Settings that apply to all APIs unless they override them. Routes do not contain them, but are joined with them on first use, so the
+ * cost of changing Defaults does not depend on the number of routes.
  */
 export type CompiledDefaults = {
   /** Null: there are no Defaults. */
@@ -22,7 +22,7 @@ export type CompiledDefaults = {
   readonly errors: ApiErrors | null
   /** Whether the plugins may refuse requests. */
   readonly isGuard: boolean
-  /** The plugins of routes, by what the Api and the route say. */
+  /** The effective plugins of routes, keyed by the settings of the API and the route. */
   readonly joined: WeakMap<OwnPlugins, PluginSet | null>
 }
 
@@ -64,7 +64,7 @@ export function compileDefaults(
   return { defaults: { definition, plugins, errors, isGuard, joined: new WeakMap() }, issues }
 }
 
-/** Returns the plugins that apply to a route: its own, those of its Api, and those of Defaults. Null: none. */
+/** Returns the plugins that apply to a route: its own, those of its API, and those of Defaults. Null: none. */
 export function pluginsOf(
   { plugins, joined }: CompiledDefaults,
   { ownPlugins }: Pick<CompiledRoute, 'ownPlugins'>,

@@ -53,7 +53,7 @@ function checkRegex(regex: string, path: string, report: Report): void {
   if (!compiled.ok) report(`plugins.${path}.regex`, compiled.reason)
 }
 
-/** Returns what an Api says of plugins. Returns the previous object if it says the same, so that caches stay valid. */
+/** Returns an API's own plugin settings. Returns the previous object if they are unchanged, so that caches stay valid. */
 export function ownPluginsOfApi(
   { internal: isInternal = false, plugins }: ApiSpec,
   before: { readonly ownPlugins: OwnPlugins } | undefined,
@@ -63,7 +63,7 @@ export function ownPluginsOfApi(
   return { api: plugins, route: undefined, merged: mergePlugins(null, plugins), isInternal }
 }
 
-/** Returns what a route and its Api say of plugins. Returns the previous object if they say the same. */
+/** Returns the plugin settings of a route and its API. Returns the previous object if they are unchanged. */
 export function ownPluginsOfRoute(
   { plugins }: RouteSpec,
   api: OwnPlugins,
@@ -76,8 +76,8 @@ export function ownPluginsOfRoute(
 }
 
 /**
- * Returns the plugins of Defaults or an Api with what an Api or a route says of them. The closer one replaces an entry as
- * a whole; only `headers` and `roles` are merged. Null: none are left.
+ * Merges the plugins of Defaults or an API with the overrides of an API or a route. The more specific level replaces an entry as a
+ * whole; only `headers` and `roles` are merged. Null if none remain.
  */
 export function mergePlugins(
   below: PluginSet | null,

@@ -9,7 +9,7 @@ const BREAKER_OPEN_MS_DEFAULT = 5_000
 const BREAKER_LONGEST_OPEN_MS_DEFAULT = 60_000
 const BREAKER_PROBES_DEFAULT = 1
 
-/** Shared by all upstreams that set nothing but the number of attempts. */
+/** Shared by all upstreams that set only the number of attempts. */
 const PLAIN: CompiledRetry = {
   statuses: [],
   perTryMs: 0,

@@ -11,26 +11,26 @@ import { RouteEntry, type RouteTraits } from '../match/route-entry.ts'
 import { parseTemplate } from './template.ts'
 import { keyAt, placesOf } from './upstream-places.ts'
 
-/** Distinct settings that routes of an Api share in memory. */
+/** Distinct settings that routes of an API share in memory. */
 const SHARED_TRAITS_MAX = 256
 
-/** What all routes of an Api have from it. */
+/** The settings that all routes inherit from their API. */
 export type ApiSettings = {
   readonly name: string
-  /** Null: the Api has no upstream. */
+  /** Null: the API has no upstream. */
   readonly upstreamKey: string | null
   readonly recordSample: number | null
   readonly isHttpsOnly: boolean
   readonly ambiguousPaths: AmbiguousPaths
   readonly version: ApiVersion | undefined
   readonly ownErrors: ApiErrors | null
-  /** Traits of simple routes, by `keyOfTraits`. Apis with equal settings may share it. */
+  /** Traits of simple routes, by `keyOfTraits`. APIs with equal settings may share it. */
   readonly traits: Map<string, RouteTraits>
 }
 
 export type RoutePlace = {
   readonly api: ApiSettings
-  /** Index in the Api's routes. */
+  /** Index in the API's routes. */
   readonly at: number
   readonly upstreamKey: string
   readonly ownPlugins: OwnPlugins
@@ -54,7 +54,7 @@ export function compileRoute(
   return new RouteEntry(place, compiledPath.texts, traits)
 }
 
-/** Fields of which nothing is in the traits, or only what `keyOfTraits` has. */
+/** Fields that do not affect the traits, except through `keyOfTraits`. */
 const SIMPLE: ReadonlySet<string> = new Set(['path', 'match', 'methods', 'upstream', 'plugins'])
 
 /**
@@ -105,7 +105,7 @@ function compileTraits(
     timeouts: spec.timeouts ?? null,
     bodyBytesMax: spec.bodyBytesMax ?? null,
     split,
-    // The place of the mirror comes last.
+    // The mirror's location comes last.
     mirror: spec.mirror === undefined ? null : compileMirror(spec.mirror, keys.at(-1) ?? ''),
     recordSample: spec.records?.sample ?? api.recordSample,
     isHttpsOnly: api.isHttpsOnly,
@@ -119,7 +119,7 @@ function compileTraits(
   }
 }
 
-/** Adds the condition on the version of the Api, if it is in this part of requests. */
+/** Adds the API version condition, if the version is in this part of the request. */
 function withVersion(
   predicates: readonly Predicate[],
   version: ApiVersion | undefined,

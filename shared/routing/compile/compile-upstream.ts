@@ -20,13 +20,14 @@ const CONNECTIONS_PER_TARGET_DEFAULT = 256
 const RETRIES_DEFAULT = 1
 /** Some servers send the first byte of a long call after 30 s. */
 const MCP_FIRST_BYTE_MS = 60_000
-/** For calls that change nothing. A client that meets one 503 while it connects falls back to an old version for good. */
+/** For read-only calls. A client that gets a single 503 while connecting permanently falls back to an old version. */
 const MCP_RETRIES = { attempts: 3, statuses: [502, 503], backoff: { baseMs: 100 } }
 
 /** Compiles an upstream. Cannot fail, because the schema has checked every URL. */
 export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstream {
   const isMcp = spec.mcp === true
-  // The server makes this id, after the first request was dealt out. So only the tag of `mcp: true` can keep a session with it.
+  // The server creates this id after the first request has been load-balanced, so only the tag of `mcp: true` can provide session
+  // affinity for it.
   const isBySession = [spec.sticky?.header, spec.hashOn?.header].some(
     (name) => name?.toLowerCase() === 'mcp-session-id',
   )
@@ -44,7 +45,7 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
     firstByteMs: spec.timeouts?.firstByteMs ?? (isMcp ? MCP_FIRST_BYTE_MS : FIRST_BYTE_MS_DEFAULT),
     idleMs: spec.timeouts?.idleMs ?? UPSTREAM_IDLE_MS_DEFAULT,
     requestMs: spec.timeouts?.requestMs ?? 0,
-    // An internal Api tries its own targets again.
+    // An internal API retries its own targets.
     retries:
       spec.api === undefined
         ? (spec.retries?.attempts ?? (isMcp ? MCP_RETRIES.attempts : RETRIES_DEFAULT))
@@ -72,15 +73,15 @@ export function compileUpstream(key: string, spec: UpstreamSpec): CompiledUpstre
   }
 }
 
-/** Whether an upstream must run before its first request. */
+/** Whether an upstream must start before its first request. */
 export function isWatched({ health, discover }: UpstreamSpec): boolean {
   return health?.active !== undefined || discover !== undefined
 }
 
-/** An internal Api, in place of a target. */
+/** An internal API, in place of a target. */
 function apiTarget(name: string): CompiledTarget {
   const host = internalHost(name)
-  // Not `api://`: then the Api would look like a host to which a Secret may be sent.
+  // Not `api://`: then the API would look like a host to which a Secret may be sent.
   const origin = `api:${name}`
   return { origin, isTls: false, host, serverName: host, port: 0, authority: host, weight: 1 }
 }
@@ -125,9 +126,7 @@ function compileTcpTarget(target: TargetSpec): CompiledTarget {
   }
 }
 
-/**
- * The URL parser takes 2 µs a target. That was a fifth of the time that a starting gateway needs to compile its config.
- */
+/** The URL parser takes 2 µs per target. That was a fifth of the time that a starting gateway needs to compile its config. */
 function compilePlainTarget(
   target: TargetSpec,
   [, scheme, name = '', text]: RegExpExecArray,

@@ -36,9 +36,9 @@ export type Pending = {
  * nearly everything with the old one. Code outside this folder reads it with the functions of `table.ts`.
  */
 export type RoutingTable = {
-  /** Routes of all Apis. A route on several hosts counts once. */
+  /** Routes of all APIs. A route on several hosts counts once. */
   readonly routeCount: number
-  /** Definitions in force. */
+  /** Number of active definitions. */
   readonly definitionCount: number
   readonly hosts: HostIndex
   readonly readings: ReadingCounts
@@ -46,9 +46,9 @@ export type RoutingTable = {
   readonly defaults: CompiledDefaults
   /** By name. */
   readonly apis: HashMap<CompiledApi>
-  /** Named Upstreams, by key. Inline upstreams are in their Apis. */
+  /** Named Upstreams, by key. Inline upstreams are in their APIs. */
   readonly upstreams: HashMap<CompiledUpstream>
-  /** By name of an Upstream, or by key of an internal Api. */
+  /** By name of an Upstream, or by key of an internal API. */
   readonly users: HashMap<Users>
   /** By name. */
   readonly streams: ReadonlyMap<string, CompiledStream>
@@ -62,10 +62,10 @@ export type RoutingTable = {
   readonly hostMemo: Map<string, readonly PathIndex[]>
 }
 
-/** The Apis that use an Upstream. */
+/** The APIs that use an Upstream. */
 type Users = { readonly upstream: string; readonly apis: HashMap<{ readonly name: string }> }
 
-/** Returns an Api by name. */
+/** Returns an API by name. */
 export function apiOf(table: RoutingTable, name: string): CompiledApi | undefined {
   return find(table.apis, hashOf(name), (api) => api.definition.name === name)
 }
@@ -100,14 +100,14 @@ export function allUpstreams(table: RoutingTable): CompiledUpstream[] {
   return [...valuesOf(table.upstreams), ...inline].sort((a, b) => compareText(a.key, b.key))
 }
 
-/** Names of the Apis that use an Upstream, in order. */
+/** Names of the APIs that use an Upstream, in order. */
 export function usersOf(table: RoutingTable, upstream: string): string[] {
   const users = find(table.users, hashOf(upstream), (each) => each.upstream === upstream)
   if (users === undefined) return []
   return Array.from(valuesOf(users.apis), ({ name }) => name).sort(compareText)
 }
 
-/** Names of the Apis that call an internal Api, in order. */
+/** Names of the APIs that call an internal API, in order. */
 export function callersOf(table: RoutingTable, api: string): string[] {
   return usersOf(table, definitionKey('Api', api))
 }
@@ -143,7 +143,7 @@ export class TableDraft {
     this.#table = { ...table }
   }
 
-  /** The table so far. Read it at once, because the next change alters it. */
+  /** The table so far. Read it immediately, because the next change alters it. */
   get table(): RoutingTable {
     return this.#table
   }
@@ -158,7 +158,7 @@ export class TableDraft {
     return this.#changedKeys
   }
 
-  /** Those of them that must run before their first request. */
+  /** The subset that must start before their first request. */
   get upstreamsWatched(): readonly string[] {
     return this.#watchedKeys
   }
@@ -168,7 +168,7 @@ export class TableDraft {
     return this.#inCompany
   }
 
-  /** Replaces an Api, or removes it if `after` is null. Parts that both versions share are not touched. */
+  /** Replaces an API, or removes it if `after` is null. Parts that both versions share are not touched. */
   replaceApi(name: string, after: CompiledApi | null): void {
     const table = this.#table
     let before: CompiledApi | null = null

@@ -1,6 +1,6 @@
 import type { HeaderEdits, HeadersOptions } from '../../../plugins/headers/options.ts'
 
-/** The header edits of a route below those of its Api: what the route says of a header replaces all that the Api says of it. */
+/** Merges a route's header edits with those of its API. The route's edits of a header replace all of the API's edits of that header. */
 export function mergeHeaders(
   api: HeadersOptions | undefined,
   route: HeadersOptions,

@@ -7,7 +7,7 @@ export function roleGroupsOf({ any }: RolesOptions): readonly (readonly string[]
   return groups.length > 0 ? groups : [any.filter((each) => typeof each === 'string')]
 }
 
-/** Merges the role options of a route with those of its Api. */
+/** Merges the role options of a route with those of its API. */
 export function mergeRoles(api: RolesOptions | undefined, route: RolesOptions): RolesOptions {
   if (api === undefined || route.mode === 'override') return route
   const all = [...new Set([...(api.all ?? []), ...(route.all ?? [])])]

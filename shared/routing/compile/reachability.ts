@@ -8,9 +8,9 @@ import { sameJson } from '../same-json.ts'
 import type { CompileIssue } from '../types.ts'
 
 /**
- * Finds routes that can never match, because another route on the same host and path takes all their requests. Also finds
- * second default versions, which would get no request without a version. Compares only pairs with a route of `newcomers`, because all others were checked before. Yields after each newcomer, like
- * `applyInSteps`.
+ * Finds routes that can never match, because another route on the same host and path matches all their requests. Also finds duplicate
+ * default versions, which would never receive an unversioned request. Compares only pairs with a route of `newcomers`, because all
+ * others were checked before. Yields after each newcomer, like `applyInSteps`.
  */
 export function* unreachableRoutes(
   hosts: HostIndex,
@@ -21,7 +21,7 @@ export function* unreachableRoutes(
   const found = new Map<string, Shadow>()
   const note = (shadow: Shadow): void => {
     const known = found.get(shadow.later.id)
-    // If several routes take all requests, report the one that matches first.
+    // If several routes match all requests, report the one that matches first.
     if (known !== undefined && compareRoutes(known.first, shadow.first) <= 0) return
     found.set(shadow.later.id, shadow)
   }
@@ -41,7 +41,7 @@ export function* unreachableRoutes(
   return [...defaults.values(), ...[...found.values()].sort(byPlace).map(issueOf)]
 }
 
-/** Whether two routes of different versions differ only in their version, and both want the requests that name none. */
+/** Whether two routes of different versions differ only in their version, and both claim unversioned requests. */
 function areSameDefault(
   { traits: a, api }: RouteEntry,
   { traits: b, api: other }: RouteEntry,

@@ -5,8 +5,8 @@ const UNICODE = /\\[pP]/
 const UNICODE_SIZE = 10
 
 /**
- * Returns the size of an expression with its repetitions expanded: `a{30}` is 30. Memory and time of its program grow
- * with this size. Never too small, sometimes a little too large.
+ * Returns the size of an expression with its repetitions expanded: `a{30}` is 30. Its program's memory use and run time grow with this
+ * size. Never too small, sometimes a little too large.
  */
 export function sizeOfRegex(source: string): number {
   /** For each open group, the size of what precedes it. */

@@ -34,7 +34,7 @@ export type Regex = {
   readonly groupCount: number
   /** Returns the end of the first match, or -1. */
   endOfMatch(text: string): number
-  /** Returns start and end of the first match and of each group; -1 for a group without a part in it. Null: no match. */
+  /** Returns start and end of the first match and of each group; -1 for a group that did not participate. Null: no match. */
   placesOfMatch(text: string): readonly Place[] | null
 }
 

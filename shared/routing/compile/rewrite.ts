@@ -1,13 +1,13 @@
 import { normalPath, pathBehind, placeInPath } from '../match/normal-path.ts'
 import type { Regex } from './regex.ts'
 
-/** Maps paths from clients to targets, and those that targets name back to clients. */
+/** Maps request paths from clients to targets, and paths in responses back to client paths. */
 export type PathRewrite = {
   /** Maps the path of a client's request to the path for the target. */
   readonly rewritePath: (path: string) => string
   /**
-   * Maps a path in a response to what the client would call it. `called`: the path of the client's request. Paths that
-   * the route does not reach stay as they are.
+   * Maps a path in a response to the corresponding client path. `called`: the path of the client's request. Paths outside the route
+   * are left unchanged.
    */
   readonly restorePath: (path: string, called: string) => string
 }
@@ -72,7 +72,7 @@ export function replaceMatch(regex: Regex, replacement: string): PathRewrite {
   }
 }
 
-/** The same prefix, as the client and as the target call it. */
+/** The same prefix, as the client and the target see it. */
 type Prefixes = {
   readonly client: string
   readonly target: string
@@ -87,7 +87,7 @@ function restored(path: string, { client, target, isBelow }: Prefixes): string {
     const isFolder = `${normal}/` === ofTarget && client.endsWith('/')
     return isFolder ? client.slice(0, -1) : path
   }
-  // Some targets know what clients call them, and say so.
+  // Some targets know their public path and already use it.
   const isClients = isBelow(ofClient, ofTarget) && isBelow(normal, ofClient)
   return isClients ? path : client + pathBehind(path, ofTarget.length)
 }

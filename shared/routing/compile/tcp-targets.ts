@@ -1,6 +1,6 @@
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 
-/** The issue for a TCP target in the upstream of an Api. */
+/** The issue for a TCP target in the upstream of an API. */
 export const NOT_FOR_APIS =
   'tcp:// is for Streams: an Api sends requests, to http:// or https:// targets'
 

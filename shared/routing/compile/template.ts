@@ -4,17 +4,14 @@ import { compileRegex, groupsPathMax, quoteRegex, type Place } from './regex.ts'
 import { asTargetText } from './rewrite.ts'
 
 /**
- * A parsed path template. `/pets/{id}/toys` becomes the texts `/pets/` and `/toys` with one segment between them, which
- * the index can match.
+ * A parsed path template. `/pets/{id}/toys` becomes the literals `/pets/` and `/toys` with one segment between them, which the index
+ * can match.
  *
- * The index cannot match text after a parameter in the same segment, as in `{name}.json`. From the last text that it
- * can match, `expression` takes over.
+ * The index cannot match text after a parameter in the same segment, as in `{name}.json`. From the last text that it can match,
+ * `expression` takes over.
  */
 export type Template = {
-  /**
-   * Literal texts, with the rest of one segment between each two. There is at least one. The first is the literal
-   * prefix.
-   */
+  /** Literal texts, with the rest of one segment between each pair. There is at least one. The first is the literal prefix. */
   readonly texts: readonly [string, ...string[]]
   /** What may follow the last text: nothing, anything, or whatever `expression` allows for the whole path. */
   readonly end: 'end' | 'rest' | 'expression'
@@ -100,7 +97,7 @@ function expressionOf(pieces: readonly Piece[]): string {
   return `^${pieces.map((piece) => kinds[piece.type](piece.text)).join('')}\\z`
 }
 
-/** Finds the parameters of a template in the normalized path of a request that fits it. */
+/** Finds the parameters of a template in the normalized path of a request that matches it. */
 type Reader = {
   readonly names: readonly string[]
   readonly placesIn: (path: string) => readonly Place[]
@@ -115,8 +112,7 @@ export function parametersOf(template: string): readonly string[] {
 }
 
 /**
- * Returns the value of a parameter in a path that fits the template, as the client sent it. Null: the template has no
- * such parameter.
+ * Returns the value of a parameter in a path that matches the template, as the client sent it. Null: the template has no such parameter.
  */
 export function rawPathValue(template: string, path: string, name: string): string | null {
   const { names, placesIn } = readerOf(template)

@@ -2,7 +2,7 @@ import type { RouteSpec } from '../../definitions/api.ts'
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 import { definitionKey } from '../../changes.ts'
 
-/** A place where a route defines or names an upstream. */
+/** A location where a route defines or references an upstream. */
 export type UpstreamPlace = {
   /** Path below the route. */
   readonly path: string
@@ -30,7 +30,7 @@ export function placesOf({ upstream, split, mirror }: RouteSpec): readonly Upstr
 
 const NOWHERE: readonly UpstreamPlace[] = []
 
-/** Returns the key of the upstream at a place of a route. */
+/** Returns the key of the upstream at a location of a route. */
 export function keyAt(
   route: { readonly api: string; readonly at: number },
   place: UpstreamPlace,

@@ -10,8 +10,8 @@ import type { ExplainedCandidate, RequestView } from '../types.ts'
 const ROUTES_LOOKED_AT_MAX = 20_000
 
 /**
- * Finds the route closest to a request that has not even a candidate. Prefers routes for the request's host, then the
- * most similar path. Returns null if there are no routes.
+ * Finds the route closest to a request that has no candidate. Prefers routes for the request's host, then the most similar path.
+ * Returns null if there are no routes.
  */
 export function closestTo(
   { hosts }: RoutingTable,

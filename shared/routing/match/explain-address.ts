@@ -10,7 +10,7 @@ type Explained = Pick<
   'targetPath' | 'targetQuery' | 'targetMethod'
 >
 
-/** Returns what the target would get. Variables that only a gateway knows stay as they were written. */
+/** Returns the address that the target would receive. Variables that only a gateway can resolve are left as written. */
 export function explainAddress(route: CompiledRoute, request: RequestView): Explained {
   const { rewrite, rewritePath } = route.traits
   const { method, path, query } = request
@@ -24,7 +24,7 @@ export function explainAddress(route: CompiledRoute, request: RequestView): Expl
   }
   const rewritten = { rewritePath, rewrite }
   let address = rewriteAddress(rewritten, { path, query }, write(false))
-  // A gateway refuses such a request. The name of the missing value says more than an address without it.
+  // A gateway refuses such a request. The name of the missing value is more informative than an address without it.
   if (address === 'no-value') address = rewriteAddress(rewritten, { path, query }, write(true))
   const { path: targetPath, query: targetQuery } =
     typeof address === 'string' ? { path, query } : address

@@ -2,8 +2,8 @@ import type { PluginSet } from '../../plugins/schema.ts'
 import type { ExplainedResponse } from '../types.ts'
 
 /**
- * Returns the response that the gateway gives in place of the target, as far as the definitions alone decide it. Who calls and how
- * often is not known here. Null: the target is asked.
+ * Returns the response that the gateway sends instead of forwarding, as far as the definitions alone determine it. The caller and its
+ * request rate are unknown here. Null if the request is forwarded to the target.
  */
 export function explainResponse(
   plugins: PluginSet | null,

@@ -5,7 +5,7 @@ import type { CompiledRoute, ExplainedSetting, SettingSource } from '../types.ts
 
 type Layer = { readonly from: SettingSource; readonly plugins: PluginsOrOff | null | undefined }
 
-/** Lists the plugins, `errors` and `https` of a route, and who configures each: Defaults, the Api or the route. */
+/** Lists the plugins, `errors` and `https` of a route, and where each is configured: Defaults, the API or the route. */
 export function explainSettings(
   defaults: CompiledDefaults,
   { ownPlugins, traits: { isHttpsOnly, ownErrors } }: CompiledRoute,
@@ -30,7 +30,7 @@ function settingOf(plugin: string, layers: readonly Layer[]): readonly Explained
     const given: Readonly<Record<string, unknown>> = plugins ?? {}
     const options = given[plugin]
     if (options === undefined) continue
-    // Nothing is switched off if there is nothing below.
+    // A plugin counts as disabled only if a lower level enables it.
     if (options === false && (from.length === 0 || isOff)) continue
     from = options === false || isOff || !addsUp(plugin, options) ? [here] : [...from, here]
     isOff = options === false
@@ -39,7 +39,7 @@ function settingOf(plugin: string, layers: readonly Layer[]): readonly Explained
   return [isOff ? { name, from, off: true } : { name, from }]
 }
 
-/** Whether the options are merged with those of Defaults and the Api, as `mergePlugins` does it. */
+/** Whether the options are merged with those of Defaults and the API, as `mergePlugins` does. */
 function addsUp(plugin: string, options: unknown): boolean {
   if (plugin === 'headers') return true
   return plugin === 'roles' && (options as { readonly mode?: string }).mode !== 'override'

@@ -2,7 +2,7 @@ import { EXPLAIN_CANDIDATES_MAX } from '../../limits.ts'
 import type { RoutingTable } from '../compile/draft.ts'
 import { patternsOf, type CompiledStream } from '../streams.ts'
 
-/** A connection: its port, and the server name that the client asks for. Null: no name, or no TLS. */
+/** A connection: its port, and the server name that the client requests. Null: no name, or no TLS. */
 export type StreamView = { readonly port: number; readonly serverName: string | null }
 
 type ExplainedStream = {

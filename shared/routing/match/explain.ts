@@ -25,11 +25,10 @@ import type {
 import { runToEnd } from '../../steps.ts'
 
 /**
- * Explains the decision of `matchRoute`: the route, and why the other candidates lost, in the order in which they are
- * tried.
+ * Explains the decision of `matchRoute`: the route, and why the other candidates lost, in the order in which they are tried.
  *
- * Candidates are routes whose host and literal texts match. The result lists at most EXPLAIN_CANDIDATES_MAX losers.
- * Without any candidate, it names the closest route.
+ * Candidates are routes whose host and literal texts match. The result lists at most EXPLAIN_CANDIDATES_MAX losers. Without any
+ * candidate, it reports the closest route.
  */
 export function explain(table: RoutingTable, request: ExplainedRequest): Explanation {
   return runToEnd(explainInSteps(table, request))
@@ -89,7 +88,7 @@ export function* explainInSteps(
   }
 }
 
-/** Returns the request as an internal Api gets it. Plugins may have changed it on the way. */
+/** Returns the request as an internal API receives it. Plugins may have changed it on the way. */
 function callOf(
   request: ExplainedRequest,
   api: string,

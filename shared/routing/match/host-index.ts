@@ -8,7 +8,7 @@ import { compareText } from './routes.ts'
 export type HostIndex = {
   readonly any: PathIndex
   readonly named: HashMap<HostEntry>
-  /** The most dots in any wildcard pattern. -1 without wildcards. */
+  /** The highest number of dots in any wildcard pattern. -1 without wildcards. */
   readonly dotsMax: number
 }
 
@@ -61,7 +61,7 @@ export function levelsOf(hosts: HostIndex, host: string): readonly HostLevel[] {
   }
   const whole = entryOf(hosts, host)
   add(host, whole?.exact ?? null)
-  // A call to an internal Api never reaches another one.
+  // A call to an internal API never reaches another one.
   if (isInternalHost(host)) return levels
   add(`.${host}`, whole?.suffix ?? null)
   const names: string[] = []

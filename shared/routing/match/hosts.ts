@@ -1,6 +1,6 @@
 /**
- * A parsed host pattern. `exact` is one name. `below` (`*.x`) is every name below `name`. `suffix` (`.x`) is the name
- * and every name below it. `any` applies to an Api without hosts.
+ * A parsed host pattern. `exact` is one name. `below` (`*.x`) is every name below `name`. `suffix` (`.x`) is the name and every name
+ * below it. `any` applies to an API without hosts.
  */
 export type HostPattern = {
   readonly type: 'exact' | 'below' | 'suffix' | 'any'
@@ -12,14 +12,12 @@ export type HostPattern = {
 
 export const ANY_HOST: HostPattern = { type: 'any', name: '', text: '*' }
 
-/**
- * The host of an internal Api in the table. Requests of clients have lower-case hosts without a slash, so none has this one.
- */
+/** The host of an internal API in the table. Client requests have lower-case hosts without a slash, so none has this one. */
 export function internalHost(api: string): string {
   return `${INTERNAL}${api}`
 }
 
-/** Whether a host is that of an internal Api. */
+/** Whether a host is that of an internal API. */
 export function isInternalHost(host: string): boolean {
   return host.startsWith(INTERNAL)
 }

@@ -57,7 +57,7 @@ export function matchRoute(table: Hosts, request: RequestView): RouteEntry | nul
   return findAs(table, request, normalPath(request.path), null)
 }
 
-/** What a search reads of a `RoutingTable`. */
+/** The parts of a `RoutingTable` that a search reads. */
 type Hosts = {
   readonly hosts: HostIndex
   readonly hostMemo: Map<string, readonly PathIndex[]>
@@ -105,7 +105,7 @@ function findByHost(hosts: HostIndex, memo: Hosts['hostMemo']): RouteEntry | nul
   return null
 }
 
-/** Returns the routes for a host, and caches them while there is room. */
+/** Returns the routes for a host, and caches them while the cache has capacity. */
 function resolved(hosts: HostIndex, memo: Hosts['hostMemo'], host: string): readonly PathIndex[] {
   const levels = levelsOf(hosts, host).map(({ paths }) => paths)
   // Copies the host. Otherwise the cache could keep a whole request alive through a substring.
@@ -172,7 +172,7 @@ function isBeyond(first: RouteEntry, start: number, at: number): boolean {
   return start === 0 && first.size > at
 }
 
-/** Returns the first in order among `best` and the routes of a place. A parameter would begin at `at`. */
+/** Returns the first in order among `best` and the routes of a slot. A parameter would begin at `at`. */
 function bestAt(place: Place, walk: Walk, at: number, best: RouteEntry | null): RouteEntry | null {
   if (place.end !== 'several') return better(place, walk, best)
   let first = best

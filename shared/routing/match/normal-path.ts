@@ -6,8 +6,8 @@ const ESCAPE =
 const UNRESERVED = /^[\w.~-]$|^[^\0-\x7f]+$/u
 
 /**
- * Normalizes a path for comparison with routes. Decodes unreserved characters (RFC 3986 6.2.2.2), so that `/%61dmin` is
- * `/admin`. Other escapes stay, because `%2F` is no slash.
+ * Normalizes a path for comparison with routes. Decodes unreserved characters (RFC 3986 6.2.2.2), so that `/%61dmin` is `/admin`.
+ * Other escapes stay, because `%2F` is not a slash.
  */
 export function normalPath(path: string): string {
   return path.includes('%') ? path.replaceAll(ESCAPE, normalEscape) : path
@@ -18,7 +18,7 @@ export function pathBehind(path: string, length: number): string {
   return path.slice(placeInPath(path, length))
 }
 
-/** Returns where the client's path has the character at `place` of the normalized path. Never within an escape. */
+/** Returns the position in the client's path that corresponds to `place` in the normalized path. Never within an escape. */
 export function placeInPath(path: string, place: number): number {
   if (!path.includes('%')) return place
   let at = 0
@@ -42,7 +42,7 @@ function normalEscape(escape: string): string {
   return UNRESERVED.test(character) ? character : escape
 }
 
-/** Returns the character of an escape, or the escape itself if it is no valid UTF-8. */
+/** Returns the character of an escape, or the escape itself if it is not valid UTF-8. */
 function decoded(escape: string): string {
   try {
     return decodeURIComponent(escape)

@@ -81,14 +81,14 @@ function* oddRoutes(table: RoutingTable, request: RequestView): Generator<RouteE
   }
 }
 
-/** Whether `other` can refuse requests that `chosen` lets pass. Options that both share do not count. */
+/** Whether `other` can refuse requests that `chosen` allows. Options that both share do not count. */
 export function isStricter(
   other: CompiledRoute,
   chosen: CompiledRoute,
   defaults: CompiledDefaults,
 ): boolean {
   const own = pluginsOf(defaults, chosen)
-  // A redirect lets no request pass. So `/admin` may lead to a protected `/admin/`.
+  // A redirect forwards no request, so `/admin` may redirect to a protected `/admin/`.
   if (own?.reply?.redirect !== undefined) return false
   if (other.traits.isHttpsOnly && !chosen.traits.isHttpsOnly) return true
   if (

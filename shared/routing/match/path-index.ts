@@ -3,8 +3,8 @@ import { find, sizeOf, update, valuesOf, type Edit, type HashMap } from '../hash
 import type { RouteEntry } from './route-entry.ts'
 import { compareRoutes } from './routes.ts'
 
-// A route is found by the hashes of its literal texts, and then compares the texts itself.
-// So the index need not store texts. A place with a single route stores just that route.
+// A route is found by the hashes of its literal texts, and then compares the texts itself. So the index need not store texts. A slot
+// with a single route stores just that route.
 
 /** The routes of one host, or those that follow a parameter. */
 export type PathIndex = RouteEntry | PathNode | null
@@ -15,7 +15,7 @@ export type PathNode = {
   /** The draft that may change the node in place. */
   readonly edit: Edit
   /**
-   * By the hash of a text that ends with a segment, without a final slash: `/pets` and `/pets/` share a place.
+   * By the hash of a text that ends with a segment, without a final slash: `/pets` and `/pets/` share a slot.
    *
    * Holds all exact paths, prefixes of whole segments, and templates whose parameters are whole segments.
    */
@@ -29,7 +29,7 @@ export type PathNode = {
 /** The distinct sizes of texts in bytes, largest first, and how many routes have each size. Owned by its node. */
 type Sizes = { readonly values: number[]; readonly routes: number[] }
 
-/** The entry for a text: nearly always one route. Texts with the same hash share a place. */
+/** The entry for a text: nearly always one route. Texts with the same hash share a slot. */
 export type Place = RouteEntry | PlaceEntry
 
 type PlaceEntry = {
@@ -47,10 +47,7 @@ type Change = {
   readonly onCompany: (route: RouteEntry) => void
 }
 
-/**
- * Returns the index with a new route added. `onCompany` is called if other routes share its place. Only such routes can
- * be unreachable.
- */
+/** Returns the index with a new route added. `onCompany` is called if other routes share its slot. Only such routes can be unreachable. */
 export function insertRoute(
   index: PathIndex,
   route: RouteEntry,
@@ -66,8 +63,8 @@ export function removeRoute(index: PathIndex, route: RouteEntry, edit: Edit): Pa
 }
 
 /**
- * Returns the index with `before` replaced by `after`, if `before` has a place of its own. Returns null otherwise. Most
- * changes of a route keep its path, and then nothing has to move.
+ * Returns the index with `before` replaced by `after`, if `before` has a slot of its own. Returns null otherwise. Most changes of a
+ * route keep its path, and then nothing has to move.
  */
 export function swapRoute(
   index: PathIndex,
@@ -89,7 +86,7 @@ export function swapRoute(
   return node
 }
 
-/** Returns the routes that share the place of `route`. All routes with the same paths are among them. */
+/** Returns the routes that share the slot of `route`. All routes with the same paths are among them. */
 export function neighboursOf(index: PathIndex, route: RouteEntry): readonly RouteEntry[] {
   let here = index
   for (let level = 0; level <= route.further.length; level++) {
@@ -120,7 +117,7 @@ export function* routesIn(index: PathIndex): Generator<RouteEntry> {
   }
 }
 
-/** Returns the routes whose last text ends at a place, in order. */
+/** Returns the routes whose last text ends at a slot, in order. */
 export function routesAt(place: Place): readonly RouteEntry[] {
   return place.end === 'several' ? place.routes : [place]
 }
@@ -182,7 +179,7 @@ function removeFromPlace(before: Place, change: Change, level: number): Place | 
   return routes.length === 1 && wild === null ? routes[0] : entry
 }
 
-/** Replaces a node that has only one route by that route. */
+/** Replaces a node that has only one route with that route. */
 function tidiedNode(node: PathNode): PathIndex {
   if (sizeOf(node.bounded) + sizeOf(node.loose) > 1) return node
   for (const place of valuesOf(node.bounded ?? node.loose)) {

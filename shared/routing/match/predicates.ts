@@ -9,7 +9,7 @@ export type Pattern =
   | { readonly type: 'regex'; readonly regex: Regex }
   | { readonly type: 'present' }
   | { readonly type: 'absent' }
-  /** The version of an Api that also gets requests without a version. */
+  /** The version of an API that also receives requests without a version. */
   | { readonly type: 'default'; readonly text: string }
 
 export type Predicate = {
@@ -61,8 +61,7 @@ export function matchesAnyValue(pattern: Pattern, values: readonly string[]): bo
 }
 
 /**
- * Whether `wide` certainly matches every value that `narrow` matches. Returns false where only a proof about regular
- * expressions could tell.
+ * Whether `wide` certainly matches every value that `narrow` matches. Returns false if that would require analysing regular expressions.
  */
 export function coversPattern(wide: Pattern, narrow: Pattern): boolean {
   if (narrow.type === 'absent') return wide.type === 'absent' || wide.type === 'default'
@@ -123,8 +122,8 @@ function describePattern(pattern: Pattern): string {
 }
 
 /**
- * Compiles conditions on headers, query parameters or cookies. The last word of `field` tells which. Returns null if it
- * has reported issues.
+ * Compiles conditions on headers, query parameters or cookies. The last word of `field` selects which. Returns null if it has reported
+ * issues.
  */
 export function compilePredicates(
   specs: Readonly<Record<string, PatternSpec>> | undefined,

@@ -8,7 +8,7 @@ import { describeSplit } from '../split.ts'
 import type { CompiledStream } from '../streams.ts'
 import type { CompiledUpstream } from '../types.ts'
 
-/** Prints the whole table for golden files and people: hosts with their routes in order, then upstreams. */
+/** Prints the whole table for golden files and debugging: hosts with their routes in order, then upstreams. */
 export function printTable(table: RoutingTable): string {
   const lines = [`${table.routeCount} routes of ${table.definitionCount} definitions`]
   for (const [host, paths] of hostsOf(table.hosts)) {

@@ -4,13 +4,13 @@ import { isOdd, isUnusual, mostLenient } from './normal-path.ts'
 import { RouteEntry } from './route-entry.ts'
 import type { CompiledRoute } from '../types.ts'
 
-/** Statistics of a table's routes. They spare most requests a second lookup. */
+/** Statistics of a table's routes. They let most requests skip a second lookup. */
 export type ReadingCounts = {
   /** Routes that can refuse requests, even without Defaults. If nothing can, no route is stricter than another. */
   readonly guards: number
-  /** Routes whose own path can be read differently. With any, the path of every request can be. */
+  /** Routes whose own path can be interpreted differently. If there are any, so can the path of every request. */
   readonly unusual: number
-  /** Those of them that the index would not find under another spelling. Nearly always empty. */
+  /** The subset that the index would not find under another spelling. Nearly always empty. */
   readonly odd: readonly OddRoute[]
 }
 
@@ -25,7 +25,7 @@ type OddRoute = {
 
 export const NO_READINGS: ReadingCounts = { guards: 0, unusual: 0, odd: [] }
 
-/** Returns the statistics for the routes of an Api on these hosts. */
+/** Returns the statistics for the routes of an API on these hosts. */
 export function readingsOf(
   routes: readonly RouteEntry[],
   hosts: readonly HostPattern[],
@@ -61,7 +61,7 @@ function isGuardItself({ ownPlugins, traits }: CompiledRoute): boolean {
   return ownPlugins.merged !== null && canRefuse(ownPlugins.merged)
 }
 
-/** Updates the statistics of a table after an Api was replaced. */
+/** Updates the statistics of a table after an API was replaced. */
 export function replaceReadings(
   table: ReadingCounts,
   before: ReadingCounts,

@@ -18,7 +18,7 @@ export type RouteTraits = RouteSettings & {
   readonly headers: readonly Predicate[]
   readonly query: readonly Predicate[]
   readonly priority: number
-  /** The new prefix or address, for people. Null: the path stays. */
+  /** The new prefix or address, for display. Null if the path is unchanged. */
   readonly newAddress: string | null
 }
 
@@ -88,8 +88,8 @@ export class RouteEntry implements CompiledRoute, Literals {
   }
 
   /**
-   * The conditions beside the path as a text, independent of the order in which they were written. Narrower conditions
-   * sort first, so that both routes can be reached.
+   * The conditions other than the path, as a string, independent of the order in which they were written. Narrower conditions sort
+   * first, so that both routes can be reached.
    */
   get conditions(): string {
     // Cached: among a thousand routes with the same path, each is compared with most others.

@@ -68,7 +68,7 @@ export function acceptsRequest(route: RouteEntry, request: RequestView): boolean
   return true
 }
 
-/** Whether `first` already takes every request that could reach `later` on the same host. */
+/** Whether `first` already matches every request that could reach `later` on the same host. */
 export function takesAllOf(first: RouteEntry, later: RouteEntry): boolean {
   if (!takeSamePaths(first, later) || compareRoutes(first, later) >= 0) return false
   return (

@@ -12,14 +12,14 @@ import type { Place, Regex } from '../compile/regex.ts'
 import type { PathRewrite } from '../compile/rewrite.ts'
 import { decodedPart, partOfPath, rawPathValue } from '../compile/template.ts'
 
-/** What a route changes for its targets, beside a prefix of the path. */
+/** What a route rewrites for its targets, other than a path prefix. */
 export type AddressRewrite = {
-  /** Null: targets get the method of the client. */
+  /** Null: targets receive the client's method. */
   readonly method: string | null
-  /** Null: `rewritePath` of the route gives the path. */
+  /** Null: the route's `rewritePath` determines the path. */
   readonly to: NewAddress | null
   readonly query: QueryEdits
-  /** Longer paths are refused: the expression would hold the worker up. */
+  /** Longer paths are rejected, because the expression would block the worker. */
   readonly pathCharsMax: number
 }
 
@@ -30,7 +30,7 @@ type NewAddress = AddressTemplate & {
   readonly template: string
 }
 
-/** Path and query. Parts that nobody edited are as the client sent them. */
+/** Path and query. Unedited parts are as the client sent them. */
 export type Address = { readonly path: string; readonly query: string }
 
 /** Returns the value of a variable, percent-encoded. Null: there is none. */
@@ -60,7 +60,7 @@ export function rewriteAddress(
 
 const NO_PAIRS: readonly Pair[] = []
 
-/** Returns the path, and the parameters that the address has of its own. */
+/** Returns the path and the new address's own parameters. */
 function newAddress(
   { path: parts, parameters, regex, template }: NewAddress,
   path: string,
@@ -72,7 +72,7 @@ function newAddress(
   const groupOf = (group: number): string => partOfPath(path, places[group] ?? NOWHERE)
   const middle = fillPath(parts, (part) => {
     if (typeof part === 'number') return groupOf(part)
-    // In a path, these stay as the client sent them: an encoded slash is none.
+    // In a path, these stay as the client sent them: an encoded slash is not a separator.
     if (part.name === 'path') return rawPathValue(template, path, part.of) ?? ''
     return write(part) || null
   })
@@ -87,5 +87,5 @@ function newAddress(
   return { path: whole.startsWith('/') ? whole : `/${whole}`, first }
 }
 
-/** For a group without a part in the match. */
+/** For a group that did not participate in the match. */
 const NOWHERE: Place = [0, 0]

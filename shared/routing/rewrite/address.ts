@@ -11,7 +11,7 @@ export type Part = string | Variable | number
 /** Writes the value of a variable or group in percent-encoded form. Null: there is no value. */
 export type WritePart = (part: Variable | number) => string | null
 
-/** A query parameter with variables. `name` is decoded, and `start` is what stands before the value: `id=`. */
+/** A query parameter with variables. `name` is decoded, and `start` is the text before the value: `id=`. */
 export type Parameter = {
   readonly name: string
   readonly start: string
@@ -29,8 +29,8 @@ type Parsed<T> =
   | { readonly ok: false; readonly reason: string }
 
 /**
- * Parses an address, or returns what is wrong with it, in one sentence. `groupCount`: groups that it may name as `$1`.
- * Null: there is no regular expression.
+ * Parses an address, or returns what is wrong with it, in one sentence. `groupCount`: groups that it may reference as `$1`. Null:
+ * there is no regular expression.
  */
 export function parseAddress(text: string, groupCount: number | null): Parsed<AddressTemplate> {
   const parsed = parseValueTemplate(text)
@@ -63,7 +63,7 @@ export function parseParameter(name: string, template: string): Parsed<Parameter
   return { ok: true, value: { name, start: `${encoded(name)}=`, value } }
 }
 
-/** Fills in the values of a path. Null: one of them is missing, so the address would be another one. */
+/** Fills in the values of a path. Null if one is missing, because that would produce a different address. */
 export function fillPath(parts: readonly Part[], write: WritePart): string | null {
   let text = ''
   for (const part of parts) {
@@ -154,7 +154,7 @@ function parameterOf(pair: readonly Part[]): Parameter | null {
   return { name: parameterName(start), start, value }
 }
 
-/** Text in an address is percent-encoded already, but for what cannot be sent. */
+/** Text in an address is already percent-encoded, except for characters that cannot be sent. */
 function asPartOfAddress(part: Part): Part {
   return typeof part === 'string' ? asTargetText(part).replaceAll(STRAY_PERCENT, '%25') : part
 }

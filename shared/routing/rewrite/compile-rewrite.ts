@@ -34,7 +34,7 @@ export function compileRewrite(
   const { prefix, to, query, method } = spec.rewrite
   const paths = prefix === undefined ? KEEP_PATH : compilePrefix(spec, prefix, ofPath, report)
   if (paths === null) return null
-  // The expression of the route must say how long its match is, not only whether there is one.
+  // The route's expression must report the length of its match, not only whether it matches.
   const isMeasured = prefix !== undefined && spec.match === 'regex'
   if (to === undefined && query === undefined && method === undefined && !isMeasured) {
     return { ...paths, rewrite: null }

@@ -9,17 +9,17 @@ export type QueryEdits = {
   readonly default: readonly Parameter[]
 }
 
-/** A parameter as it stands in a query. Null: it is left out. */
+/** A parameter as it appears in a query. Null if it is omitted. */
 export type Pair = { readonly name: string; readonly text: string | null }
 
-/** Fills in the values of a parameter. It is left out if it has variables, and all of them are empty. */
+/** Fills in the values of a parameter. It is omitted if it has variables, and all of them are empty. */
 export function pairOf(parameter: Parameter, write: WritePart): Pair {
   return { name: parameter.name, text: fillParameter(parameter, write) }
 }
 
 /**
- * Edits a query in this order: removes parameters, puts `first` before the rest, replaces, sets, and adds what is missing. A
- * parameter that is set stands where the client's first one of the name stood. All others stay as the client sent them.
+ * Edits a query in this order: removes parameters, puts `first` before the rest, replaces, sets, and adds what is missing. A parameter
+ * that is set takes the position of the client's first one with that name. All others stay as the client sent them.
  */
 export function editQuery(
   query: string,

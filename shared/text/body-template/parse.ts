@@ -15,7 +15,7 @@ type Parsed =
   | { readonly ok: true; readonly template: BodyTemplate }
   | { readonly ok: false; readonly reason: string }
 
-/** Names that Tyk's templates have for our functions. */
+/** Tyk's names for our template functions. */
 const OTHER_NAMES: Readonly<Record<string, FunctionName>> = {
   jsonMarshal: 'json',
   toJson: 'json',
@@ -23,8 +23,8 @@ const OTHER_NAMES: Readonly<Record<string, FunctionName>> = {
 }
 
 /**
- * Parses a template in the syntax of Go's text/template, as Tyk has it, without `define` and `template`. On failure returns the reason
- * in one sentence.
+ * Parses a template in the syntax of Go's text/template, as Tyk uses it, without `define` and `template`. On failure returns the
+ * reason in one sentence.
  */
 export function parseBodyTemplate(text: string, format: OutputFormat): Parsed {
   try {
@@ -59,7 +59,7 @@ class Parser {
   #depth = 0
   /** Whether the output is between quotation marks here. */
   #isQuoted = false
-  /** Names of the variables that are known here. */
+  /** Names of the variables that are in scope here. */
   #known: readonly string[] = ['']
 
   constructor(text: string, format: OutputFormat) {
@@ -73,7 +73,7 @@ class Parser {
     return nodes
   }
 
-  /** Nodes up to the `else` or `end` of the block, which is read up to behind its word. */
+  /** Parses nodes up to and including the block's `else` or `end` keyword. */
   #block(): { readonly nodes: readonly TemplateNode[]; readonly end: BlockEnd } {
     if (++this.#depth > BODY_TEMPLATE_DEPTH_MAX)
       throw this.#fault(`nests blocks deeper than ${BODY_TEMPLATE_DEPTH_MAX}`)
@@ -144,7 +144,7 @@ class Parser {
     return { type: 'range', of, key, item, ...this.#branches(names) }
   }
 
-  /** The rest of a block, behind its pipeline. `names` are variables that only its first branch knows. */
+  /** The rest of a block, after its pipeline. `names` are variables that are in scope only in its first branch. */
   #branches(names: readonly string[]): {
     readonly body: readonly TemplateNode[]
     readonly otherwise: readonly TemplateNode[]
@@ -175,7 +175,7 @@ class Parser {
     return { body, otherwise: rest.nodes }
   }
 
-  /** A branch may not open a string that others leave closed: values behind it could not be escaped rightly. */
+  /** A branch may not open a string that others leave closed: later values could not be escaped correctly. */
   #endBranch(wasQuoted: boolean): void {
     if (this.#isQuoted !== wasQuoted)
       throw this.#fault('has a block that opens or closes a quotation')
@@ -293,7 +293,7 @@ class Parser {
     return true
   }
 
-  /** Takes what the expression matches here, and the white space behind it. */
+  /** Consumes what the expression matches here, and the white space after it. */
   #take(expression: RegExp): RegExpExecArray | null {
     expression.lastIndex = this.#at
     const found = expression.exec(this.#text)

@@ -53,7 +53,7 @@ export type Expression =
       readonly values: readonly Expression[]
     }
 
-/** The functions with the lowest and highest number of values that they take. */
+/** The functions, with their minimum and maximum number of arguments. */
 export const FUNCTIONS = {
   and: [1, 16],
   or: [1, 16],

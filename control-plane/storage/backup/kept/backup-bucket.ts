@@ -5,15 +5,15 @@ import { openS3, type OpenedS3 } from '../s3-client.ts'
 import { readS3Address } from '../s3-address.ts'
 import type { BackupPlace } from './backup-place.ts'
 
-/** Every part but the last must have at least 5 MiB. 10,000 parts are the most. */
+/** Every part but the last must be at least 5 MiB. An upload has at most 10,000 parts. */
 const PART_BYTES = 16 * 1024 * 1024
-/** Longest time of one call, such as the upload of a part. */
+/** Timeout for one call, such as the upload of a part. */
 const CALL_MS_MAX = 120_000
 const ABORT_MS_MAX = 2_000
 
 /**
- * Backups in an S3 bucket. Endpoint, region and credentials come from the usual environment variables of AWS. Loads the
- * client with the first call. Throws INVALID_REQUEST for a bad address.
+ * Backups in an S3 bucket. Endpoint, region and credentials come from the standard AWS environment variables. Loads the client on the
+ * first call. Throws INVALID_REQUEST for a bad address.
  */
 export function backupBucket(text: string): BackupPlace {
   const address = readS3Address(text)
@@ -66,7 +66,7 @@ export function backupBucket(text: string): BackupPlace {
   }
 }
 
-/** Bounds one call, with its repetitions. */
+/** Time limit for one call, including retries. */
 function within(signal: AbortSignal): { readonly abortSignal: AbortSignal } {
   return { abortSignal: AbortSignal.any([signal, AbortSignal.timeout(CALL_MS_MAX)]) }
 }
@@ -110,7 +110,7 @@ class Upload {
     const { s3, client } = this.#connection
     const upload = { ...this.#object, UploadId: this.#id }
     const soon = { abortSignal: AbortSignal.timeout(ABORT_MS_MAX) }
-    // The error that led here is the one to report.
+    // The original error is the one to report.
     await client.send(new s3.AbortMultipartUploadCommand(upload), soon).catch(() => {})
   }
 

@@ -7,8 +7,8 @@ import { saveBackup } from '../save-backup.ts'
 import type { BackupPlace } from './backup-place.ts'
 
 /**
- * Backups in a folder. Creates it if necessary, readable by its owner only. A folder on the disk of the node's data
- * never takes the space that the node reserves there.
+ * Backups in a folder. Creates it if necessary, readable by its owner only. A folder on the disk of the node's data never uses the
+ * space that the node reserves there.
  */
 export function backupFolder(
   path: string,

@@ -1,7 +1,7 @@
-/** Whose backup it is. `node` null: that of the whole cluster. */
+/** The owner of a backup. A null `node` means the whole cluster. */
 export type BackupOwner = { readonly clusterId: string; readonly node: string | null }
 
-/** A backup that is kept. */
+/** A stored backup. */
 export type KeptBackup = { readonly name: string; readonly atMs: number; readonly revision: number }
 
 /** The name of a backup, such as `raftway-1a2b3c4d-n1-20261224T180000.000Z-42.backup`. */
@@ -10,7 +10,7 @@ export function backupName(owner: BackupOwner, atMs: number, revision: number): 
   return `${beginningOf(owner)}${time}-${revision}.backup`
 }
 
-/** Reads the name of a backup. Null for files of others, which must never be deleted. */
+/** Parses the name of a backup. Returns null for other owners' files, which must never be deleted. */
 export function readBackupName(owner: BackupOwner, name: string): KeptBackup | null {
   const beginning = beginningOf(owner)
   if (!name.startsWith(beginning)) return null

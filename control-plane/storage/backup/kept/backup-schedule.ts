@@ -9,7 +9,7 @@ import { backupName, readBackupName, type BackupOwner, type KeptBackup } from '.
 import type { BackupPlace } from './backup-place.ts'
 
 const CHECK_MS = 1_000
-/** A failed backup is tried again after this time, or earlier if backups are made more often. */
+/** A failed backup is retried after this time, or earlier if backups are made more often. */
 const RETRY_MS = 60_000
 
 export type BackupScheduleOptions = {
@@ -26,9 +26,9 @@ export type BackupScheduleOptions = {
 }
 
 /**
- * Makes backups regularly, and deletes the oldest after a good new one. The names in the place tell when the last one
- * was made, so a restart or a new leader continues the schedule. A node that does not follow its cluster makes none.
- * From then on the interval is measured by monotonic time, so a clock that jumps causes no backup.
+ * Creates backups on a schedule, and deletes the oldest after each successful one. The names at the destination show when the last one
+ * was created, so a restart or a new leader continues the schedule. After that, the interval is measured in monotonic time, so a clock
+ * jump does not trigger a backup. A node that is not following its cluster creates none.
  */
 export class BackupSchedule {
   readonly #options: BackupScheduleOptions
@@ -36,11 +36,11 @@ export class BackupSchedule {
   readonly #aborted = new AbortController()
   #running: Promise<void> = Promise.resolve()
   #isRunning = false
-  /** Own backups, oldest first. Null: unknown. */
+  /** This owner's backups, oldest first. Null if unknown. */
   #kept: readonly KeptBackup[] | null = null
   #failure: BackupReport['failure'] = null
   #failures = 0
-  /** Monotonic time before which nothing is tried. */
+  /** Monotonic time before which no attempt is made. */
   #retryAtMs = -Infinity
   /** Monotonic time of the last backup that this process has made, or seen a leader make. */
   #madeAtMs = -Infinity
@@ -72,7 +72,7 @@ export class BackupSchedule {
     return this.#running
   }
 
-  /** Resolves when no backup is being written. Gives up an unfinished one. */
+  /** Resolves when no backup is being written. Aborts an unfinished one. */
   async stop(): Promise<void> {
     this.#stop()
     this.#aborted.abort()
@@ -97,7 +97,7 @@ export class BackupSchedule {
     const { plane, clock } = this.#options
     if (this.#isRunning) return
     if (!this.#isInCharge) {
-      // Another leader may write until this node leads again.
+      // Another leader may write until this node is the leader again.
       this.#kept = null
       this.#failure = null
       this.#watchLeader()
@@ -111,7 +111,7 @@ export class BackupSchedule {
     })
   }
 
-  /** Notes when the leader makes a backup, so that this node can take over without relying on its wall clock. */
+  /** Records when the leader creates a backup, so that this node can take over without relying on its wall clock. */
   #watchLeader(): void {
     const { plane, clock } = this.#options
     const { members, leader } = plane.status()
@@ -121,7 +121,10 @@ export class BackupSchedule {
     this.#reported = name
   }
 
-  /** Continues the schedule of an earlier process or leader. The wall clock can only postpone what this one knows. */
+  /**
+   * Continues the schedule of an earlier process or leader. The wall clock can only postpone the time that this process has already
+   * determined.
+   */
   async #resume(): Promise<void> {
     const { clock, everyMs } = this.#options
     this.#kept = await this.#list()
@@ -167,8 +170,8 @@ export class BackupSchedule {
   }
 
   /**
-   * Deletes the oldest. Backups from the future are counted apart: they must not displace the others, and they are the
-   * good ones if this clock is behind. What cannot be deleted now is tried again after the next backup.
+   * Deletes the oldest backups. Backups dated in the future are counted separately: they must not displace the others, and they are
+   * the valid ones if this clock is behind. Failed deletions are retried after the next backup.
    */
   async #removeOld(): Promise<void> {
     const { place, keep, logger } = this.#options
@@ -184,7 +187,7 @@ export class BackupSchedule {
     }
   }
 
-  /** Own backups, oldest first. Deletes what a killed process left unfinished. */
+  /** This owner's backups, oldest first. Deletes unfinished files left by a killed process. */
   async #list(): Promise<readonly KeptBackup[]> {
     const { place } = this.#options
     const { signal } = this.#aborted

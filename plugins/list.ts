@@ -1,6 +1,12 @@
 import type { PluginManifest } from '../shared/plugins/manifest.ts'
 import { OWN_NAMES } from '../shared/plugins/own.ts'
 import { manifest as keyAuth } from './auth/key-auth/manifest.ts'
+import { manifest as validate } from './validate/manifest.ts'
+import { manifest as cors } from './cors/manifest.ts'
+import { manifest as botDeny } from './bot-deny/manifest.ts'
+import { manifest as mtls } from './auth/mtls/manifest.ts'
+import { manifest as brownout } from './brownout/manifest.ts'
+import { manifest as roles } from './roles/manifest.ts'
 import { manifest as reply } from './reply/manifest.ts'
 import { manifest as jwt } from './auth/jwt/manifest.ts'
 import { manifest as oidc } from './auth/oidc/manifest.ts'
@@ -21,11 +27,13 @@ export const PLUGINS = {
   cors: {
     declared: () => import('./cors/options.ts'),
     code: () => import('./cors/plugin.ts'),
+    manifest: cors,
     refuses: false,
   },
   brownout: {
     declared: () => import('./brownout/options.ts'),
     code: () => import('./brownout/plugin.ts'),
+    manifest: brownout,
   },
   'require-https': {
     declared: () => import('./require-https/options.ts'),
@@ -34,6 +42,7 @@ export const PLUGINS = {
   'bot-deny': {
     declared: () => import('./bot-deny/options.ts'),
     code: () => import('./bot-deny/plugin.ts'),
+    manifest: botDeny,
   },
   'ip-deny': {
     declared: () => import('./ip-deny/options.ts'),
@@ -78,6 +87,7 @@ export const PLUGINS = {
   mtls: {
     declared: () => import('./auth/mtls/options.ts'),
     code: () => import('./auth/mtls/plugin.ts'),
+    manifest: mtls,
     knowsCallers: true,
   },
   jwt: {
@@ -99,7 +109,11 @@ export const PLUGINS = {
     service: () => import('./auth/oidc/service.ts'),
     knowsCallers: true,
   },
-  roles: { declared: () => import('./roles/options.ts'), code: () => import('./roles/plugin.ts') },
+  roles: {
+    declared: () => import('./roles/options.ts'),
+    code: () => import('./roles/plugin.ts'),
+    manifest: roles,
+  },
   acl: { declared: () => import('./acl/options.ts'), code: () => import('./acl/plugin.ts') },
   usage: {
     declared: () => import('./limits/usage/options.ts'),
@@ -125,6 +139,7 @@ export const PLUGINS = {
   validate: {
     declared: () => import('./validate/options.ts'),
     code: () => import('./validate/plugin.ts'),
+    manifest: validate,
   },
   'mcp-tools': {
     declared: () => import('./mcp/tools/options.ts'),

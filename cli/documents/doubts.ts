@@ -1,7 +1,7 @@
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
 import type { Issue } from '../../shared/errors.ts'
 import { certificateWarnings } from '../../shared/definitions/certificate-checks.ts'
-import { documentIssues } from '../../shared/definitions/openapi.ts'
+import { documentIssues } from '../../shared/definitions/document-issues.ts'
 import { documentsIn } from '../../shared/openapi/documents.ts'
 import { withPart } from '../../shared/openapi/foreign-documents.ts'
 

@@ -41,3 +41,6 @@ export const declaration = declarePlugin({
   },
   options: deprecationSchema,
 })
+
+/** The options of the plugin. */
+export type DeprecationOptions = z.infer<typeof deprecationSchema>

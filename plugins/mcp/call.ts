@@ -1,8 +1,4 @@
-import {
-  isRepeatableMethod,
-  operationOfHeaders,
-  type McpOperation,
-} from '../../shared/routing/mcp.ts'
+import { isRepeatableMethod, operationOfHeaders, type McpOperation } from './operation.ts'
 import {
   errorReply,
   RequestState,

@@ -1,6 +1,7 @@
 import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+import { explainMcp } from './explain.ts'
 
-/** The record field and the metrics of calls to MCP servers. */
+/** The record field, metrics and explanation of calls to MCP servers. */
 export const manifest = {
   fields: {
     operation: {
@@ -28,5 +29,8 @@ export const manifest = {
       help: 'From the head of an MCP call to the end of its response, by method and tool.',
       labels: { route: 'route', method: 'text', tool: 'text' },
     },
+  },
+  definition: {
+    explain: explainMcp,
   },
 } as const satisfies PluginManifest

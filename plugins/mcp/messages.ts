@@ -1,4 +1,4 @@
-import type { McpOperation } from '../../shared/routing/mcp.ts'
+import type { McpOperation } from './operation.ts'
 import type { Reply } from '../../gateway/plugin.ts'
 
 /** Returns a header by its lower-case name. */

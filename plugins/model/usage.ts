@@ -1,4 +1,4 @@
-import { sizeOfJson } from '../../shared/json-schema/json-size.ts'
+import { sizeOfJson } from '../../shared/text/json-size.ts'
 import { memberOf, parseJson } from './json-members.ts'
 import type { Price } from './options.ts'
 

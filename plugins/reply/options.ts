@@ -1,6 +1,6 @@
 import { z } from 'zod'
 import { headerNameSchema } from '../../shared/definitions/key-source.ts'
-import { openApiSchema } from '../../shared/definitions/openapi.ts'
+import { readOpenApi } from '../../shared/openapi/document.ts'
 import { openTemplateSchema } from '../../shared/text/value-template-schema.ts'
 import { isEditable } from '../../shared/http1/gateway-fields.ts'
 import { EDITED_HEADERS_MAX } from '../../shared/limits.ts'
@@ -49,7 +49,8 @@ const replySchema = z
           '`https://new.example{{request.uri}}` keeps path and query, with the changes of `rewrite`. {{request.origin}} is the ' +
           'scheme and host that the client called.',
       ),
-    openapi: openApiSchema
+    openapi: z
+      .string()
       .optional()
       .describe(
         'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. The gateway responds with its examples, as a mock of ' +
@@ -100,6 +101,11 @@ export const declaration = declarePlugin({
   },
   codes: ['INTERNAL', 'METHOD_NOT_ALLOWED', 'NOT_FOUND'],
   options: replySchema,
+  createDocumentCheck: () =>
+    function* ({ value }) {
+      const read = typeof value === 'string' ? yield* readOpenApi(value) : null
+      return read?.ok === false ? read.issues : []
+    },
 })
 
 export type ReplyOptions = z.infer<typeof replySchema>

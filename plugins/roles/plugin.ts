@@ -1,6 +1,6 @@
 import type { declaration, RolesOptions } from './options.ts'
 import { errorReply, type Check, type CompilePlugin } from '../../gateway/plugin.ts'
-import { roleGroupsOf } from '../../shared/routing/compile/merge-roles.ts'
+import { roleGroupsOf } from './manifest.ts'
 
 const NOT_THE_ROLES = errorReply('ACCESS_DENIED.roles')
 

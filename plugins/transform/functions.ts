@@ -1,4 +1,4 @@
-import type { FunctionName } from '../../shared/text/body-template/syntax.ts'
+import type { FunctionName } from './template/syntax.ts'
 import { entriesOf, fieldOf, isObject, isTrue, RawText, sizeOf, textOf } from './values.ts'
 import { jsonOf, xmlOf } from './write-data.ts'
 

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
+import { parseBodyTemplate } from './template/parse.ts'
 import { bodyOptions } from '../../shared/plugins/body-options.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { CONTENT_TYPE_DEFAULT, outputFormat } from './output-format.ts'

@@ -1,4 +1,4 @@
-import type { OutputFormat } from '../../shared/text/body-template/syntax.ts'
+import type { OutputFormat } from './template/syntax.ts'
 
 /** The default content type of a body. */
 export const CONTENT_TYPE_DEFAULT = 'application/json'

@@ -13,7 +13,7 @@ import {
   type Value,
   type WholeBody,
 } from '../../gateway/plugin.ts'
-import { parseBodyTemplate } from '../../shared/text/body-template/parse.ts'
+import { parseBodyTemplate } from './template/parse.ts'
 import { renderBodyTemplate } from './render.ts'
 import type { Variable } from '../../shared/text/value-template.ts'
 import { codingOf, isKnownCoding, unpacked } from '../../shared/plugins/unpack.ts'

@@ -1,11 +1,6 @@
 import { escaped } from '../../shared/text/error-template.ts'
 import type { Variable } from '../../shared/text/value-template.ts'
-import type {
-  BodyTemplate,
-  Expression,
-  OutputFormat,
-  TemplateNode,
-} from '../../shared/text/body-template/syntax.ts'
+import type { BodyTemplate, Expression, OutputFormat, TemplateNode } from './template/syntax.ts'
 import { callFunction, XML_COST } from './functions.ts'
 import {
   entriesOf,

@@ -1,10 +1,15 @@
 import { z } from 'zod'
-import { jsonSchemaSchema, openApiSchema } from '../../shared/definitions/openapi.ts'
+import { isObject, type Members } from '../../shared/openapi/json.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
+import { createDocumentCheck } from './document-check.ts'
+import { requestDocument } from './openapi/request-document.ts'
+
+const jsonSchemaSchema = z.custom<Members>(isObject, 'must be a JSON Schema: an object')
 
 const validateSchema = z
   .strictObject({
-    openapi: openApiSchema
+    openapi: z
+      .string()
       .optional()
       .describe(
         'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. Requests must be as it describes them. For the ' +
@@ -53,6 +58,8 @@ export const declaration = declarePlugin({
   },
   codes: ['REQUEST_INVALID', 'UNSUPPORTED_MEDIA_TYPE'],
   options: validateSchema,
+  createDocumentCheck,
+  shrinkDocument: requestDocument,
 })
 
 export type ValidateOptions = z.infer<typeof validateSchema>

@@ -11,9 +11,9 @@ import {
   type RequestContext,
 } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { NeedsDeadline, Run, TooMuchToCheck } from '../../shared/json-schema/run.ts'
+import { NeedsDeadline, Run, TooMuchToCheck } from './json-schema/run.ts'
 import { parseMediaType } from '../../shared/openapi/media-types.ts'
-import type { BodyMedia } from '../../shared/openapi/request-body.ts'
+import type { BodyMedia } from './openapi/request-body.ts'
 import { VALIDATED_BYTES_MAX, bodyReaderFor, type BodyReader } from './body-reader.ts'
 import { withDeadline } from './deadline.ts'
 import { invalidReply } from './invalid-reply.ts'

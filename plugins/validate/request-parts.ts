@@ -1,5 +1,5 @@
 import type { RequestContext } from '../../gateway/plugin.ts'
-import type { RequestParts } from '../../shared/openapi/parameters.ts'
+import type { RequestParts } from './openapi/parameters.ts'
 import { splitForm } from './form-values.ts'
 
 /** Returns the parts of a request as its target gets them: without what earlier plugins have removed. */

@@ -1,14 +1,14 @@
 import { Preparation, type RequestContext } from '../../gateway/plugin.ts'
 import type { Issue } from '../../shared/errors.ts'
-import { compileSchemas } from '../../shared/json-schema/evaluation.ts'
-import { jsonSchema, type SchemaNode } from '../../shared/json-schema/schema.ts'
+import { compileSchemas } from './json-schema/evaluation.ts'
+import { jsonSchema, type SchemaNode } from './json-schema/schema.ts'
 import {
   memberNames,
   propertyOf,
   typesOf,
   valueOfTexts,
   type Texts,
-} from '../../shared/json-schema/text-values.ts'
+} from './json-schema/text-values.ts'
 import { readOpenApi, type OpenApi, type Operation } from '../../shared/openapi/document.ts'
 import {
   findOperation,
@@ -16,10 +16,10 @@ import {
   type FoundOperation,
 } from '../../shared/openapi/find-operation.ts'
 import { closestRange, isJsonType } from '../../shared/openapi/media-types.ts'
-import { RulesOfDocument } from '../../shared/openapi/operation-rules.ts'
-import { decodeText } from '../../shared/openapi/parameter-styles.ts'
-import type { Parameter } from '../../shared/openapi/parameters.ts'
-import type { BodyMedia } from '../../shared/openapi/request-body.ts'
+import { RulesOfDocument } from './openapi/operation-rules.ts'
+import { decodeText } from './openapi/parameter-styles.ts'
+import type { Parameter } from './openapi/parameters.ts'
+import type { BodyMedia } from './openapi/request-body.ts'
 import { isOdd, mostLenient } from '../../shared/routing/match/normal-path.ts'
 import type { ValidateOptions } from './options.ts'
 

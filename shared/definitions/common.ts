@@ -7,6 +7,7 @@ import {
   NAME_CHARS_MAX,
   ROLE_CHARS_MAX,
   TIMEOUT_MS_MAX,
+  URL_CHARS_MAX,
 } from '../limits.ts'
 
 /** Methods of one route. @limit Routing */
@@ -84,3 +85,19 @@ export const networksSchema = z
   )
   .min(1)
   .max(NETWORKS_PER_LIST_MAX)
+
+/** A reference to a Secret. */
+export const secretNameSchema = z.strictObject({ secret: nameSchema.describe('Name of a Secret.') })
+
+/** The URL of a server that gateways call. */
+export const remoteUrlSchema = z
+  .string()
+  .max(URL_CHARS_MAX)
+  .refine(isRemoteUrl, 'must be an http or https URL without credentials and fragment')
+
+function isRemoteUrl(text: string): boolean {
+  if (!URL.canParse(text)) return false
+  const { protocol, username, password, hash } = new URL(text)
+  const isHttp = protocol === 'https:' || protocol === 'http:'
+  return isHttp && username === '' && password === '' && hash === ''
+}

@@ -16,7 +16,7 @@ import {
   type KindSpec,
 } from './kinds.ts'
 import { SPEC_SCHEMAS } from './spec-schemas.ts'
-import { documentIssues } from './openapi.ts'
+import { documentIssues } from './document-issues.ts'
 import { withoutShortForms } from './short-forms.ts'
 import { rememberInput } from './text.ts'
 

@@ -1,8 +1,7 @@
 import { z } from 'zod'
 import { DESCRIPTION_CHARS_MAX, URL_CHARS_MAX } from '../limits.ts'
 import { EVENT_NAMES } from '../events.ts'
-import { secretNameSchema } from './token-checks.ts'
-import { nameSchema } from './common.ts'
+import { secretNameSchema, nameSchema } from './common.ts'
 
 /** APIs that one Webhook can select. @limit Definitions */
 const WEBHOOK_APIS_MAX = 1_000

@@ -1,5 +1,5 @@
 import type { Issue } from '../errors.ts'
-import { sizeOfJson } from '../json-schema/json-size.ts'
+import { sizeOfJson } from '../text/json-size.ts'
 import { ISSUES_MAX, PATH_CHARS_MAX } from '../limits.ts'
 import { BadJson, parseJsonInSteps } from '../text/json-in-steps.ts'
 import { isObject, memberOf, resolvePointer, type Members } from './json.ts'

@@ -1,3 +1,4 @@
+import { RULES } from '../plugins/manifests.ts'
 import { memberOf } from './json.ts'
 
 /** An OpenAPI document or a JSON Schema in the options of a plugin. */
@@ -8,9 +9,6 @@ type GivenDocument = {
   /** It is a JSON Schema, and the definition needs its value. Otherwise the definition needs the text, as JSON. */
   readonly isSchema: boolean
 }
-
-/** Options of `validate` that hold a JSON Schema. */
-const SCHEMAS = ['body', 'query', 'headers']
 
 /** Finds the OpenAPI documents (the option `openapi` of any plugin) and JSON Schemas in the `spec` of a definition. */
 export function documentsIn(
@@ -26,7 +24,7 @@ type Part = { readonly value: unknown; readonly path: readonly string[] }
 
 function documentsOf({ value, path }: Part): readonly GivenDocument[] {
   const plugin = path.at(-1) ?? ''
-  return ['openapi', ...(plugin === 'validate' ? SCHEMAS : [])].flatMap((name) => {
+  return ['openapi', ...(RULES.get(plugin)?.schemaOptions ?? [])].flatMap((name) => {
     const given = memberOf(value, name)
     const isSchema = name !== 'openapi'
     return given === undefined ? [] : [{ path: [...path, name], plugin, value: given, isSchema }]

@@ -3,7 +3,7 @@ import { describeError, type Issue } from '../errors.ts'
 import { BODY_DEPTH_MAX, DEFINITION_BYTES_MAX } from '../limits.ts'
 import { documentsIn } from './documents.ts'
 import { memberOf } from './json.ts'
-import { requestDocument } from './request-document.ts'
+import { declarationOf } from '../plugins/declared.ts'
 import { foreignDocumentsIn, withPart } from './foreign-documents.ts'
 import { withoutSource, yamlFaults } from '../text/yaml-message.ts'
 
@@ -31,22 +31,24 @@ export function withJsonDocuments(definition: unknown): {
   return { ...withSmallerDocuments(value), issues }
 }
 
-/** Strips the documents of `validate` if the definition is too large. Other plugins need theirs whole. */
+/** Lets plugins shrink their documents if the definition is too large. */
 function withSmallerDocuments(definition: unknown): {
   readonly value: unknown
   readonly notes: readonly Issue[]
 } {
   const documents = documentsIn(memberOf(definition, 'spec')).flatMap(
-    ({ plugin, path, value: text, isSchema }) =>
-      plugin === 'validate' && !isSchema && typeof text === 'string' ? [{ path, text }] : [],
+    ({ plugin, path, value: text, isSchema }) => {
+      const shrink = declarationOf(plugin)?.shrinkDocument
+      return shrink && !isSchema && typeof text === 'string' ? [{ path, text, shrink }] : []
+    },
   )
   let value = definition
   const notes: Issue[] = []
   if (documents.length === 0 || JSON.stringify(value).length <= DEFINITION_BYTES_MAX)
     return { value, notes }
-  for (const { path, text } of documents) {
+  for (const { path, text, shrink } of documents) {
     try {
-      const smaller = requestDocument(text)
+      const smaller = shrink(text)
       value = withPart(value, path, smaller)
       const [from, to] = [text, smaller].map(({ length }) => Math.ceil(length / 1_024))
       const message = `reduced from ${from} KiB to ${to} KiB by removing what validation does not need: descriptions, examples, responses, x- fields and unused components`

@@ -1,5 +1,5 @@
 import type { z } from 'zod'
-import type { ErrorCode } from '../errors.ts'
+import type { ErrorCode, Issue } from '../errors.ts'
 import type { Feature } from '../features.ts'
 
 /** Describes a plugin to nodes, the schema command and the reference pages. */
@@ -18,7 +18,17 @@ export type PluginDeclaration<Options extends z.ZodType = z.ZodType> = {
    * with the code.
    */
   readonly codes?: readonly ErrorCode[]
+  /** Creates the check for the option `openapi` and the manifest's `schemaOptions`. Called once per definition. */
+  readonly createDocumentCheck?: () => DocumentCheck
+  /** Removes what the plugin does not need from the JSON text of `openapi`. Called if the definition is too large. May throw. */
+  readonly shrinkDocument?: (text: string) => string
 }
+
+/** Returns the issues of one document, and adds tolerated flaws to `notes`. Yields often, so that a node stays responsive. */
+export type DocumentCheck = (
+  document: { readonly value: unknown; readonly isSchema: boolean },
+  notes: Issue[],
+) => Generator<undefined, readonly Issue[]>
 
 /** Declares a plugin. `options.ts` in its folder exports the result as `declaration`. */
 export function declarePlugin<Options extends z.ZodType>(

@@ -28,6 +28,32 @@ export type DefinitionRules = {
   readonly countsTokens?: true
   /** The error message if Defaults must not contain the plugin. */
   readonly notInDefaults?: string
+  /** The regular expressions in the options. RE2 must accept them. */
+  readonly regexes?: (
+    options: never,
+  ) => readonly { readonly path: string; readonly regex: string }[]
+  /** The options that contain a JSON Schema. They may be written as YAML or JSON text. */
+  readonly schemaOptions?: readonly string[]
+  /** Merges options with those inherited from Defaults or the Api. Default, or if it returns `own`: they replace them. */
+  readonly merge?: (inherited: never, own: never) => unknown
+  /** Options with a path that browsers return to. It must match a route of the same Api whose options are compatible. */
+  readonly returnPaths?: {
+    readonly options: readonly string[]
+    readonly areCompatible: (a: never, b: never) => boolean
+  }
+  /**
+   * The response that the plugin sends to every client at a time, or at all times if `atMs` is undefined. Null: requests may pass.
+   */
+  readonly fixedResponse?: (options: never, atMs?: number) => { readonly status?: number } | null
+  /** Fields to add to the output of `raftway explain`. Also called for routes without the plugin, with undefined options. */
+  readonly explain?: (options: never, request: RequestToExplain) => object | null
+}
+
+/** A request that matched a route in `raftway explain`. */
+export type RequestToExplain = {
+  readonly header: (name: string) => string | undefined
+  /** The plugins that the route's upstreams select for their protocol. */
+  readonly upstreamPlugins: readonly string[]
 }
 
 /** A Secret in the options of a plugin. */

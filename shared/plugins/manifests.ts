@@ -65,6 +65,11 @@ export function withRules(
   })
 }
 
+/** Returns the options of a plugin in a set. Undefined: the set does not contain it. */
+export function optionsOf(plugins: object | null | undefined, name: string): unknown {
+  return (plugins as Readonly<Record<string, unknown>> | null | undefined)?.[name]
+}
+
 /** An entry of a manifest. */
 export type Declared<Section extends Sections> = {
   readonly plugin: string

@@ -1,5 +1,5 @@
 import { isUtf8 } from 'node:buffer'
-import { sizeOfJson, type JsonSize } from '../json-schema/json-size.ts'
+import { sizeOfJson, type JsonSize } from './json-size.ts'
 import { setOwn } from './canonical-json.ts'
 
 /** Nesting depth of a JSON body. @limit Request validation */

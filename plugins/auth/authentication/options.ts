@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { headerNameSchema } from '../../../shared/definitions/key-source.ts'
 import { nameSchema } from '../../../shared/definitions/common.ts'
 import { LIMIT_MAX, LIMIT_WINDOW_MS_MAX } from '../../../shared/limits.ts'
-import { claimPathSchema } from '../../../shared/definitions/token-checks.ts'
+import { claimPathSchema } from '../tokens/options.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 const fieldsSchema = z.strictObject({

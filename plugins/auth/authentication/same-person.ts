@@ -1,5 +1,6 @@
 import { errorReply, type Identity, type Reply } from '../../../gateway/plugin.ts'
-import { verifiedClaimAt, type Claims } from '../../../shared/callers/claims.ts'
+import type { Claims } from '../../../shared/callers/claims.ts'
+import { verifiedClaimAt } from '../tokens/claim-values.ts'
 
 const OTHER_CONSUMER = errorReply('CREDENTIALS_INVALID.several')
 const NO_CONSUMER = errorReply('CREDENTIALS_INVALID.consumer-and-none')

@@ -1,6 +1,10 @@
 import { createPublicKey } from 'node:crypto'
 import { z } from 'zod'
-import { nameSchema } from '../../../shared/definitions/common.ts'
+import {
+  nameSchema,
+  remoteUrlSchema,
+  secretNameSchema,
+} from '../../../shared/definitions/common.ts'
 import { CERTIFICATE_CHARS_MAX, TOKEN_KEYS_MAX, URL_CHARS_MAX } from '../../../shared/limits.ts'
 import {
   audiencesSchema,
@@ -9,12 +13,10 @@ import {
   remoteCaSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
-  remoteUrlSchema,
-  secretNameSchema,
   skewSchema,
   tokenPlaces,
   tokenPurpose,
-} from '../../../shared/definitions/token-checks.ts'
+} from '../tokens/options.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 const KEY_ID_CHARS_MAX = 512

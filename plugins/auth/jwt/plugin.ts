@@ -8,7 +8,8 @@ import {
   type RequestContext,
 } from '../../../gateway/plugin.ts'
 import { TOKEN_REPLIES, tokenPlaces } from '../tokens/bearer.ts'
-import { secondsOf, type Claims } from '../../../shared/callers/claims.ts'
+import type { Claims } from '../../../shared/callers/claims.ts'
+import { secondsOf } from '../tokens/claim-values.ts'
 import { KnownTokens, tokenHash } from '../tokens/known-tokens.ts'
 import { identifier, type TokenParts } from '../tokens/token-identity.ts'
 import { isAccessToken, mayPresent } from '../tokens/token-purpose.ts'

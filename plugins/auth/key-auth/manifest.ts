@@ -1,6 +1,7 @@
 import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
+import type { KeyAuthOptions } from './options.ts'
 
-/** The metrics of the plugin `key-auth`. */
+/** The metrics and definition rules of the plugin `key-auth`. */
 export const manifest = {
   metrics: {
     keysAdopted: {
@@ -13,5 +14,9 @@ export const manifest = {
       name: 'adoptions_failed_total',
       help: 'Requests refused because the old gateway, or the cluster, could not verify their key.',
     },
+  },
+  definition: {
+    regexes: ({ adopt }: KeyAuthOptions) =>
+      adopt?.pattern === undefined ? [] : [{ path: 'adopt.pattern', regex: adopt.pattern }],
   },
 } as const satisfies PluginManifest

@@ -6,12 +6,11 @@ import {
   issuersSchema,
   remoteSecondsSchema,
   remoteTimeoutSchema,
-  remoteUrlSchema,
-  secretNameSchema,
   skewSchema,
   tokenPlaces,
   tokenPurpose,
-} from '../../../shared/definitions/token-checks.ts'
+} from '../tokens/options.ts'
+import { remoteUrlSchema, secretNameSchema } from '../../../shared/definitions/common.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 /** Authenticates clients by a token that an authorization server validates (RFC 7662). */

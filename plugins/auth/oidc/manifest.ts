@@ -4,6 +4,15 @@ import type { PluginManifest } from '../../../shared/plugins/manifest.ts'
 /** The definition rules of the plugin `oidc`. */
 export const manifest = {
   definition: {
+    returnPaths: {
+      options: ['callbackPath', 'logoutPath'],
+      // Such routes can open each other's sessions, even if they use them differently.
+      areCompatible: (a: OidcOptions, b: OidcOptions) =>
+        a.issuer === b.issuer &&
+        a.clientId === b.clientId &&
+        a.cookie === b.cookie &&
+        a.sessionSecret.secret === b.sessionSecret.secret,
+    },
     secrets: ({ clientSecret, issuer, sessionSecret }: Partial<OidcOptions>) => [
       {
         path: 'clientSecret',

@@ -7,10 +7,9 @@ import {
   claimUse,
   remoteCaSchema,
   remoteTimeoutSchema,
-  remoteUrlSchema,
-  secretNameSchema,
   skewSchema,
-} from '../../../shared/definitions/token-checks.ts'
+} from '../tokens/options.ts'
+import { remoteUrlSchema, secretNameSchema } from '../../../shared/definitions/common.ts'
 import { declarePlugin } from '../../../shared/plugins/declare.ts'
 
 /** Longest lifetime of an `oidc` session. @limit Authentication */

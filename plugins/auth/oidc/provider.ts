@@ -8,7 +8,7 @@ import { describeError } from '../../../shared/errors.ts'
 import { isObject } from '../../../shared/openapi/json.ts'
 import type { OidcOptions } from './options.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
-import { secondsOf } from '../../../shared/callers/claims.ts'
+import { secondsOf } from '../tokens/claim-values.ts'
 import { remoteKeys } from '../tokens/jwks.ts'
 import {
   getJson,

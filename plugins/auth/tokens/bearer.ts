@@ -1,4 +1,4 @@
-import type { TokenPlaceOptions } from '../../../shared/definitions/token-checks.ts'
+import type { TokenPlaceOptions } from './options.ts'
 import { queryValues } from '../../../shared/routing/match/query-parameters.ts'
 import { cookieValue } from '../../../shared/text/cookies.ts'
 import { errorMessage, type ErrorMessage } from '../../../shared/traffic-messages.ts'

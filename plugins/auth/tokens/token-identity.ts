@@ -1,4 +1,4 @@
-import type { ClaimUseOptions } from '../../../shared/definitions/token-checks.ts'
+import type { ClaimUseOptions } from './options.ts'
 import {
   Identity,
   validityFor,
@@ -9,14 +9,8 @@ import {
   type Validity,
 } from '../../../gateway/plugin.ts'
 import { insufficientScope, TOKEN_REPLIES } from './bearer.ts'
-import {
-  claimAt,
-  fitsClaim,
-  KEY_OWNER,
-  verifiedClaimAt,
-  wordsOf,
-  type Claims,
-} from '../../../shared/callers/claims.ts'
+import { claimAt, KEY_OWNER, type Claims } from '../../../shared/callers/claims.ts'
+import { fitsClaim, verifiedClaimAt, wordsOf } from './claim-values.ts'
 
 /** The dependencies of plugins that authenticate by token. */
 export type TokenParts = Pick<

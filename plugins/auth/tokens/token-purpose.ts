@@ -1,4 +1,4 @@
-import type { TokenPurposeOptions } from '../../../shared/definitions/token-checks.ts'
+import type { TokenPurposeOptions } from './options.ts'
 import type { PluginServices, RequestContext } from '../../../gateway/plugin.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
 

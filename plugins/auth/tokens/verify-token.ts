@@ -1,5 +1,6 @@
 import { decodeJwt, decodeProtectedHeader, errors, jwtVerify, type JWTVerifyOptions } from 'jose'
-import { KEY_OWNER, secondsOf, type Claims } from '../../../shared/callers/claims.ts'
+import { KEY_OWNER, type Claims } from '../../../shared/callers/claims.ts'
+import { secondsOf } from './claim-values.ts'
 import { isKeyFor, type TokenKey } from './token-keys.ts'
 import type { FoundKeys, KeySource } from './token-sources.ts'
 

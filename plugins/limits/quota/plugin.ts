@@ -1,17 +1,14 @@
 import {
   errorReply,
-  holds,
-  mergedQuotas,
-  ownerOf,
   retryAfterLines,
   type Check,
   type CompilePlugin,
-  type MergedQuota,
   type PluginServices,
   type QuotaOwner,
   type Reply,
   type RequestContext,
 } from '../../../gateway/plugin.ts'
+import { holds, mergedQuotas, ownerOf, type MergedQuota } from '../merged-quotas.ts'
 import { isForCall, tokensOf } from '../../../shared/callers/model-counts.ts'
 import type { declaration, QuotaOptions } from './options.ts'
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'

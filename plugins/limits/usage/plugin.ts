@@ -1,11 +1,8 @@
 import type { declaration } from './options.ts'
 import {
   countByGroups,
-  holds,
   JSON_LINE,
   MergedLimits,
-  mergedQuotas,
-  ownerOf,
   PAGE_FULL,
   placeOf,
   StoreKey,
@@ -19,6 +16,7 @@ import {
   type RequestContext,
   type StoreCharge,
 } from '../../../gateway/plugin.ts'
+import { holds, mergedQuotas, ownerOf } from '../merged-quotas.ts'
 import type { Counted } from '../../../shared/definitions/consumers/counted.ts'
 import type { QuotaSpec } from '../../../shared/definitions/consumers/quota.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'

@@ -13,7 +13,7 @@ import {
 } from '../../../gateway/plugin.ts'
 import { asResponseTo, isEncoded, isPlainJson, readStrictly, type Header } from '../messages.ts'
 import { readLines } from '../../../shared/http1/read-lines.ts'
-import { toolMatcher } from '../../../shared/routing/mcp.ts'
+import { toolMatcher } from '../operation.ts'
 import { eventFilter } from './event-filter.ts'
 import { MCP_MESSAGE_BYTES_MAX, errorEventFor, tooLargeFor } from './large-results.ts'
 import type { declaration, McpToolsOptions } from './options.ts'

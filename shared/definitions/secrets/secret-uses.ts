@@ -1,7 +1,7 @@
 import type { Definition, DefinitionInput } from '../kinds.ts'
 import { destinationsOf } from '../sinks/destinations.ts'
 import type { NamedSecret } from '../../plugins/manifest.ts'
-import { RULES } from '../../plugins/manifests.ts'
+import { RULES, withRules } from '../../plugins/manifests.ts'
 
 // No schemas here, so that gateways can load this file.
 
@@ -41,6 +41,7 @@ export function secretUsesOf(definition: Definition | DefinitionInput): readonly
   }
   collectPlugins({ value: spec.plugins, path: 'spec.plugins' }, targetsOfApi(spec), uses)
   for (const [at, route] of spec.routes.entries()) {
+    if (route.plugins === undefined) continue
     const path = `spec.routes.${at}`
     const root = { value: route.plugins, path: `${path}.plugins` }
     collectPlugins(root, targetsOfRoute(route, path, spec), uses)
@@ -55,13 +56,16 @@ type RoutePart = ApiPart & { readonly split?: unknown }
 function targetsOfApi(spec: ApiPart & { readonly routes: readonly RoutePart[] }): SentTo[] {
   const isPlain = ({ plugins, split, upstream }: RoutePart): boolean =>
     plugins === undefined && split === undefined && upstream === undefined
-  return spec.plugins?.reply || !spec.routes.some(isPlain) ? [] : targetsOf(spec, 'spec')
+  return alwaysResponds(spec.plugins) || !spec.routes.some(isPlain) ? [] : targetsOf(spec, 'spec')
 }
 
 function targetsOfRoute(route: RoutePart, path: string, api: ApiPart): SentTo[] {
-  const reply = route.plugins?.reply ?? api.plugins?.reply
-  if (reply || route.split !== undefined) return []
+  if (alwaysResponds({ ...api.plugins, ...route.plugins }) || route.split !== undefined) return []
   return route.upstream === undefined ? targetsOf(api, 'spec') : targetsOf(route, path)
+}
+
+function alwaysResponds(plugins: object | undefined): boolean {
+  return withRules(plugins).some(({ rules, options }) => rules.fixedResponse?.(options))
 }
 
 function targetsOf({ upstream }: ApiPart, path: string): SentTo[] {

@@ -2,7 +2,7 @@ import { z } from 'zod'
 import { HOST_CHARS_MAX, URL_CHARS_MAX } from '../../limits.ts'
 import { RECORD_FIELDS } from '../../records/access-record.ts'
 import { headerNameSchema } from '../key-source.ts'
-import { remoteUrlSchema, secretNameSchema } from '../token-checks.ts'
+import { remoteUrlSchema, secretNameSchema } from '../common.ts'
 import { upstreamTlsSchema } from '../upstreams/upstream-tls.ts'
 
 const SINK_BROKERS_MAX = 100

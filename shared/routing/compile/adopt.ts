@@ -3,7 +3,7 @@ import { DEFAULTS_KEY } from '../../changes.ts'
 import { QUARANTINE_REASON_CHARS_MAX } from '../../limits.ts'
 import { adoptStreams, streamsUsing } from './apply-streams.ts'
 import { compileNamedUpstream, lastOfEach, missingUpstreams, unfitUpstreams } from './apply.ts'
-import { issuesOfLogins } from './check-logins.ts'
+import { issuesOfReturnPaths } from './return-paths.ts'
 import {
   compileDefaults,
   NO_DEFAULTS,
@@ -168,7 +168,7 @@ function* adoptOne(
     }
   }
   const { api, issues: own } = yield* compileApi(definition, apiOf(table, definition.name))
-  const issues = [...own, ...issuesOfLogins(api, table.defaults)]
+  const issues = [...own, ...issuesOfReturnPaths(api, table.defaults)]
   const missing = [...missingUpstreams(table, api), ...unfitUpstreams(table, api)]
   if (issues.length + missing.length === 0) {
     draft.replaceApi(definition.name, api)

@@ -9,7 +9,7 @@ import {
   type CompiledApi,
   type UpstreamDefinition,
 } from './compile-api.ts'
-import { issuesOfLogins } from './check-logins.ts'
+import { haveNewReturnPaths, issuesOfReturnPaths } from './return-paths.ts'
 import { compileDefaults, NO_DEFAULTS } from './compile-defaults.ts'
 import { compileUpstream } from './compile-upstream.ts'
 import { apiOf, TableDraft, upstreamAt, usersOf, type RoutingTable } from './draft.ts'
@@ -88,10 +88,11 @@ export function* applyInSteps(
     draft.replaceApi(definition.name, compiled.api)
     apis.push(compiled.api)
   }
-  for (const api of haveNewLogins(table, draft.table) ? valuesOf(draft.table.apis) : apis) {
+  const affectsAll = haveNewReturnPaths(table.defaults, draft.table.defaults)
+  for (const api of affectsAll ? valuesOf(draft.table.apis) : apis) {
     yield
     if (issues.length >= ISSUES_MAX) break
-    issues.push(...issuesOfLogins(api, draft.table.defaults))
+    issues.push(...issuesOfReturnPaths(api, draft.table.defaults))
   }
   for (const api of apis) {
     yield
@@ -117,11 +118,6 @@ function takeAway(
   else if (kind === 'Plan') draft.replacePlan(name, null)
   else if (kind === 'Defaults') draft.replaceDefaults(NO_DEFAULTS)
   else draft.replaceUpstream(key, null)
-}
-
-/** Whether the login settings in Defaults have changed. Only then can they make an unchanged API invalid. */
-function haveNewLogins({ defaults: before }: RoutingTable, { defaults }: RoutingTable): boolean {
-  return !sameJson(before.plugins?.oidc, defaults.plugins?.oidc)
 }
 
 /** The last change of each definition that matters for routing, by key. */

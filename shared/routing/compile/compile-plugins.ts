@@ -2,8 +2,7 @@ import type { ApiSpec, RouteSpec } from '../../definitions/api.ts'
 import { PLUGIN_NAMES } from '../../../plugins/list.ts'
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { suggest } from '../../text/suggest.ts'
-import { mergeHeaders } from './merge-headers.ts'
-import { mergeRoles } from './merge-roles.ts'
+import { optionsOf, withRules } from '../../plugins/manifests.ts'
 import { compileRegex } from './regex.ts'
 import type { OwnPlugins, Report } from '../types.ts'
 import { sameJson } from '../same-json.ts'
@@ -19,38 +18,12 @@ export function checkPlugins(plugins: RouteSpec['plugins'], report: Report): voi
     const hint = meant === null ? '' : `, did you mean "${meant}"?`
     report(`plugins.${name}`, `unknown plugin "${name}"${hint}`)
   }
-  checkPatterns(plugins, report)
-}
-
-/** A list whose items may be regular expressions. */
-type Patterns = readonly (string | { readonly regex: string })[] | undefined
-
-function checkPatterns(plugins: RouteSpec['plugins'], report: Report): void {
-  const { cors, mtls, 'bot-deny': botDeny, 'key-auth': keyAuth } = plugins ?? {}
-  if (cors) checkList(cors.origins, 'cors.origins', report)
-  if (botDeny) {
-    checkList(botDeny.deny, 'bot-deny.deny', report)
-    checkList(botDeny.allow, 'bot-deny.allow', report)
-  }
-  const pattern = keyAuth ? keyAuth.adopt?.pattern : undefined
-  const keys = pattern === undefined ? null : compileRegex(pattern)
-  if (keys?.ok === false) report('plugins.key-auth.adopt.pattern', keys.reason)
-  if (mtls) {
-    for (const [at, { value }] of (mtls.rules ?? []).entries()) {
-      if (typeof value !== 'string') checkRegex(value.regex, `mtls.rules.${at}.value`, report)
+  for (const { name, rules, options } of withRules(plugins)) {
+    for (const { path, regex } of rules.regexes?.(options) ?? []) {
+      const compiled = compileRegex(regex)
+      if (!compiled.ok) report(`plugins.${name}.${path}`, compiled.reason)
     }
   }
-}
-
-function checkList(patterns: Patterns, path: string, report: Report): void {
-  for (const [at, pattern] of (patterns ?? []).entries()) {
-    if (typeof pattern !== 'string') checkRegex(pattern.regex, `${path}.${at}`, report)
-  }
-}
-
-function checkRegex(regex: string, path: string, report: Report): void {
-  const compiled = compileRegex(regex)
-  if (!compiled.ok) report(`plugins.${path}.regex`, compiled.reason)
 }
 
 /** Returns an API's own plugin settings. Returns the previous object if they are unchanged, so that caches stay valid. */
@@ -77,21 +50,18 @@ export function ownPluginsOfRoute(
 
 /**
  * Merges the plugins of Defaults or an API with the overrides of an API or a route. The more specific level replaces an entry as a
- * whole; only `headers` and `roles` are merged. Null if none remain.
+ * whole; only plugins with the rule `merge` are merged. Null if none remain.
  */
 export function mergePlugins(
   below: PluginSet | null,
   own: PluginsOrOff | undefined,
 ): PluginSet | null {
   if (own === undefined) return below
-  const { headers, roles } = own
-  const both = {
-    ...(headers && { headers: mergeHeaders(below?.headers, headers) }),
-    ...(roles && { roles: mergeRoles(below?.roles, roles) }),
+  const all: Record<string, unknown> = { ...below, ...own }
+  for (const { name, rules, options } of withRules(own)) {
+    if (rules.merge) all[name] = rules.merge(optionsOf(below, name) as never, options)
   }
-  const merged = Object.entries({ ...below, ...own, ...both }).filter(
-    ([, options]) => options !== false,
-  )
+  const merged = Object.entries(all).filter(([, options]) => options !== false)
   // Disabled plugins are left out. The rest matches the schemas.
   return merged.length === 0 ? null : Object.fromEntries(merged)
 }

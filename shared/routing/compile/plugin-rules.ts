@@ -1,8 +1,9 @@
 import type { PluginSet, PluginsOrOff } from '../../plugins/schema.ts'
 import { isForModels } from '../../callers/model-counts.ts'
 import type { ApiSpec } from '../../definitions/api.ts'
-import type { Report } from '../types.ts'
-import { RULES, withRules } from '../../plugins/manifests.ts'
+import type { RequestToExplain } from '../../plugins/manifest.ts'
+import type { ExplainedResponse, Report } from '../types.ts'
+import { optionsOf, RULES, withRules } from '../../plugins/manifests.ts'
 
 /** The plugins that count tokens. */
 const METERING = [...RULES].filter(([, { countsTokens }]) => countsTokens).map(([name]) => name)
@@ -10,6 +11,32 @@ const METERING = [...RULES].filter(([, { countsTokens }]) => countsTokens).map((
 /** Whether a route with these plugins needs an upstream. */
 export function needsUpstream(plugins: PluginSet | null): boolean {
   return withRules(plugins).every(({ rules, options }) => rules.needsUpstream?.(options) ?? true)
+}
+
+/** Returns the response that a plugin sends to every client at a time. Null: the request may reach a target. */
+export function fixedResponseOf(
+  plugins: PluginSet | null,
+  atMs: number | undefined,
+): ExplainedResponse | null {
+  let response: ExplainedResponse | null = null
+  for (const [plugin, rules] of RULES) {
+    const options = optionsOf(plugins, plugin) as never
+    const fixed = options ? rules.fixedResponse?.(options, atMs) : null
+    if (!fixed) continue
+    // A refusal comes before the response of a plugin that replaces the upstream.
+    if (rules.needsUpstream?.(options) !== false) return { plugin, ...fixed }
+    response ??= { plugin, ...fixed }
+  }
+  return response
+}
+
+/** Returns the fields that plugins add to the explanation of a request. */
+export function explainedByPlugins(plugins: PluginSet | null, request: RequestToExplain): object {
+  const fields = {}
+  for (const [name, { explain }] of RULES) {
+    Object.assign(fields, explain?.(optionsOf(plugins, name) as never, request))
+  }
+  return fields
 }
 
 /** Lists the Upstreams that some plugins call. `at` is the path of the plugins. */

@@ -1,5 +1,6 @@
 import type { PluginsOrOff } from '../../plugins/schema.ts'
 import { PLUGIN_NAMES } from '../../../plugins/list.ts'
+import { optionsOf, RULES } from '../../plugins/manifests.ts'
 import type { CompiledDefaults } from '../compile/compile-defaults.ts'
 import type { CompiledRoute, ExplainedSetting, SettingSource } from '../types.ts'
 
@@ -26,21 +27,19 @@ function settingOf(plugin: string, layers: readonly Layer[]): readonly Explained
   const name = `plugins.${plugin}`
   let from: readonly SettingSource[] = []
   let isOff = false
+  let inherited: unknown
+  const merge = RULES.get(plugin)?.merge
   for (const { from: here, plugins } of layers) {
-    const given: Readonly<Record<string, unknown>> = plugins ?? {}
-    const options = given[plugin]
+    const options = optionsOf(plugins, plugin)
     if (options === undefined) continue
     // A plugin counts as disabled only if a lower level enables it.
     if (options === false && (from.length === 0 || isOff)) continue
-    from = options === false || isOff || !addsUp(plugin, options) ? [here] : [...from, here]
+    const isMerged =
+      options && inherited && merge && merge(inherited as never, options as never) !== options
+    from = isMerged ? [...from, here] : [here]
+    inherited = options
     isOff = options === false
   }
   if (from.length === 0) return []
   return [isOff ? { name, from, off: true } : { name, from }]
-}
-
-/** Whether the options are merged with those of Defaults and the API, as `mergePlugins` does. */
-function addsUp(plugin: string, options: unknown): boolean {
-  if (plugin === 'headers') return true
-  return plugin === 'roles' && (options as { readonly mode?: string }).mode !== 'override'
 }

@@ -6,8 +6,7 @@ import { upstreamAt, type RoutingTable } from '../compile/draft.ts'
 import { internalHost } from './hosts.ts'
 import { acceptsRest, walkOf, type Walk } from './match.ts'
 import { pluginsOf } from '../compile/compile-defaults.ts'
-import { explainMcp } from './explain-mcp.ts'
-import { explainResponse } from './explain-response.ts'
+import { explainedByPlugins, fixedResponseOf } from '../compile/plugin-rules.ts'
 import { explainSettings } from './explain-settings.ts'
 import { isStricter, otherRoutes } from './other-readings.ts'
 import { explainPattern, matchesAnyValue, matchesPattern } from './predicates.ts'
@@ -65,10 +64,9 @@ export function* explainInSteps(
   const stricter = stricterRoute(table, request, route)
   const called = upstreamAt(table, upstream)?.spec.api
   const plugins = pluginsOf(table.defaults, route)
-  const response = explainResponse(plugins, request.atMs)
+  const response = fixedResponseOf(plugins, request.atMs)
   const keys = route.traits.split?.branches.map(({ upstreamKey }) => upstreamKey) ?? [upstream]
-  const isMcp = keys.some((key) => upstreamAt(table, key)?.plugin === 'mcp')
-  const mcp = isMcp ? explainMcp(plugins, request) : null
+  const upstreamPlugins = keys.flatMap((key) => upstreamAt(table, key)?.plugin ?? [])
   const next =
     called === undefined || response !== null
       ? null
@@ -80,7 +78,7 @@ export function* explainInSteps(
       ...address,
       settings,
       ...(response && { response }),
-      ...(mcp && { mcp }),
+      ...explainedByPlugins(plugins, { header: (name) => request.header(name), upstreamPlugins }),
       ...(stricter && { stricter }),
       ...(next && { next }),
     },

@@ -15,7 +15,7 @@ import {
   isSecretSchema,
 } from '../../../../shared/definitions/secrets/secret.ts'
 import { SPEC_SCHEMAS } from '../../../../shared/definitions/spec-schemas.ts'
-import { secretNameSchema } from '../../../../shared/definitions/token-checks.ts'
+import { secretNameSchema } from '../../../../shared/definitions/common.ts'
 
 const SECRET_NAME = secretNameSchema.shape.secret
 

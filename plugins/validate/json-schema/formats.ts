@@ -1,0 +1,149 @@
+import { parseAddress } from '../../../shared/addresses/ip-address.ts'
+import type { Run } from './run.ts'
+
+/** Longer texts have none of the formats. The expressions below take linear time. */
+const TEXT_CHARS_MAX = 64 * 1024
+
+type TextFormat = { readonly words: string; readonly test: (text: string) => boolean }
+
+const HOST_LABEL = /^[a-z0-9]([a-z0-9-]{0,61}[a-z0-9])?$/i
+const URI_TEXT =
+  /^(?:[\w.~:/?[\]@!$&'()*+,;=-]|%[\da-f]{2})*(?:#(?:[\w.~:/?@!$&'()*+,;=-]|%[\da-f]{2})*)?$/i
+const SCHEME = /^[a-z][a-z0-9+.-]*:/i
+const LOCAL_PART = /^[\w!#$%&'*+/=?^`{|}~-]+(?:\.[\w!#$%&'*+/=?^`{|}~-]+)*$/
+
+const TEXTS: Readonly<Record<string, TextFormat>> = {
+  date: { words: 'a date such as 2030-01-31', test: isDate },
+  time: { words: 'a time such as 12:30:00Z', test: isTime },
+  'date-time': { words: 'a time such as 2030-01-31T12:30:00Z', test: isDateTime },
+  duration: { words: 'a duration such as P1DT12H', test: isDuration },
+  email: { words: 'an e-mail address', test: isEmail },
+  'idn-email': { words: 'an e-mail address', test: (text) => isEmail(inAscii(text)) },
+  hostname: { words: 'a host name', test: isHost },
+  'idn-hostname': { words: 'a host name', test: (text) => isHost(inAscii(text)) },
+  ipv4: {
+    words: 'an IPv4 address',
+    test: (text) => !text.includes(':') && parseAddress(text) !== null,
+  },
+  ipv6: {
+    words: 'an IPv6 address',
+    test: (text) => text.includes(':') && parseAddress(text) !== null,
+  },
+  uri: {
+    words: 'a URL such as https://example.com/a',
+    test: (text) => SCHEME.test(text) && URI_TEXT.test(text),
+  },
+  'uri-reference': { words: 'a URL or a part of one', test: (text) => URI_TEXT.test(text) },
+  iri: {
+    words: 'a URL such as https://example.com/a',
+    test: (text) => SCHEME.test(text) && URI_TEXT.test(inAscii(text)),
+  },
+  'iri-reference': {
+    words: 'a URL or a part of one',
+    test: (text) => URI_TEXT.test(inAscii(text)),
+  },
+  'uri-template': {
+    words: 'a URL template such as /a/{id}',
+    test: (text) => /^(?:[^\s"'<>\\^`{|}]|\{[^{}]+\})*$/.test(text),
+  },
+  uuid: {
+    words: 'a UUID',
+    test: (text) => /^[\da-f]{8}(?:-[\da-f]{4}){3}-[\da-f]{12}$/i.test(text),
+  },
+  'json-pointer': {
+    words: 'a JSON Pointer such as /a/0',
+    test: (text) => /^(?:\/(?:[^~/]|~[01])*)*$/.test(text),
+  },
+  'relative-json-pointer': {
+    words: 'a relative JSON Pointer such as 1/a',
+    test: (text) => /^(?:0|[1-9]\d*)(?:#|(?:\/(?:[^~/]|~[01])*)*)$/.test(text),
+  },
+  regex: { words: 'a regular expression', test: isExpression },
+}
+
+const INTEGER_BITS: ReadonlyMap<string, number> = new Map([
+  ['int32', 32],
+  ['int64', 64],
+])
+
+/** Whether a value has a format. An unknown format allows every value. */
+export function hasFormat(value: unknown, name: string, run: Run): boolean {
+  if (typeof value === 'number') {
+    const bits = INTEGER_BITS.get(name)
+    if (bits === undefined || (bits === 64 && value === 2 ** 63 && run.hasRoundedInt64)) return true
+    return Number.isInteger(value) && value >= -(2 ** (bits - 1)) && value < 2 ** (bits - 1)
+  }
+  if (typeof value !== 'string') return true
+  if (name === 'byte') {
+    run.spend(value.length >> 7)
+    return value.length % 4 === 0 && /^[A-Za-z0-9+/]*={0,2}$/.test(value)
+  }
+  if (!Object.hasOwn(TEXTS, name)) return true
+  run.spend(2 + (value.length >> 5))
+  return value.length <= TEXT_CHARS_MAX && TEXTS[name]?.test(value) === true
+}
+
+/** Describes a known format, after "must be". */
+export function formatWords(name: string): string {
+  if (name === 'byte') return 'in base64'
+  return TEXTS[name]?.words ?? `a whole number of ${INTEGER_BITS.get(name)} bits`
+}
+
+/** Replaces letters beyond ASCII by one within, for rules that know only ASCII. */
+function inAscii(text: string): string {
+  return text.replaceAll(/[^\0-\x7f]/g, 'a')
+}
+
+function isDate(text: string): boolean {
+  const [, year, month, day] = /^(\d{4})-(\d\d)-(\d\d)$/.exec(text)?.map(Number) ?? []
+  if (year === undefined || month === undefined || day === undefined) return false
+  const isLeap = year % 4 === 0 && (year % 100 !== 0 || year % 400 === 0)
+  const days = [31, isLeap ? 29 : 28, 31, 30, 31, 30, 31, 31, 30, 31, 30, 31][month - 1] ?? 0
+  return day >= 1 && day <= days
+}
+
+function isTime(text: string): boolean {
+  const match = /^(\d\d):(\d\d):(\d\d)(?:\.\d+)?(?:z|([+-])(\d\d):(\d\d))$/i.exec(text)
+  if (match === null) return false
+  const [hour = 0, minute = 0, second = 0, , zoneHour = 0, zoneMinute = 0] = match
+    .slice(1)
+    .map((part: string | undefined) => Number(part ?? 0))
+  if (hour > 23 || minute > 59 || second > 60 || zoneHour > 23 || zoneMinute > 59) return false
+  if (second < 60) return true
+  // A leap second ends a day in UTC.
+  const offset = (zoneHour * 60 + zoneMinute) * (match[4] === '-' ? -1 : 1)
+  return (hour * 60 + minute - offset + 2 * 1440) % 1440 === 1439
+}
+
+function isDateTime(text: string): boolean {
+  return /^t$/i.test(text[10] ?? '') && isDate(text.slice(0, 10)) && isTime(text.slice(11))
+}
+
+function isDuration(text: string): boolean {
+  if (/^P\d+W$/.test(text)) return true
+  return /^P(?=\d|T\d)(?:\d+Y)?(?:\d+M)?(?:\d+D)?(?:T(?=\d)(?:\d+H)?(?:\d+M)?(?:\d+S)?)?$/.test(
+    text,
+  )
+}
+
+function isEmail(text: string): boolean {
+  const at = text.lastIndexOf('@')
+  const local = text.slice(0, at)
+  const host = text.slice(at + 1)
+  if (at < 1 || at > 64) return false
+  const isLocal = LOCAL_PART.test(local) || /^"[^"\\\r\n]*"$/.test(local)
+  const literal = /^\[(?:IPv6:)?(.*)\]$/i.exec(host)?.[1]
+  return isLocal && (literal === undefined ? isHost(host) : parseAddress(literal) !== null)
+}
+
+function isHost(text: string): boolean {
+  return text.length <= 253 && text.split('.').every((label) => HOST_LABEL.test(label))
+}
+
+function isExpression(text: string): boolean {
+  try {
+    return new RegExp(text, 'u') instanceof RegExp
+  } catch {
+    return false
+  }
+}

@@ -1,0 +1,98 @@
+import type { Issue } from '../../../shared/errors.ts'
+import { ISSUES_MAX } from '../../../shared/limits.ts'
+import { isObject, type Members } from '../../../shared/openapi/json.ts'
+import { suggest } from '../../../shared/text/suggest.ts'
+import type { PatternSet } from './pattern.ts'
+import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './schema.ts'
+
+/** Schemas that the requests of one OpenAPI document use. @limit Request validation */
+const SCHEMAS_MAX = 50_000
+/** Schemas that check one and the same value, one within the other, counted for each way that leads to them. */
+const SCHEMA_FORMS_MAX = 10_000
+/** Schemas that check the same value one within the other. Each level needs the call stack. */
+const LEVELS_MAX = 200
+
+/** Finds the mistakes in a standalone JSON Schema, including misspelt keywords. Yields after each subschema. */
+export function* jsonSchemaIssues(
+  schema: Members,
+  patterns?: PatternSet,
+): Generator<undefined, readonly Issue[]> {
+  const message = 'is for the command line, which puts the text of the file here'
+  if (Object.keys(schema).join() === 'file') return [{ path: 'file', message }]
+  return yield* schemaIssues([jsonSchema(schema, patterns)], { findsMisspelt: true })
+}
+
+/**
+ * Finds the mistakes in schemas and in all schemas that they use. Also refuses schemas whose check never ends, or grows too
+ * much: `anyOf` of schemas that are `anyOf` themselves double the work with each level. Yields after each schema.
+ */
+export function* schemaIssues(
+  schemas: Iterable<SchemaNode>,
+  { findsMisspelt, notes = [] }: { readonly findsMisspelt: boolean; readonly notes?: Issue[] },
+): Generator<undefined, readonly Issue[]> {
+  const issues: Issue[] = []
+  const compiled: SchemaNode[] = []
+  for (const schema of reachableSchemas(schemas)) {
+    yield
+    if (issues.length >= ISSUES_MAX) return issues.slice(0, ISSUES_MAX)
+    issues.push(...schema.parse().issues)
+    if (notes.length < ISSUES_MAX) notes.push(...schema.parse().notes)
+    if (findsMisspelt) issues.push(...misspeltKeywords(schema))
+    compiled.push(schema)
+    if (compiled.length <= SCHEMAS_MAX) continue
+    issues.push({ path: '', message: `needs more than ${SCHEMAS_MAX} schemas (SCHEMAS_MAX)` })
+    return issues
+  }
+  // Only now, because the weight of a schema needs all schemas that it uses.
+  const weights = new Map<SchemaNode, number>()
+  for (const schema of compiled) {
+    yield
+    if (issues.length >= ISSUES_MAX) break
+    const weight = weightOf(schema, weights, 0)
+    if (weight === null)
+      issues.push({ path: schema.pathTo(), message: 'refers to itself without end' })
+    else if (weight > SCHEMA_FORMS_MAX) {
+      const bound = `${SCHEMA_FORMS_MAX} (SCHEMA_FORMS_MAX)`
+      issues.push({ path: schema.pathTo(), message: `checks a value in more than ${bound} ways` })
+      // Schemas around it would repeat the issue.
+      weights.set(schema, 1)
+    }
+  }
+  return issues.slice(0, ISSUES_MAX)
+}
+
+/** Other unknown keywords are permitted: programs add their own. */
+function misspeltKeywords(node: SchemaNode): readonly Issue[] {
+  return Object.keys(isObject(node.schema) ? node.schema : {}).flatMap((name) => {
+    const meant = KEYWORD_NAMES.has(name) ? null : suggest(name, KEYWORD_NAMES)
+    if (meant === null) return []
+    return { path: node.pathTo(name), message: `unknown keyword, did you mean "${meant}"?` }
+  })
+}
+
+/** A schema whose weight is being found. */
+const OPEN = -1
+
+/** Returns how many schemas check a value because of this one, at most. Null: without end. */
+function weightOf(
+  schema: SchemaNode,
+  weights: Map<SchemaNode, number>,
+  level: number,
+): number | null {
+  const known = weights.get(schema)
+  if (known !== undefined) return known === OPEN ? null : known
+  if (level > LEVELS_MAX) return SCHEMA_FORMS_MAX + 1
+  weights.set(schema, OPEN)
+  let weight: number | null = 1
+  for (const node of schema.parse().inPlace) {
+    const inner = weightOf(node, weights, level + 1)
+    if (inner === null) {
+      weight = null
+      break
+    }
+    weight += inner
+  }
+  // One issue is enough for a circle.
+  weights.set(schema, weight ?? 1)
+  return weight
+}

@@ -1,0 +1,110 @@
+import { isObject, memberOf } from '../../../shared/openapi/json.ts'
+import type { Run } from './run.ts'
+import type { SchemaNode } from './schema.ts'
+
+/** What a client wrote where everything is text: in a query, a header, a path or a form. */
+export type Texts = string | readonly Texts[] | ReadonlyMap<string, Texts>
+
+const NUMBER = /^-?\d+(\.\d+)?([eE][+-]?\d+)?$/
+
+/**
+ * Returns the value that a text stands for. `7` is a number if the schema wants one, and text otherwise. A text that fits
+ * none of the wanted types stays text, so that the schema refuses it.
+ */
+export function valueOfTexts(schema: SchemaNode | null, texts: Texts, run: Run): unknown {
+  run.spend(1)
+  if (typeof texts === 'string') return valueOfText(schema, texts, run)
+  if (texts instanceof Map) {
+    return Object.fromEntries(
+      [...texts].map(([name, text]: [string, Texts]) => {
+        return [name, valueOfTexts(propertyOf(schema, name), text, run)]
+      }),
+    )
+  }
+  const elements = partOf(schema, 'items')
+  return (texts as readonly Texts[]).map((text, at) =>
+    valueOfTexts(partOf(schema, 'prefixItems', String(at)) ?? elements, text, run),
+  )
+}
+
+function valueOfText(schema: SchemaNode | null, text: string, run: Run): unknown {
+  if (schema === null) return text
+  run.readNumbers(text)
+  const types = typesOf(schema)
+  const values: unknown[] = []
+  if ((types.has('integer') || types.has('number')) && NUMBER.test(text)) values.push(Number(text))
+  if (types.has('boolean') && (text === 'true' || text === 'false')) values.push(text === 'true')
+  if (types.has('null') && text === 'null') values.push(null)
+  if (values.length === 0) return text
+  if (types.has('string')) values.push(text)
+  const [first] = values
+  if (values.length === 1) return first
+  return values.find((value) => run.attempt(() => schema.check(value, run)) === null) ?? first
+}
+
+const TYPES = new WeakMap<SchemaNode, ReadonlySet<string>>()
+
+/** Returns the types that a schema, and those for the same value, permit. Empty: any. */
+export function typesOf(schema: SchemaNode): ReadonlySet<string> {
+  const known = TYPES.get(schema)
+  if (known !== undefined) return known
+  const types = new Set<string>()
+  for (const { schema: given } of sameValueSchemas(schema)) {
+    const { type, enum: values, const: value } = isObject(given) ? given : {}
+    for (const name of [type].flat()) if (typeof name === 'string') types.add(name)
+    if (type !== undefined) continue
+    // Without a type, the permitted values say it.
+    for (const each of Array.isArray(values) ? values : value === undefined ? [] : [value])
+      types.add(each === null ? 'null' : typeof each)
+    if (memberOf(given, 'properties') !== undefined) types.add('object')
+    if (memberOf(given, 'items') !== undefined) types.add('array')
+  }
+  TYPES.set(schema, types)
+  return types
+}
+
+/** Returns the schema for a member. Null: there is none. */
+export function propertyOf(schema: SchemaNode | null, name: string): SchemaNode | null {
+  return partOf(schema, 'properties', name) ?? partOf(schema, 'additionalProperties')
+}
+
+/** Returns the names of members that a schema mentions. */
+export function memberNames(schema: SchemaNode): ReadonlySet<string> {
+  const names = new Set<string>()
+  for (const { schema: given } of sameValueSchemas(schema)) {
+    const { properties, required } = isObject(given) ? given : {}
+    for (const name of Object.keys(isObject(properties) ? properties : {})) names.add(name)
+    for (const name of Array.isArray(required) ? required : []) names.add(String(name))
+  }
+  return names
+}
+
+/** Returns the first schema at a path within those that check the same value. Null: there is none. */
+export function partOf(
+  schema: SchemaNode | null,
+  keyword: string,
+  name?: string,
+): SchemaNode | null {
+  if (schema === null) return null
+  for (const each of sameValueSchemas(schema)) {
+    const part = each.partAt(keyword, name)
+    if (part !== null) return part
+  }
+  return null
+}
+
+/** Schemas that are asked for the type of a text. */
+const ASKED_MAX = 100
+const SAME_VALUE = new WeakMap<SchemaNode, ReadonlySet<SchemaNode>>()
+
+function sameValueSchemas(schema: SchemaNode): ReadonlySet<SchemaNode> {
+  const known = SAME_VALUE.get(schema)
+  if (known !== undefined) return known
+  const found = new Set([schema])
+  // The set grows while the loop runs.
+  for (const each of found) {
+    for (const node of each.parse().inPlace) if (found.size < ASKED_MAX) found.add(node)
+  }
+  SAME_VALUE.set(schema, found)
+  return found
+}

@@ -1,0 +1,8 @@
+import type { PluginManifest } from '../../shared/plugins/manifest.ts'
+
+/** The definition rules of the plugin `validate`. */
+export const manifest = {
+  definition: {
+    schemaOptions: ['body', 'query', 'headers'],
+  },
+} as const satisfies PluginManifest

@@ -1,0 +1,133 @@
+import type { Issue } from '../../../shared/errors.ts'
+import {
+  DIALECT_WORDS,
+  dialectOf,
+  DRAFT_2020,
+  OPENAPI_30,
+  type Dialect,
+} from '../json-schema/dialect.ts'
+import { PatternSet } from '../json-schema/pattern.ts'
+import { schemaIssues } from '../json-schema/schema-issues.ts'
+import { SCHEMA_ANCHORS_MAX, SchemaSet, type SchemaNode } from '../json-schema/schema.ts'
+import { ISSUES_MAX } from '../../../shared/limits.ts'
+import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
+import { isObject, memberOf } from '../../../shared/openapi/json.ts'
+import { parametersOf, type Parameter } from './parameters.ts'
+import { requestBodyOf, type RequestBodyRules } from './request-body.ts'
+
+const OPENAPI_MEDIA_TYPES_MAX = 500
+/** Parameters of one OpenAPI operation. @limit Request validation */
+const OPENAPI_PARAMETERS_MAX = 500
+/** Parameters and media types of all operations. Operations may share them, and each counts. */
+const OPENAPI_INPUTS_MAX = 50_000
+
+/** The requirements for requests to an operation. */
+export type OperationRules = {
+  readonly parameters: readonly Parameter[]
+  /** Null: no body. */
+  readonly body: RequestBodyRules | null
+}
+
+/** Compiles the rules of each operation on first use. */
+export class RulesOfDocument {
+  readonly #openApi: OpenApi
+  readonly #schemas: SchemaSet
+  readonly #rules = new Map<Operation, OperationRules>()
+
+  constructor(openApi: OpenApi, patterns = new PatternSet()) {
+    this.#openApi = openApi
+    const named = openApi.hasAnchors ? [memberOf(openApi.root, 'components')] : []
+    this.#schemas = new SchemaSet(openApi.root, named, {
+      dialect: dialectFor(openApi) ?? DRAFT_2020,
+      isOfRequests: true,
+      patterns,
+    })
+  }
+
+  get hasTooManyAnchors(): boolean {
+    return this.#schemas.hasTooManyAnchors
+  }
+
+  of(operation: Operation): OperationRules {
+    const known = this.#rules.get(operation)
+    if (known !== undefined) return known
+    const rules = {
+      parameters: parametersOf(this.#openApi, operation, this.#schemas),
+      body: requestBodyOf(this.#openApi, operation, this.#schemas),
+    }
+    this.#rules.set(operation, rules)
+    return rules
+  }
+}
+
+/**
+ * Finds errors in everything that a document specifies about requests. Yields periodically. `patterns` is shared by all documents that
+ * count towards one limit. Tolerated flaws are added to `notes`.
+ */
+export function* requestIssues(
+  openApi: OpenApi,
+  patterns: PatternSet,
+  notes: Issue[] = [],
+): Generator<undefined, readonly Issue[]> {
+  if (dialectFor(openApi) === null) return [{ path: 'jsonSchemaDialect', message: DIALECT_WORDS }]
+  const rules = new RulesOfDocument(openApi, patterns)
+  const issues: Issue[] = []
+  if (rules.hasTooManyAnchors) {
+    const bound = `${SCHEMA_ANCHORS_MAX} schemas with $id or an anchor (SCHEMA_ANCHORS_MAX)`
+    return [{ path: 'components', message: `has more than ${bound}` }]
+  }
+  const schemas: SchemaNode[] = []
+  let inputs = 0
+  for (const operation of openApi.operations) {
+    yield
+    const { parameters, mediaTypes } = countInputs(openApi, operation)
+    inputs += parameters + mediaTypes
+    if (parameters > OPENAPI_PARAMETERS_MAX) {
+      const bound = `${OPENAPI_PARAMETERS_MAX} parameters (OPENAPI_PARAMETERS_MAX)`
+      issues.push({ path: operation.place, message: `has more than ${bound}` })
+    }
+    if (mediaTypes > OPENAPI_MEDIA_TYPES_MAX) {
+      const bound = `${OPENAPI_MEDIA_TYPES_MAX} media types (OPENAPI_MEDIA_TYPES_MAX)`
+      issues.push({ path: `${operation.place}.requestBody`, message: `has more than ${bound}` })
+    }
+    if (inputs > OPENAPI_INPUTS_MAX) {
+      const bound = `${OPENAPI_INPUTS_MAX} parameters and media types (OPENAPI_INPUTS_MAX)`
+      issues.push({ path: 'paths', message: `have more than ${bound}, counted for each operation` })
+      break
+    }
+    if (issues.length === 0) schemas.push(...schemasOf(rules.of(operation)))
+  }
+  if (issues.length > 0) return issues.slice(0, ISSUES_MAX)
+  return yield* schemaIssues(schemas, { findsMisspelt: false, notes })
+}
+
+/** Counts the inputs as written, before any are compiled. */
+function countInputs(
+  { root }: OpenApi,
+  { item, value }: Operation,
+): {
+  readonly parameters: number
+  readonly mediaTypes: number
+} {
+  const lists = [item['parameters'], value['parameters']].filter(Array.isArray)
+  const content = memberOf(deref(root, value['requestBody']), 'content')
+  return {
+    parameters: lists.reduce((count, { length }) => count + length, 0),
+    mediaTypes: isObject(content) ? Object.keys(content).length : 0,
+  }
+}
+
+function schemasOf({ parameters, body }: OperationRules): readonly SchemaNode[] {
+  const media = [...(body?.media.values() ?? [])]
+  return [
+    ...parameters.map(({ schema }) => schema),
+    ...media.flatMap(({ schema, itemSchema }) => [schema, itemSchema]),
+  ].filter((schema) => schema !== null)
+}
+
+/** Null if the document specifies an unknown dialect. */
+function dialectFor({ root, version }: OpenApi): Dialect | null {
+  if (version === '3.0') return OPENAPI_30
+  const { jsonSchemaDialect: given } = root
+  return typeof given === 'string' ? dialectOf(given) : DRAFT_2020
+}

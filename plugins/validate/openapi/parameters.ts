@@ -1,0 +1,221 @@
+import type { Run } from '../json-schema/run.ts'
+import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
+import { typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
+import { deepTexts, stepsAfter } from './deep-object.ts'
+import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
+import { isObject, memberOf, type Members } from '../../../shared/openapi/json.ts'
+import {
+  decodeText,
+  readPathValue,
+  splitValue,
+  type Shape,
+  type Style,
+} from './parameter-styles.ts'
+
+/** The parts of a request that parameters are read from. Values are still percent-encoded. */
+export type RequestParts = {
+  readonly path: ReadonlyMap<string, string>
+  readonly query: string
+  /** By decoded name. */
+  readonly queryValues: ReadonlyMap<string, readonly string[]>
+  readonly header: (lowerCaseName: string) => string | undefined
+  readonly cookies: ReadonlyMap<string, readonly string[]>
+}
+
+/** A parameter of an operation, ready to check requests. */
+export type Parameter = {
+  /** Null: any value is accepted. */
+  readonly schema: SchemaNode | null
+  /** Checks a request. Issues begin with `path`, `query`, `headers` or `cookies`. */
+  readonly check: (request: RequestParts, run: Run) => boolean
+}
+
+/** Values that cannot be read as their style requires. */
+const MALFORMED = Symbol('malformed')
+type Read = Texts | undefined | typeof MALFORMED
+
+type Description = {
+  readonly name: string
+  readonly style: Style
+  readonly shape: Shape
+  readonly schema: SchemaNode | null
+}
+
+const ROOMS: ReadonlyMap<unknown, string> = new Map([
+  ['path', 'path'],
+  ['query', 'query'],
+  ['header', 'headers'],
+  ['cookie', 'cookies'],
+  // OpenAPI 3.2: the whole query.
+  ['querystring', 'query'],
+])
+
+/** OpenAPI 3.1.1, 4.8.12.2.1: these are described elsewhere. */
+const NO_PARAMETERS = ['accept', 'content-type', 'authorization']
+
+/** Returns the parameters of an operation. Its own replace those of its path with the same name and location. */
+export function parametersOf(
+  { root }: OpenApi,
+  { item, value, place }: Operation,
+  schemas: SchemaSet,
+): readonly Parameter[] {
+  const found = new Map<string, Parameter>()
+  for (const [holder, at] of [
+    [item, place.slice(0, place.lastIndexOf('.'))],
+    [value, place],
+  ] as const) {
+    const list = holder['parameters']
+    for (const [index, each] of (Array.isArray(list) ? list : []).entries()) {
+      const given = deref(root, each)
+      const { in: room, name } = given ?? {}
+      if (given === null || typeof room !== 'string' || typeof name !== 'string') continue
+      if (room === 'header' && NO_PARAMETERS.includes(name.toLowerCase())) continue
+      const parameter = compileParameter(given, `${at}.parameters.${index}`, schemas)
+      if (parameter !== null) found.set(`${room} ${name}`, parameter)
+    }
+  }
+  return [...found.values()]
+}
+
+function compileParameter(given: Members, place: string, schemas: SchemaSet): Parameter | null {
+  const { name, in: room, content } = given
+  const placeOfIssues = ROOMS.get(room)
+  if (typeof name !== 'string' || placeOfIssues === undefined) return null
+  const [media] = Object.entries(isObject(content) ? content : {})
+  const described = media === undefined ? given['schema'] : memberOf(media[1], 'schema')
+  const below = media === undefined ? ['schema'] : ['content', media[0], 'schema']
+  const schema = described === undefined ? null : schemas.node(described, [place, ...below])
+  const isJson = media !== undefined && /[/+]json\b/i.test(media[0])
+  const style = styleOf(given, String(room))
+  let reader: ((request: RequestParts) => Read) | null = null
+  // Its shape depends on compiled schemas, which are slow to build.
+  const read = (request: RequestParts): Read => {
+    const shape = isJson || schema === null ? 'text' : shapeOf(schema)
+    reader ??= readerOf(String(room), { name, style, shape, schema })
+    return reader(request)
+  }
+  const isRequired = given['required'] === true
+  const mayBeEmpty = given['allowEmptyValue'] === true
+  return {
+    schema,
+    check(request, run) {
+      run.down(placeOfIssues)
+      run.down(name)
+      const texts = read(request)
+      const isGood = ((): boolean => {
+        if (texts === undefined) return !isRequired || run.fail('is required')
+        if (texts === MALFORMED) return run.fail('is not written as it must be')
+        if (schema === null || (mayBeEmpty && texts === '')) return true
+        if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run)
+        if (typeof texts === 'string') run.readNumbers(texts)
+        const value = typeof texts === 'string' ? parsed(texts) : undefined
+        return value === undefined ? run.fail('must be JSON') : schema.check(value, run)
+      })()
+      run.up()
+      run.up()
+      return isGood
+    },
+  }
+}
+
+function parsed(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+function styleOf({ style, explode }: Members, room: string): Style {
+  const usual = room === 'query' || room === 'cookie' ? 'form' : 'simple'
+  const name = typeof style === 'string' ? style : usual
+  return { style: name, isExploded: typeof explode === 'boolean' ? explode : name === 'form' }
+}
+
+/** Returns the shape that a schema expects in a location where all values are strings. */
+export function shapeOf(schema: SchemaNode): Shape {
+  const types = typesOf(schema)
+  if (types.has('array')) return 'list'
+  return types.has('object') ? 'object' : 'text'
+}
+
+function readerOf(room: string, description: Description): (request: RequestParts) => Read {
+  const { name, shape, style } = description
+  switch (room) {
+    case 'path':
+      return ({ path }) => {
+        const raw = path.get(name)
+        return raw === undefined ? undefined : (readPathValue(raw, name, style, shape) ?? MALFORMED)
+      }
+    case 'header': {
+      const lower = name.toLowerCase()
+      return ({ header }) => {
+        const raw = header(lower)
+        return raw === undefined ? undefined : trimmed(raw, description)
+      }
+    }
+    case 'querystring':
+      return ({ query, queryValues }) => {
+        if (query === '') return undefined
+        return shape === 'text' ? decodeText(query, true) : membersOf(queryValues, () => true)
+      }
+    case 'cookie':
+      return ({ cookies }) => readNamed(cookies, description)
+    default:
+      return ({ queryValues }) => readNamed(queryValues, description)
+  }
+}
+
+/** Header values are not percent-encoded, and may have spaces after a comma. */
+function trimmed(raw: string, { style, shape }: Description): Texts {
+  const plain = raw.replaceAll('%', '%25')
+  return splitValue(shape === 'text' ? plain : plain.replaceAll(/,\s+/g, ','), style, shape)
+}
+
+/** Reads a parameter of a query, a form or the cookies. */
+function readNamed(
+  given: ReadonlyMap<string, readonly string[]>,
+  { name, style, shape, schema }: Description,
+): Read {
+  if (shape !== 'text' && style.style === 'deepObject') return deepMembers(given, name, schema)
+  if (shape === 'object' && style.isExploded) return explodedMembers(given, schema)
+  const raw = given.get(name)
+  if (raw === undefined) return undefined
+  if (shape === 'list' && style.isExploded) return raw.map((text) => decodeText(text, true))
+  // A target could read the first or the last one.
+  return raw.length > 1 ? MALFORMED : splitValue(raw[0] ?? '', style, shape, true)
+}
+
+/** `point[x]=1&point[y]=2` */
+function deepMembers(
+  given: ReadonlyMap<string, readonly string[]>,
+  name: string,
+  schema: SchemaNode | null,
+): Read {
+  const pairs = [...given].flatMap(([key, values]) => {
+    const steps = stepsAfter(name, key)
+    return steps === null ? [] : values.map((raw) => ({ steps, text: decodeText(raw, true) }))
+  })
+  return pairs.length === 0 ? undefined : (deepTexts(pairs, schema) ?? MALFORMED)
+}
+
+/** `x=1&y=2`: each property of the schema is a separate parameter. */
+function explodedMembers(
+  given: ReadonlyMap<string, readonly string[]>,
+  schema: SchemaNode | null,
+): Read {
+  return membersOf(given, (key) => schema?.partAt('properties', key) !== null)
+}
+
+function membersOf(
+  given: ReadonlyMap<string, readonly string[]>,
+  isOne: (key: string) => boolean,
+): Read {
+  const members = new Map<string, Texts>()
+  for (const [key, raw] of given) {
+    if (!isOne(key)) continue
+    const texts = raw.map((text) => decodeText(text, true))
+    members.set(key, texts.length > 1 ? texts : (texts[0] ?? ''))
+  }
+  return members.size === 0 ? undefined : members
+}

@@ -1,0 +1,50 @@
+import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
+import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
+import { isObject, memberOf, type Members } from '../../../shared/openapi/json.ts'
+import { parseMediaType } from '../../../shared/openapi/media-types.ts'
+
+/** The bodies that an operation accepts. */
+export type RequestBodyRules = {
+  readonly isRequired: boolean
+  /** By media type or range, in lower case. */
+  readonly media: ReadonlyMap<string, BodyMedia>
+}
+
+/** The rules for a body of one media type. */
+export type BodyMedia = {
+  /** Null: any content is accepted. */
+  readonly schema: SchemaNode | null
+  /** OpenAPI 3.2: for each item of a stream, such as a line of JSON Lines. */
+  readonly itemSchema: SchemaNode | null
+  /** How the properties of a form are written. */
+  readonly encoding: Members
+}
+
+const NOTHING: Members = {}
+
+/** Returns the bodies that an operation accepts. Null if it describes none. */
+export function requestBodyOf(
+  { root }: OpenApi,
+  { value, place }: Operation,
+  schemas: SchemaSet,
+): RequestBodyRules | null {
+  const body = deref(root, value['requestBody'])
+  if (body === null) return null
+  const content = body['content']
+  const media = new Map<string, BodyMedia>()
+  for (const [range, given] of Object.entries(isObject(content) ? content : NOTHING)) {
+    const described = deref(root, given) ?? NOTHING
+    const at = [place, 'requestBody', 'content', range]
+    const schemaOf = (name: string): SchemaNode | null => {
+      const schema = memberOf(described, name)
+      return schema === undefined ? null : schemas.node(schema, [...at, name])
+    }
+    const encoding = described['encoding']
+    media.set(parseMediaType(range)?.type ?? range.toLowerCase(), {
+      schema: schemaOf('schema'),
+      itemSchema: schemaOf('itemSchema'),
+      encoding: isObject(encoding) ? encoding : NOTHING,
+    })
+  }
+  return { isRequired: body['required'] === true, media }
+}

@@ -1,0 +1,32 @@
+import type { Issue } from '../errors.ts'
+import { documentsIn } from '../openapi/documents.ts'
+import type { DocumentCheck } from '../plugins/declare.ts'
+import { declarationOf } from '../plugins/declared.ts'
+
+/**
+ * Lets the plugins of a definition check their OpenAPI documents and JSON Schemas. `at` is the path of its `spec`. Yields, because
+ * large documents would block a node for too long. Tolerated flaws are added to `notes`.
+ */
+export function* documentIssues(
+  spec: unknown,
+  at: string,
+  notes: Issue[] = [],
+): Generator<undefined, readonly Issue[]> {
+  const issues: Issue[] = []
+  const checks = new Map<string, DocumentCheck | undefined>()
+  for (const document of documentsIn(spec, [at])) {
+    const { path, plugin } = document
+    const check = checks.get(plugin) ?? declarationOf(plugin)?.createDocumentCheck?.()
+    if (check === undefined) continue
+    checks.set(plugin, check)
+    const flaws: Issue[] = []
+    const found = yield* check(document, flaws)
+    const placed = ({ path: inside, message }: Issue): Issue => ({
+      path: path.join('.'),
+      message: inside === '' ? message : `${inside}: ${message}`,
+    })
+    issues.push(...found.map(placed))
+    notes.push(...flaws.map(placed))
+  }
+  return issues
+}

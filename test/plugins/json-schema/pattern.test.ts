@@ -1,0 +1,25 @@
+import { expect, test } from 'vitest'
+import { withDeadline } from '../../../plugins/validate/deadline.ts'
+import { compilePattern } from '../../../plugins/validate/json-schema/pattern.ts'
+import { Run } from '../../../plugins/validate/json-schema/run.ts'
+import { processorMs } from '../../processor-time.ts'
+
+function matcherOf(source: string): (text: string) => boolean {
+  const compiled = compilePattern(source)
+  if (!compiled.ok) throw new Error(compiled.reason)
+  return (text) => compiled.pattern.test(text, new Run([], 1, true))
+}
+
+test('a match that was cut off leaves its pattern right, and costs other patterns nothing', async () => {
+  const slow = matcherOf('(a|b)*a(a|b){500}$')
+  let others: readonly ((text: string) => boolean)[] = []
+  const matchOthers = (): void => expect(others.some((matches) => matches('name'))).toBe(false)
+  const compileMs = await processorMs(() => {
+    others = Array.from({ length: 1_000 }, (_, at) => matcherOf(`^[a-z]{1,90}${at}$`))
+    matchOthers()
+  })
+  const text = 'abbabaa'.repeat(100_000)
+  expect(withDeadline(1, () => slow(text))).toBeNull()
+  expect(await processorMs(matchOthers)).toBeLessThan(compileMs / 5)
+  expect([slow(`a${'b'.repeat(500)}`), slow('b'.repeat(501))]).toEqual([true, false])
+})

@@ -306,6 +306,7 @@ class ServerProcess {
       store: this.#store,
       space: this.#space,
       transport,
+      gateways: this.#proxy.gateways,
       clock: SYSTEM_CLOCK,
       logger: this.#logger,
       seed: randomInt(2 ** 32),

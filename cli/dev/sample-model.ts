@@ -1,4 +1,5 @@
 import { z } from 'zod'
+import { tryParseJson } from '../../shared/text/json.ts'
 
 const WORDS = ['Hello ', 'from ', 'the ', 'sample ', 'target.']
 
@@ -12,7 +13,7 @@ const callSchema = z.object({
 export function sampleAnswer(
   body: string,
 ): { readonly type: string; readonly text: string } | null {
-  const call = callSchema.safeParse(parsed(body)).data
+  const call = callSchema.safeParse(tryParseJson(body)).data
   if (call === undefined) return null
   const head = { id: 'chatcmpl-sample', created: 0, model: call.model }
   const [input, output] = [Math.ceil(body.length / 4), WORDS.length]
@@ -32,12 +33,4 @@ export function sampleAnswer(
   ].map((chunk) => JSON.stringify({ ...head, object: 'chat.completion.chunk', ...chunk }))
   const text = [...chunks, '[DONE]'].map((data) => `data: ${data}\n\n`).join('')
   return { type: 'text/event-stream', text }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
-  }
 }

@@ -7,6 +7,7 @@ import type { DefinitionChange } from '../../shared/changes.ts'
 import type { RevocationSpec } from '../../shared/definitions/consumers/access.ts'
 import type { Definition, Kind } from '../../shared/definitions/kinds.ts'
 import { isNamed } from '../../shared/callers/token-uses.ts'
+import { Listeners } from '../../shared/listeners.ts'
 
 type AnyChange = DefinitionChange<{ readonly kind: Kind }>
 
@@ -32,7 +33,8 @@ type Source = {
  */
 export class RevocationList {
   readonly #source: Source
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners()
+  readonly onChange = this.#listeners.add
   readonly #stops: (() => void)[]
   /**
    * Reasons by subject: `certificate/SERIAL`, `certificate/FINGERPRINT`, `node/NAME`, `gateway/NAME` and `token/NAME`.
@@ -70,11 +72,6 @@ export class RevocationList {
     return this.#read().get(`${role}/${name}`) ?? null
   }
 
-  onChange(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   close(): void {
     for (const stop of this.#stops) stop()
     this.#listeners.clear()
@@ -103,7 +100,7 @@ export class RevocationList {
 
   #changed(): void {
     this.#reasons = null
-    for (const hear of this.#listeners) hear()
+    this.#listeners.emit()
   }
 
   #read(): ReadonlyMap<string, string> {

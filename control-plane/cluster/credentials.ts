@@ -22,6 +22,7 @@ import type { Clock } from '../clock.ts'
 import type { NodeCredentials } from '../ports.ts'
 import { openAuthority, type Authority, type CertificateRequest } from './authority.ts'
 import type { CredentialFiles, KeyPair } from './credential-files.ts'
+import { Listeners } from '../../shared/listeners.ts'
 
 /** The holder of this node's certificate. */
 export type Subject = {
@@ -65,7 +66,8 @@ export class Credentials implements NodeCredentials {
   /** As join tokens contain it. */
   readonly fingerprint: string
   readonly #options: CredentialsOptions
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners()
+  readonly onRenewal = this.#listeners.add
   #issuer: Authority | null
   #subject: Subject
   #held: Held
@@ -156,11 +158,6 @@ export class Credentials implements NodeCredentials {
     return validityFault(this.#held.certificate, this.#options.clock.now())
   }
 
-  onRenewal(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   /**
    * Stores the authority's seed, so that this node can issue certificates. Throws PEER_REFUSED for the seed of another
    * authority.
@@ -238,7 +235,7 @@ export class Credentials implements NodeCredentials {
     const { serial, validToMs } = this.identity
     const validTo = new Date(validToMs).toISOString()
     this.#options.logger.info({ serial, validTo }, 'this node has a new certificate')
-    for (const hear of this.#listeners) hear()
+    this.#listeners.emit()
   }
 
   #inTurn(work: () => Promise<void>): Promise<void> {

@@ -1,6 +1,7 @@
 import { describeError } from '../../shared/errors.ts'
 import { FORM_CONTACTS_MAX } from '../limits.ts'
 import type { HostPort, Lookup } from '../ports.ts'
+import { hostPortText } from '../../shared/process/options.ts'
 
 /** The addresses that a join list currently resolves to. */
 export type Expansion = {
@@ -48,7 +49,7 @@ async function lookUp(entry: string, lookup: Lookup): Promise<readonly string[]>
   const found = await Promise.allSettled(
     places.map(async ({ host, port }) => {
       const addresses = await lookup.addresses(host)
-      return withoutDuplicates(addresses).map((address) => formatPlace({ host: address, port }))
+      return withoutDuplicates(addresses).map((address) => hostPortText({ host: address, port }))
     }),
   )
   const peers = found.flatMap((one) => (one.status === 'fulfilled' ? one.value : []))
@@ -67,8 +68,4 @@ function withoutDuplicates(addresses: readonly string[]): readonly string[] {
 function parsePlace(entry: string): HostPort {
   const at = entry.lastIndexOf(':')
   return { host: entry.slice(0, at).replace(/^\[|\]$/g, ''), port: Number(entry.slice(at + 1)) }
-}
-
-function formatPlace({ host, port }: HostPort): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
 }

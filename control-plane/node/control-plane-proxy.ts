@@ -6,20 +6,20 @@ import type {
   ClusterStatus,
   ControlPlane,
   FleetMemory,
-  GatewayChannel,
   Identity,
   MembershipPort,
   NodeAddress,
   OutgoingBackup,
-  ReadCounters,
   StateReader,
   UsagePort,
+  UsageStep,
   WriteResponse,
   WriteRequest,
 } from '../ports.ts'
 import { KindsView } from '../state-machine/snapshot-view.ts'
-import { ChangeListeners } from './change-listeners.ts'
 import type { Node } from './node.ts'
+import { Listeners } from '../../shared/listeners.ts'
+import { GatewayExchange } from './gateway-exchange.ts'
 
 const NO_DEFINITIONS = new KindsView([])
 
@@ -54,39 +54,21 @@ const NOTHING: StateReader = {
  */
 export class ControlPlaneProxy implements ControlPlane {
   readonly #self: () => NodeAddress
-  readonly #listeners = new ChangeListeners()
-  #readGateways: () => readonly string[] = () => []
-  #readCounters: ReadCounters = () => Promise.resolve([])
-  #confirmGateway: (gateway: string) => void = () => {}
+  readonly #changes = new Listeners<[AppliedChange]>()
+  readonly #resets = new Listeners()
+  readonly onApplied = this.#changes.add
+  readonly onReset = this.#resets.add
+  readonly #grown = new Listeners<[readonly UsageStep[]]>()
   #node: Node | null = null
 
-  readonly gateways: GatewayChannel = {
-    publishCounts: (counts) => this.#node?.gateways.publishCounts(counts),
-    onCounts: (listener) => this.#listeners.onCounts(listener),
-    publish: (gateways) => this.#node?.gateways.publish(gateways),
-    publishNews: (news) => this.#node?.gateways.publishNews(news),
-    onNews: (listener) => this.#listeners.onNews(listener),
-    respondWith: (read) => {
-      this.#readGateways = read
-    },
-    ask: async (timeoutMs) => (await this.#node?.gateways.ask(timeoutMs)) ?? new Map(),
-    readCountersWith: (read) => {
-      this.#readCounters = read
-    },
-    readCounters: async (counters, timeoutMs) =>
-      (await this.#node?.gateways.readCounters(counters, timeoutMs)) ?? [],
-    confirmWith: (tell) => {
-      this.#confirmGateway = tell
-    },
-    confirm: async (gateway, timeoutMs) => this.#node?.gateways.confirm(gateway, timeoutMs),
-    onGateways: (listener) => this.#listeners.onGateways(listener),
-  }
+  /** Pass it to the node, which connects it to the other members. */
+  readonly gateways = new GatewayExchange()
 
   readonly usage: UsagePort = {
     count: async (report) => this.#formed().usage.count(report),
     adjust: async (adjustment) => this.#formed().usage.adjust(adjustment),
     of: (consumer) => this.#node?.usage.of(consumer) ?? null,
-    onGrown: (listener) => this.#listeners.onUsageGrown(listener),
+    onGrown: this.#grown.add,
   }
 
   constructor(self: () => NodeAddress) {
@@ -96,17 +78,11 @@ export class ControlPlaneProxy implements ControlPlane {
   /** The node belongs to a cluster now. Called once. */
   arrive(node: Node): void {
     this.#node = node
-    node.gateways.respondWith(() => this.#readGateways())
-    node.gateways.readCountersWith((counters) => this.#readCounters(counters))
-    node.gateways.confirmWith((gateway) => this.#confirmGateway(gateway))
-    node.onApplied((change) => this.#listeners.applied(change))
-    node.onReset(() => this.#listeners.reset())
-    node.gateways.onGateways((name, gateways) => this.#listeners.gateways(name, gateways))
-    node.gateways.onNews((name, news) => this.#listeners.news(name, news))
-    node.gateways.onCounts((counts) => this.#listeners.counts(counts))
-    node.usage.onGrown((steps) => this.#listeners.usageGrown(steps))
+    node.onApplied((change) => this.#changes.emit(change))
+    node.onReset(() => this.#resets.emit())
+    node.usage.onGrown((steps) => this.#grown.emit(steps))
     // Listeners have only seen the empty state, so they must read the restored one.
-    this.#listeners.reset()
+    this.#resets.emit()
   }
 
   get identity(): Identity | null {
@@ -187,14 +163,6 @@ export class ControlPlaneProxy implements ControlPlane {
 
   async openBackup(): Promise<OutgoingBackup> {
     return this.#formed().openBackup()
-  }
-
-  onApplied(listener: (change: AppliedChange) => void): () => void {
-    return this.#listeners.onApplied(listener)
-  }
-
-  onReset(listener: () => void): () => void {
-    return this.#listeners.onReset(listener)
   }
 
   #formed(): Node {

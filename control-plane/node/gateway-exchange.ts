@@ -15,10 +15,7 @@ import type {
   ReadCounters,
   Transport,
 } from '../ports.ts'
-
-type CountsListener = (counts: readonly Counted[]) => void
-type GatewayListener = (node: string, gateways: readonly GatewayStatus[]) => void
-type NewsListener = (node: string, news: GatewayNews) => void
+import { Listeners } from '../../shared/listeners.ts'
 
 const namesSchema = z.array(z.string()).max(GATEWAYS_MAX)
 
@@ -31,68 +28,52 @@ export type GatewayExchangeOptions = {
 
 /** Exchanges data about connected gateways between nodes. The data is not replicated through the log. */
 export class GatewayExchange {
-  readonly #options: GatewayExchangeOptions
-  readonly #listeners = new Set<GatewayListener>()
-  readonly #newsListeners = new Set<NewsListener>()
-  readonly #countListeners = new Set<CountsListener>()
+  readonly #lists = new Listeners<[node: string, gateways: readonly GatewayStatus[]]>()
+  readonly #news = new Listeners<[node: string, news: GatewayNews]>()
+  readonly #counts = new Listeners<[readonly Counted[]]>()
+  readonly onGateways = this.#lists.add
+  readonly onNews = this.#news.add
+  readonly onCounts = this.#counts.add
+  /** Null until the node belongs to a cluster. */
+  #options: GatewayExchangeOptions | null = null
   #read: () => readonly string[] = () => []
   #readCounters: ReadCounters = () => Promise.resolve([])
   #confirm: (gateway: string) => void = () => {}
 
-  constructor(options: GatewayExchangeOptions) {
+  /** Starts the exchange with the other members. Before that, nothing is sent. */
+  connect(options: GatewayExchangeOptions): void {
     this.#options = options
   }
 
   publish(gateways: readonly GatewayStatus[]): void {
-    for (const { id } of this.#others()) {
-      this.#options.transport.sendNote(id, { type: 'gateways', body: gateways })
-    }
-  }
-
-  onGateways(listener: GatewayListener): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
+    this.#tellOthers({ type: 'gateways', body: gateways })
   }
 
   publishNews(news: GatewayNews): void {
-    for (const { id } of this.#others()) {
-      this.#options.transport.sendNote(id, { type: 'gateway-news', body: news })
-    }
-  }
-
-  onNews(listener: NewsListener): () => void {
-    this.#newsListeners.add(listener)
-    return () => this.#newsListeners.delete(listener)
+    this.#tellOthers({ type: 'gateway-news', body: news })
   }
 
   /** Notes from cluster members are trusted to contain what `publishNews` sent. */
   onNewsNote(from: NodeId, body: unknown): void {
-    const name = this.#options.members().get(from)?.name
+    const name = this.#options?.members().get(from)?.name
     if (name === undefined) return
-    for (const hear of this.#newsListeners) hear(name, body as GatewayNews)
+    this.#news.emit(name, body as GatewayNews)
   }
 
   publishCounts(counts: readonly Counted[]): void {
-    for (const { id } of this.#others()) {
-      this.#options.transport.sendNote(id, { type: 'counts', body: counts })
-    }
-  }
-
-  onCounts(listener: CountsListener): () => void {
-    this.#countListeners.add(listener)
-    return () => this.#countListeners.delete(listener)
+    this.#tellOthers({ type: 'counts', body: counts })
   }
 
   /** Notes from cluster members are trusted to contain what `publishCounts` sent. */
   onCountsNote(body: unknown): void {
-    for (const hear of this.#countListeners) hear(body as readonly Counted[])
+    this.#counts.emit(body as readonly Counted[])
   }
 
   onNote(from: NodeId, body: unknown): void {
-    const name = this.#options.members().get(from)?.name
+    const name = this.#options?.members().get(from)?.name
     if (name === undefined) return
     // Notes from cluster members are trusted to contain what `publish` sent.
-    for (const hear of this.#listeners) hear(name, body as readonly GatewayStatus[])
+    this.#lists.emit(name, body as readonly GatewayStatus[])
   }
 
   /** Sets the function that lists the gateways of this node. */
@@ -154,8 +135,9 @@ export class GatewayExchange {
 
   /** Calls all reachable nodes and returns their responses by name. Omits those whose call fails. */
   async #askOthers(note: PeerNote, timeoutMs: number): Promise<ReadonlyMap<string, unknown>> {
-    const { transport, isHeard } = this.#options
     const answers = new Map<string, unknown>()
+    if (this.#options === null) return answers
+    const { transport, isHeard } = this.#options
     await Promise.all(
       this.#others()
         .filter(({ id }) => isHeard(id))
@@ -168,7 +150,12 @@ export class GatewayExchange {
     return answers
   }
 
+  #tellOthers(note: PeerNote): void {
+    for (const { id } of this.#others()) this.#options?.transport.sendNote(id, note)
+  }
+
   #others(): readonly NodeAddress[] {
-    return [...this.#options.members().values()].filter(({ id }) => id !== this.#options.self.id)
+    const members = [...(this.#options?.members().values() ?? [])]
+    return members.filter(({ id }) => id !== this.#options?.self.id)
   }
 }

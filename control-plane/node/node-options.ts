@@ -15,6 +15,7 @@ import type { DeadMemberRule } from './membership/dead-members.ts'
 import type { WindowBounds } from '../state-machine/idempotency.ts'
 import type { NodeStore } from '../storage/node-store.ts'
 import type { BootstrapPort } from './bootstrap.ts'
+import type { GatewayExchange } from './gateway-exchange.ts'
 
 /** The dependencies and options of a node. Times are in milliseconds. */
 export type NodeOptions = {
@@ -28,6 +29,8 @@ export type NodeOptions = {
   readonly removeDead: DeadMemberRule | null
   readonly store: NodeStore
   readonly transport: Transport
+  /** The exchange that the HTTP API already uses. Omitted without an API. */
+  readonly gateways?: GatewayExchange
   readonly space: DiskRoom
   readonly clock: Clock
   readonly logger: Logger

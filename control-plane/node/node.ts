@@ -20,7 +20,6 @@ import type {
 import type { Entry, Message, MessageOf, NodeId } from '../raft/messages.ts'
 import { isLocalMessage, RawNode, type SoftState } from '../raft/raw-node.ts'
 import { Applier, type ApplierHooks } from './applier.ts'
-import { ChangeListeners } from './change-listeners.ts'
 import { keepBootstrapped } from './bootstrap.ts'
 import { ConsensusLoop, type LoopHooks } from './consensus-loop.ts'
 import { coreOptions } from './core-options.ts'
@@ -39,6 +38,7 @@ import { TableCompiler } from './table-compiler.ts'
 import { Ticker } from './ticker.ts'
 import { UsageService } from './usage-service.ts'
 import { Waiters } from './waiters.ts'
+import { Listeners } from '../../shared/listeners.ts'
 
 const SNAPSHOT_CHECK_MS = 100
 
@@ -63,7 +63,10 @@ export class Node implements ControlPlane, PeerHandler {
   readonly #ticker: Ticker
   readonly #applied: Waiters
   readonly #revisions: Waiters
-  readonly #listeners = new ChangeListeners()
+  readonly #changes = new Listeners<[AppliedChange]>()
+  readonly #resets = new Listeners()
+  readonly onApplied = this.#changes.add
+  readonly onReset = this.#resets.add
   readonly #stops: (() => void)[] = []
   #isStopping = false
   #stopped: Promise<void> | null = null
@@ -197,14 +200,6 @@ export class Node implements ControlPlane, PeerHandler {
     return store.openBackup({ clusterId, node: this.self.name, nowMs: clock.now() })
   }
 
-  onApplied(listener: (change: AppliedChange) => void): () => void {
-    return this.#listeners.onApplied(listener)
-  }
-
-  onReset(listener: () => void): () => void {
-    return this.#listeners.onReset(listener)
-  }
-
   rememberFleet(memory: FleetMemory | null): boolean {
     return this.#members.rememberFleet(memory)
   }
@@ -330,7 +325,7 @@ export class Node implements ControlPlane, PeerHandler {
       onWrite: (command, result) => this.#proposals.onApplied(command, result),
       onChange: (change) => {
         this.#members.digests.applied(change)
-        this.#listeners.applied(change)
+        this.#changes.emit(change)
       },
       onMembership: (request) => this.#members.onApplied(request),
       onUsage: (id, applied) => this.usage.onApplied(id, applied),
@@ -393,7 +388,7 @@ export class Node implements ControlPlane, PeerHandler {
     this.#revisions.reach(restored.revision)
     this.#applied.reach(restored.appliedIndex)
     this.#members.digests.reset()
-    this.#listeners.reset()
+    this.#resets.emit()
     this.#compiler.wake()
   }
 

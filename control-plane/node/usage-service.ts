@@ -17,6 +17,7 @@ import type { Usage, UsageApplied } from '../state-machine/usage.ts'
 import { UnusedCounts } from '../state-machine/unused-counts.ts'
 import type { Applier } from './applier.ts'
 import type { FeatureGate } from './feature-gate.ts'
+import { Listeners } from '../../shared/listeners.ts'
 
 /** Counts that a leader combines into one command. */
 const USAGE_COUNTS_GATHERED_MAX = 20_000
@@ -52,7 +53,8 @@ export class UsageService implements UsagePort {
   readonly #proposed = new Map<string, Batch>()
   /** The holders whose counts are checked next. */
   #unchecked: Iterator<string> | null = null
-  readonly #listeners = new Set<(steps: readonly UsageStep[]) => void>()
+  readonly #listeners = new Listeners<[steps: readonly UsageStep[]]>()
+  readonly onGrown = this.#listeners.add
 
   constructor(options: UsageServiceOptions) {
     this.#options = options
@@ -102,15 +104,10 @@ export class UsageService implements UsagePort {
     return this.#usage.of(consumer)
   }
 
-  onGrown(listener: (steps: readonly UsageStep[]) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   /** A usage command was applied, whichever node proposed it. */
   onApplied(id: string, { grown }: UsageApplied): void {
     if (grown.length > 0 && this.#options.raw.role === 'leader') {
-      for (const hear of this.#listeners) hear(grown)
+      this.#listeners.emit(grown)
     }
     this.#proposed.get(id)?.applied.resolve()
     this.#proposed.delete(id)

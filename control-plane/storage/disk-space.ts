@@ -7,6 +7,7 @@ import { describeError, RaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { Clock } from '../clock.ts'
 import type { DiskRoom, Room } from '../ports.ts'
+import { Listeners } from '../../shared/listeners.ts'
 
 /** Maximum age of the free space measurement, and the measuring interval when there are no writes. */
 const DISK_LOOK_MS = 5
@@ -41,7 +42,8 @@ export class DiskSpace implements DiskRoom {
   readonly #clock: Clock
   readonly #logger: Logger
   readonly #freeBytesOf: (dir: string) => number
-  readonly #listeners = new Set<(room: Room) => void>()
+  readonly #listeners = new Listeners<[room: Room]>()
+  readonly onRoom = this.#listeners.add
   readonly #stop: () => void
   #hasBallast: boolean
   /** The ballast was deleted and must be created again. */
@@ -101,11 +103,6 @@ export class DiskSpace implements DiskRoom {
     return this.#room
   }
 
-  onRoom(listener: (room: Room) => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   async close(): Promise<void> {
     this.#stop()
     this.#listeners.clear()
@@ -132,7 +129,7 @@ export class DiskSpace implements DiskRoom {
       this.#logger.error(fields, 'the disk is full: no new writes are taken')
     else if (room === 'none') this.#logger.error(fields, 'the disk is full: nothing is written')
     else this.#logger.warn(fields, 'the disk is almost full')
-    for (const hear of this.#listeners) hear(room)
+    this.#listeners.emit(room)
   }
 
   #poll(): void {

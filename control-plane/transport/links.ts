@@ -153,8 +153,3 @@ function parseAddress(text: string): HostPort {
   }
   return { host, port }
 }
-
-/** The inverse of `parseAddress`. */
-export function formatAddress({ host, port }: HostPort): string {
-  return host.includes(':') ? `[${host}]:${port}` : `${host}:${port}`
-}

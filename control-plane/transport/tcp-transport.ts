@@ -18,7 +18,8 @@ import type {
 } from '../ports.ts'
 import type { Clock } from '../clock.ts'
 import type { MessageOf } from '../raft/messages.ts'
-import { formatAddress, TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'
+import { TCP_LINKS, type Link, type LinkListener, type LinkPort } from './links.ts'
+import { hostPortText } from '../../shared/process/options.ts'
 import { CallClient, type CallResponse } from './call-client.ts'
 import { CommitNews } from './commit-news.ts'
 import { unreachable, type Connection } from './connection.ts'
@@ -114,7 +115,7 @@ export class TcpTransport implements Transport {
     this.#links = options.links ?? TCP_LINKS
     this.#random = options.random ?? new Random(randomInt(2 ** 32))
     this.#listener = listener
-    this.address = formatAddress(listener.at)
+    this.address = hostPortText(listener.at)
     this.port = listener.at.port
     this.#calls = new CallClient({
       self: options.self,

@@ -1,5 +1,5 @@
 import { escaped, quotesAfter, type Escaping } from '../../shared/text/error-template.ts'
-import { isJson } from '../../shared/text/canonical-json.ts'
+import { isJson } from '../../shared/text/json.ts'
 import { parseValueTemplate, secretsIn, type Variable } from '../../shared/text/value-template.ts'
 import { xmlFault } from '../../shared/text/xml-fault.ts'
 

@@ -1,5 +1,5 @@
 import { deref } from '../../shared/openapi/document.ts'
-import { isObject, type Members } from '../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../shared/text/json.ts'
 
 /** Deeper parts of an example are omitted: a schema may contain itself. */
 const DEPTH_MAX = 16

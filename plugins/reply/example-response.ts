@@ -1,6 +1,6 @@
 import { isEditable } from '../../shared/http1/gateway-fields.ts'
 import { deref } from '../../shared/openapi/document.ts'
-import { isObject, type Members } from '../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../shared/text/json.ts'
 import { isJsonType } from '../../shared/openapi/media-types.ts'
 import { exampleOf } from './example-of.ts'
 

@@ -1,5 +1,5 @@
 import { createContext, Script, type Context } from 'node:vm'
-import { memberOf } from '../../shared/openapi/json.ts'
+import { memberOf } from '../../shared/text/json.ts'
 
 /** Calls the function that the context holds. */
 const CALL = new Script('work()')

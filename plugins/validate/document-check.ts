@@ -1,6 +1,6 @@
 import type { Issue } from '../../shared/errors.ts'
 import { readOpenApi } from '../../shared/openapi/document.ts'
-import { isObject } from '../../shared/openapi/json.ts'
+import { isObject } from '../../shared/text/json.ts'
 import type { DocumentCheck } from '../../shared/plugins/declare.ts'
 import { sizeOfJson } from '../../shared/text/json-size.ts'
 import { PatternSet } from './json-schema/pattern.ts'

@@ -1,5 +1,5 @@
 import { z } from 'zod'
-import { isObject, type Members } from '../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../shared/text/json.ts'
 import { declarePlugin } from '../../shared/plugins/declare.ts'
 import { createDocumentCheck } from './document-check.ts'
 import { requestDocument } from './openapi/request-document.ts'

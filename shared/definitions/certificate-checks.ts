@@ -71,7 +71,8 @@ function readChain(pem: string): readonly (X509Certificate | null)[] {
     .map((block) => readCertificate(block))
 }
 
-function isKeyOf(cert: string, key: string): boolean {
+/** Whether a private key belongs to a certificate. Both are PEM. */
+export function isKeyOf(cert: string, key: string): boolean {
   try {
     return new X509Certificate(cert).checkPrivateKey(createPrivateKey(key))
   } catch {

@@ -5,6 +5,7 @@ import { suggest } from '../text/suggest.ts'
 import { placeOfField } from './field-places.ts'
 import { isSecretSchema, SECRET_MESSAGE, secretSchema } from './secrets/secret.ts'
 import { formWords, unwrap, wordsOf } from './wording.ts'
+import { type Members, isObject } from '../text/json.ts'
 
 /** Above this many members and elements, zod does not check a value as a whole, because it records every fault. */
 const PARTS_MAX = 1_000
@@ -45,8 +46,6 @@ function countParts(value: unknown, large: Set<unknown>): number {
   if (count > PARTS_MAX) large.add(value)
   return count
 }
-
-type Members = Readonly<Record<string, unknown>>
 
 /** Descends to the invalid parts, and lets zod explain only those. */
 class Finder {
@@ -212,10 +211,6 @@ function issueBelow(
     return { path, message: 'is required' }
   const isWhole = issue.path.length === 0
   return { path, message: wordsOf(issue, asked.schema, isWhole ? asked.value : undefined) }
-}
-
-function isObject(value: unknown): value is Members {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 /** Zod reports a list that is too long without checking its elements. */

@@ -1,19 +1,18 @@
 import type { Kind } from './kinds.ts'
-
-type Members = Readonly<Record<string, unknown>>
+import { isObject } from '../text/json.ts'
 
 /**
  * Expands every upstream written as one URL to `{targets: [{url}]}`. Returns the same object if there is none. Stored
  * definitions have only the long form.
  */
 export function withoutShortForms(kind: Kind, spec: unknown): unknown {
-  if ((kind !== 'Api' && kind !== 'Stream') || !isMembers(spec)) return spec
+  if ((kind !== 'Api' && kind !== 'Stream') || !isObject(spec)) return spec
   const whole = withUpstream(spec)
   return kind === 'Api' ? changed(whole, 'routes', (routes) => each(routes, routeWith)) : whole
 }
 
 function routeWith(route: unknown): unknown {
-  if (!isMembers(route)) return route
+  if (!isObject(route)) return route
   const own = changed(withUpstream(route), 'mirror', withUpstream)
   return changed(own, 'split', (split) =>
     changed(split, 'branches', (branches) => each(branches, withUpstream)),
@@ -36,11 +35,7 @@ function each(list: unknown, change: (element: unknown) => unknown): unknown {
 }
 
 function changed(holder: unknown, member: string, change: (value: unknown) => unknown): unknown {
-  if (!isMembers(holder) || holder[member] === undefined) return holder
+  if (!isObject(holder) || holder[member] === undefined) return holder
   const value = change(holder[member])
   return value === holder[member] ? holder : { ...holder, [member]: value }
-}
-
-function isMembers(value: unknown): value is Members {
-  return value !== null && typeof value === 'object' && !Array.isArray(value)
 }

@@ -1,6 +1,6 @@
 import { LineCounter, parseAllDocuments } from 'yaml'
 import { describeError } from '../errors.ts'
-import { isJson } from '../text/canonical-json.ts'
+import { isJson } from '../text/json.ts'
 import { findJsonFault } from '../text/json-fault.ts'
 import { withoutSource, yamlFaults } from '../text/yaml-message.ts'
 import type { PlacedIssue } from './placed-definitions.ts'

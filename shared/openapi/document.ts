@@ -2,7 +2,7 @@ import type { Issue } from '../errors.ts'
 import { sizeOfJson } from '../text/json-size.ts'
 import { ISSUES_MAX, PATH_CHARS_MAX } from '../limits.ts'
 import { BadJson, parseJsonInSteps } from '../text/json-in-steps.ts'
-import { isObject, memberOf, resolvePointer, type Members } from './json.ts'
+import { isObject, memberOf, resolvePointer, type Members } from '../text/json.ts'
 import { compilePath, type PathTemplate } from './path-template.ts'
 
 /** Arrays and objects in an OpenAPI document. @limit Request validation */

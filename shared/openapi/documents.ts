@@ -1,5 +1,5 @@
 import { RULES } from '../plugins/manifests.ts'
-import { memberOf } from './json.ts'
+import { memberOf } from '../text/json.ts'
 
 /** An OpenAPI document or a JSON Schema in the options of a plugin. */
 type GivenDocument = {

@@ -1,5 +1,5 @@
 import { documentsIn, partsOf } from './documents.ts'
-import { isJsonLike, memberOf } from './json.ts'
+import { isJsonLike, memberOf } from '../text/json.ts'
 
 /** A document in a definition that gateways cannot use yet. */
 type ForeignDocument = {

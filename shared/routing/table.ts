@@ -71,16 +71,11 @@ export function hasUpstream(table: RoutingTable, key: string): boolean {
   return upstreamAt(table, key) !== undefined
 }
 
-/** Yields every upstream, named and inline, in order of key. */
-export function* upstreams(table: RoutingTable): Generator<CompiledUpstream> {
-  yield* allUpstreams(table)
-}
-
+export { allUpstreams as upstreams }
 export { adoptChanges, adoptInSteps, type Adopted } from './compile/adopt.ts'
 export { applyChanges, applyInSteps } from './compile/apply.ts'
 export { pluginsOf, type CompiledDefaults } from './compile/compile-defaults.ts'
 export { explain, explainInSteps } from './match/explain.ts'
 export { matchRoute } from './match/match.ts'
 export { hasGuards, isStricter, otherRoutes } from './match/other-readings.ts'
-export { printTable } from './match/print.ts'
 export type { RoutingTable }

@@ -1,4 +1,4 @@
-type Members = Readonly<Record<string, unknown>>
+import type { Members } from './json.ts'
 
 /**
  * Returns a JSON value with sorted object keys, so that `JSON.stringify` of equal values gives equal text. The order survives parsing
@@ -74,14 +74,4 @@ export function canonicalJson(value: unknown): string {
 /** Returns the canonical text for display and git: indented by two spaces, with a final newline. */
 export function readableJson(value: unknown): string {
   return `${JSON.stringify(canonical(value), null, 2)}\n`
-}
-
-/** Whether `JSON.parse` accepts a text. */
-export function isJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
-  }
 }

@@ -1,4 +1,4 @@
-import { isJson } from './canonical-json.ts'
+import { isJson } from './json.ts'
 
 /** Length of a rendered error. A longer one is replaced by the default response. @limit Routing */
 const ERROR_BODY_CHARS_MAX = 128 * 1_024

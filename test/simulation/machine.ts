@@ -280,6 +280,7 @@ export class Machine {
       removeDead: null,
       store,
       transport: running.transport,
+      gateways: proxy.gateways,
       clock: life,
       idempotency: this.#world.idempotency,
       space: this.space,

@@ -13,6 +13,7 @@ import { canonicalJson } from '../../../shared/text/canonical-json.ts'
 import type { Path } from '../schema/schema.ts'
 import { parseText } from './draft.ts'
 import { keepFormat } from './keep-format.ts'
+import { isObject } from '../../../shared/text/json.ts'
 
 /** As `definitionYaml` writes, so that an edit changes no other line of a stored definition. */
 const FORMAT = { lineWidth: 100 }
@@ -66,7 +67,7 @@ function collectEdits(
 ): void {
   if (canonicalJson(before ?? null) === canonicalJson(after ?? null) && before !== undefined) return
   const isList = Array.isArray(before) && Array.isArray(after)
-  if (!isList && !(isPlain(before) && isPlain(after))) {
+  if (!isList && !(isObject(before) && isObject(after))) {
     edits.push({ path, value: after })
     return
   }
@@ -80,10 +81,6 @@ function collectEdits(
 
 function entriesOf(value: object): readonly (readonly [string | number, unknown])[] {
   return Array.isArray(value) ? [...value.entries()] : Object.entries(value)
-}
-
-function isPlain(value: unknown): value is object {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
 function setIn(document: Document, { path, value, order = [] }: Edit): void {

@@ -5,6 +5,7 @@ import type { Logger } from '../../../shared/logger.ts'
 import { pairFault } from '../../../shared/definitions/certificate-checks.ts'
 import type { Clock } from '../../clock.ts'
 import type { PairSource } from '../../ports.ts'
+import { Listeners } from '../../../shared/listeners.ts'
 
 /** How often the API's own certificate files are checked for changes. */
 const API_PAIR_POLL_MS = 2_000
@@ -25,7 +26,8 @@ export type GivenPairOptions = {
  */
 export class GivenPair implements PairSource {
   readonly #options: GivenPairOptions
-  readonly #listeners = new Set<() => void>()
+  readonly #listeners = new Listeners()
+  readonly onRenewal = this.#listeners.add
   readonly #stop: () => void
   #pair: Pair
   /** The last error, so that it is logged only once. */
@@ -53,11 +55,6 @@ export class GivenPair implements PairSource {
     return this.#pair
   }
 
-  onRenewal(listener: () => void): () => void {
-    this.#listeners.add(listener)
-    return () => this.#listeners.delete(listener)
-  }
-
   /** Reads the files again now. Keeps the old certificate if they are not usable. */
   async reload(): Promise<void> {
     const { logger, certFile } = this.#options
@@ -68,7 +65,7 @@ export class GivenPair implements PairSource {
       this.#pair = pair
       const validTo = new X509Certificate(pair.cert).validToDate.toISOString()
       logger.info({ certFile, validTo }, 'the API has a new certificate')
-      for (const hear of this.#listeners) hear()
+      this.#listeners.emit()
     } catch (error) {
       const complaint = describeError(error)
       if (complaint === this.#lastError) return

@@ -14,6 +14,7 @@ import { sealAll } from './sealing.ts'
 import { seenBy, shownTo } from './shown.ts'
 import { Issues, invalidParameter } from '../input.ts'
 import type { AskedOperation } from '../../ports.ts'
+import { isObject } from '../../../shared/text/json.ts'
 
 /** Calls that read or write many definitions at once. A write is one revision: all or nothing. */
 export const TRANSACTION_CALLS: readonly Call[] = [
@@ -160,8 +161,4 @@ async function withSealed(
       ? operation
       : { ...operation, definition }
   })
-}
-
-function isObject(value: unknown): value is Readonly<Record<string, unknown>> {
-  return typeof value === 'object' && value !== null && !Array.isArray(value)
 }

@@ -61,7 +61,8 @@ export class Members {
     this.#discovery = new PeerDiscovery(shared)
     const known = () => this.#discovery.known()
     this.gate = new FeatureGate(options, applier, () => [...known(), ...this.changes.newcomers])
-    this.gateways = new GatewayExchange({
+    this.gateways = options.gateways ?? new GatewayExchange()
+    this.gateways.connect({
       ...options,
       members: () => applier.state.members,
       isHeard: (id) => this.isHeard(id),

@@ -78,7 +78,7 @@ export class Doubts {
     if (this.#isAsking || !store.isRunning) return
     this.#isAsking = true
     try {
-      for (const { id, ...doubt } of await store.ask('doubts', null)) {
+      for (const { id, ...doubt } of await store.ask('doubts')) {
         const answer = await this.ask(id, doubt, localCaller(''))
         if (answer === null || answer === 'known')
           await store.ask('settle', { id, keeps: answer === null })

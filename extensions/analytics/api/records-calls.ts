@@ -10,7 +10,7 @@ import { ANALYTICS } from '../contracts.ts'
 export const RECORDS_CALLS: readonly Call[] = [
   rawCall(ANALYTICS.sendRecords, takeBatch),
   localCall(ANALYTICS.claimBatch, async ({ api, params }) => ({
-    has: await trafficOf(api).store.ask('claim', { id: params.batch }),
+    has: await trafficOf(api).store.ask('claim', params.batch),
   })),
 ]
 

@@ -108,7 +108,7 @@ export class BatchWriter {
     }
   }
 
-  /** See `StoreCalls.claim`. Call it when no other write runs. */
+  /** See `RecordStore.claim`. Call it when no other write runs. */
   async claim(id: string, nowMs: number): Promise<boolean> {
     if (await this.#isKnown({ id, isRepeat: true })) return !(await this.#isIn('absent', id))
     await inTransaction(this.#connection, async () => {

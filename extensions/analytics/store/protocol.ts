@@ -1,11 +1,4 @@
 import type { ErrorCode } from '../../../shared/errors.ts'
-import type {
-  ExportQuery,
-  PartialTotals,
-  RecordsQuery,
-  ShownRecord,
-  TotalsQuery,
-} from './traffic-query.ts'
 
 /** How far the clocks of nodes may differ. A stored time that is further ahead came from a wrong clock. */
 export const CLOCK_SKEW_MS = 5 * 60_000
@@ -51,32 +44,6 @@ export type Doubt = {
 
 export type DoubtfulBatch = Doubt & { readonly id: string }
 
-/** What a node can ask of its store, with the results. */
-export type StoreCalls = {
-  readonly add: { readonly ask: IncomingBatch; readonly result: null }
-  /**
-   * Whether this node has a batch. If not, it will never take it: another node has it, and relies on the response.
-   */
-  readonly claim: { readonly ask: { readonly id: string }; readonly result: boolean }
-  /** The batches that other nodes may have as well. */
-  readonly doubts: { readonly ask: null; readonly result: readonly DoubtfulBatch[] }
-  /** Ends a doubt: keeps the records here, or deletes them because another node has them. */
-  readonly settle: {
-    readonly ask: { readonly id: string; readonly keeps: boolean }
-    readonly result: null
-  }
-  readonly totals: { readonly ask: TotalsQuery; readonly result: PartialTotals }
-  readonly export: { readonly ask: ExportQuery; readonly result: null }
-  /** Deletes the records of a consumer until this time, also those that arrive later. */
-  readonly forget: {
-    readonly ask: { readonly consumer: string; readonly untilMs: number }
-    readonly result: null
-  }
-  readonly records: { readonly ask: RecordsQuery; readonly result: readonly ShownRecord[] }
-}
-
-export type StoreCall = keyof StoreCalls
-
 /** What a store keeps, and what it has done since its process started. */
 export type StoreReport = {
   readonly records: number
@@ -94,13 +61,7 @@ export type StoreReport = {
 }
 
 /** A message to the process of the store. */
-export type ToStore = {
-  [C in StoreCall]: {
-    readonly id: number
-    readonly call: C
-    readonly ask: StoreCalls[C]['ask']
-  }
-}[StoreCall]
+export type ToStore = { readonly id: number; readonly call: StoreCall; readonly ask: unknown }
 
 /** A message of the process of the store. */
 export type FromStore =
@@ -119,3 +80,14 @@ export type FromStore =
       readonly code: ErrorCode
       readonly detail: string
     }
+
+/** The methods of `RecordStore` that a node can call. */
+export type StoreCall =
+  | 'add'
+  | 'claim'
+  | 'doubts'
+  | 'settle'
+  | 'totals'
+  | 'export'
+  | 'forget'
+  | 'records'

@@ -13,13 +13,7 @@ import { describeError, isRaftwayError } from '../../../shared/errors.ts'
 import { Archive, inTransaction } from './archive.ts'
 import { BatchWriter } from './batch-writer.ts'
 import { exportRecords } from './export-records.ts'
-import type {
-  DoubtfulBatch,
-  IncomingBatch,
-  StoreCalls,
-  StoreOptions,
-  StoreReport,
-} from './protocol.ts'
+import type { DoubtfulBatch, IncomingBatch, StoreOptions, StoreReport } from './protocol.ts'
 import { selectRecords } from './select-records.ts'
 import { selectTotals } from './select-totals.ts'
 import type {
@@ -163,16 +157,17 @@ export class RecordStore {
   }
 
   /** Deletes the records of a consumer until a time, also those that arrive later. */
-  async forget(consumer: string, untilMs: number): Promise<null> {
+  async forget({ consumer, untilMs }: { consumer: string; untilMs: number }): Promise<null> {
     await this.#repaired(() => this.#write(() => this.#archive.forget(consumer, untilMs)))
     return null
   }
 
-  /** See `StoreCalls`, here and below. */
+  /** Whether this node has a batch. If not, it will never accept it, because the node that asks relies on the response. */
   claim(id: string): Promise<boolean> {
     return this.#write(() => this.#batches.claim(id, Date.now()))
   }
 
+  /** The batches that other nodes may have as well. */
   doubts(): Promise<readonly DoubtfulBatch[]> {
     return this.#read(async () => {
       const found = await this.#reader.runAndReadAll('SELECT id, gateway, nodes FROM doubts')
@@ -184,7 +179,8 @@ export class RecordStore {
     })
   }
 
-  async settle({ id, keeps }: StoreCalls['settle']['ask']): Promise<null> {
+  /** Keeps the records of such a batch, or deletes them because another node has them. */
+  async settle({ id, keeps }: { id: string; keeps: boolean }): Promise<null> {
     await this.#write(() =>
       inTransaction(this.#writer, async () => {
         const kept =

@@ -5,7 +5,8 @@ import { fileURLToPath } from 'node:url'
 import type { Alarms } from '../../../shared/alarms.ts'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { FromStore, StoreCall, StoreCalls, StoreOptions, StoreReport } from './protocol.ts'
+import type { FromStore, StoreCall, StoreOptions, StoreReport } from './protocol.ts'
+import type { RecordStore } from './record-store.ts'
 
 // The compiled package contains only JavaScript.
 const PROCESS_FILE = import.meta.url.endsWith('.ts') ? './store-process.ts' : './store-process.js'
@@ -126,8 +127,8 @@ export class StoreClient {
    */
   async ask<C extends StoreCall>(
     call: C,
-    ask: StoreCalls[C]['ask'],
-  ): Promise<StoreCalls[C]['result']> {
+    ...[ask]: Parameters<RecordStore[C]>
+  ): Promise<Awaited<ReturnType<RecordStore[C]>>> {
     const bytes = sizeOf(ask)
     this.#checkRoom(bytes)
     const running = (this.#process ??= this.#start())
@@ -136,7 +137,7 @@ export class StoreClient {
     this.#pending.set(id, { bytes, resolve, reject })
     this.#waitingBytes += bytes
     running.send({ id, call, ask }, () => {})
-    return (await promise) as StoreCalls[C]['result'] // The store sends what `StoreCalls` says.
+    return (await promise) as Awaited<ReturnType<RecordStore[C]>>
   }
 
   /** Finishes what was begun, and ends the process. */

@@ -79,35 +79,13 @@ async function respond(message: ToStore): Promise<void> {
   const { id } = message
   try {
     const store = await opening
-    send({ type: 'result', id, result: await carryOut(store, message) })
+    // `StoreClient.ask` has checked the type of the argument.
+    send({ type: 'result', id, result: await store[message.call](message.ask as never) })
     if (message.call === 'add') sendReport()
   } catch (error) {
     if (message.call === 'add') sendReport()
     send({ type: 'error', id, code: codeOf(error), detail: describeError(error) })
     if (FATAL.test(describeError(error))) process.exit(1)
-  }
-}
-
-function carryOut(store: RecordStore, message: ToStore): Promise<unknown> {
-  switch (message.call) {
-    case 'add':
-      return store.add(message.ask)
-    case 'totals':
-      return store.totals(message.ask)
-    case 'claim':
-      return store.claim(message.ask.id)
-    case 'doubts':
-      return store.doubts()
-    case 'settle':
-      return store.settle(message.ask)
-    case 'export':
-      return store.export(message.ask)
-    case 'forget':
-      return store.forget(message.ask.consumer, message.ask.untilMs)
-    case 'records':
-      return store.records(message.ask)
-    default:
-      return message satisfies never
   }
 }
 

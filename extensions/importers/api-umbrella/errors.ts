@@ -1,4 +1,4 @@
-import type { Members } from '../../../shared/openapi/json.ts'
+import type { Members } from '../../../shared/text/json.ts'
 import { xmlFault } from '../../../shared/text/xml-fault.ts'
 import type { ApiErrors } from '../../../shared/definitions/api-errors.ts'
 import type { ErrorCode } from '../../../shared/errors.ts'

@@ -1,4 +1,4 @@
-import type { Members } from '../../../shared/openapi/json.ts'
+import type { Members } from '../../../shared/text/json.ts'
 import { z } from 'zod'
 import type { ConsumerSpec } from '../../../shared/definitions/consumers/consumer.ts'
 import { check } from '../../../shared/definitions/issues.ts'

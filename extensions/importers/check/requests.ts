@@ -1,7 +1,7 @@
 import type { ApiSpec, RouteSpec } from '../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
-import { isObject, type Members } from '../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../shared/text/json.ts'
 import { pathFor } from './regex-example.ts'
 
 /** A request that changes nothing, for the old gateway and the new one. */

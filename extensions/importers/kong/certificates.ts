@@ -1,9 +1,9 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto'
 import { Names } from '../parts/names.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { Fields } from './read/fields.ts'
 import type { KongConfig } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
+import { isKeyOf } from '../../../shared/definitions/certificate-checks.ts'
 
 /** Returns the certificates that Kong shows clients, with their keys. */
 export function certificateDefinitions(
@@ -20,7 +20,7 @@ export function certificateDefinitions(
       remarks.lost(`${item.place}.cert_alt`, 'a host has one certificate here')
     }
     const [missing] = fields.missing
-    if (missing !== undefined || !isPair(certificate, key)) {
+    if (missing !== undefined || !isKeyOf(certificate, key)) {
       const reason =
         missing === undefined ? 'it cannot be read with its key' : `${missing} is not set`
       remarks.lost(item.place, `the certificate for ${hosts.join(', ') || 'no host'}: ${reason}`)
@@ -49,10 +49,3 @@ function pemOf(fields: Fields, name: string): string {
   return `${(fields.text(name) ?? '').replaceAll('\\n', '\n').trim()}\n`
 }
 
-function isPair(certificate: string, key: string): boolean {
-  try {
-    return new X509Certificate(certificate).checkPrivateKey(createPrivateKey(key))
-  } catch {
-    return false
-  }
-}

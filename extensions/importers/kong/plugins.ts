@@ -1,4 +1,4 @@
-import { isObject } from '../../../shared/openapi/json.ts'
+import { isObject } from '../../../shared/text/json.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { pluginIssue } from '../parts/plugin-issue.ts'
 import type { RouteDraft } from './draft.ts'

@@ -15,6 +15,7 @@ import { closest, holding, ofLocation, setting, type Scope } from './read/scope.
 import type { Decision, Region } from './script.ts'
 import type { NamedUpstream } from './upstreams.ts'
 import type { Run, Value } from './values.ts'
+import { isJson } from '../../../shared/text/json.ts'
 
 /** What a route does with its requests. */
 export type Piece = WithPlace & {
@@ -148,8 +149,8 @@ function bodyOf(
   const body = templateOf(text, run.known)
   if (body === null)
     throw new Untold(place, 'has a variable in its text that Raftway does not know')
-  const isJson = /[/+]json\b/.test(type)
-  const isBroken = isJson && !isValidJson(body)
+  const isJsonType = /[/+]json\b/.test(type)
+  const isBroken = isJsonType && !isJson(body)
   const start = body.trimStart()
   const guessed = /^[[{]/.test(start)
     ? 'application/json'
@@ -160,15 +161,6 @@ function bodyOf(
   return {
     ...(!isGuessed && { headers: { 'Content-Type': isBroken ? 'text/plain' : type } }),
     body,
-  }
-}
-
-function isValidJson(text: string): boolean {
-  try {
-    JSON.parse(text)
-    return true
-  } catch {
-    return false
   }
 }
 

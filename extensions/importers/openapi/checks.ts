@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../shared/text/json.ts'
 import { listOf } from './servers.ts'
 
 /** A security scheme that the old gateway checked. */

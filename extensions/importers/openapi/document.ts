@@ -1,6 +1,6 @@
 import { LineCounter, parseDocument } from 'yaml'
 import { describeError } from '../../../shared/errors.ts'
-import { isObject, memberOf, resolvePointer, type Members } from '../../../shared/openapi/json.ts'
+import { isObject, memberOf, resolvePointer, type Members } from '../../../shared/text/json.ts'
 import { withoutSource, yamlFaults } from '../../../shared/text/yaml-message.ts'
 import { ImportFault, type ImportInput } from '../source.ts'
 

@@ -1,6 +1,6 @@
 import { Remarks } from '../parts/remarks.ts'
 import { methodSchema } from '../../../shared/definitions/common.ts'
-import { memberOf } from '../../../shared/openapi/json.ts'
+import { memberOf } from '../../../shared/text/json.ts'
 import { liftDefaults } from '../parts/lift-defaults.ts'
 import { Names } from '../parts/names.ts'
 import { shareUpstreams } from '../parts/share-upstreams.ts'

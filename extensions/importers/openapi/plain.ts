@@ -4,7 +4,7 @@ import type { Fault } from './checks.ts'
 import type { ApiDocument, Operation } from './document.ts'
 import { routePath } from './route-path.ts'
 import type { Reading, Served } from './served.ts'
-import { isObject, type Members } from '../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../shared/text/json.ts'
 import { listOf, otherServers, serverOf } from './servers.ts'
 
 /** Reads a document that describes an API. It checks its callers itself, so their credentials pass. */

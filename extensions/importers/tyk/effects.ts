@@ -9,6 +9,7 @@ import { cacheFor, isLimit, limitOf } from './common-plugins.ts'
 import type { Context } from './context.ts'
 import type { Field } from './field.ts'
 import type { Effect, Plugins } from './model.ts'
+import { runToEnd } from '../../../shared/steps.ts'
 
 const REPLY_CHARS_MAX = 65_536
 
@@ -92,12 +93,7 @@ export function validateEffect(validate: Validate, field: Field, { remarks }: Co
 }
 
 function issuesOf(validate: Validate): readonly Issue[] {
-  const steps = documentIssues({ plugins: { validate } }, 'spec')
-  // A node looks at other requests between the steps. There are none here.
-  for (;;) {
-    const step = steps.next()
-    if (step.done === true) return step.value
-  }
+  return runToEnd(documentIssues({ plugins: { validate } }, 'spec'))
 }
 
 /** Returns the effect of a limit on the size of bodies. */

@@ -5,7 +5,7 @@ import {
   type OAuthTransport,
 } from '../../../shared/net/oauth-client.ts'
 import { describeError } from '../../../shared/errors.ts'
-import { isObject } from '../../../shared/openapi/json.ts'
+import { isObject } from '../../../shared/text/json.ts'
 import type { OidcOptions } from './options.ts'
 import type { Claims } from '../../../shared/callers/claims.ts'
 import { secondsOf } from '../tokens/claim-values.ts'

@@ -1,6 +1,6 @@
 import { assert } from '../../../shared/assert.ts'
 import type { Issue } from '../../../shared/errors.ts'
-import { isObject, memberOf, resolvePointer, type Members } from '../../../shared/openapi/json.ts'
+import { isObject, memberOf, resolvePointer, type Members } from '../../../shared/text/json.ts'
 import { DIALECT_WORDS, dialectOf, DRAFT_2020, type Dialect } from './dialect.ts'
 import { PatternSet } from './pattern.ts'
 import type { Run } from './run.ts'

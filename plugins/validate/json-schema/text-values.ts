@@ -1,4 +1,4 @@
-import { isObject, memberOf } from '../../../shared/openapi/json.ts'
+import { isObject, memberOf } from '../../../shared/text/json.ts'
 import type { Run } from './run.ts'
 import type { SchemaNode } from './schema.ts'
 

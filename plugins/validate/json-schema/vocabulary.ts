@@ -12,7 +12,7 @@ import {
 } from '@hyperjump/json-schema/experimental'
 import { entries } from '@hyperjump/json-schema/instance/experimental'
 import { assert } from '../../../shared/assert.ts'
-import { isObject, memberOf } from '../../../shared/openapi/json.ts'
+import { isObject, memberOf } from '../../../shared/text/json.ts'
 import { otherWork } from '../../../shared/process/turns.ts'
 import { hasFormat } from './formats.ts'
 import type { Instance } from './instance.ts'

@@ -3,7 +3,7 @@ import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { typesOf, valueOfTexts, type Texts } from '../json-schema/text-values.ts'
 import { deepTexts, stepsAfter } from './deep-object.ts'
 import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
-import { isObject, memberOf, type Members } from '../../../shared/openapi/json.ts'
+import { tryParseJson, isObject, memberOf, type Members } from '../../../shared/text/json.ts'
 import {
   decodeText,
   readPathValue,
@@ -108,21 +108,13 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
         if (schema === null || (mayBeEmpty && texts === '')) return true
         if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run)
         if (typeof texts === 'string') run.readNumbers(texts)
-        const value = typeof texts === 'string' ? parsed(texts) : undefined
+        const value = typeof texts === 'string' ? tryParseJson(texts) : undefined
         return value === undefined ? run.fail('must be JSON') : schema.check(value, run)
       })()
       run.up()
       run.up()
       return isGood
     },
-  }
-}
-
-function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return undefined
   }
 }
 

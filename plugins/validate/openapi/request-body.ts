@@ -1,6 +1,6 @@
 import type { SchemaNode, SchemaSet } from '../json-schema/schema.ts'
 import { deref, type OpenApi, type Operation } from '../../../shared/openapi/document.ts'
-import { isObject, memberOf, type Members } from '../../../shared/openapi/json.ts'
+import { isObject, memberOf, type Members } from '../../../shared/text/json.ts'
 import { parseMediaType } from '../../../shared/openapi/media-types.ts'
 
 /** The bodies that an operation accepts. */

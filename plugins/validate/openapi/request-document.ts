@@ -8,7 +8,7 @@ import {
   resolvePointer,
   stepsOf,
   type Members,
-} from '../../../shared/openapi/json.ts'
+} from '../../../shared/text/json.ts'
 
 /** The kinds of objects that describe requests. `data` is copied as it is. */
 type Kind =

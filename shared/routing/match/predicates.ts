@@ -97,27 +97,8 @@ export function explainPattern(pattern: Pattern, values: readonly string[]): str
   return `is ${given}, which does not match ${describePattern(pattern)}`
 }
 
-/** Prints a condition in short form. The text follows the name: `="a"`, `^="a"`, `~/a/`. */
-export function printPattern(pattern: Pattern): string {
-  switch (pattern.type) {
-    case 'exact':
-      return `=${JSON.stringify(pattern.text)}`
-    case 'default':
-      return `=${JSON.stringify(pattern.text)} or absent`
-    case 'prefix':
-      return `^=${JSON.stringify(pattern.text)}`
-    case 'regex':
-      return `~${describePattern(pattern)}`
-    case 'present':
-      return ' present'
-    case 'absent':
-      return ' absent'
-    default:
-      return unreachable(pattern)
-  }
-}
-
-function describePattern(pattern: Pattern): string {
+/** Returns the text or expression of a pattern, for messages. */
+export function describePattern(pattern: Pattern): string {
   return pattern.type === 'regex' ? `/${pattern.regex.source}/` : pattern.type
 }
 

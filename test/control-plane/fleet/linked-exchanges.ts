@@ -34,7 +34,8 @@ export function linkedExchanges(): readonly [LinkedExchange, LinkedExchange] {
       return Promise.resolve({ from, body: other().gateways.onAsked() })
     }
     const transport = { sendNote, call, learned: () => null }
-    const gateways = new GatewayExchange({
+    const gateways = new GatewayExchange()
+    gateways.connect({
       self,
       transport,
       members: () => members,

@@ -8,10 +8,10 @@ import {
   compileTable,
   EMPTY_TABLE,
   matchRoute,
-  printTable,
   upstreamOf,
   upstreams,
 } from '../../../shared/routing/table.ts'
+import { printTable } from './print-table.ts'
 import type { DefinitionChange } from '../../../shared/routing/types.ts'
 import { anyChange, anyRequest } from './arbitraries.ts'
 import { api, put, remove, request, tableOf, upstream } from './samples.ts'

@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../../shared/text/json.ts'
 import { parse } from 'yaml'
 import { describeError } from '../../../../shared/errors.ts'
 import { ImportFault, type ImportInput } from '../../source.ts'

@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../../shared/text/json.ts'
 import { missingIn } from './placeholders.ts'
 
 /** A part of the original with its place. */

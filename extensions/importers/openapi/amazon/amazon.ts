@@ -1,4 +1,4 @@
-import type { Members } from '../../../../shared/openapi/json.ts'
+import type { Members } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { upstreamOf } from '../address.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'

@@ -1,4 +1,4 @@
-import type { Members } from '../../../../shared/openapi/json.ts'
+import type { Members } from '../../../../shared/text/json.ts'
 import { addressOf, type Address } from '../address.ts'
 import type { Fault } from '../checks.ts'
 import type { RoutePath } from '../route-path.ts'

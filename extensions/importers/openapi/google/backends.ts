@@ -1,4 +1,4 @@
-import { memberOf, type Members } from '../../../../shared/openapi/json.ts'
+import { memberOf, type Members } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { addressOf, upstreamOf, type Address } from '../address.ts'
 import type { Fault } from '../checks.ts'

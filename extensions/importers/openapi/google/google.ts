@@ -1,4 +1,4 @@
-import { memberOf, type Members } from '../../../../shared/openapi/json.ts'
+import { memberOf, type Members } from '../../../../shared/text/json.ts'
 import type { ImportInput } from '../../source.ts'
 import { checksOf, type Fault, type Plugins } from '../checks.ts'
 import type { ApiDocument, Operation } from '../document.ts'

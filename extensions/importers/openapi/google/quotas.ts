@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../../shared/text/json.ts'
 import { allowedName } from '../../parts/names.ts'
 import type { ApiDocument, Operation } from '../document.ts'
 import { listOf, membersOf, textOf } from '../servers.ts'

@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/openapi/json.ts'
+import { isObject, type Members } from '../../../../shared/text/json.ts'
 import type { Context } from '../context.ts'
 import { secondsOf } from '../common-plugins.ts'
 import {

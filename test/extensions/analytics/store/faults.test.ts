@@ -102,7 +102,7 @@ test('a record from the future does not keep its file from expiring', async () =
 })
 
 test('a consumer who was forgotten while the clock was ahead is recorded again', async () => {
-  await store.forget('ada', Date.now() + 40 * DAY)
+  await store.forget({ consumer: 'ada', untilMs: Date.now() + 40 * DAY })
   await maintain(0)
   await add({ consumer: 'ada', path: '/new' })
   expect(await paths()).toEqual(['/new'])
@@ -198,7 +198,7 @@ test('tables and files that another release wrote with other columns keep workin
     '': 3,
     shop: 1,
   })
-  await store.forget('eve', Date.now())
+  await store.forget({ consumer: 'eve', untilMs: Date.now() })
   expect(await paths()).toEqual(['/1', '/2', '/3'])
   const path = join(dir, 'all')
   await store.export({ ...ALL, format: 'jsonl', path, parts: [join(dir, 'parts', 'n2')] })

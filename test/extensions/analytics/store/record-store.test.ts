@@ -304,7 +304,7 @@ test('the records of a forgotten consumer go, wherever they are, and late ones a
   await add([{ consumer: 'ada' }, { consumer: 'bob' }, { consumer: null }])
   await store.maintain(Date.now() + HOUR)
   await add([{ consumer: 'ada' }, { consumer: 'bob' }])
-  await store.forget('ada', NOON + 10)
+  await store.forget({ consumer: 'ada', untilMs: NOON + 10 })
   await add([{ consumer: 'ada' }, { consumer: 'ada', time: NOON + 20 }])
   expect(await totals({ by: ['consumer'] })).toMatchObject([
     { consumer: 'bob', requests: 2 },
@@ -323,7 +323,7 @@ test('texts of callers are never part of a statement', async () => {
     const filters = [{ field: 'consumer', isNot: false, type: 'equals', value: consumer }] as const
     await store.export({ ...ALL, filters, format: 'jsonl', path, parts: [] })
     expect(JSON.parse(await readFile(path, 'utf8'))).toMatchObject({ consumer })
-    await store.forget(consumer, NOON + 10)
+    await store.forget({ consumer, untilMs: NOON + 10 })
   }
   expect(await totals()).toEqual([])
 })
@@ -465,7 +465,7 @@ test.each([
   const [name = ''] = (await readdir(dir)).filter((each) => each.endsWith('.parquet')).toSorted()
   await damage(join(dir, name))
   expect(await listed()).toEqual(['/kept'])
-  await store.forget('nobody', NOON)
+  await store.forget({ consumer: 'nobody', untilMs: NOON })
   expect(await count('path:/kept')).toBe(1)
   expect(store.report).toMatchObject({ records: 1, deletedEarly: 1 })
 })

@@ -24,12 +24,12 @@ afterEach(async () => {
 })
 
 test('a batch that a crashed store may have written is not called refused, and the store restarts by itself', async () => {
-  await store.ask('doubts', null)
+  await store.ask('doubts')
   const pid = store.pid ?? 0
   process.kill(pid, 'SIGSTOP')
   const bytes = encodeRecords([accessRecord({})])
   const added = store.ask('add', { id: 'a', gateway: 'gw1', bytes, isRepeat: false, doubt: null })
-  const asked = store.ask('doubts', null)
+  const asked = store.ask('doubts')
   process.kill(pid, 'SIGKILL')
   // Gateways take OVERLOADED for a promise that nothing was stored.
   await Promise.all([

@@ -1,6 +1,7 @@
 /** A JSON object. */
 export type Members = Readonly<Record<string, unknown>>
 
+/** Whether a value is an object, but not an array. */
 export function isObject(value: unknown): value is Members {
   return value !== null && typeof value === 'object' && !Array.isArray(value)
 }
@@ -39,4 +40,18 @@ function unescaped(text: string): string {
 /** Whether a text is meant as a JSON object. A YAML one may also begin with a brace, but then without quotes. */
 export function isJsonLike(text: string): boolean {
   return /^\s*\{\s*["}]/.test(text)
+}
+
+/** Parses JSON. Returns undefined if the text is invalid. */
+export function tryParseJson(text: string): unknown {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
+
+/** Whether `JSON.parse` accepts a text. */
+export function isJson(text: string): boolean {
+  return tryParseJson(text) !== undefined
 }

@@ -1,12 +1,17 @@
-import { allUpstreams, pendingOf, type RoutingTable } from '../compile/draft.ts'
-import { hostsOf } from './host-index.ts'
-import { printPattern, type Predicate } from './predicates.ts'
-import { routesIn } from './path-index.ts'
-import type { RouteEntry } from './route-entry.ts'
-import { compareRoutes } from './routes.ts'
-import { describeSplit } from '../split.ts'
-import type { CompiledStream } from '../streams.ts'
-import type { CompiledUpstream } from '../types.ts'
+import {
+  allUpstreams,
+  pendingOf,
+  type RoutingTable,
+} from '../../../shared/routing/compile/draft.ts'
+import { hostsOf } from '../../../shared/routing/match/host-index.ts'
+import { describePattern, type Pattern, type Predicate } from '../../../shared/routing/match/predicates.ts'
+import { routesIn } from '../../../shared/routing/match/path-index.ts'
+import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
+import { compareRoutes } from '../../../shared/routing/match/routes.ts'
+import { describeSplit } from '../../../shared/routing/split.ts'
+import type { CompiledStream } from '../../../shared/routing/streams.ts'
+import type { CompiledUpstream } from '../../../shared/routing/types.ts'
+import { unreachable } from '../../../shared/assert.ts'
 
 /** Prints the whole table for golden files and debugging: hosts with their routes in order, then upstreams. */
 export function printTable(table: RoutingTable): string {
@@ -61,4 +66,24 @@ function printUpstream(upstream: CompiledUpstream): string {
   const { connectMs, firstByteMs, idleMs, retries } = upstream
   const limits = `connect ${connectMs}, first byte ${firstByteMs}, idle ${idleMs} ms, retries ${retries}`
   return `${upstream.key}: ${upstream.balance} of ${targets.join(', ')}; ${limits}`
+}
+
+/** Prints a condition in short form. The text follows the name: `="a"`, `^="a"`, `~/a/`. */
+function printPattern(pattern: Pattern): string {
+  switch (pattern.type) {
+    case 'exact':
+      return `=${JSON.stringify(pattern.text)}`
+    case 'default':
+      return `=${JSON.stringify(pattern.text)} or absent`
+    case 'prefix':
+      return `^=${JSON.stringify(pattern.text)}`
+    case 'regex':
+      return `~${describePattern(pattern)}`
+    case 'present':
+      return ' present'
+    case 'absent':
+      return ' absent'
+    default:
+      return unreachable(pattern)
+  }
 }

@@ -18,3 +18,8 @@ export function nextTurn(clock: Pick<Clock, 'defer'>): Promise<void> {
     clock.defer(resolve)
   })
 }
+
+/** Resolves after a time. */
+export function sleep(clock: Pick<Clock, 'after'>, ms: number): Promise<void> {
+  return new Promise((resolve) => void clock.after(ms, resolve))
+}

@@ -1,7 +1,7 @@
 import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { basename, join } from 'node:path'
 import type { Logger } from '../shared/logger.ts'
-import { hasCode, syncDirectory } from '../shared/process/files.ts'
+import { ifExists, syncDirectory } from '../shared/process/files.ts'
 import { CARD } from './cluster/member-card.ts'
 
 /** Copies of removed members that a data directory keeps. */
@@ -27,9 +27,7 @@ export async function setAside(dataDir: string, logger: Logger): Promise<void> {
   await mkdir(copy, { recursive: true, mode: 0o700 })
   await syncDirectory(dataDir)
   for (const file of MEMBER_FILES) {
-    await rename(join(dataDir, file), join(copy, basename(file))).catch((error: unknown) => {
-      if (!hasCode(error, 'ENOENT')) throw error
-    })
+    await ifExists(rename(join(dataDir, file), join(copy, basename(file))))
   }
   await Promise.all([syncDirectory(copy), syncDirectory(dataDir)])
   const deleted = numbers.slice(0, -COPIES_MAX).map(pathOf)

@@ -6,6 +6,7 @@ import { defineCommand } from '../command.ts'
 import { EXIT } from '../exit-codes.ts'
 import { UsageError } from '../failures.ts'
 import { printJson } from '../output.ts'
+import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 
 /** Most bytes of a response that are read. A longer one comes from something else than Raftway. */
 const BODY_BYTES_MAX = 64 * 1024
@@ -75,15 +76,7 @@ async function look(url: string, timeoutMs: number): Promise<Health> {
 
 /** Nodes give `reason` or `status`, gateways `status` or an error with a message. */
 function reasonIn(text: string): string | null {
-  try {
-    const body = JSON.parse(text) as {
-      readonly reason?: unknown
-      readonly status?: unknown
-      readonly error?: { readonly message?: unknown }
-    } | null
-    const said = body?.reason ?? body?.error?.message ?? body?.status
-    return typeof said === 'string' ? said : null
-  } catch {
-    return null
-  }
+  const { reason, error, status } = membersOf(tryParseJson(text))
+  const said = reason ?? membersOf(error)['message'] ?? status
+  return typeof said === 'string' ? said : null
 }

@@ -3,6 +3,7 @@ import { AUTHOR_CHARS_MAX } from '../../shared/api/common.ts'
 import { ROLES, sessionMarkSchema } from '../../shared/definitions/consumers/access.ts'
 import { tokenScopeSchema } from '../../shared/definitions/token-scope.ts'
 import { HOST_CHARS_MAX, NAME_CHARS_MAX } from '../../shared/limits.ts'
+import { tryParseJson } from '../../shared/text/json.ts'
 
 /** Header with the caller of a forwarded call. Only nodes of this cluster may send it. */
 export const CALLER_HEADER = 'raftway-caller'
@@ -64,10 +65,7 @@ export function decodeCaller(text: string): Caller | null {
 let latest: { readonly text: string; readonly caller: Caller | null } = { text: '', caller: null }
 
 function readCaller(text: string): Caller | null {
-  try {
-    const parsed = callerSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString()))
-    return parsed.success ? parsed.data : null
-  } catch {
-    return null // Not JSON, so no node wrote it.
-  }
+  return (
+    callerSchema.safeParse(tryParseJson(Buffer.from(text, 'base64url').toString())).data ?? null
+  )
 }

@@ -1,7 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import { hasCode, replaceFile } from '../../shared/process/files.ts'
+import { ifExists, replaceFile } from '../../shared/process/files.ts'
 import { AUTHORITY_SEED_BYTES } from './authority.ts'
 
 /** Encrypts the authority's seed for the disk, and decrypts it. */
@@ -73,13 +73,8 @@ export class CredentialFiles {
     return this.#write(name, key + cert)
   }
 
-  async #read(name: string): Promise<string | null> {
-    try {
-      return await readFile(join(this.#dir, name), 'utf8')
-    } catch (error) {
-      if (hasCode(error, 'ENOENT')) return null
-      throw error
-    }
+  #read(name: string): Promise<string | null> {
+    return ifExists(readFile(join(this.#dir, name), 'utf8'))
   }
 
   async #write(name: string, text: string): Promise<void> {

@@ -10,6 +10,7 @@ import { Credentials, type CredentialsOptions, type Subject } from './credential
 import { enrolmentResponseSchema, type EnrolmentResponse } from './enrolment.ts'
 import { expandJoin } from './join-list.ts'
 import { ENROL_CALL_MS_MAX, referralSchema } from './peer-enrolment.ts'
+import { sleep } from '../clock.ts'
 
 /** How long a new node looks for a member that enrols it before it exits. */
 const ENROL_MS_MAX = 60_000
@@ -158,9 +159,7 @@ async function enrol(token: TokenText, options: EnrolmentClientOptions): Promise
       }
       if (clock.monotonic() > deadlineMs) throw outcome
       logger.info({ join, reason: outcome.message }, 'no member has issued a certificate yet')
-      await new Promise<void>((resolve) => {
-        clock.after(ENROL_RETRY_MS, resolve)
-      })
+      await sleep(clock, ENROL_RETRY_MS)
     }
   } finally {
     calls.close()

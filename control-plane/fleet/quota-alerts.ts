@@ -8,7 +8,7 @@ import { QUOTA_EVENT } from '../../shared/events.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { readCounted } from '../../shared/callers/quota-count.ts'
 import { periodEnd } from '../../shared/callers/quota-period.ts'
-import type { Clock } from '../clock.ts'
+import { sleep, type Clock } from '../clock.ts'
 import type { ControlPlane, UsageStep } from '../ports.ts'
 import { authorizationOf } from './webhook-secret.ts'
 import { entitlementsOf } from './consumer-usage.ts'
@@ -154,8 +154,7 @@ export class QuotaAlerts {
   /** Never rejects. */
   async #post(call: Call): Promise<void> {
     const { clock, guard, logger } = this.#options
-    const pause = (ms: number): Promise<void> | null =>
-      this.#isClosed ? null : new Promise((resolve) => void clock.after(ms, resolve))
+    const pause = (ms: number): Promise<void> | null => (this.#isClosed ? null : sleep(clock, ms))
     try {
       await sendWebhook(guard, () => call, pause)
       logger.info(call.about, 'quota alerts were sent')

@@ -1,5 +1,5 @@
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import type { Clock } from '../clock.ts'
+import { sleep, type Clock } from '../clock.ts'
 import type { NodeAddress, Transport } from '../ports.ts'
 import { NO_NODE, type NodeId } from '../raft/messages.ts'
 import type { RawNode, SoftState } from '../raft/raw-node.ts'
@@ -213,9 +213,7 @@ export class Leadership {
       return (progress?.get(best)?.match ?? 0) + CLOSE_ENTRIES >= lastIndex
     }
     while (!isClose() && this.#clock.monotonic() < deadlineMs && this.#raw.role === 'leader') {
-      await new Promise<void>((resolve) => {
-        this.#clock.after(CLOSE_CHECK_MS, resolve)
-      })
+      await sleep(this.#clock, CLOSE_CHECK_MS)
     }
     this.assertLeading()
   }

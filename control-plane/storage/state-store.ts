@@ -1,4 +1,4 @@
-import { nextTurn, type Clock } from '../clock.ts'
+import { sleep, nextTurn, type Clock } from '../clock.ts'
 import { RaftwayError } from '../../shared/errors.ts'
 import type { AppliedBatch, AppliedRecord, DiskRoom, RestoredState } from '../ports.ts'
 import type { ConfState } from '../raft/messages.ts'
@@ -219,9 +219,7 @@ export class StateStore {
     while (this.#space?.look() === 'none') {
       if (this.#isClosing)
         throw new RaftwayError('STORAGE_FULL', 'applied changes stay in the log only')
-      await new Promise<void>((resolve) => {
-        this.#clock.after(ROOM_LOOK_MS, resolve)
-      })
+      await sleep(this.#clock, ROOM_LOOK_MS)
     }
   }
 

@@ -1,8 +1,8 @@
 import { readdir, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { hasCode } from '../../shared/process/files.ts'
+import { ifExists } from '../../shared/process/files.ts'
 import { isRaftwayError, RaftwayError } from '../../shared/errors.ts'
-import type { Clock } from '../clock.ts'
+import { sleep, type Clock } from '../clock.ts'
 import { crc32c } from './crc32c.ts'
 import { liveTables } from './manifest.ts'
 import { readVarint, unsnappy } from './snappy.ts'
@@ -41,19 +41,15 @@ const AGAIN_MS = 500
 /** Describes the first damaged table of an open database. Null if there is none. */
 export async function damagedTable(path: string, pace: Pace, clock: Clock): Promise<string | null> {
   if ((await findDamagedTable(path, pace)) === null) return null
-  await new Promise<void>((resolve) => {
-    clock.after(AGAIN_MS, resolve)
-  })
+  await sleep(clock, AGAIN_MS)
   return findDamagedTable(path, pace)
 }
 
 async function findDamagedTable(path: string, pace: Pace): Promise<string | null> {
   try {
     for (const file of await tablesOf(path)) {
-      await checkTable(file, pace).catch((error: unknown) => {
-        // The database has deleted this table in the meantime.
-        if (!hasCode(error, 'ENOENT')) throw error
-      })
+      // The database may have deleted this table in the meantime.
+      await ifExists(checkTable(file, pace))
     }
     return null
   } catch (error) {

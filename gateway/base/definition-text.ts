@@ -1,5 +1,6 @@
 import { definitionKey } from '../../shared/changes.ts'
 import type { Kind } from '../../shared/definitions/kinds.ts'
+import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 
 /** Kind and name of a definition. This version may not know the kind. */
 export type DefinitionName = { readonly kind: Kind; readonly name: string }
@@ -11,14 +12,8 @@ const HEAD = /^\{"kind":"([A-Za-z]{1,64})","name":"([a-z0-9.-]{1,64})"/
 export function nameOfText(text: string): DefinitionName | null {
   const head = HEAD.exec(text)
   if (head !== null) return named(head[1], head[2])
-  try {
-    const value: unknown = JSON.parse(text)
-    if (typeof value !== 'object' || value === null) return null
-    const { kind, name } = value as Readonly<Record<string, unknown>>
-    return typeof kind === 'string' && typeof name === 'string' ? named(kind, name) : null
-  } catch {
-    return null
-  }
+  const { kind, name } = membersOf(tryParseJson(text))
+  return typeof kind === 'string' && typeof name === 'string' ? named(kind, name) : null
 }
 
 /** Returns the key of a definition. */

@@ -3,6 +3,7 @@ import type { ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
 import type { WatchLine } from '../../shared/protocols/watch-protocol.ts'
 import type { Delta, ConfigReplica } from './config-replica.ts'
 import { readReadingRequest } from '../control/node-responses.ts'
+import { isObject, membersOf, tryParseJson } from '../../shared/text/json.ts'
 
 /** Result of one line of a watch. */
 export type LineResult =
@@ -144,13 +145,8 @@ function broken(reason: string): LineResult {
 }
 
 function parseLine(text: string): WatchLine | null {
-  try {
-    const value: unknown = JSON.parse(text)
-    if (typeof value !== 'object' || value === null || !('type' in value)) return null
-    return isWellFormed(value) ? value : null
-  } catch {
-    return null
-  }
+  const value = tryParseJson(text)
+  return isObject(value) && 'type' in value && isWellFormed(value) ? value : null
 }
 
 /** Checks the types of all fields that are read here. Definitions are checked where they are used. */
@@ -167,10 +163,7 @@ function isWellFormed(line: object): line is WatchLine {
 }
 
 function isChange(change: unknown): boolean {
-  if (typeof change !== 'object' || change === null) return false
-  const { op, definition, kind, name } = change as Readonly<Record<string, unknown>>
-  if (op === 'delete') return typeof kind === 'string' && typeof name === 'string'
-  if (op !== 'put' || typeof definition !== 'object' || definition === null) return false
-  const named = definition as Readonly<Record<string, unknown>>
-  return typeof named['kind'] === 'string' && typeof named['name'] === 'string'
+  const { op, definition } = membersOf(change)
+  const { kind, name } = membersOf(op === 'put' ? definition : change)
+  return (op === 'put' || op === 'delete') && typeof kind === 'string' && typeof name === 'string'
 }

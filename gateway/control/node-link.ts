@@ -9,7 +9,8 @@ import {
   type LinkNotice,
   type OwnNotices,
 } from '../../shared/protocols/link-protocol.ts'
-import { parsed, readLinkLine } from './node-responses.ts'
+import { readLinkLine } from './node-responses.ts'
+import { tryParseJson } from '../../shared/text/json.ts'
 
 const LINE_START = Buffer.from(LINK_LINE_START)
 
@@ -79,7 +80,7 @@ export class NodeLink {
    */
   read(bytes: Buffer, onWatchLine: (line: Buffer) => boolean): boolean {
     if (!LINE_START.every((byte, at) => bytes[at] === byte)) return onWatchLine(bytes)
-    const line = readLinkLine(parsed(bytes.toString()))
+    const line = readLinkLine(tryParseJson(bytes.toString()))
     if (line?.link === 'response') this.#calls.get(line.id)?.(line)
     if (line?.link === 'counts') this.onCounts(line.body, line.own)
     return line?.link !== 'packed' || this.#unpack(line.body, onWatchLine)

@@ -4,6 +4,7 @@ import { isCounted, SHARED_ALGORITHMS } from '../../shared/protocols/count-sum.t
 import type { LinkLine } from '../../shared/protocols/link-protocol.ts'
 import type { CounterName, ReadingRequest } from '../../shared/protocols/reading-protocol.ts'
 import type { UsageResponse, UsageTotal } from '../../shared/protocols/usage-protocol.ts'
+import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 
 // Validated by hand, because gateways do not load the schemas. Another program or a later release may respond at a
 // node's address.
@@ -44,7 +45,7 @@ const REFUSAL_CHARS_MAX = 1_024
 
 /** Formats an error response for the log: `401 UNAUTHENTICATED: The token was revoked.` */
 export function refusalText(status: number, text: string): string {
-  const { code, detail } = membersOf(parsed(text))
+  const { code, detail } = membersOf(tryParseJson(text))
   return isText(code) && isText(detail)
     ? `${status} ${code}: ${detail}`
     : `${status} ${text.slice(0, REFUSAL_CHARS_MAX)}`
@@ -53,15 +54,6 @@ export function refusalText(status: number, text: string): string {
 /** Whether the status means that the node refuses this gateway, not just this request. */
 export function isRefusedFor(status: number): boolean {
   return status === 401 || status === 403
-}
-
-/** Parses JSON. Returns null for invalid text. */
-export function parsed(text: string): unknown {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return null
-  }
 }
 
 /** Reads a node's request for counters. Null if it is invalid, or if this release does not know such counters. */
@@ -123,9 +115,4 @@ function isHalf(value: unknown): boolean {
 
 function isAtLeast(value: unknown, least: number): boolean {
   return Number.isSafeInteger(value) && Number(value) >= least
-}
-
-/** The members of an object. Anything else has none. */
-export function membersOf(value: unknown): Readonly<Record<string, unknown>> {
-  return value !== null && typeof value === 'object' ? (value as Record<string, unknown>) : {}
 }

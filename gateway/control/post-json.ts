@@ -1,7 +1,8 @@
 import type { Agent } from 'node:http'
 import { RaftwayError } from '../../shared/errors.ts'
 import { controlRequest } from './control-request.ts'
-import { isRefusedFor, parsed, refusalText } from './node-responses.ts'
+import { isRefusedFor, refusalText } from './node-responses.ts'
+import { tryParseJson } from '../../shared/text/json.ts'
 
 /**
  * Sends JSON to a node and returns its JSON response. Rejects with the node's error or the connection's. Rejects with
@@ -38,7 +39,7 @@ export function postJson(
     response.on('end', () => {
       const text = Buffer.concat(pieces).toString()
       const status = response.statusCode ?? 0
-      if (status === 200 || status === 201) return resolve(parsed(text))
+      if (status === 200 || status === 201) return resolve(tryParseJson(text))
       const refusal = refusalText(status, text)
       reject(isRefusedFor(status) ? new RaftwayError('PEER_REFUSED', refusal) : new Error(refusal))
     })

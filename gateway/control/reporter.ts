@@ -8,7 +8,8 @@ import type { GatewayReport } from '../../shared/protocols/watch-protocol.ts'
 import type { ControlAccess } from './control-access.ts'
 import { controlRequest } from './control-request.ts'
 import type { LinkResponse, NodeLink } from './node-link.ts'
-import { membersOf, readFleetSize, refusalText } from './node-responses.ts'
+import { readFleetSize, refusalText } from './node-responses.ts'
+import { membersOf } from '../../shared/text/json.ts'
 
 /** Bytes of an error response to keep for the log. */
 const REFUSAL_BYTES_MAX = 4_096

@@ -1,8 +1,9 @@
 import { open, rename, type FileHandle } from 'node:fs/promises'
 import { write as writeFd } from 'node:fs'
+import { setTimeout as pause } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import type { Alarms } from '../../shared/alarms.ts'
-import { hasCode } from '../../shared/process/files.ts'
+import { ifExists, hasCode } from '../../shared/process/files.ts'
 import { describeError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { RecordDestination } from '../request/records/settings.ts'
@@ -132,9 +133,7 @@ export class RecordFile {
   async #rotate(path: string): Promise<void> {
     for (let at = this.#destination.kept; at >= 1; at--) {
       const from = at === 1 ? path : `${path}.${at - 1}`
-      await rename(from, `${path}.${at}`).catch((error: unknown) => {
-        if (!hasCode(error, 'ENOENT')) throw error
-      })
+      await ifExists(rename(from, `${path}.${at}`))
     }
     await this.#openFile(path)
   }
@@ -190,8 +189,4 @@ async function openLog(path: string): Promise<FileHandle> {
     if (!hasCode(error, 'EEXIST')) throw error
     return open(path, 'a')
   }
-}
-
-function pause(ms: number): Promise<void> {
-  return new Promise((resolve) => setTimeout(resolve, ms))
 }

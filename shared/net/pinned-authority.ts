@@ -2,6 +2,7 @@ import type { IncomingMessage } from 'node:http'
 import { fingerprintOf, readCertificate } from '../callers/certificate.ts'
 import { RaftwayError } from '../errors.ts'
 import { connectWithin } from './connect-within.ts'
+import { membersOf, tryParseJson } from '../text/json.ts'
 
 /** How long a node may take to send its authority's certificate, and how large the response may be. */
 const AUTHORITY_RESPONSE_MS_MAX = 5_000
@@ -58,11 +59,6 @@ async function collect(response: IncomingMessage): Promise<string> {
 }
 
 function certificateIn(text: string): string {
-  try {
-    const body: unknown = JSON.parse(text)
-    const { certificate } = body as { readonly certificate?: unknown }
-    return typeof certificate === 'string' ? certificate : ''
-  } catch {
-    return '' // Not a node, so there is no certificate.
-  }
+  const { certificate } = membersOf(tryParseJson(text))
+  return typeof certificate === 'string' ? certificate : ''
 }

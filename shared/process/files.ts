@@ -26,3 +26,11 @@ export async function syncDirectory(path: string): Promise<void> {
 export function hasCode(error: unknown, code: string): boolean {
   return error instanceof Error && 'code' in error && error.code === code
 }
+
+/** Resolves with null if a file operation fails because the file does not exist. */
+export function ifExists<T>(operation: Promise<T>): Promise<T | null> {
+  return operation.catch((error: unknown) => {
+    if (hasCode(error, 'ENOENT')) return null
+    throw error
+  })
+}

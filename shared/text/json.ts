@@ -55,3 +55,8 @@ export function tryParseJson(text: string): unknown {
 export function isJson(text: string): boolean {
   return tryParseJson(text) !== undefined
 }
+
+/** Returns an object as it is, and an empty one for any other value, so that untrusted data can be destructured. */
+export function membersOf(value: unknown): Members {
+  return isObject(value) ? value : {}
+}

@@ -6,6 +6,7 @@ import { unknownField } from '../../../shared/text/suggest.ts'
 import type { Issue } from '../../../shared/errors.ts'
 import { API_KEY_CHARS_MAX } from '../../../shared/limits.ts'
 import { csvRecords } from './csv.ts'
+import { isObject, tryParseJson } from '../../../shared/text/json.ts'
 
 /** Converts a JSON line in another gateway's format to the members of a row. */
 export type RowConverter = (
@@ -139,13 +140,8 @@ function* jsonRows(text: string, format: RowFormat, issues: RowIssue[]): Generat
 }
 
 function jsonObject(text: string): Readonly<Record<string, unknown>> | null {
-  try {
-    const value: unknown = JSON.parse(text)
-    const isObject = value !== null && typeof value === 'object' && !Array.isArray(value)
-    return isObject ? (value as Readonly<Record<string, unknown>>) : null
-  } catch {
-    return null
-  }
+  const value = tryParseJson(text)
+  return isObject(value) ? value : null
 }
 
 function rowOf({ line, members }: Given, keys: KeyForm, issues: RowIssue[]): Row | null {

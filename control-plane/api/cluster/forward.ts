@@ -2,11 +2,12 @@ import type { IncomingMessage } from 'node:http'
 import { backoffMs } from '../../../shared/backoff.ts'
 import { describeError, ERROR_CODES, isRaftwayError, RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import type { Clock } from '../../clock.ts'
+import { sleep, type Clock } from '../../clock.ts'
 import { CALLER_HEADER, encodeCaller, type Caller } from '../../access/caller.ts'
 import type { ControlPlane, NodeAddress, NodeId } from '../../ports.ts'
 import type { ResponseContent } from '../response.ts'
 import type { Metrics } from '../metrics.ts'
+import { membersOf, tryParseJson } from '../../../shared/text/json.ts'
 
 /** How often a refused call checks whether there is a new leader. */
 const FORWARD_LOOK_MS = 2
@@ -157,7 +158,7 @@ export class Forwarder {
       const leader = plane.leader()
       const leftMs = deadline - clock.monotonic()
       if (leftMs <= 0 || (leader !== null && leader.id !== asked)) return
-      await pause(clock, Math.min(FORWARD_LOOK_MS, leftMs))
+      await sleep(clock, Math.min(FORWARD_LOOK_MS, leftMs))
     }
   }
 
@@ -274,13 +275,8 @@ async function attemptHere(call: LeaderCall, by: NodeId): Promise<Attempt> {
 
 function refusalOf(answer: ResponseContent): Refusal | null {
   if (answer.status !== 503 || !Buffer.isBuffer(answer.body)) return null
-  try {
-    const problem: unknown = JSON.parse(answer.body.toString())
-    if (problem === null || typeof problem !== 'object' || !('code' in problem)) return null
-    return REFUSALS.find((code) => code === problem.code) ?? null
-  } catch {
-    return null // Not an error document of ours, so the client gets it unchanged.
-  }
+  const { code } = membersOf(tryParseJson(answer.body.toString()))
+  return REFUSALS.find((refusal) => refusal === code) ?? null
 }
 
 /** Errors before a connection was established. After any other error, the leader may have received the request. */
@@ -318,10 +314,4 @@ function failure(isUncertain: boolean, reason: string): RaftwayError {
     return new RaftwayError('NO_LEADER', `No leader accepted the request: ${reason}.`)
   const detail = `The leader was lost before it answered, and no other answered in time: ${reason}.`
   return new RaftwayError('WRITE_UNCERTAIN', detail)
-}
-
-function pause(clock: Clock, ms: number): Promise<void> {
-  return new Promise((resolve) => {
-    clock.after(ms, resolve)
-  })
 }

@@ -9,6 +9,7 @@ import {
   connectorToNodes,
   type LeaderClientOptions,
 } from './leader-client.ts'
+import { membersOf, tryParseJson } from '../../../shared/text/json.ts'
 
 /** Response timeout for a node from which this one receives no messages. */
 const SILENT_MS_MAX = 1_000
@@ -92,12 +93,8 @@ export class NodeCalls {
 
 /** Reads the problem document of another node. */
 function errorOf(text: string): Error {
-  try {
-    const { code, detail } = JSON.parse(text) as { code?: unknown; detail?: unknown }
-    if (isErrorCode(code)) return new RaftwayError(code, String(detail))
-  } catch {
-    // Not one of our problem documents.
-  }
+  const { code, detail } = membersOf(tryParseJson(text))
+  if (isErrorCode(code)) return new RaftwayError(code, String(detail))
   return new Error('the node did not respond as expected')
 }
 

@@ -2,7 +2,7 @@ import { readFile } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
 import { extname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { hasCode } from '../../../shared/process/files.ts'
+import { ifExists } from '../../../shared/process/files.ts'
 
 const TYPES: Readonly<Record<string, string>> = {
   '.html': 'text/html; charset=utf-8',
@@ -104,11 +104,8 @@ async function readEncoded(
 ): Promise<{ readonly content: Buffer; readonly encoding: string | null } | null> {
   const choices = ENCODINGS.filter(({ name }) => accepted.includes(name))
   for (const { name, extension } of [...choices, { name: null, extension: '' }]) {
-    try {
-      return { content: await readFile(path + extension), encoding: name }
-    } catch (error) {
-      if (!hasCode(error, 'ENOENT')) throw error
-    }
+    const content = await ifExists(readFile(path + extension))
+    if (content !== null) return { content, encoding: name }
   }
   return null
 }

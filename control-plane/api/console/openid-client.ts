@@ -8,6 +8,7 @@ import {
 import { describeError, RaftwayError } from '../../../shared/errors.ts'
 import { HOST_CHARS_MAX, SKEW_SECONDS_DEFAULT } from '../../../shared/limits.ts'
 import type { OpenIdOptions } from '../../ports.ts'
+import { tryParseJson } from '../../../shared/text/json.ts'
 
 const PROVIDER_MS_MAX = 5_000
 const PROVIDER_BYTES_MAX = 1024 * 1024
@@ -155,12 +156,7 @@ export function openIdClient(given: {
 
 /** Parses the state that the browser stored. Null if it is malformed. */
 export function readLogin(text: string): Login | null {
-  try {
-    const parsed = loginSchema.safeParse(JSON.parse(Buffer.from(text, 'base64url').toString()))
-    return parsed.success ? parsed.data : null
-  } catch {
-    return null
-  }
+  return loginSchema.safeParse(tryParseJson(Buffer.from(text, 'base64url').toString())).data ?? null
 }
 
 export function writeLogin(login: Login): string {

@@ -2,7 +2,7 @@ import { mkdir, readdir, rename, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
 import { RaftwayError } from '../../../shared/errors.ts'
 import type { Logger } from '../../../shared/logger.ts'
-import { hasCode, syncDirectory } from '../../../shared/process/files.ts'
+import { ifExists, syncDirectory } from '../../../shared/process/files.ts'
 import { makeOwnDirectory } from '../../../shared/process/own-directory.ts'
 import { BackupCheck, type BackupContents } from './backup-contents.ts'
 import { BackupDecoder } from './backup-format.ts'
@@ -86,10 +86,7 @@ export function assertForward(from: number, to: number): void {
 
 /** Removes the remains of an interrupted restore. */
 async function assertEmpty(dataDir: string): Promise<void> {
-  const names: readonly string[] = await readdir(dataDir).catch((error: unknown): string[] => {
-    if (hasCode(error, 'ENOENT')) return []
-    throw error
-  })
+  const names: readonly string[] = (await ifExists(readdir(dataDir))) ?? []
   if (names.includes(PARTIAL)) await rm(join(dataDir, PARTIAL), { recursive: true })
   const others = names.filter((name) => name !== PARTIAL)
   if (others.length === 0) return

@@ -1,7 +1,7 @@
 import { constants, readSync, write } from 'node:fs'
 import { mkdir, open, readdir, rm, type FileHandle } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
-import { hasCode, syncDirectory } from '../../../shared/process/files.ts'
+import { ifExists, syncDirectory } from '../../../shared/process/files.ts'
 
 /** An open file of the log. */
 export type SegmentFile = {
@@ -50,10 +50,7 @@ export class SegmentDirectory implements SegmentFiles {
   }
 
   async numbers(): Promise<readonly number[]> {
-    const names = await readdir(this.path).catch((error: unknown): string[] => {
-      if (hasCode(error, 'ENOENT')) return []
-      throw error
-    })
+    const names = (await ifExists(readdir(this.path))) ?? []
     const numbers = names.flatMap((name) => {
       const digits = NAME.exec(name)?.[1]
       return digits === undefined ? [] : [Number(digits)]

@@ -48,4 +48,3 @@ export function certificateDefinitions(
 function pemOf(fields: Fields, name: string): string {
   return `${(fields.text(name) ?? '').replaceAll('\\n', '\n').trim()}\n`
 }
-

@@ -11,7 +11,7 @@ import {
 } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { hasCode, syncDirectory } from '../../../shared/process/files.ts'
+import { ifExists, hasCode, syncDirectory } from '../../../shared/process/files.ts'
 import { describeError } from '../../../shared/errors.ts'
 import { Alarms } from '../../../shared/alarms.ts'
 import type { Logger } from '../../../shared/logger.ts'
@@ -238,8 +238,8 @@ export class LastGoodFile {
     const path = (name: string): string => this.#path(name)
     // A damaged file must not replace its intact predecessor.
     if (!this.#isDamaged) {
-      await moveIfThere(path('last-good.changes'), path('last-good.previous.changes'))
-      await moveIfThere(path('last-good.json'), path('last-good.previous.json'))
+      await ifExists(rename(path('last-good.changes'), path('last-good.previous.changes')))
+      await ifExists(rename(path('last-good.json'), path('last-good.previous.json')))
     }
     this.#isDamaged = false
     await rename(temporary, path('last-good.json'))
@@ -363,12 +363,4 @@ function keyOfText(text: string): string {
   const name = nameOfText(text)
   // The checksum matched, so the text is valid.
   return name === null ? text : keyOf(name)
-}
-
-async function moveIfThere(from: string, to: string): Promise<void> {
-  try {
-    await rename(from, to)
-  } catch (error) {
-    if (!hasCode(error, 'ENOENT')) throw error
-  }
 }

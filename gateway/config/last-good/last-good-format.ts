@@ -1,5 +1,6 @@
 import { hash } from 'node:crypto'
 import type { DefinitionName } from '../../base/definition-text.ts'
+import { membersOf, tryParseJson } from '../../../shared/text/json.ts'
 
 /**
  * The last-good file, one line each:
@@ -95,19 +96,14 @@ function unsummed(line: string): string | null {
 
 /** Parses a header. Null for any other line. */
 export function readHeader(line: string): LastGoodHeader | null {
-  try {
-    const header: unknown = JSON.parse(line)
-    if (typeof header !== 'object' || header === null) return null
-    const { format, sha256, count, inForce } = header as Readonly<Record<string, unknown>>
-    const isSane =
-      format === 1 &&
-      typeof sha256 === 'string' &&
-      /^[0-9a-f]{64}$/.test(sha256) &&
-      typeof count === 'number' &&
-      typeof inForce === 'number'
-    // The checksum covers the other fields.
-    return isSane ? (header as LastGoodHeader) : null
-  } catch {
-    return null
-  }
+  const header = tryParseJson(line)
+  const { format, sha256, count, inForce } = membersOf(header)
+  const isSane =
+    format === 1 &&
+    typeof sha256 === 'string' &&
+    /^[0-9a-f]{64}$/.test(sha256) &&
+    typeof count === 'number' &&
+    typeof inForce === 'number'
+  // The checksum covers the other fields.
+  return isSane ? (header as LastGoodHeader) : null
 }

@@ -1,5 +1,5 @@
-import { open, type FileHandle } from 'node:fs/promises'
-import { hasCode } from '../../../shared/process/files.ts'
+import { open } from 'node:fs/promises'
+import { ifExists } from '../../../shared/process/files.ts'
 import type { ConsumerStore } from '../../callers/consumers/consumer-store.ts'
 import { LastGoodDecoder, type LastGoodContent } from './last-good-decoder.ts'
 import { changesHeader, decodeChange, type LastGoodChange } from './last-good-format.ts'
@@ -21,7 +21,7 @@ export async function readBase(
   | { readonly ok: false; readonly reason: string }
   | null
 > {
-  const file = await openIfThere(path)
+  const file = await ifExists(open(path, 'r'))
   if (file === null) return null
   try {
     const decoder = new LastGoodDecoder(consumerStore)
@@ -60,7 +60,7 @@ export async function readChanges(
   base: string,
   onChange: (change: LastGoodChange) => void,
 ): Promise<ReadChanges> {
-  const file = await openIfThere(path)
+  const file = await ifExists(open(path, 'r'))
   if (file === null) return { isWhole: true, bytes: null }
   const header = changesHeader(base).slice(0, -1)
   const lines = new LineSplitter(CHANGE_BYTES_MAX)
@@ -81,14 +81,5 @@ export async function readChanges(
     return { isWhole: lines.waiting === 0, bytes }
   } finally {
     await file.close()
-  }
-}
-
-async function openIfThere(path: string): Promise<FileHandle | null> {
-  try {
-    return await open(path, 'r')
-  } catch (error) {
-    if (hasCode(error, 'ENOENT')) return null
-    throw error
   }
 }

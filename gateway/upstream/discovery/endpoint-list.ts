@@ -1,6 +1,7 @@
 import { TARGETS_PER_UPSTREAM_MAX, TARGET_WEIGHT_MAX } from '../../../shared/limits.ts'
 import type { ListOptions } from '../../../shared/routing/types.ts'
 import type { Endpoint } from './known-endpoints.ts'
+import { tryParseJson } from '../../../shared/text/json.ts'
 
 export type ReadList =
   | { readonly ok: true; readonly endpoints: readonly Endpoint[] }
@@ -12,12 +13,8 @@ export type ReadList =
  * the content.
  */
 export function readEndpointList(text: string, options: ListOptions): ReadList {
-  let document: unknown
-  try {
-    document = JSON.parse(text)
-  } catch {
-    return { ok: false, reason: 'not JSON' }
-  }
+  const document = tryParseJson(text)
+  if (document === undefined) return { ok: false, reason: 'not JSON' }
   const list = valueAt(document, options.list)
   if (!Array.isArray(list)) return { ok: false, reason: `no list at "${options.list.join('.')}"` }
   if (list.length > TARGETS_PER_UPSTREAM_MAX) {

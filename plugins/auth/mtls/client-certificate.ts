@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto'
 import { clientFactsOf, type ClientCertificateFacts } from '../../../gateway/plugin.ts'
 import { listElements } from '../../../shared/text/quoted-lists.ts'
+import { tryParseJson } from '../../../shared/text/json.ts'
 
 /** The relevant parts of a client certificate. */
 export type ClientCertificate = {
@@ -134,10 +135,6 @@ function readAlternativeNames(text: string): readonly { type: string; value: str
 }
 
 function unquoted(text: string): string | null {
-  try {
-    const value: unknown = JSON.parse(text)
-    return typeof value === 'string' ? value : null
-  } catch {
-    return null
-  }
+  const value = tryParseJson(text)
+  return typeof value === 'string' ? value : null
 }

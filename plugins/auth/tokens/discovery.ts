@@ -2,6 +2,7 @@ import type { Claims } from '../../../shared/callers/claims.ts'
 import { httpRequest } from '../../../shared/net/http-client.ts'
 import type { OAuthTransport } from '../../../shared/net/oauth-client.ts'
 import type { TargetGuard } from '../../../shared/net/target-guard.ts'
+import { tryParseJson } from '../../../shared/text/json.ts'
 
 const REMOTE_RESPONSE_BYTES_MAX = 512 * 1024
 
@@ -31,11 +32,7 @@ export async function getJson(
 
 /** Parses the body of a response. */
 export function withJson(status: number, text: string): RemoteResponse {
-  try {
-    return { status, text, body: JSON.parse(text) as unknown }
-  } catch {
-    return { status, text, body: null }
-  }
+  return { status, text, body: tryParseJson(text) ?? null }
 }
 
 /** The URL of an issuer's metadata (OpenID Connect Discovery 4.1). */

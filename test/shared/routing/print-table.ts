@@ -4,7 +4,11 @@ import {
   type RoutingTable,
 } from '../../../shared/routing/compile/draft.ts'
 import { hostsOf } from '../../../shared/routing/match/host-index.ts'
-import { describePattern, type Pattern, type Predicate } from '../../../shared/routing/match/predicates.ts'
+import {
+  describePattern,
+  type Pattern,
+  type Predicate,
+} from '../../../shared/routing/match/predicates.ts'
 import { routesIn } from '../../../shared/routing/match/path-index.ts'
 import type { RouteEntry } from '../../../shared/routing/match/route-entry.ts'
 import { compareRoutes } from '../../../shared/routing/match/routes.ts'

@@ -11,6 +11,7 @@ import type { Field } from '../field.ts'
 import { bestAllowance } from './best-allowance.ts'
 import { accessOf, allowanceOf, NOTHING, type MadeApis } from './plans.ts'
 import { idOf, type Policy } from './policies.ts'
+import { membersOf, tryParseJson } from '../../../../shared/text/json.ts'
 
 /** A key as Tyk's API shows it, with its session. */
 export type Session = { readonly key: string; readonly field: Field }
@@ -182,14 +183,8 @@ function spellingsOf({ key, field }: Session, hash: string): readonly Spelling[]
 }
 
 function insideOf(key: string): { readonly org: string; readonly id: string } | null {
-  try {
-    const inside: unknown = JSON.parse(Buffer.from(key, 'base64').toString('utf8'))
-    if (inside === null || typeof inside !== 'object' || !('id' in inside)) return null
-    const org = 'org' in inside ? inside.org : ''
-    return typeof inside.id === 'string' && typeof org === 'string' ? { org, id: inside.id } : null
-  } catch {
-    return null
-  }
+  const { id, org = '' } = membersOf(tryParseJson(Buffer.from(key, 'base64').toString('utf8')))
+  return typeof id === 'string' && typeof org === 'string' ? { org, id } : null
 }
 
 /** Finds the session of each text. Keys of two organisations can share an id, which then belongs to neither. */

@@ -1,4 +1,4 @@
-import { isObject, type Members } from '../../../../shared/text/json.ts'
+import { tryParseJson, isObject, type Members } from '../../../../shared/text/json.ts'
 import type { Context } from '../context.ts'
 import { secondsOf } from '../common-plugins.ts'
 import {
@@ -222,11 +222,7 @@ function newerSchema({ $schema: _version, ...schema }: Members): Members {
 }
 
 function parsed(json: string | null): unknown {
-  try {
-    return json === null ? null : JSON.parse(json)
-  } catch {
-    return null
-  }
+  return tryParseJson(json ?? '') ?? null
 }
 
 const CONDITIONS = { header_matches: 'headers', query_val_matches: 'query' } as const

@@ -334,6 +334,11 @@ test('a plugin imports only its own folder, gateway/plugin.ts and shared/', () =
   expect(prying.map(({ path }) => path)).toEqual([])
 })
 
+test('the core imports plugins only through their list', () => {
+  const isCore = (path: string): boolean => /^(shared|control-plane|gateway)\//.test(path)
+  expect(importsWhere((from, to) => isCore(from) && /^plugins\/.+\//.test(to))).toEqual([])
+})
+
 test('the request context has at most 20 members', () => {
   const context = new RequestContext({} as Exchange, 0)
   const methods = Object.getOwnPropertyNames(RequestContext.prototype).filter(

@@ -375,7 +375,7 @@ export type Explanation = {
 }
 
 /** A call to an MCP server. */
-export type ExplainedMcpCall = {
+type ExplainedMcpCall = {
   readonly method: string
   /** The tool, prompt or resource. */
   readonly name?: string

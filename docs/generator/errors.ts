@@ -20,7 +20,7 @@ export function errorsPage(): string {
     '**Fault** says who must change something. **Repeat** says whether the same request may be sent again.',
     '- [Errors of gateways](#errors-of-gateways)\n- [Messages of gateways](#messages-of-gateways)\n- [Errors of nodes and commands](#errors-of-nodes-and-commands)',
     '## Errors of gateways',
-    'A gateway answers `{"error":{"code","message"}}`. An Api can choose another format and other words: see [Route traffic](../guides/route-traffic.md#change-the-error-messages).',
+    'A gateway answers `{"error":{"code","message"}}`. An Api can choose another format and other words: see [Routing](../guides/route-traffic.md#custom-error-responses).',
     codeTable(ofGateways),
     '## Messages of gateways',
     'What clients are told. `{…}` stands for a value.',

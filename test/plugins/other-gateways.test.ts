@@ -111,7 +111,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
     const [one, other] = [await gateway({ ...ONE, limit: 4 }), await gateway({ ...ONE, limit: 4 })]
     expect([await passing(one, 6), await passing(other, 6)]).toEqual([4, 4])
   },
-  'Tyk: rolling window: refused requests count, so an impatient client stays out': async () => {
+  'Tyk: rolling window: refused requests count, so an impatient client stays blocked': async () => {
     const bench = await gateway({ name: 'a', limit: 5, windowMs: 10_000 })
     // Twice the allowed rate for a minute, and still half of them pass at the end.
     let passed = 0
@@ -241,7 +241,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
 function rowsOfGuides(): readonly string[] {
   const rowsIn = (page: string): readonly string[] => {
     const [, after = ''] = readPage(`docs/guides/${page}`).split(
-      '| there | in Raftway |\n| --- | --- |\n',
+      /\| in [\w ]+ \| in Raftway \|\n\| --- \| --- \|\n/,
     )
     const [table = ''] = after.split('\n\n')
     return table.split('\n').map((line) => line.split(' | ')[0]?.replace(/^\| /, '') ?? '')

@@ -25,11 +25,11 @@ const FIRST: readonly Kind[] = ['Secret', 'Certificate', 'Plan', 'Upstream', 'Co
 const ORDER: readonly string[] = [...FIRST, ...KIND_NAMES.filter((kind) => !FIRST.includes(kind))]
 
 /**
- * Splits operations into as few transactions as possible. Nearly always that is one, in the given order. Otherwise
- * definitions that others refer to come first.
+ * Splits operations into as few transactions as possible. Nearly always that is one, in the given order. Otherwise definitions that
+ * others refer to come first.
  *
- * If Defaults change, they and the Apis go into one transaction, as far as it has room. Protection may move between them,
- * and no Api may be without it in between.
+ * If Defaults change, they and the APIs go into one transaction, as far as it has room. Protection may move between them, and no API
+ * may be without it in between.
  */
 export function batchesOf(
   operations: readonly WrittenOperation[],
@@ -77,8 +77,8 @@ function split(
 }
 
 /**
- * Checks the combined result of several transactions before the first one is written: all references exist, and
- * everything compiles. Throws InvalidInput with every place.
+ * Checks the combined result of several transactions before the first one is written: all references exist, and everything compiles.
+ * Throws InvalidInput with every location.
  */
 export function checkTogether(
   loaded: readonly PlacedDefinition[],

@@ -20,7 +20,7 @@ export const CONTROL_OPTION = {
   ...TOKEN_OPTIONS,
 } as const satisfies OptionSpecs
 
-/** Text for people, or JSON for programs. */
+/** Text for humans, or JSON for programs. */
 export const OUTPUT_OPTION = {
   output: {
     type: 'string',
@@ -56,7 +56,7 @@ export async function withClient<T>(
   }
 }
 
-/** Makes one call with a client of its own. Throws as `withClient` and the client do. */
+/** Makes one call with its own client. Throws as `withClient` and the client do. */
 export function callOnce<C extends Contract>(
   args: ClientArguments,
   terminal: Terminal,

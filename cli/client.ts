@@ -18,13 +18,13 @@ import { EXIT } from './exit-codes.ts'
 import { ApiProblem, CommandFailure } from './failures.ts'
 import type { Progress } from './progress.ts'
 
-/** After this time without a response, check whether the node is alive, if there is another one to try. */
+/** After this time without a response, check whether the node is alive, provided that there is another one to try. */
 const CLIENT_DOUBT_MS = 1_000
-/** Longest wait for a response, beyond what the command itself waits for. */
+/** Longest wait for a response, in addition to the command's own wait. */
 const CLIENT_REQUEST_MS = 30_000
 const CLIENT_RESPONSE_BYTES_MAX = 1_024 * 1024 * 1024
 
-/** What the client needs to know of a contract. */
+/** The parts of a contract that the client needs. */
 type Described = Pick<Contract, 'route' | 'response'>
 
 /** The input of a call, and how to wait for it. */
@@ -344,7 +344,7 @@ function author(): string {
   }
 }
 
-/** Returns the more informative of two errors. A node's own error says more than the failure to reach another. */
+/** Returns the more informative of two errors. A node's own error is more useful than the failure to reach another. */
 function moreTelling(last: ApiProblem | null, error: ApiProblem): ApiProblem {
   return last !== null && error.status === 0 ? last : error
 }

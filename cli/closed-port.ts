@@ -1,6 +1,6 @@
 import { describeError } from '../shared/errors.ts'
 
-/** What to do if a port cannot be opened, by the system's code. */
+/** Remedies for a port that cannot be opened, by system error code. */
 const CURES: Readonly<Record<string, string>> = {
   EADDRINUSE: 'another process does. End it, or choose another port',
   EADDRNOTAVAIL: 'this machine does not have this address. Listen on one of its own, or on 0.0.0.0',
@@ -8,8 +8,8 @@ const CURES: Readonly<Record<string, string>> = {
 }
 
 /**
- * Explains why a port cannot be opened, with the cure. Returns null for all other errors. In a gateway, the system's
- * error is the cause of the gateway's own.
+ * Explains why a port cannot be opened, with the remedy. Returns null for all other errors. In a gateway, the system's error is the
+ * cause of the gateway's own.
  */
 export function closedPort(error: unknown): string | null {
   const system = error instanceof Error && error.cause instanceof Error ? error.cause : error

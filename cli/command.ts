@@ -53,11 +53,11 @@ export type Screen = {
   close(): void
 }
 
-/** Everything of its process that a command may use, so that tests can run it in theirs. */
+/** The parts of the process that a command may use, so that tests can run commands in-process. */
 export type Terminal = {
   /** Writes results, exactly as programs read them. */
   out(text: string): void
-  /** Writes a message for people, such as a warning or error. One line per call, without the newline. */
+  /** Writes a message for humans, such as a warning or error. One line per call, without the newline. */
   say(message: string): void
   /** Shows what the command is waiting for. */
   readonly progress: Progress
@@ -67,8 +67,8 @@ export type Terminal = {
   readonly env: Readonly<Record<string, string | undefined>>
   readonly cwd: string
   /**
-   * Takes over the screen. Null if results do not go to a terminal. `onKey` hears each key; Ctrl-C comes as `\u0003`. Close
-   * it, or the terminal stays as it is.
+   * Takes over the screen. Null if results do not go to a terminal. `onKey` receives each key; Ctrl-C arrives as `\u0003`. Close it,
+   * or the terminal stays as it is.
    */
   openScreen(onKey: (key: string) => void): Screen | null
   /** Whether results may be coloured. */

@@ -7,7 +7,7 @@ export class UsageError extends Error {
   override readonly name = 'UsageError'
 }
 
-/** A command fails with `exitCode` after printing `message`, which is written for people. */
+/** A command fails with `exitCode` after printing `message`, which is written for humans. */
 export class CommandFailure extends Error {
   override readonly name = 'CommandFailure'
   readonly exitCode: ExitCode
@@ -18,7 +18,7 @@ export class CommandFailure extends Error {
   }
 }
 
-/** Input files are invalid. Has every issue with its place. Exit code 8. */
+/** Input files are invalid. Has every issue with its location. Exit code 8. */
 export class InvalidInput extends Error {
   override readonly name = 'InvalidInput'
   readonly issues: readonly PlacedIssue[]

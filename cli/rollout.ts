@@ -44,7 +44,7 @@ export async function writeAndWait<C extends WriteContract>(
   )
 }
 
-/** Like `writeAndWait`, with a client of its own. */
+/** Like `writeAndWait`, with its own client. */
 export function writeOnce<C extends WriteContract>(
   args: ClientArguments & WaitArguments,
   terminal: Terminal,

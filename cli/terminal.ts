@@ -56,7 +56,7 @@ function takeSignals(): AbortSignal {
   return stop.signal
 }
 
-/** A reader may close the pipe early (`raftway get apis | head -1`). That is no failure. */
+/** A reader may close the pipe early (`raftway get apis | head -1`). That is not a failure. */
 function endQuietly(error: NodeJS.ErrnoException): void {
   if (error.code === 'EPIPE') process.exit(0)
   throw error

@@ -77,7 +77,7 @@ function viteOptions(dir) {
       assetsDir: '',
       // The policy of the page allows no data: addresses.
       assetsInlineLimit: 0,
-      // Of the libraries inside.
+      // Licenses of the bundled libraries.
       license: { fileName: 'LICENSES.md' },
       modulePreload: { polyfill: false },
       chunkSizeWarningLimit: 1_000,
@@ -99,8 +99,8 @@ async function compressAll(dir) {
 }
 
 /**
- * Renames the new files into place one by one, because two folders cannot be swapped in one step. The page follows
- * the files that it refers to, so a running node always serves a complete console.
+ * Renames the new files into place one by one, because two folders cannot be swapped in one step. The page is renamed after the files
+ * that it refers to, so a running node always serves a complete console.
  */
 async function replaceFiles(newDir) {
   const rank = (name) => (name === HASH_FILE ? 2 : Number(name.startsWith('index.html')))

@@ -6,7 +6,7 @@ import { alarmsOf, type SourcedAlarm } from '../render/alarms.ts'
 /** How long to wait for a member's own response before it counts as silent. */
 const ASK_MS = 1_000
 
-/** Members exchange their state several times a second. */
+/** Members exchange their state several times per second. */
 const SILENT_MS = 3_000
 
 /** The control plane from every node's view: `GET /v1/cluster` of one node, and details from each member. */
@@ -27,18 +27,17 @@ type GatewaySummary = {
 }
 
 export type InspectedMember = Cluster['members'][number] & {
-  /** up: the member responds. unreachable: the leader hears it, but it does not respond to us. down: neither. */
+  /** up: the member responds. unreachable: the leader can reach it, but it does not respond to us. down: neither. */
   readonly condition: 'up' | 'unreachable' | 'down'
   /** Committed entries that the member has not applied. Null if unknown. */
   readonly lag: number | null
   readonly revision: number | null
-  /** Members that respond to us but not to this one. Listed only if it cannot hear the leader or a majority. */
+  /** Members that respond to us but not to this one. Listed only if it cannot reach the leader or a majority. */
   readonly cutOffFrom: readonly string[]
 }
 
 /**
- * Asks every member at once, and combines the responses with one node's view. Never throws: a silent member is part of
- * the result.
+ * Queries all members concurrently, and combines the responses with one node's view. Never throws: a silent member is part of the result.
  */
 export async function inspectCluster(
   client: ControlClient,
@@ -72,8 +71,8 @@ export async function inspectCluster(
 }
 
 /**
- * Returns the members that a member cannot hear. Empty while it hears the leader or, without a leader, a majority. A
- * single broken link does no harm.
+ * Returns the members that a member cannot reach. Empty while it can reach the leader or, without a leader, a majority. A single
+ * broken link is harmless.
  */
 function cutOff(
   own: Cluster,

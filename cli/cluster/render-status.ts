@@ -77,7 +77,7 @@ function openText(
   return `open to everybody who reaches them: ${open.join(', ')}. The others ask for tokens: start these with --auth on too`
 }
 
-/** When each place got its last good backup, and which members fail to make one. */
+/** When each destination last received a backup, and which members fail to take one. */
 function backupLines(members: readonly InspectedMember[], red: Colours['red']): readonly string[] {
   const newest = new Map<string, { readonly at: string; readonly by: string }>()
   const failures: string[] = []

@@ -90,7 +90,7 @@ export const APPLY_COMMANDS = [
   }),
 ]
 
-/** Files from another cluster must not admit its administrators. Throws with every place. */
+/** Files from another cluster must not admit its administrators. Throws with every location. */
 function assertNoAccess(changing: readonly PlacedDefinition[]): void {
   const issues = changing.flatMap(({ definition: { kind, name }, place }) => {
     if (!isAccessKind(kind)) return []
@@ -108,14 +108,14 @@ type Context = {
   readonly terminal: Terminal
   /** Changes written so far, by `definitionKey`. Several transactions may need several plans. */
   readonly written: Map<string, PlannedChange>
-  /** The revisions that this command has made. */
+  /** The revisions that this command has created. */
   readonly revisions: number[]
 }
 
 type Applied = {
   readonly plan: readonly PlannedChange[]
   readonly answer: WrittenMany | { readonly revision: number; readonly rollout?: undefined }
-  /** The definitions before. */
+  /** The definitions before the change. */
   readonly standing: readonly Comparable[]
 }
 

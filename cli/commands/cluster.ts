@@ -40,7 +40,7 @@ const STATUS = defineCommand({
   },
 })
 
-/** Asks again if there is no leader, because an election takes only a moment. */
+/** Retries if there is no leader, because an election takes only a moment. */
 async function askWithLeader(client: ControlClient): Promise<Cluster> {
   for (let round = 1; ; round++) {
     const cluster = await client.call(CLUSTER.getCluster)

@@ -19,7 +19,7 @@ import { definitionTable } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
 import { reportRollout, WAIT_OPTIONS, writeOnce, type WaitArguments } from '../rollout.ts'
 
-/** A table for people, YAML for editing, or JSON for programs. */
+/** A table for humans, YAML for editing, or JSON for programs. */
 export const SHOW_OPTIONS = {
   output: {
     type: 'string',

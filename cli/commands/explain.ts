@@ -24,7 +24,7 @@ import { readHeader } from '../parse/header.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { printable } from '../render/table.ts'
 
-// The URL decides which of its two responses the call has.
+// The URL determines which of the call's two response types is returned.
 const EXPLAIN_REQUEST = { ...CONFIG.explain, response: routeExplanationSchema }
 const EXPLAIN_STREAM = { ...CONFIG.explain, response: streamExplanationSchema }
 
@@ -187,7 +187,7 @@ function render(request: AskedRequest, explanation: RouteExplanation, colours: C
   return `${lines.join('\n')}\n`
 }
 
-/** The lines for one Api on the way of a request. */
+/** The lines for one API that a request passes through. */
 function decision(explanation: RouteExplanation, colours: Colours): readonly string[] {
   const { matched, hidden, candidates } = explanation
   const { green, red, dim } = colours
@@ -250,7 +250,7 @@ function settingText({ name, from, off }: Matched['settings'][number]): string {
   return off === true ? `${name}: switched off by ${places}` : `${name}: from ${places}`
 }
 
-/** `POST /v2/orders?full=1`, with the method only if it is another one. */
+/** `POST /v2/orders?full=1`, with the method only if it has changed. */
 function addressText({ targetMethod, targetPath, targetQuery }: Matched): string {
   const method = targetMethod === undefined ? '' : `${targetMethod} `
   return `${method}${targetPath}${targetQuery === undefined ? '' : `?${targetQuery}`}`

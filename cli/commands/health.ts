@@ -8,7 +8,7 @@ import { UsageError } from '../failures.ts'
 import { printJson } from '../output.ts'
 import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 
-/** Most bytes of a response that are read. A longer one comes from something else than Raftway. */
+/** Maximum response size that is read. A longer response does not come from Raftway. */
 const BODY_BYTES_MAX = 64 * 1024
 
 /** `raftway health`: lets containers and service managers check a process without a shell or curl. */
@@ -53,7 +53,7 @@ export const HEALTH_COMMANDS = [
 
 type Health = { readonly healthy: boolean; readonly reason: string }
 
-/** Certificates are not checked: nothing secret is sent, and the response decides about nothing but this command. */
+/** Certificates are not verified: nothing secret is sent, and the response affects only this command's result. */
 async function look(url: string, timeoutMs: number): Promise<Health> {
   try {
     const { status, text } = await httpRequest({

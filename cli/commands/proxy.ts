@@ -59,7 +59,7 @@ export const PROXY_COMMANDS = [
   }),
 ]
 
-/** Prints where to connect, whether the target is there, and how to go on. */
+/** Prints where to connect, whether the target is reachable, and the next steps. */
 async function introduce(plan: ProxyPlan, yaml: string, terminal: Terminal): Promise<void> {
   const { target, listen } = plan
   const { bold } = colours(terminal)
@@ -72,7 +72,7 @@ async function introduce(plan: ProxyPlan, yaml: string, terminal: Terminal): Pro
 }
 
 function urlOf({ listen }: ProxyPlan, port: number): string {
-  // Nobody can connect to the address that stands for all.
+  // Clients cannot connect to the wildcard address.
   const host = { '0.0.0.0': '127.0.0.1', '::': '::1' }[listen.host] ?? listen.host
   return `http://${hostPortText({ host, port })}/`
 }

@@ -65,7 +65,7 @@ export const SCHEMA_COMMANDS = [
   }),
 ]
 
-/** Where people look for a name that is no kind: plugins first. */
+/** Where to look up a name that is not a kind: plugins first. */
 const PLACES = [
   { kind: 'Api', path: 'spec.plugins' },
   { kind: 'Api', path: 'spec' },
@@ -73,7 +73,7 @@ const PLACES = [
   { kind: 'Upstream', path: 'spec' },
 ] as const
 
-/** Finds a plugin or a field by its name alone. Returns null for a kind, and for a name that nothing has. */
+/** Finds a plugin or a field by its name alone. Returns null for a kind, and for an unknown name. */
 function placeOf(name: string): { readonly kind: Kind; readonly path: string } | null {
   if (kindOf(name) !== null) return null
   const place = PLACES.find(({ kind, path }) => {

@@ -13,7 +13,7 @@ import { readHeader } from '../parse/header.ts'
 import { colours, type Colours } from '../render/colour.ts'
 import { printable } from '../render/table.ts'
 
-/** Bounds of a request that a script sends during a dry run. */
+/** Limits for a request that a script sends during a dry run. */
 const FETCH_MS_MAX = 300_000
 const FETCH_BYTES_MAX = 64 * 1024 * 1024
 
@@ -96,7 +96,7 @@ function readRequest(text: string): {
   return { method: method.toUpperCase(), path, query }
 }
 
-/** What the gateway knows of a caller. */
+/** The caller's identity, as the gateway would provide it. */
 function caller(name: string | undefined): Readonly<Record<string, unknown>> {
   return {
     id: 'on-the-desk',
@@ -121,7 +121,7 @@ function pairsOf(
   )
 }
 
-/** Every Secret that the script names has a value, so that it can be tried without them. */
+/** Gives every Secret that the script references a value, so that it can be tested without real ones. */
 function secretsFor(
   source: string,
   given: ReadonlyMap<string, string>,

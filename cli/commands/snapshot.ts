@@ -196,7 +196,7 @@ function readFounder(text: string): Founder {
   }
 }
 
-/** Formats a backup's contents for people. */
+/** Formats a backup's contents for humans. */
 export function renderBackup(contents: BackupContents): string {
   const { header, bytes, definitions, history, members, idempotencyKeys } = contents
   const kinds = Object.entries(definitions).map(([kind, count]) => `${count} ${kind}`)

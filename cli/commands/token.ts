@@ -236,7 +236,7 @@ const REVOKE = defineCommand({
       // A caller who needs no token can always create another one.
       if (args.token !== undefined || args['token-file'] !== undefined)
         await assertOtherAdmin(client, name)
-      // Asked first, because these gateways disconnect a moment later.
+      // Queried first, because these gateways disconnect a moment later.
       const { items } = await client.call(GATEWAYS.listGateways)
       const gateways = gatewaysWith(items, name, token)
       const answer = await client.call(definitionContracts('Revocation').put, {

@@ -61,7 +61,7 @@ class Follower {
     this.#colours = colours(terminal)
   }
 
-  /** Returns when `stop` is aborted. Throws errors that a retry would not cure. */
+  /** Returns when `stop` is aborted. Throws errors that a retry would not fix. */
   async run(client: ControlClient, stop: AbortSignal): Promise<void> {
     while (!stop.aborted) {
       try {

@@ -42,8 +42,8 @@ export function consumerSpec({ spec }: DefinitionResponse): ConsumerSpec {
 }
 
 /**
- * Changes the current version of a Consumer, and retries if somebody else writes in between. Secrets in it are
- * redacted, and keep their stored value.
+ * Changes the current version of a Consumer, and retries if someone else writes in between. Secrets in it are redacted, and keep their
+ * stored value.
  */
 export async function editConsumer(
   context: Context,

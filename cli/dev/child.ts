@@ -55,7 +55,7 @@ export class DevChild {
     const log = await open(start.logFile, 'a')
     try {
       const child = spawn(process.execPath, [MAIN, ...start.args], {
-        // Results, such as a node's first token, are for people and do not belong in a log file.
+        // Results, such as a node's first token, are for humans and do not belong in a log file.
         stdio: ['ignore', 'ignore', log.fd, 'ipc'],
         detached: true,
         env: childEnvironment(),

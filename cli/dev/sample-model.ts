@@ -9,7 +9,7 @@ const callSchema = z.object({
   stream_options: z.object({ include_usage: z.boolean().optional() }).nullish(),
 })
 
-/** Answers a call of OpenAI's Chat Completions with a fixed text, for the guide "Model APIs". Null: the body is no such call. */
+/** Responds to an OpenAI Chat Completions call with a fixed text, for the guide "Model APIs". Null: the body is not such a call. */
 export function sampleAnswer(
   body: string,
 ): { readonly type: string; readonly text: string } | null {

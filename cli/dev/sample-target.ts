@@ -5,7 +5,7 @@ import { fileURLToPath } from 'node:url'
 import { sampleAnswer } from './sample-model.ts'
 import { packageRoot, pathFrom } from './words.ts'
 
-/** Most bytes of a request body that the response repeats. */
+/** Maximum number of request body bytes that the response echoes. */
 const BODY_SHOWN_BYTES = 1_024
 
 /**
@@ -51,8 +51,8 @@ export async function startSampleTarget(port: number): Promise<{ stop(): Promise
 const EXAMPLES_PORT = 9000
 
 /**
- * Returns a folder with examples that use the running target, relative to `cwd`. These are the package's own examples
- * if the target has its usual port and they lie below `cwd`. Otherwise they are copies in `dataDir`.
+ * Returns a folder with examples that use the running target, relative to `cwd`. These are the package's own examples if the target
+ * has its usual port and they are below `cwd`. Otherwise they are copies in `dataDir`.
  */
 export async function placeSamples(dataDir: string, target: number, cwd: string): Promise<string> {
   const source = fileURLToPath(new URL('examples', packageRoot()))
@@ -62,7 +62,7 @@ export async function placeSamples(dataDir: string, target: number, cwd: string)
   const copies = join(dataDir, 'examples')
   await mkdir(copies, { recursive: true })
   for (const entry of await readdir(source, { withFileTypes: true })) {
-    // Plugins are no definitions.
+    // Plugins are not definitions.
     if (!entry.isFile()) continue
     const { name } = entry
     const text = await readFile(join(source, name), 'utf8')

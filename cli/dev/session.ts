@@ -104,7 +104,7 @@ export class DevSession {
     return this.#waitingFor
   }
 
-  /** Stops all running processes: first politely, then by force. None is left when it returns. */
+  /** Stops all running processes: gracefully at first, then forcibly. None is left when it returns. */
   async close(): Promise<void> {
     this.#isStopping = true
     for (const child of this.#children) child.signal('SIGTERM')
@@ -165,7 +165,7 @@ export class DevSession {
       await client.call(CONFIG.transact, { body })
       return true
     } catch (error) {
-      // Somebody else wrote first, so there is a config to serve.
+      // Someone else wrote first, so there is a config to serve.
       if (error instanceof ApiProblem && error.code === 'REVISION_CONFLICT') return false
       throw error
     }

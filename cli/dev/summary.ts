@@ -87,7 +87,7 @@ export function suggestCommands(
   ]
 }
 
-/** Prints the summary for people: what runs where, and what to try. */
+/** Prints the summary for humans: what runs where, and what to try. */
 export function renderSummary(state: DevState, terminal: Terminal): string {
   const { plan, children, dataDir } = state
   const { bold, dim } = colours(terminal)

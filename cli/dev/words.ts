@@ -21,7 +21,7 @@ export function shellWords(words: readonly string[]): string {
     .join(' ')
 }
 
-/** Formats a path for a user in `cwd`: relative if it lies below, otherwise absolute. */
+/** Formats a path for a user in `cwd`: relative if it is below, otherwise absolute. */
 export function pathFrom(cwd: string, path: string): string {
   const near = relative(cwd, path)
   if (near === '') return '.'
@@ -42,9 +42,7 @@ function launcher(): string {
   return fileURLToPath(new URL('bin/raftway.js', packageRoot()))
 }
 
-/**
- * Returns the folder of this package with a final slash. Compiled files lie one folder deeper than those of a checkout.
- */
+/** Returns the folder of this package with a trailing slash. Compiled files lie one folder deeper than those of a checkout. */
 export function packageRoot(): URL {
   const near = new URL('../../', import.meta.url)
   return existsSync(new URL('package.json', near)) ? near : new URL('../../../', import.meta.url)

@@ -26,7 +26,7 @@ export type FileArguments = {
   readonly 'allow-files'?: string | undefined
 }
 
-/** Notes that are printed one by one. */
+/** Maximum number of notes that are printed individually. */
 const DOUBTS_MAX = 20
 
 /**
@@ -107,8 +107,8 @@ function placed(issue: Issue, candidate: Candidate): PlacedIssue {
 }
 
 /**
- * Compiles the routing table of a gateway that has only these definitions. Throws InvalidInput with every issue and its
- * place: missing references, unreachable routes, invalid expressions.
+ * Compiles the routing table of a gateway that has only these definitions. Throws InvalidInput with every issue and its location:
+ * missing references, unreachable routes, invalid expressions.
  */
 export function compileLoaded(loaded: readonly PlacedDefinition[]): RoutingTable {
   const numbers = { revision: 1, createdRevision: 1 }

@@ -20,12 +20,11 @@ type WithFiles = {
 }
 
 /**
- * Parses a definition from `source`, a file or `<stdin>`. Where a definition needs a text, `{file: PATH}` stands for the
- * text of that file, without the line break at its end. The path is relative to `source`. Adds the absolute path of each
- * file to `used`.
+ * Parses a definition from `source`, a file or `<stdin>`. Where a definition needs a text, `{file: PATH}` stands for the text of that
+ * file, without the line break at its end. The path is relative to `source`. Adds the absolute path of each file to `used`.
  *
- * The parser says where a text is missing. So this works for every kind and plugin, and an object that only looks like
- * a file stays as it is.
+ * The parser reports where a string is expected. So this works for every kind and plugin, and an object that only looks like a file
+ * stays as it is.
  */
 export async function parseWithFiles(
   given: unknown,
@@ -64,7 +63,7 @@ export async function parseWithFiles(
 
 type FilePlace = { readonly path: readonly string[]; readonly file: string }
 
-/** Returns the places with an issue where `{file: PATH}` stands. */
+/** Returns the paths that have an issue and contain `{file: PATH}`. */
 function filesAt(value: unknown, issues: readonly Issue[]): readonly FilePlace[] {
   const found = new Map<string, FilePlace>()
   for (const issue of issues) {

@@ -2,7 +2,10 @@ import { KIND_NAMES, kindOf, KINDS, type Kind } from '../../shared/definitions/k
 import { suggest } from '../../shared/text/suggest.ts'
 import { UsageError } from '../failures.ts'
 
-/** Parses a kind argument: `Api`, `api` or `apis`. Throws UsageError with a suggestion, also for other words that may stand there. */
+/**
+ * Parses a kind argument: `Api`, `api` or `apis`. Throws UsageError with a suggestion, which may also be one of the other words
+ * allowed there.
+ */
 export function readKind(text: string, others: readonly string[] = []): Kind {
   const kind = kindOf(text)
   if (kind !== null) return kind

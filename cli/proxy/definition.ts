@@ -24,7 +24,7 @@ export function planProxy(port: string, target: string): ProxyPlan {
   return { listen, target: url, definition: definitionOf(url) }
 }
 
-/** Returns the port of a URL, also if it is the usual one of its scheme. */
+/** Returns the port of a URL, even if it is the default for its scheme. */
 export function portOf({ port, protocol }: URL): number {
   if (port !== '') return Number(port)
   return protocol === 'https:' ? 443 : 80
@@ -38,14 +38,14 @@ function readTarget(text: string): URL {
   throw new UsageError(`the target must be a URL such as http://localhost:3000, not "${text}"`)
 }
 
-/** Whether the name of the target means this machine. */
+/** Whether the target's host name refers to this machine. */
 function isOwn({ hostname }: URL): boolean {
   return /^(localhost|.+\.localhost|127\.[\d.]+|\[::1\])$/.test(hostname)
 }
 
 /**
- * A target on this machine gets the `Host` of the client, and may have a certificate that nobody signed. One elsewhere
- * may serve several hosts, so it gets its own name.
+ * A local target gets the client's `Host`, and may have a self-signed certificate. A remote one may serve several hosts, so it gets
+ * its own name.
  */
 function definitionOf(target: URL): Comparable {
   const prefix = target.pathname.endsWith('/') ? target.pathname : `${target.pathname}/`

@@ -14,7 +14,7 @@ export function alarmsOf(
   )
 }
 
-/** Prints a table of alarms after an empty line, or nothing if there are none. `title` is that of the sources. */
+/** Prints a table of alarms after an empty line, or nothing if there are none. `title` is the heading of the source column. */
 export function renderAlarms(
   title: string,
   alarms: readonly SourcedAlarm[],

@@ -15,7 +15,7 @@ export type DefinitionDifference = {
   readonly after: Comparable | null
 }
 
-/** Prints one difference for people: a heading, and the changed lines as YAML. */
+/** Prints one difference for humans: a heading, and the changed lines as YAML. */
 export function renderDifference(difference: DefinitionDifference, colours: Colours): string {
   const { op, kind, name, before, after } = difference
   const sign = { added: '+', changed: '~', removed: '-' }[op]

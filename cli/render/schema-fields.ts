@@ -45,7 +45,7 @@ export function schemaAt(schema: Schema, path: string): Schema {
   return part
 }
 
-/** Prints a schema for people: its type, then one line per field. */
+/** Prints a schema for humans: its type, then one line per field. */
 export function renderFields(schema: Schema): string {
   const fields = [...fieldsOf(schema)]
   const about = schema.description === undefined ? '' : `${schema.description}\n`

@@ -13,7 +13,7 @@ export const ADMIN_TOKEN_OPTION = {
 } as const satisfies OptionSpecs
 
 /**
- * Returns what takes the first admin token of a new cluster. It is shown only once, so it is printed if the file cannot be
+ * Returns the handler for the first admin token of a new cluster. The token is shown only once, so it is printed if the file cannot be
  * written.
  */
 export function adminTokenTaker(

@@ -3,9 +3,9 @@ import { isRaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
 import type { OptionSpecs } from '../command.ts'
 
-/** How long log lines wait for more. */
+/** How long log lines are buffered. */
 const LINES_MS = 20
-/** Most characters of waiting lines. */
+/** Maximum number of buffered characters. */
 const LINES_CHARS_MAX = 8 * 1024
 
 /**

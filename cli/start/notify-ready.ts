@@ -4,9 +4,9 @@ import type { Logger } from '../../shared/logger.ts'
 import type { Terminal } from '../command.ts'
 
 /**
- * Tells the service manager that this process is ready, if it asks to be told (`Type=notify` of systemd). Node has no
- * Unix datagram sockets, so the program `systemd-notify` sends the message. Without it, the service manager would wait
- * in vain, so the log says why.
+ * Notifies the service manager that this process is ready, if it expects that (systemd's `Type=notify`). Node has no Unix datagram
+ * sockets, so `systemd-notify` sends the message. If that program is missing, the service manager would keep waiting, so the reason is
+ * logged.
  */
 export function notifyReady(env: Terminal['env'], logger: Pick<Logger, 'error'>): void {
   if ((env['NOTIFY_SOCKET'] ?? '') === '') return

@@ -5,7 +5,7 @@ import type { Terminal } from '../command.ts'
 import { EXIT, exitCodeOf, type ExitCode } from '../exit-codes.ts'
 import { notifyReady } from './notify-ready.ts'
 
-/** A server that runs until it is stopped, or ends by itself with a reason. */
+/** A server that runs until it is stopped, or exits on its own with a reason. */
 export type Running = {
   stop(): Promise<void>
   readonly ended?: Promise<unknown>
@@ -14,8 +14,8 @@ export type Running = {
 /**
  * Starts a server, runs it until SIGINT or SIGTERM, and stops it: exit code 0.
  *
- * If it ends by itself, it is stopped too: exit code 1, or 7 if the cluster has removed or refused the node. A second
- * signal ends the process at once. A signal during the start takes effect after it. Throws if the start fails.
+ * If it exits on its own, it is stopped too: exit code 1, or 7 if the cluster has removed or refused the node. A second signal ends
+ * the process at once. A signal during the start takes effect after it. Throws if the start fails.
  */
 export async function runUntilStopped(
   terminal: Pick<Terminal, 'takeStop' | 'env'>,

@@ -12,8 +12,8 @@ const READ_BY_ALL = 0o004
 const ENTER_BY_ALL = 0o001
 
 /**
- * Warns about secret files that every user of the machine can read. Shells create such files by default. `files` holds
- * option values, with or without `@`. Values that are no files are skipped.
+ * Warns about secret files that every user of the machine can read. Shells create such files by default. `files` holds option values,
+ * with or without `@`. Values that are not files are skipped.
  */
 export async function warnOfReaders(
   files: readonly (string | null | undefined)[],

@@ -13,14 +13,14 @@ import { draftApi, exampleOf, nameFrom, type NewApi } from './new-api.ts'
 
 const EMPTY: NewApi = { name: '', address: '', target: '', access: 'open' }
 
-/** Issues of the node, by the answer that they are about. */
+/** Maps the node's issues to the form fields that they concern. */
 const PLACES: readonly (readonly [keyof NewApi, RegExp])[] = [
   ['name', /^name/],
   ['address', /^spec\.(hosts|routes)/],
   ['target', /^spec\.upstream/],
 ]
 
-/** Puts an Api behind the gateway with four answers. Everything else can be changed later. */
+/** Creates an API from four inputs. Everything else can be changed later. */
 export function AddApi() {
   const [api, setApi] = useState(EMPTY)
   const [error, setError] = useState<unknown>(null)
@@ -38,7 +38,7 @@ export function AddApi() {
     event.preventDefault()
     setBusy(true)
     setError(null)
-    // Mistakes show beside their fields, before the dialog opens.
+    // Errors appear next to their fields before the dialog opens.
     await tryWrite(draftApi(api), { ifRevision: 0 }).then(() => setReviewed(true), setError)
     setBusy(false)
   }

@@ -23,7 +23,7 @@ type Row = {
 
 type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 
-/** All Apis, with search, filters and the traffic of the last hour. */
+/** All APIs, with search, filters and the traffic of the last hour. */
 export function ApiList({ query }: { readonly query: Readonly<Record<string, string>> }) {
   const mayWrite = useMay('write')
   const { items, isComplete, error } = useDefinitions<ApiSpec>('Api')
@@ -159,7 +159,7 @@ const COLUMNS: readonly Column<Row>[] = [
   },
 ]
 
-/** Says who may call: everybody, or those with a key, a token … */
+/** Shows who may call: everyone, or callers with a key, a token and so on. */
 export function AccessBadge({ access }: { readonly access: Access }) {
   if (access.type === 'open') return <span class="badge warning">open</span>
   if (access.type === 'internal') return <span class="badge">internal</span>

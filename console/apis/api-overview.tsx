@@ -17,7 +17,7 @@ import { ProtectButton } from './protect.tsx'
 
 type DefaultsSpec = { readonly plugins?: Readonly<Record<string, unknown>> }
 
-/** Routes, traffic, callers, targets and history of an Api. */
+/** Routes, traffic, callers, targets and history of an API. */
 export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const defaults = useDefinitions<DefaultsSpec>('Defaults').items[0]?.spec.plugins
   const access = accessOf(api.spec, defaults)

@@ -4,7 +4,7 @@ import type { ApiSpec } from '../../shared/definitions/api.ts'
 import { Notice } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 
-/** Warns if gateways refuse an Api, or send no requests to some of its targets. */
+/** Warns if gateways refuse an API, or send no requests to some of its targets. */
 export function ApiProblems({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const { data } = useApi<GatewayList>('v1/gateways', { everyMs: 5_000 })
   const gateways = data?.items.filter(({ connected }) => connected) ?? []
@@ -50,7 +50,7 @@ function FailingTargets({ api, gateways }: TargetsProps) {
   )
 }
 
-/** `upstream` is `Upstream/pets`, or `Api/petstore` and `Api/petstore/1` for targets that the Api itself names. */
+/** `upstream` is `Upstream/pets`, or `Api/petstore` and `Api/petstore/1` for targets that the API itself names. */
 function isOf({ name, spec }: DefinitionResponse<ApiSpec>, upstream: string): boolean {
   const [kind, owner] = upstream.split('/')
   return kind === 'Api' ? owner === name : kind === 'Upstream' && namesOf(spec).has(owner ?? '')

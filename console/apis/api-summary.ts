@@ -1,6 +1,6 @@
 import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
 
-/** Plugins that find out who calls. */
+/** Authentication plugins. */
 const AUTHENTICATION = [
   'key-auth',
   'basic-auth',
@@ -13,13 +13,13 @@ const AUTHENTICATION = [
 
 type Plugins = Readonly<Partial<Record<string, unknown>>>
 
-/** Who may call an Api. `partly`: some routes are open. `internal`: only other Apis. */
+/** Who may call an API. `partly`: some routes are open. `internal`: only other APIs. */
 export type Access =
   | { readonly type: 'open' }
   | { readonly type: 'internal' }
   | { readonly type: 'partly' | 'protected'; readonly by: readonly string[] }
 
-/** Finds out how the routes of an Api are protected. `defaults`: the plugins of Defaults. */
+/** Determines how the routes of an API are protected. `defaults`: the plugins of Defaults. */
 export function accessOf(spec: ApiSpec, defaults: Plugins = {}): Access {
   const ways = spec.routes.map((route) => {
     const plugins: Plugins = { ...defaults, ...spec.plugins, ...route.plugins }
@@ -63,7 +63,7 @@ export function addressText({ hosts = [], internal, routes }: ApiSpec): string {
   return count > 1 ? `${address} and ${count - 1} more` : address
 }
 
-/** All words by which people look for an Api, in lower case. */
+/** All search terms for an API, in lower case. */
 export function searchText(
   name: string,
   labels: Readonly<Record<string, string>>,

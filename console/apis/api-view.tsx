@@ -22,7 +22,7 @@ const PARTS = [
   { id: 'explain', title: 'Test a request' },
 ] as const
 
-/** Everything about one Api. */
+/** Everything about one API. */
 export function ApiView({ name, part, query }: ApiViewProps) {
   const { data, error } = useApi<DefinitionResponse<ApiSpec>>(
     `v1/apis/${encodeURIComponent(name)}`,

@@ -7,7 +7,7 @@ import './apis.css'
 import { ExplainForm } from './explain-form.tsx'
 import { ADD, TEST } from './paths.ts'
 
-/** `#/apis`: the list. `#/apis/NAME/PART`: one Api. */
+/** `#/apis`: the list. `#/apis/NAME/PART`: one API. */
 export function ApisPage({ path, query }: PageProps) {
   const [name, part = ''] = path
   if (name === undefined) return <ApiList query={query} />

@@ -4,7 +4,7 @@ import { Copy } from '../components/copy.tsx'
 import { useApi } from '../shell/api.ts'
 import { curlText } from './curl-text.ts'
 
-/** A command that calls an Api through a gateway, ready to copy. */
+/** A command that calls an API through a gateway, ready to copy. */
 export function CurlLine({ spec }: { readonly spec: ApiSpec }) {
   const { data, error } = useApi<GatewayList>('v1/gateways')
   if (data === null && error === null) return null

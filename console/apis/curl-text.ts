@@ -1,6 +1,6 @@
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 
-/** Returns a command that calls the first route of an Api. `gateway`: host and port. */
+/** Returns a command that calls the first route of an API. `gateway`: host and port. */
 export function curlText({ hosts = [], routes, plugins }: ApiSpec, gateway: string): string {
   const [route] = routes
   const method = route?.methods?.[0] ?? 'GET'
@@ -28,7 +28,7 @@ function keyHeader(plugins: ApiSpec['plugins']): string {
   return typeof first === 'string' ? first : 'X-Api-Key'
 }
 
-/** A path that the route matches, as far as it can be told from its pattern. */
+/** An example path that matches the route, derived from its pattern where possible. */
 function examplePath({ path, match = 'prefix' }: ApiSpec['routes'][number]): string {
   if (match === 'template') return path.replace(/\{[^}]*\}/g, '1')
   if (match !== 'regex') return path

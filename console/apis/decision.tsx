@@ -5,7 +5,7 @@ import { href } from '../shell/router.ts'
 type Matched = NonNullable<RouteExplanation['matched']>
 type Candidate = RouteExplanation['candidates'][number]
 
-/** Tells a routing decision as a person would: what matched, what happens to the request, where it goes, who lost. */
+/** Explains a routing decision: what matched, what happens to the request, where it goes, and which routes lost. */
 export function Decision({ explained }: { readonly explained: RouteExplanation }) {
   const { matched, hidden, candidates } = explained
   return (

@@ -10,11 +10,11 @@ const METHODS = ['GET', 'POST', 'PUT', 'PATCH', 'DELETE', 'HEAD', 'OPTIONS']
 
 export type ExplainFormProps = {
   readonly query: Readonly<Record<string, string>>
-  /** What the address begins with. */
+  /** The initial value of the URL field. */
   readonly example: string
 }
 
-/** Asks which route a request takes, and why. The address holds the question, so that a link shows the same. */
+/** Queries which route matches a request, and why. The page URL holds the query, so it can be shared. */
 export function ExplainForm({ query, example }: ExplainFormProps) {
   const asked = {
     method: query['method'] ?? 'GET',

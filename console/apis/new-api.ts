@@ -1,11 +1,11 @@
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 
-/** What "Add an Api" asks. */
+/** The inputs of the form that adds an API. */
 export type NewApi = {
   readonly name: string
   /** Host and path, or one of them: `api.example.com/shop/`, `/shop/`. */
   readonly address: string
-  /** `http://10.0.0.7:9000`, with a path if the target has the Api below one. */
+  /** `http://10.0.0.7:9000`, with a path if the target serves the API under one. */
   readonly target: string
   readonly access: 'open' | 'key'
 }
@@ -16,7 +16,7 @@ export type ApiDraft = {
   readonly spec: ApiSpec
 }
 
-/** A name that fits what somebody typed: `Pet Store` becomes `pet-store`. */
+/** Derives a valid name from user input: `Pet Store` becomes `pet-store`. */
 export function nameFrom(text: string): string {
   return text
     .toLowerCase()
@@ -24,7 +24,7 @@ export function nameFrom(text: string): string {
     .replace(/^[.-]+|[.-]+$/g, '')
 }
 
-/** The definition for the answers. The node says what is wrong with them. */
+/** Builds the definition from the inputs. The node validates it. */
 export function draftApi({ name, address, target, access }: NewApi): ApiDraft {
   const { host, path } = splitAddress(address, name)
   const { origin, prefix } = splitTarget(target)
@@ -40,7 +40,7 @@ export function draftApi({ name, address, target, access }: NewApi): ApiDraft {
   }
 }
 
-/** Splits `https://api.example.com/shop/`, with or without its parts. Without a path, the Api has all of the host. */
+/** Splits `https://api.example.com/shop/`, in which each part is optional. Without a path, the API serves the whole host. */
 function splitAddress(
   address: string,
   name: string,

@@ -1,3 +1,3 @@
-/** Stands where the name of an Api would. No name begins with `+`. */
+/** Used in place of an API name. No name begins with `+`. */
 export const ADD = '+new'
 export const TEST = '+test'

@@ -7,10 +7,10 @@ import { savedText } from '../editor/save/rollout-notice.tsx'
 import { useMay } from '../shell/session.tsx'
 import type { ApiSpec } from '../../shared/definitions/api.ts'
 
-/** A button that makes an Api ask its callers for a key. */
+/** A button that makes an API require a key. */
 export function ProtectButton({ api }: { readonly api: DefinitionResponse<ApiSpec> }) {
   const mayWrite = useMay('write')
-  /** The Api as it was when the dialog opened. */
+  /** The API as it was when the dialog opened. */
   const [stored, setStored] = useState<DefinitionResponse<ApiSpec> | null>(null)
   if (!mayWrite) return null
   const end = (text: string): void => {

@@ -2,7 +2,7 @@ import { formatMs, formatShare, formatShort } from '../components/format.ts'
 import type { Column } from '../components/table.tsx'
 import type { Traffic } from '../shell/extensions.tsx'
 
-/** Columns for the traffic of the last hour, in lists of Apis and of Consumers. */
+/** Columns for the traffic of the last hour, in lists of APIs and of Consumers. */
 export const TRAFFIC_COLUMNS: readonly Column<{ readonly traffic: Traffic | null }>[] = [
   {
     id: 'requests',

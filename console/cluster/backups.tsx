@@ -5,7 +5,7 @@ import { Ago } from '../components/time.tsx'
 import { send, useApi } from '../shell/api.ts'
 import { useMay } from '../shell/session.tsx'
 
-/** What each node backs up by itself, and a backup to take along. */
+/** Each node's scheduled backups, and a backup download. */
 export function Backups() {
   const { data, error } = useApi<Cluster>('v1/cluster', { everyMs: 10_000 })
   const mayOperate = useMay('operate')

@@ -21,7 +21,7 @@ const PARTS: readonly {
   { path: 'backups', title: 'Backups', Content: Backups },
 ]
 
-/** `#/cluster`: what runs, and who may do what. */
+/** `#/cluster`: nodes, gateways and access control. */
 export function ClusterPage({ path }: PageProps) {
   const [part = ''] = path
   const current = PARTS.find((each) => each.path === part)

@@ -65,7 +65,7 @@ export function Gateways() {
   )
 }
 
-/** Names the definitions that gateways refuse, and says why. */
+/** Lists the definitions that gateways reject, with the reasons. */
 function Refused({ gateways }: { readonly gateways: readonly Gateway[] }) {
   const refused = Map.groupBy(
     gateways.flatMap(({ name: gateway, connected, quarantined }) =>

@@ -13,7 +13,7 @@ import { Alarms } from './alarms.tsx'
 
 type Asked = { readonly what: 'lead' | 'remove'; readonly name: string } | { readonly what: 'add' }
 
-/** The nodes: who leads, who lags; hand leadership over, add and remove. */
+/** The nodes with their role and lag, and actions to transfer leadership, add nodes and remove them. */
 export function Members() {
   const { data, error, reload } = useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] })
   const [asked, setAsked] = useState<Asked | null>(null)

@@ -33,7 +33,7 @@ type Form = {
 
 const EMPTY: Form = { name: '', role: 'viewer', days: '30', label: '', description: '' }
 
-/** Makes a token, and shows it once. */
+/** Creates a token, and shows it once. */
 export function NewToken({ onClose }: { readonly onClose: () => void }) {
   const [form, setForm] = useState(EMPTY)
   const [error, setError] = useState<unknown>(null)
@@ -120,7 +120,7 @@ function Fields({ form, onChange, error }: FieldsProps) {
   )
 }
 
-/** Tokens of gateways and nodes see what they need. */
+/** Gateway and node tokens have fixed permissions. */
 function isForUsers({ role }: Form): boolean {
   return role === 'viewer' || role === 'editor'
 }

@@ -13,7 +13,7 @@ import { NewToken } from './new-token.tsx'
 
 type Row = Omit<TokenSpec, 'hash'> & { readonly name: string; readonly isRevoked: boolean }
 
-/** Who may use the API: make tokens, and revoke them. A token itself is shown only once. */
+/** Lists, creates and revokes API tokens. A token's value is shown only once. */
 export function Tokens() {
   const tokens = useApi<DefinitionPage<TokenSpec>>('v1/tokens?limit=1000', { on: ['Token'] })
   const revocations = useApi<DefinitionPage<RevocationSpec>>('v1/revocations?limit=1000', {

@@ -2,7 +2,7 @@ import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
 import { formatTime } from './format.ts'
 
-/** Colours of the theme, which fit light and dark. */
+/** Theme colours that work in light and dark mode. */
 type SeriesColour = 'accent' | 'good' | 'warning' | 'bad' | 'muted'
 
 type Series = {
@@ -31,7 +31,7 @@ export class ChartCanvas {
   readonly #scheme = matchMedia('(prefers-color-scheme: dark)')
   readonly #observer = new ResizeObserver(() => this.#resize())
   #plot: uPlot | null = null
-  /** What cannot change without a new plot. */
+  /** The properties that require a new plot when they change. */
   #shape = ''
 
   constructor(box: HTMLElement, props: () => ChartProps) {

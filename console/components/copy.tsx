@@ -2,11 +2,11 @@ import { useState } from 'preact/hooks'
 
 const SHOWN_MS = 2_000
 
-/** A text to take along, such as a new key or a command, with a button that copies it. */
+/** A text, such as a new key or a command, with a button that copies it. */
 export function Copy({ text, label }: { readonly text: string; readonly label: string }) {
   const [state, setState] = useState('Copy')
   const copy = async (): Promise<void> => {
-    // Browsers have no clipboard for pages over plain HTTP from other machines. There people select the text.
+    // The clipboard API is unavailable on remote pages served over plain HTTP. Users then select the text manually.
     const isDone = await navigator.clipboard?.writeText(text).then(
       () => true,
       () => false,

@@ -49,7 +49,7 @@ export type ConfirmProps = {
   readonly onClose: () => void
 }
 
-/** Asks before something is done, and shows why it failed. */
+/** Asks for confirmation before an action, and shows the error if it fails. */
 export function Confirm(props: ConfirmProps) {
   const { title, children, action, isDanger = false, onConfirm, onClose } = props
   const [isBusy, setBusy] = useState(false)

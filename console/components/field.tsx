@@ -16,7 +16,7 @@ export type FieldProps = {
   readonly children: (input: InputAttributes) => ComponentChildren
 }
 
-/** An input with its label, a hint, and an error in place. */
+/** An input with its label, a hint, and an inline error. */
 export function Field({ label, hint, error = null, children }: FieldProps) {
   const id = useId()
   const about = [hint === undefined ? [] : `${id}-hint`, error === null ? [] : `${id}-error`].flat()
@@ -53,7 +53,7 @@ export type TextFieldProps = Omit<FieldProps, 'children'> & {
 /** A field for one line of text. */
 export function TextField(props: TextFieldProps) {
   const { value, onInput, type = 'text', placeholder, isRequired = false, ...field } = props
-  // The types of Preact want one literal as type. All of these have the same attributes.
+  // Preact's types require a single literal for `type`. All of these have the same attributes.
   const kind = { type } as { readonly type: 'text' }
   return (
     <Field {...field}>

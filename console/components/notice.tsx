@@ -15,7 +15,7 @@ export function Notice({ type, children }: NoticeProps) {
   )
 }
 
-/** Shows why a call failed, with all issues and their places. */
+/** Shows why a call failed, with all issues and their locations. */
 export function Problem({ error }: { readonly error: unknown }) {
   const issues = error instanceof ApiError ? error.issues : []
   return (
@@ -34,7 +34,7 @@ export function Problem({ error }: { readonly error: unknown }) {
   )
 }
 
-/** Stands for content that is not there yet: the reason, if loading has failed. */
+/** Placeholder for content that is still loading. Shows the error if loading has failed. */
 export function Waiting({ error }: { readonly error: unknown }) {
   return error === null ? <p class="muted">Loading …</p> : <Problem error={error} />
 }

@@ -9,8 +9,8 @@ const WHOLE_ROWS_MAX = 60
 /** Rows above and below the visible ones, for smooth scrolling. */
 const SPARE_ROWS = 12
 /**
- * The same after a jump. Somebody drags the bar then, and the next frame needs other rows. Shift+Tab needs two: the
- * first lies under the header, so the browser does not scroll to it.
+ * The same after a jump, when the user is dragging the scrollbar and the next frame needs different rows. Shift+Tab needs two: the
+ * first is hidden under the header, so the browser does not scroll to it.
  */
 const SPARE_ROWS_AFTER_JUMP = 2
 
@@ -34,7 +34,7 @@ export type TableProps<T> = {
   readonly keyOf: (row: T) => string
   /** Shown instead of an empty table. */
   readonly empty: ComponentChildren
-  /** Parameter of the address that holds the order. Needed where a page has several tables. */
+  /** URL parameter that holds the sort order. Needed if a page has several tables. */
   readonly sortParameter?: string
 }
 
@@ -105,7 +105,7 @@ export function Table<T>(props: TableProps<T>) {
   )
 }
 
-/** Stands for rows that are not in the page. */
+/** Spacer for rows that are not rendered. */
 function Gap({ rows, columns }: { readonly rows: number; readonly columns: number }) {
   if (rows <= 0) return null
   return (

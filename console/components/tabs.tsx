@@ -1,6 +1,6 @@
 export type Tab = { readonly title: string; readonly href: string; readonly isCurrent: boolean }
 
-/** Parts of a page. Each has an address of its own, so links and the back button work. */
+/** Sections of a page. Each has its own URL, so links and the back button work. */
 export function Tabs({ label, tabs }: { readonly label: string; readonly tabs: readonly Tab[] }) {
   return (
     <nav class="tabs" aria-label={label}>

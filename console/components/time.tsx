@@ -3,7 +3,7 @@ import { formatAgo, formatTime } from './format.ts'
 
 const REFRESH_MS = 10_000
 
-/** How long ago something was. The exact time stands in the tooltip. */
+/** A relative time, with the exact time in the tooltip. */
 export function Ago({ time }: { readonly time: string | number }) {
   const [nowMs, setNowMs] = useState(Date.now())
   useEffect(() => {

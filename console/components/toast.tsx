@@ -9,7 +9,7 @@ let toasts: readonly Toast[] = []
 let nextId = 1
 const followers = new Set<(toasts: readonly Toast[]) => void>()
 
-/** Shows for some seconds that something was done: `toast('Token ci was revoked.')`. Errors belong into the page. */
+/** Shows a confirmation for a few seconds: `toast('Token ci was revoked.')`. Errors belong in the page. */
 export function toast(text: string): void {
   const id = nextId++
   show([...toasts, { id, text }])
@@ -21,7 +21,7 @@ function show(next: readonly Toast[]): void {
   for (const follow of followers) follow(next)
 }
 
-/** The place of the toasts. The frame has it. */
+/** The container for toasts, rendered by the frame. */
 export function Toasts() {
   const [shown, setShown] = useState(toasts)
   useEffect(() => {

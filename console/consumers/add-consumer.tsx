@@ -8,7 +8,7 @@ import { go, href } from '../shell/router.ts'
 import { changeCredential, type MadeKey } from './consumer.ts'
 import { NewSecret } from './new-secret.tsx'
 
-/** Adds a Consumer and makes its first API key. */
+/** Adds a Consumer and creates its first API key. */
 export function AddConsumer() {
   const plans = useDefinitions('Plan').items
   const [name, setName] = useState('')
@@ -79,7 +79,7 @@ export function AddConsumer() {
   )
 }
 
-/** A name that exists is a conflict of revisions to the node. People need the name. */
+/** The node reports a duplicate name as a revision conflict. Users need to see that the name is taken. */
 function taken(error: unknown, name: string): unknown {
   if (!(error instanceof ApiError) || error.code !== 'REVISION_CONFLICT') return error
   return new Error(`There is a Consumer “${name}” already. Open it to make another key.`)

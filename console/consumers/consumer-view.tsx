@@ -100,7 +100,7 @@ function Overview({ consumer }: { readonly consumer: StoredConsumer }) {
   )
 }
 
-/** Switches a Consumer off and on, or deletes it. */
+/** Disables, enables or deletes a Consumer. */
 function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
   const [isAsking, setAsking] = useState(false)
   const { kind, name, labels, spec = {}, revision } = consumer

@@ -7,15 +7,15 @@ import { announce } from '../shell/live.ts'
 
 export type StoredConsumer = DefinitionResponse<ConsumerSpec | undefined>
 
-/** Stands where the name of a Consumer would. No name begins with `+`. */
+/** Used in place of a Consumer name. No name begins with `+`. */
 export const ADD = '+new'
 
-/** How a Consumer or a key stands. */
+/** The state of a Consumer or a key. */
 export type State = 'active' | 'disabled' | 'expired'
 
 type Limited = { readonly enabled?: boolean | undefined; readonly expiresAt?: string | undefined }
 
-/** Tells whether a Consumer or a key may be used at `nowMs`. */
+/** Returns whether a Consumer or a key may be used at `nowMs`. */
 export function stateOf({ enabled, expiresAt }: Limited, nowMs: number): State {
   if (enabled === false) return 'disabled'
   return expiresAt !== undefined && Date.parse(expiresAt) <= nowMs ? 'expired' : 'active'
@@ -42,7 +42,7 @@ const WAIT_MS = 15_000
 /** A key that was just created, with its secret. */
 export type MadeKey = ResponseOf<typeof CONSUMERS.createKey>
 
-/** Changes a credential, and waits until gateways know. `line` is method and path below the Consumer. Throws ApiError. */
+/** Changes a credential, and waits until gateways have applied it. `line` is method and path below the Consumer. Throws ApiError. */
 export async function changeCredential<T>(
   consumer: string,
   line: string,

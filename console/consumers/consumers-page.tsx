@@ -8,7 +8,7 @@ import './consumers.css'
 /** `#/consumers`: the list. `#/consumers/NAME/PART`: one Consumer. */
 export function ConsumersPage({ path, query }: PageProps) {
   const [name, part = ''] = path
-  // The page of an Api links here to make a key for it.
+  // The page of an API links here to make a key for it.
   if (name === ADD || (name === undefined && query['new'] === 'key')) return <AddConsumer />
   if (name === undefined) return <ConsumerList query={query} />
   return <ConsumerView key={name} name={name} part={part} />

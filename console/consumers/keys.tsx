@@ -13,7 +13,7 @@ import { NewSecret } from './new-secret.tsx'
 
 type Asked = { readonly action: 'make' | 'rotate' | 'revoke'; readonly key: string }
 
-/** The API keys of a Consumer, which can be made, rotated and revoked. */
+/** The API keys of a Consumer, which can be created, rotated and revoked. */
 export function Keys({
   consumer,
   keys,

@@ -12,7 +12,7 @@ type Made = ResponseOf<typeof CONSUMERS.setPassword>
 
 type PasswordsProps = { readonly consumer: string; readonly names: readonly string[] }
 
-/** User names for basic authentication. The node makes the passwords. */
+/** User names for basic authentication. The node generates the passwords. */
 export function Passwords({ consumer, names }: PasswordsProps) {
   const mayWrite = useMay('write')
   const [isAdding, setAdding] = useState(false)

@@ -98,7 +98,7 @@ function sum(usage: readonly Count[]): number {
   return usage.reduce((total, { used }) => total + used, 0)
 }
 
-/** Gateways count apart: the one with the most is the first to refuse. */
+/** Gateways count separately, and the one with the highest count rejects first. */
 function highest(usage: readonly Count[]): number {
   return usage.reduce((most, { used }) => Math.max(most, used), 0)
 }

@@ -17,10 +17,10 @@ const ELSEWHERE: readonly Kind[] = ['Api', 'Consumer', 'Secret', 'Token', 'Revoc
 
 const SHOWN = KIND_NAMES.filter((kind) => !ELSEWHERE.includes(kind))
 
-/** Stands where the name of a definition would. No name begins with `+`. */
+/** Used in place of a definition name. No name begins with `+`. */
 const ADD = '+new'
 
-/** `#/definitions/KINDS/NAME`: everything besides Apis and Consumers. */
+/** `#/definitions/KINDS/NAME`: everything besides APIs and Consumers. */
 export function DefinitionsPage({ path: [plural, name] }: PageProps) {
   const kind = SHOWN.find((each) => KINDS[each].plural === plural) ?? SHOWN[0] ?? 'Upstream'
   return name === undefined ? <KindList kind={kind} /> : <OneDefinition kind={kind} name={name} />

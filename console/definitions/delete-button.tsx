@@ -12,12 +12,12 @@ import { useMay } from '../shell/session.tsx'
 export type DeleteButtonProps = {
   readonly kind: Kind
   readonly name: string
-  /** What happens then, in a sentence. */
+  /** The consequence, in one sentence. */
   readonly children: ComponentChildren
   readonly onDeleted: () => void
 }
 
-/** Deletes a definition, after a question. */
+/** Deletes a definition after confirmation. */
 export function DeleteButton({ kind, name, children, onDeleted }: DeleteButtonProps) {
   const mayWrite = useMay('write')
   const [isOpen, setOpen] = useState(false)

@@ -2,7 +2,7 @@ import type { Kind } from '../../shared/definitions/kinds.ts'
 import { Notice } from '../components/notice.tsx'
 import { href } from '../shell/router.ts'
 
-/** Says that a definition does not exist, with a way to find out why. */
+/** Reports that a definition does not exist, with a way to find out why. */
 export function Gone({ kind, name }: { readonly kind: Kind; readonly name: string }) {
   return (
     <Notice type="warning">

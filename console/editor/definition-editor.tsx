@@ -24,7 +24,7 @@ export type DefinitionEditorProps = {
   readonly name: string | null
   /** What a new definition begins with. */
   readonly template?: Comparable
-  /** Called when the definition is saved, and gateways serve it or were named. */
+  /** Called once the definition is saved, and gateways either serve it or were reported as behind. */
   readonly onSaved: (name: string, written: WrittenMany) => void
 }
 
@@ -45,7 +45,7 @@ export function DefinitionEditor(props: DefinitionEditorProps) {
 
 type EditorProps = DefinitionEditorProps & {
   readonly schemas: Schemas
-  /** What the node has now. It may be newer than what is edited. */
+  /** The node's current version, which may be newer than the one being edited. */
   readonly current: Stored | null
 }
 
@@ -108,7 +108,7 @@ function Editor({ kind, name, template, schemas, current, onSaved }: EditorProps
   )
 }
 
-/** The least that a definition of a kind needs, as far as its schema tells. */
+/** The minimal definition of a kind, derived from its schema. */
 function emptyDefinition(schemas: Schemas, kind: Kind): Comparable {
   const { spec = {}, name = {} } = schemas[`${kind}Input`]?.properties ?? {}
   return { kind, name: String(firstValue(schemas, name)), spec: firstValue(schemas, spec) }

@@ -1,7 +1,7 @@
 import { holdPage } from '../shell/unsaved.ts'
 import type { Stored } from './save/write.ts'
 
-/** What somebody typed and did not save. */
+/** Edits that have not been saved. */
 export type UnsavedDraft = {
   readonly text: string
   /** The definition that was edited. Null: a new one. */

@@ -21,7 +21,7 @@ export type EditorViewsProps = {
   readonly onChange: (text: string) => void
 }
 
-/** The same definition as a form and as YAML. The address says which one is shown. */
+/** The same definition as a form and as YAML. The URL selects which one is shown. */
 export function EditorViews(props: EditorViewsProps) {
   const isYaml = useRoute().query['as'] === 'yaml'
   return (
@@ -65,7 +65,7 @@ function FormPart({ kind, isNew, schemas, draft, issues, onChange }: EditorViews
   )
 }
 
-/** CodeMirror is large, so it is loaded when somebody wants it. */
+/** CodeMirror is large, so it is loaded on demand. */
 function YamlPart(props: EditorViewsProps) {
   const [view, setView] = useState<{ readonly Content: FunctionComponent<YamlViewProps> } | null>(
     null,

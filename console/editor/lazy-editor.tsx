@@ -3,7 +3,7 @@ import { useEffect, useState } from 'preact/hooks'
 import { Waiting } from '../components/notice.tsx'
 import type { DefinitionEditorProps } from './definition-editor.tsx'
 
-/** The editor is large, so it is loaded when somebody edits. */
+/** The editor is large, so it is loaded on demand. */
 export function LazyEditor(props: DefinitionEditorProps) {
   const [view, setView] = useState<{
     readonly Content: FunctionComponent<DefinitionEditorProps>

@@ -2,9 +2,9 @@ import type { DefinitionPage } from '../../shared/api/definitions.ts'
 import { KINDS, type Kind } from '../../shared/definitions/kinds.ts'
 import { call } from '../shell/api.ts'
 
-/** Names that are suggested at most. People who have more type the beginning. */
+/** Maximum number of suggested names. With more, users type a prefix. */
 const NAMES_MAX = 1_000
-/** For so long, loaded names are good enough to suggest, in milliseconds. */
+/** How long loaded names are cached, in milliseconds. */
 const FRESH_MS = 30_000
 
 type Loaded = { readonly atMs: number; readonly names: Promise<readonly string[]> }

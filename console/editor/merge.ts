@@ -1,7 +1,7 @@
 import { canonicalJson } from '../../shared/text/canonical-json.ts'
 import { isMembers, type Path } from './schema/schema.ts'
 
-/** A place that two people changed in different ways. A value is undefined where there is none. */
+/** A path that two users changed differently. A value is undefined where it is absent. */
 export type Clash = {
   readonly path: Path
   readonly before: unknown
@@ -10,19 +10,19 @@ export type Clash = {
 }
 
 export type Merge = {
-  /** The changes of both. At a clash, mine, unless theirs was chosen. */
+  /** Both users' changes. In a conflict mine wins, unless theirs was chosen. */
   readonly value: unknown
   readonly clashes: readonly Clash[]
 }
 
-/** Three versions of a value: the common one, and what two people made of it. */
+/** Three versions of a value: the common base, and each user's edit. */
 export type Versions = {
   readonly before: unknown
   readonly mine: unknown
   readonly theirs: unknown
 }
 
-/** Joins the changes of two people. `theirs`: dotted paths of clashes where the change of the other counts. */
+/** Merges the changes of two users. `theirs`: dotted paths of the conflicts where the other user's change wins. */
 export function mergeChanges(versions: Versions, theirs: readonly string[] = []): Merge {
   const clashes: Clash[] = []
   return { value: mergeAt(versions, [], { clashes, theirs }), clashes }
@@ -67,7 +67,7 @@ function mergeLists(lists: Lists, path: Path, choices: Choices): unknown {
     })
   }
   const [a, b] = [changedPart(before, mine), changedPart(before, theirs)]
-  // Two elements added at the same place do not exclude each other.
+  // Two elements added at the same position do not conflict.
   const areBothAdded = a.from === a.to && b.from === b.to && a.from === b.from
   if (areBothAdded) return before.toSpliced(a.from, 0, ...b.elements, ...a.elements)
   if (a.from < b.to && b.from < a.to) return null
@@ -77,7 +77,7 @@ function mergeLists(lists: Lists, path: Path, choices: Choices): unknown {
     .toSpliced(first.from, first.to - first.from, ...first.elements)
 }
 
-/** `elements` stand in place of those of `before` with indexes `from` to `to`. */
+/** `elements` replace the elements of `before` at indexes `from` to `to`. */
 type ChangedPart = {
   readonly from: number
   readonly to: number

@@ -12,33 +12,33 @@ export type DraftOptions = {
   readonly kind: Kind
   /** Null: a new definition. */
   readonly name: string | null
-  /** What the text says at first. */
+  /** The initial definition. */
   readonly first: Comparable
-  /** What the node has now. It may be newer than what is edited. */
+  /** The node's current version, which may be newer than the one being edited. */
   readonly current: Stored | null
 }
 
-/** A definition while somebody edits it. */
+/** A definition while someone edits it. */
 export type EditedDraft = {
   readonly draft: Draft
   /** The version that was edited. Null: there is none yet. */
   readonly stored: Stored | null
-  /** What the text says, as far as it is a definition. The node tells what is wrong with it. */
+  /** The parsed text, to the extent that it is a definition. The node validates it. */
   readonly value: Comparable
   readonly isChanged: boolean
-  /** Something was typed: for a new definition, nothing is wrong before. */
+  /** The user has typed something. Until then, a new definition shows no errors. */
   readonly isTyped: boolean
-  /** Somebody else saved a newer version. */
+  /** Someone else saved a newer version. */
   readonly isOutdated: boolean
   readonly change: (text: string) => void
   readonly discard: () => void
-  /** Takes over a value that joins the changes of two people, on top of the newest version. */
+  /** Adopts a merged value, based on the newest version. */
   readonly merge: (value: unknown, stored: Stored | null) => void
-  /** It was saved: nothing is kept for another visit. */
+  /** Discards the draft after a save. */
   readonly forget: () => void
 }
 
-/** Keeps what somebody types until it is saved or discarded, also while another page is shown. */
+/** Keeps what someone types until it is saved or discarded, even while another page is shown. */
 export function useDraft({ kind, name, first, current }: DraftOptions): EditedDraft {
   const key = `${kind}/${name ?? ''}`
   const fresh = (): State => ({ stored: current, draft: readDraft(definitionYaml(first)) })

@@ -4,7 +4,7 @@ import { DefinitionDiff } from '../components/diff.tsx'
 import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 
-/** More would take the browser long, and nobody reads them. */
+/** More would render slowly, and nobody would read them. */
 const SHOWN_MAX = 50
 
 export type DifferencesProps = {

@@ -21,7 +21,7 @@ const COLUMNS: readonly Column<Revision>[] = [
   { id: 'at', title: 'When', cell: ({ at }) => <Ago time={at} /> },
 ]
 
-/** Revisions, newest first. The address holds the filter and the place. */
+/** Revisions, newest first. The URL holds the filter and the position. */
 export function RevisionList({ query }: { readonly query: Readonly<Record<string, string>> }) {
   const { kind = '', name = '', before = '' } = query
   const parameters = new URLSearchParams({ limit: String(PAGE_ITEMS) })

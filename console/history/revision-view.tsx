@@ -9,7 +9,7 @@ import { formatTime } from '../components/format.ts'
 import { DifferenceList } from './differences.tsx'
 import { RollbackDialog } from './rollback-dialog.tsx'
 
-/** One revision: who, why, the differences, and the buttons to go back. */
+/** One revision: author, reason, differences, and rollback buttons. */
 export function RevisionView({ revision }: { readonly revision: number }) {
   const { data, error } = useApi<History>(`v1/history?limit=1&before=${revision + 1}`)
   const { data: cluster } = useApi<Cluster>('v1/cluster', { on: ['*'] })

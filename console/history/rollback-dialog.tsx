@@ -13,7 +13,7 @@ import { useDryRun } from './use-dry-run.ts'
 const WAIT_MS = 15_000
 
 export type RollbackProps = {
-  /** The revision whose config comes back. */
+  /** The revision to restore. */
   readonly revision: number
   /** The latest revision. */
   readonly current: number

@@ -5,7 +5,7 @@ import { Waiting } from '../components/notice.tsx'
 import { useApi } from '../shell/api.ts'
 import { href } from '../shell/router.ts'
 
-/** Nodes and gateways: who leads, and which revision each gateway serves. */
+/** Nodes and gateways: the leader, and which revision each gateway serves. */
 export function Fleet() {
   const cluster = useApi<Cluster>('v1/cluster', { on: ['cluster', '*'] })
   const gateways = useApi<GatewayList>('v1/gateways', { on: ['gateways', '*'] })

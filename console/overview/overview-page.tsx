@@ -23,7 +23,7 @@ export function OverviewPage() {
   )
 }
 
-/** Shown until there is an Api. */
+/** Shown until there is an API. */
 function FirstSteps() {
   const mayWrite = useMay('write')
   return (

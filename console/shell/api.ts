@@ -81,7 +81,7 @@ export function onRefused(listener: (error: ApiError) => void): () => void {
 }
 
 export type Loaded<T> = {
-  /** Null until the first response. Stays while a later one is awaited, or has failed. */
+  /** Null until the first response. Kept while a later request is pending, or if it fails. */
   readonly data: T | null
   readonly error: ApiError | null
   readonly reload: () => void
@@ -93,7 +93,7 @@ export type LoadOptions = {
    * anything.
    */
   readonly on?: readonly string[]
-  /** Loads again after so many milliseconds, while the page is visible. */
+  /** Reloads at this interval in milliseconds, while the page is visible. */
   readonly everyMs?: number
 }
 

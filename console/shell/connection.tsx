@@ -8,11 +8,11 @@ import { setQuery, useRoute } from './router.ts'
 import { useSession } from './session.tsx'
 import { hasUnsaved } from './unsaved.ts'
 
-/** A node that restarts is back by then. */
+/** Long enough for a node to restart. */
 const MOVE_AFTER_MS = 4_000
 const LOOK_MS = 1_000
 
-/** Tells that the node does not respond, and moves the page to another node if that one does. */
+/** Reports that the node is not responding, and moves the page to another node that is. */
 export function ConnectionNotice() {
   const connection = useConnection()
   const { query } = useRoute()
@@ -68,7 +68,7 @@ function othersOf({ node, members }: Cluster): readonly string[] {
 /** Opens the same view on the first node that responds. */
 async function moveOn(nodes: readonly string[], lost: string): Promise<void> {
   const probes = nodes.map(async (api) => {
-    // Nothing of the response can be read, but only a node that runs gives one.
+    // The response is opaque, but only a running node sends one.
     await fetch(`${api}/healthz`, { mode: 'no-cors', signal: AbortSignal.timeout(LOOK_MS) })
     return api
   })

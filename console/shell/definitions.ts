@@ -16,7 +16,7 @@ const PAGE_ITEMS = 1_000
 /** After a change of more definitions than this, the whole list is loaded again. */
 const SINGLE_LOADS_MAX = 20
 
-/** All definitions of a kind, page by page, and kept up to date: of a change, only what changed is loaded. */
+/** All definitions of a kind, loaded page by page and kept up to date. After a change, only the changed definitions are reloaded. */
 export function useDefinitions<Spec>(kind: Kind): DefinitionList<Spec> {
   const [list, setList] = useState<DefinitionList<Spec>>(EMPTY)
   useEffect(() => {
@@ -69,7 +69,7 @@ class Collection<Spec> {
       if (page === null || load !== this.#load) return
       for (const item of page.items) found.set(item.name, item)
       cursor = page.cursor
-      // While it is loaded for the first time, every page shows at once.
+      // During the first load, each page is shown as soon as it arrives.
       if (cursor === null || found.size > this.#byName.size) this.#become(found, cursor === null)
     }
   }

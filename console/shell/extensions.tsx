@@ -16,7 +16,7 @@ export type Page = {
   readonly load: () => Promise<FunctionComponent<PageProps>>
 }
 
-/** The places where extensions can add a panel. `name` is that of the Api or Consumer, or empty. */
+/** The places where extensions can add a panel. `name` is that of the API or Consumer, or empty. */
 type Slot = 'overview' | 'api' | 'api-details' | 'consumer'
 type Panel = FunctionComponent<{ readonly name: string }>
 

@@ -8,7 +8,7 @@ export type LiveChange = {
   readonly isAll?: boolean
 }
 
-/** What the node tells of changes, and how the connection is. Goes from the shared worker to all tabs. */
+/** Change notifications and connection state. Sent from the shared worker to all tabs. */
 export type LiveEvent =
   | ({ readonly type: 'changed' } & LiveChange)
   | { readonly type: 'connected' }
@@ -48,7 +48,7 @@ export class LiveConnection {
     return this.#state
   }
 
-  /** Connects anew, with the session that the browser has now. */
+  /** Connects again, with the session that the browser has now. */
   restart(source: LiveSource): void {
     this.#source = source
     this.#running.abort()
@@ -74,7 +74,7 @@ export class LiveConnection {
     }
   }
 
-  /** Reads one response to its end. Rejects if the node does not respond, or falls silent. */
+  /** Reads one response to its end. Rejects if the node does not respond, or stops sending. */
   async #follow(signal: AbortSignal): Promise<'refused' | 'ended'> {
     const silence = new AbortController()
     let timer = setTimeout(() => silence.abort(), SILENT_MS_MAX)
@@ -105,7 +105,7 @@ export class LiveConnection {
     if (type === 'hello') {
       const isFirst = this.#state === null
       this.#become({ type: 'connected' })
-      // Whatever changed while there was no connection was not told.
+      // Changes made while disconnected were not reported.
       if (!isFirst) this.#tell({ type: 'changed', revision, changes: [], isAll: true })
     }
     if (type === 'changed' && (isAll || changes.length > 0))

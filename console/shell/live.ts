@@ -30,7 +30,7 @@ export function onChange(kinds: readonly string[], listener: Listener): () => vo
   return () => listeners.delete(entry)
 }
 
-/** How the connection to the node is now. */
+/** The current state of the connection to the node. */
 export function useConnection(): Connection {
   const [shown, setShown] = useState(state)
   useEffect(() => {
@@ -72,7 +72,7 @@ function onEvent(event: LiveEvent): void {
   announce(event)
 }
 
-/** Tells this page of a change at once, when the page itself has made it. The node tells it a moment later. */
+/** Notifies this page immediately of a change that it made itself. The node's notification follows a moment later. */
 export function announce(change: LiveChange): void {
   for (const { kinds, call } of listeners) {
     const isMeant = change.changes.some(({ kind }) => kinds.includes(kind))

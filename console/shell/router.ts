@@ -1,6 +1,6 @@
 import { useEffect, useState } from 'preact/hooks'
 
-/** What the address shows: `#/apis/petstore?tab=traffic` is path `['apis', 'petstore']` and query `{tab: 'traffic'}`. */
+/** The route in the URL: `#/apis/petstore?tab=traffic` is path `['apis', 'petstore']` and query `{tab: 'traffic'}`. */
 export type Route = {
   readonly path: readonly string[]
   readonly query: Readonly<Record<string, string>>
@@ -46,7 +46,7 @@ function currentRoute(): Route {
   return parseRoute(location.hash)
 }
 
-/** Reads a hash. Whatever users typed gives a route. */
+/** Parses a URL hash. Any input yields a route. */
 function parseRoute(hash: string): Route {
   const [path = '', query = ''] = hash.replace(/^#?\/?/, '').split(/\?(.*)/s)
   return {

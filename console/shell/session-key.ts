@@ -20,7 +20,7 @@ export function keepSessionKey(key: string | null): void {
 export function takeSessionKey(): void {
   const [, key, view = ''] = /^#key=([\w.~-]*)(.*)$/.exec(location.hash) ?? []
   if (key === undefined) return
-  // A whole session in a link could sign somebody in as the author of the link.
+  // A whole session in a link could sign someone in as the author of the link.
   const isOwnLogin = storage()?.getItem(`${ITEM} login`) !== null
   if (isOwnLogin) keepSessionKey(key)
   storage()?.removeItem(`${ITEM} login`)

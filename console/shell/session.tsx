@@ -17,14 +17,14 @@ export function useSession(): Session | null {
   return useContext(SessionContext)
 }
 
-/** Whether the user has a right. Hide what he cannot do; the API checks it anyway. */
+/** Whether the user has a permission. Used to hide what they cannot do; the API enforces it anyway. */
 export function useMay(right: Right): boolean {
   return useSession()?.caller?.rights.includes(right) ?? false
 }
 
 const RETRY_MS = 1_000
 
-/** Finds out who uses the console. Asks again when a call was refused, and while the node does not respond. */
+/** Determines the current user. Retries after a rejected call, and while the node does not respond. */
 export function useSignedIn(): {
   readonly session: Session | null
   readonly error: unknown
@@ -121,7 +121,7 @@ function openIdHref(): string {
 const NO_COOKIE =
   'The token is right, but the browser did not keep the session. Allow cookies for this address, and sign in again.'
 
-/** The user in the menu, with a way out. */
+/** The user in the menu, with a sign-out button. */
 export function Who({ session }: { readonly session: Session }) {
   const { caller, node, version } = session
   const signOut = async (): Promise<void> => {

@@ -1,4 +1,4 @@
-/** What a package can be built for, and what others call it. */
+/** The supported architectures, with their names in other tools. */
 export const ARCHITECTURES = {
   amd64: { npm: 'x64', rpm: 'x86_64' },
   arm64: { npm: 'arm64', rpm: 'aarch64' },
@@ -12,7 +12,7 @@ export type Build = {
   readonly version: string
   /** Time of the last commit, in seconds. Files get no later time, so that the same commit gives the same package. */
   readonly epoch: string
-  /** An empty folder for files in between. */
+  /** An empty folder for intermediate files. */
   readonly work: string
   /** The folder for the package. */
   readonly out: string

@@ -7,7 +7,7 @@ import { run } from './run.ts'
 
 const SCRIPTS = ['postinst', 'prerm', 'postrm'] as const
 
-/** Makes a package for Debian and its relatives of `tree`, which holds the program. Returns its path. */
+/** Builds a Debian package from `tree`, which contains the program. Returns its path. */
 export async function makeDeb(build: Build, tree: string): Promise<string> {
   const version = packageVersion(build.version)
   await writeMachineFiles(tree, {

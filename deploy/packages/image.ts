@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import type { Build } from './architectures.ts'
 import { run } from './run.ts'
 
-/** What the program needs of Debian: the C library, its authorities for TLS, and time zones. No shell. */
+/** The Debian packages that the program needs: the C library, CA certificates and time zones. No shell. */
 const LIBRARIES = ['base-files', 'ca-certificates', 'libatomic1', 'libc6', 'libstdc++6', 'tzdata']
 const SUITE = 'bookworm'
 
@@ -22,7 +22,7 @@ export const ENVIRONMENT = {
   MALLOC_ARENA_MAX: '2',
 }
 
-/** Makes an OCI image of `tree`, which holds the program, as an archive. Returns its path. */
+/** Builds an OCI image archive from `tree`, which contains the program. Returns its path. */
 export async function makeImage(build: Build, tree: string): Promise<string> {
   const root = join(build.work, 'image-root')
   await writeLibraries(root, build)

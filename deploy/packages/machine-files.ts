@@ -13,7 +13,7 @@ export const OPTION_FILES = ['/etc/raftway/gateway.env', '/etc/raftway/server.en
 /** Only root can read the options, because a token may be among them. */
 export const OPTIONS_MODE = 0o600
 
-/** Adds what a machine has beside the program: services, their options, man pages, completion and examples. */
+/** Adds the system files: services, their options, man pages, completion and examples. */
 export async function writeMachineFiles(
   tree: string,
   given: { readonly version: string; readonly zshDir: string },

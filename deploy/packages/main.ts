@@ -9,7 +9,7 @@ import { MANIFEST, ROOT, writeProgram } from './program.ts'
 import { makeRpm } from './rpm.ts'
 import { PackageError, run, showStep } from './run.ts'
 
-/** Each makes one package of a tree that holds the program, and may change the tree. */
+/** Each builds one package from a tree that contains the program, and may modify the tree. */
 const FORMATS: Readonly<Record<string, (build: Build, tree: string) => Promise<string>>> = {
   deb: makeDeb,
   rpm: makeRpm,
@@ -32,14 +32,14 @@ async function main(): Promise<void> {
   const work = join(out, `.work-${architecture}`)
   await rm(work, { recursive: true, force: true })
   await mkdir(work, { recursive: true })
-  // Packages are for everybody, whatever the umask here.
+  // Packages must be world-readable, regardless of the caller's umask.
   process.umask(0o022)
   const epoch = await run('git', ['log', '-1', '--format=%ct'], { cwd: ROOT })
   const build = { architecture, version: MANIFEST.version, epoch: epoch.trim(), work, out }
   try {
     await writeProgram(build, join(work, 'program'))
     const made = formats.map((format) => make(format, build))
-    // The work folder must stay until all have ended, also if one fails.
+    // The work folder must stay until all have ended, even if one fails.
     await Promise.allSettled(made)
     for (const file of await Promise.all(made)) console.log(relative(process.cwd(), file))
   } finally {
@@ -47,7 +47,7 @@ async function main(): Promise<void> {
   }
 }
 
-/** Makes one package of a copy of the program. Returns its path. */
+/** Builds one package from a copy of the program. Returns its path. */
 async function make(format: string, build: Build): Promise<string> {
   showStep(`Building the ${format}`)
   const tree = join(build.work, format)

@@ -50,7 +50,7 @@ function mainPage(list: readonly string[], version: string): string {
 const ENVIRONMENT =
   'Every option can also be an environment variable: RAFTWAY_DATA_DIR for --data-dir. The command line wins.'
 
-/** Words for exit codes whose name says too little. */
+/** Descriptions for exit codes whose name is not self-explanatory. */
 const CODES: Readonly<Record<string, string>> = {
   different: 'differences found',
   notFound: 'not found',

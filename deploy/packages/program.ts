@@ -30,7 +30,7 @@ type Manifest = {
 /** package.json of the checkout. */
 export const MANIFEST = JSON.parse(readFileSync(join(ROOT, 'package.json'), 'utf8')) as Manifest
 
-/** Where the program lies on a machine. */
+/** The installation directory. */
 const PROGRAM_DIR = 'usr/lib/raftway'
 export const DOC_DIR = 'usr/share/doc/raftway'
 
@@ -75,8 +75,8 @@ async function unpack(tarball: string, into: string): Promise<void> {
 }
 
 /**
- * Installs the versions of package-lock.json. Optional dependencies become required ones: npm would silently leave out
- * those that do not fit the Node on which npm itself runs.
+ * Installs the versions of package-lock.json. Optional dependencies become required ones: npm would silently leave out those that do
+ * not support the Node on which npm itself runs.
  */
 async function installModules(program: string, architecture: Architecture): Promise<void> {
   const { optionalDependencies } = MANIFEST
@@ -122,7 +122,7 @@ async function removeDevelopment(modules: string, architecture: Architecture): P
   await run('find', [modules, '-type', 'd', '-empty', '-delete'])
 }
 
-/** The command runs on the Node beside it, without a shell. */
+/** The command runs on the bundled Node, without a shell. */
 async function useOwnNode(program: string): Promise<void> {
   const command = join(program, 'bin/raftway.js')
   const source = await readFile(command, 'utf8')

@@ -4,7 +4,7 @@ import { ARCHITECTURES, packageVersion, type Build } from './architectures.ts'
 import { OPTION_FILES, OPTIONS_MODE, setUpScript, writeMachineFiles } from './machine-files.ts'
 import { run } from './run.ts'
 
-/** Makes a package for Fedora, RHEL and their relatives of `tree`, which holds the program. Returns its path. */
+/** Builds an RPM package from `tree`, which contains the program. Returns its path. */
 export async function makeRpm(build: Build, tree: string): Promise<string> {
   await writeMachineFiles(tree, {
     version: build.version,

@@ -1,7 +1,7 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 
-/** A failure that the user can mend. Printed without a stack trace. */
+/** A failure that the user can fix. Printed without a stack trace. */
 export class PackageError extends Error {
   override readonly name = 'PackageError'
 }

@@ -3,7 +3,7 @@ import type { Command, OptionSpec, OptionSpecs } from '../../cli/command.ts'
 import { GROUPS, loadCommands } from '../../cli/parse/command-tree.ts'
 import { block, code, page, table } from './markdown.ts'
 
-/** What nearly every command takes is said once. */
+/** Options that nearly every command accepts are documented once. */
 const COMMON: OptionSpecs = { ...CONTROL_OPTION, ...OUTPUT_OPTION }
 
 const COMMANDS = await loadCommands(undefined)

@@ -10,7 +10,7 @@ const GATEWAY_CODES = new Set(Object.keys({ ...TRAFFIC_ERRORS, ...ACCESS_ERRORS 
 const WHOSE = { client: 'caller', upstream: 'target', raftway: 'Raftway' } as const
 const AGAIN = { never: 'no', same: 'yes, later', elsewhere: 'yes, on another node' } as const
 
-/** Every code with what to do about it, and every message that gateways tell clients. */
+/** Every code with its remedy, and every message that gateways send to clients. */
 export function errorsPage(): string {
   const codes = Object.entries(ERROR_CODES) as [ErrorCode, ErrorSpec][]
   const ofGateways = codes.filter(([name]) => GATEWAY_CODES.has(name))

@@ -1,12 +1,12 @@
 import { fieldsOf, formsOf, typeOf, type Schema } from '../../cli/render/schema-fields.ts'
 import { anchor, code, table } from './markdown.ts'
 
-/** Where parts of a schema are described that have a page of their own. */
+/** Returns the link for a part of a schema that has its own page. */
 export type Elsewhere = (schema: Schema, path: string) => string | null
 
 type Section = { readonly path: string; readonly schema: Schema }
 
-/** Tables of all fields below `path`: one for the schema itself, and one for each object in it. Same objects are shown once. */
+/** Tables of all fields below `path`: one for the schema itself, and one for each object in it. Identical objects are shown once. */
 export function fieldTables(schema: Schema, path: string, elsewhere: Elsewhere): string {
   const shown = new Map<string, string>()
   const open: Section[] = [{ path, schema }]
@@ -55,14 +55,14 @@ function suffixOf(schema: Schema): string {
   return fieldsOf(schema).size === 0 && fieldsOf(memberOf(schema)).size > 0 ? '.NAME' : ''
 }
 
-/** What makes two objects the same: their fields, not what is said of the whole. */
+/** Identifies an object by its fields, ignoring its own description. */
 function fingerprint(schema: Schema): string {
   return JSON.stringify([...fieldsOf(schema)])
 }
 
 const TYPE_CHARS_MAX = 90
 
-/** The type with its bounds, where they say something. */
+/** The type, with its bounds if they are meaningful. */
 function plainType(schema: Schema): string {
   const type = typeOf(schema).replaceAll(' | ', ' or ')
   const short = type.length > TYPE_CHARS_MAX ? `${type.slice(0, TYPE_CHARS_MAX - 1)}…` : type
@@ -79,7 +79,7 @@ function boundsOf({ minimum, maximum, maxLength, maxItems }: Schema): string {
   return most === null ? '' : `, at most ${most}`
 }
 
-/** Numbers that JavaScript cannot go beyond are no bounds of ours. */
+/** JavaScript's own numeric limits are not documented as bounds. */
 function isBound(value: number | undefined): value is number {
   return value !== undefined && Math.abs(value) < Number.MAX_SAFE_INTEGER
 }

@@ -1,4 +1,4 @@
-// `npm run docs`: writes docs/reference/ and deploy/grafana/ anew.
+// `npm run docs`: regenerates docs/reference/ and deploy/grafana/.
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { dashboards } from './dashboards/dashboards.ts'

@@ -1,4 +1,4 @@
-/** A table of GitHub's Markdown. Cells are one line each; nothing in them ends a cell. */
+/** A GitHub Markdown table. Cells are escaped, and kept on one line. */
 export function table(head: readonly string[], rows: readonly (readonly string[])[]): string {
   const lines = [head, head.map(() => '---'), ...rows.map((row) => row.map(cell))]
   return lines.map((line) => `| ${line.join(' | ')} |\n`).join('')

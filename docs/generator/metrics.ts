@@ -11,7 +11,7 @@ import { code, page, table } from './markdown.ts'
 
 export type Family = { readonly type: string; readonly help: string; readonly labels: Set<string> }
 
-/** What nodes and gateways count: read from what they print, with one of everything that has a name. */
+/** The metrics of nodes and gateways, parsed from their output with one sample of every labelled object. */
 export async function metricsPage(): Promise<string> {
   return page(
     '# Metrics',

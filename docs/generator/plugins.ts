@@ -18,7 +18,7 @@ export function pluginPages(): ReadonlyMap<string, string> {
   return new Map(ALL.map((plugin) => [`plugins/${plugin.name}.md`, pluginPage(plugin)]))
 }
 
-/** The list of plugins in the order in which they look at a request, as the index has it. */
+/** The plugins in execution order, for the index. */
 export function pluginTable(): string {
   const rows = ALL.map(({ name, summary }) => [`[${name}](plugins/${name}.md)`, summary])
   return table(['plugin', 'what it does'], rows)

@@ -4,13 +4,13 @@
 //   /** @param {ScriptRequest} request */
 //   function requestHead(request) { … }
 
-/** Names in any case. Several values of one name are joined by `, `. */
+/** Names are case-insensitive. Multiple values of one name are joined by `, `. */
 interface ScriptHeaders extends Iterable<[string, string]> {
   get(name: string): string | null
   has(name: string): boolean
-  /** Replaces all of the name. */
+  /** Replaces all values of the header. */
   set(name: string, value: unknown): void
-  /** Adds one more. */
+  /** Adds another value. */
   append(name: string, value: unknown): void
   delete(name: string): void
 }
@@ -20,19 +20,21 @@ interface ScriptRequest {
   readonly id: string
   readonly method: string
   readonly host: string
-  /** Assign another one for the target. */
+  /** Assign a new value to change the path for the target. */
   path: string
-  /** The text behind `?`. Assign another one for the target. */
+  /** The text after `?`. Assign a new value to change the query for the target. */
   query: string
   readonly headers: ScriptHeaders
   readonly clientAddress: string
   readonly isTls: boolean
   readonly consumer: { readonly name: string; readonly labels: Record<string, string> } | null
-  /** Of the caller's token. */
+  /** The claims of the caller's token. */
   readonly claims: Record<string, unknown> | null
-  /** In `requestBody`: text, or bytes if it is no UTF-8. Assign another one for the target; an object becomes JSON. */
+  /**
+   * In `requestBody`: a string, or bytes if it is not UTF-8. Assign a new value to change the body for the target; an object becomes JSON.
+   */
   body: any
-  /** What you put here is there for the later functions of the same request. */
+  /** Shared with the later functions of the same request. */
   readonly state: Record<string, any>
 }
 
@@ -45,14 +47,14 @@ interface ScriptResponse {
   readonly code?: string | null
 }
 
-/** A response that a function returns in place of what would follow. An object as body becomes JSON. */
+/** A response that a function returns to end the request. An object as body becomes JSON. */
 interface ScriptReply {
   status?: number
   headers?: Record<string, unknown>
   body?: unknown
 }
 
-/** Asks an Upstream by name: `http://login/token`. */
+/** Calls an Upstream by name: `http://login/token`. */
 declare function fetch(
   url: string,
   options?: { method?: string; headers?: Record<string, unknown>; body?: unknown },
@@ -64,7 +66,7 @@ declare function fetch(
   json(): Promise<any>
 }>
 
-/** Stands for the value of a Secret. Write the name as plain text. */
+/** A placeholder for the value of a Secret. The name must be a string literal. */
 declare function secret(name: string): string
 
 type ScriptAlgorithm = 'sha256' | 'sha384' | 'sha512' | 'sha1' | 'md5'

@@ -173,7 +173,7 @@ export function checkImported(definitions: readonly ImportedDefinition[]): reado
   )
 }
 
-/** Refuses an import of Defaults if the cluster has some, because they would be replaced. */
+/** Refuses an import of Defaults if the cluster already has Defaults, because they would be replaced. */
 async function refuseSecond(args: ClientArguments, terminal: Terminal): Promise<void> {
   try {
     await callOnce(args, terminal, definitionContracts('Defaults').get, {

@@ -14,8 +14,8 @@ import type { ImportInput } from './source.ts'
 import { fetchBounded } from './with-documents.ts'
 
 /**
- * Reads the files that a path or URL stands for. `names` are those that count in a folder. `onDenied` gets
- * the reason why a file that they name is not read. Throws UsageError.
+ * Reads the files at a path or URL. `names` selects the files in a folder. `onDenied` receives the reason why a referenced file is not
+ * read. Throws UsageError.
  */
 export async function readOriginal(
   path: string,

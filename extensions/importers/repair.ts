@@ -91,7 +91,7 @@ class Repair {
     })
   }
 
-  /** Apis that refer to a removed Upstream are closed in the next round. */
+  /** APIs that refer to a removed Upstream are closed in the next round. */
   #leaveOut(definition: ImportedDefinition): string {
     const { kind, name, spec } = definition
     this.#current.delete(keyOf(definition))
@@ -138,7 +138,7 @@ class Repair {
     if (route === undefined) return null
     const [, host, winner, winnerAt] = CONFLICT.exec(message) ?? []
     if (winner !== undefined) {
-      // Only the importer knows which of the two won in the original.
+      // Only the importer knows which of the two won in the source config.
       this.#close(winner, (_, index) => index === Number(winnerAt))
       this.#remove(api.name, `routes.${at}`)
       const hosts = api.spec.hosts?.filter((other) => other.toLowerCase() !== host) ?? []
@@ -166,7 +166,7 @@ class Repair {
     return CLOSES
   }
 
-  /** Replaces an Api that is invalid as a whole with one closed route that covers all of its routes. */
+  /** Replaces an API that is invalid as a whole with one closed route that covers all of its routes. */
   #collapse(api: Api): string {
     const { hosts, internal, routes } = api.spec
     const starts = new Set(routes.map(fixedStart))
@@ -209,7 +209,7 @@ class Repair {
   }
 
   #remove(name: string, path: string): void {
-    // A collapsed Api no longer has the routes that the issue refers to.
+    // A collapsed API no longer has the routes that the issue refers to.
     const [before, now] = [this.#original, this.#current].map((all) => all.get(`Api ${name}`))
     if (before === undefined || now === undefined || !isApi(before) || !isApi(now)) return
     if (before.spec.routes.length !== now.spec.routes.length) return

@@ -7,8 +7,8 @@ export type ImportInput = {
   /** The user named a folder. Places then begin with the file, even if there is only one. */
   readonly isFolder?: boolean
   /**
-   * Returns the text of another file, such as an `include` or a certificate. Relative names begin at the folder of the named
-   * file, or at the named folder. Undefined if it cannot be read, or lies outside that folder and `--allow-files`.
+   * Returns the text of another file, such as an `include` or a certificate. Relative names begin at the folder of the named file, or
+   * at the named folder. Undefined if it cannot be read, or is outside that folder and `--allow-files`.
    */
   read(name: string): string | undefined
   /** Returns the files and folders that match a pattern such as `conf.d/*.conf`, sorted, including those that `read` refuses. */
@@ -16,18 +16,18 @@ export type ImportInput = {
   /** Whether a folder exists and may be read. */
   hasFolder?(name: string): boolean
   /**
-   * Returns a JSON or YAML document from the network. Undefined if it is not here yet, or not to be had. The command fetches
+   * Returns a JSON or YAML document from the network. Undefined if it has not been fetched yet, or is unavailable. The command fetches
    * what was asked for, and runs the importer again.
    */
   document(url: string): unknown
   /** Only the variables of `--env`. */
   readonly env: Readonly<Record<string, string | undefined>>
   readonly options: {
-    /** What holds for all Apis goes into `Defaults`, not into each Api. */
+    /** What applies to all APIs goes into `Defaults`, not into each API. */
     readonly defaults: boolean
     /** Clients get the error bodies and statuses of the old gateway. */
     readonly keepErrors: boolean
-    /** The target of Apis whose document names none. */
+    /** The target for APIs whose document specifies none. */
     readonly target?: string
   }
 }
@@ -47,7 +47,7 @@ export type ImportedComment = {
   readonly text: string
 }
 
-/** Something that does not carry over, with its place in the original. */
+/** An unsupported setting, with its location in the source config. */
 export type Loss = {
   readonly place: string
   readonly kind: 'lost' | 'changed'
@@ -58,7 +58,7 @@ export type Loss = {
 export type ImportOutput = {
   readonly definitions: readonly ImportedDefinition[]
   readonly losses: readonly Loss[]
-  /** Advice for the reader that costs nothing. One line each. */
+  /** Informational notes that imply no loss. One line each. */
   readonly notes: readonly string[]
 }
 
@@ -79,8 +79,8 @@ export class ImportFault extends Error {
 }
 
 /**
- * Key under which a definition or a route may record its place in the original, as in `Loss`. It is a symbol so that it survives
- * copying, and is neither compared nor printed.
+ * Key under which a definition or a route may record its location in the source config, as in `Loss`. It is a symbol so that it
+ * survives copying, and is neither compared nor printed.
  */
 export const PLACE = Symbol('place')
 

@@ -7,13 +7,10 @@ const DOCUMENTS_MAX = 50
 const DOCUMENT_BYTES_MAX = 16 * 2 ** 20
 const DOCUMENT_TIMEOUT_MS = 10_000
 
-/** Fetches the text of a document. Rejects if it is not to be had. */
+/** Fetches the text of a document. Rejects if it is unavailable. */
 export type FetchText = (url: string) => Promise<string>
 
-/**
- * Runs an importer until it has every document from the network that it asks for. A document that is not to be had becomes a
- * note.
- */
+/** Runs an importer until it has every document from the network that it asks for. A document that is unavailable becomes a note. */
 export async function importWithDocuments(
   source: ImportSource,
   input: Omit<ImportInput, 'document'>,
@@ -52,7 +49,7 @@ function parseDocument(text: string): unknown {
   }
 }
 
-/** Fetches a text by HTTP. Rejects after 10 seconds, for other statuses than 2xx, and beyond 16 MiB. */
+/** Fetches a document over HTTP. Rejects after 10 seconds, on a status other than 2xx, or above 16 MiB. */
 export async function fetchBounded(url: string): Promise<string> {
   const { status, text } = await httpRequest({
     url,

@@ -24,7 +24,7 @@ function oneYaml(definition: ImportedDefinition): string {
 
 type Commented = { commentBefore?: string | null | undefined }
 
-/** The comment of a member stands above its key, that of an item above the item. Undefined for the definition itself. */
+/** A member's comment goes above its key, and an item's above the item. Undefined for the definition itself. */
 function commentedNode(document: Document, path: ImportedComment['path']): Commented | undefined {
   const last = path.at(-1)
   if (last === undefined) return undefined

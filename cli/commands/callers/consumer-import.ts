@@ -20,7 +20,7 @@ import { reportRollout, WAIT_OPTIONS, type WaitArguments } from '../../rollout.t
 
 /** Rows of one Consumer import. @limit Command line */
 const IMPORT_ROWS_MAX = 1_000_000
-/** Issues from nodes that are printed one by one. */
+/** Maximum number of node issues that are printed individually. */
 const SAID_MAX = 1_000
 /** Line numbers printed for each ignored field. */
 const LINES_SAID_MAX = 5

@@ -141,7 +141,7 @@ const DELETE = defineCommand({
   run: (args, terminal) => deleteByName('Consumer', args, terminal),
 })
 
-/** `raftway consumer …`: manages who may call Apis. */
+/** `raftway consumer …`: manages who may call APIs. */
 export const CONSUMER_COMMANDS: readonly Command[] = [
   CREATE,
   GET,

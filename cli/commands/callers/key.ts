@@ -114,7 +114,7 @@ const LIST = defineCommand({
 /** `raftway key …`: manages API keys. */
 export const KEY_COMMANDS = [CREATE, ROTATE, REVOKE, LIST]
 
-/** Prints keys for people, without hashes. */
+/** Prints keys for humans, without hashes. */
 export function keyTable(keys: readonly ApiKey[], nowMs: number): string {
   return renderTable(
     ['NAME', 'KEY', 'STATE', 'CREATED', 'EXPIRES'],

@@ -136,7 +136,7 @@ export type Told = {
     readonly isMissing: boolean
   }[]
   readonly roles: readonly Sourced<{ readonly role: string }>[]
-  /** Null: every Api is allowed. */
+  /** Null: every API is allowed. */
   readonly access: readonly Sourced<AccessRule>[] | null
 }
 

@@ -3,7 +3,7 @@ import { describeError } from '../../../shared/errors.ts'
 import { UsageError } from '../../failures.ts'
 import { csvRecords } from './csv.ts'
 
-/** A key created by an import. */
+/** A key that an import created. */
 export type MadeKey = {
   readonly consumer: string
   readonly name: string

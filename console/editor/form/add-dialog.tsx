@@ -13,7 +13,7 @@ export type AddDialogProps = {
   readonly onClose: () => void
 }
 
-/** Lists what can be added, with a sentence for each, and finds it by any word. */
+/** A searchable list of what can be added, with a description of each item. */
 export function AddDialog({ title, fields, onAdd, onClose }: AddDialogProps) {
   const { schemas } = useForm()
   const [search, setSearch] = useState('')

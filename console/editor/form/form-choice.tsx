@@ -38,7 +38,7 @@ export function FormChoice({ label, path, value, forms, form }: FormChoiceProps)
   )
 }
 
-/** One text and a list of texts are the same to people: the text stays. */
+/** Users see a string and a list of strings as the same thing, so the value is kept. */
 function converted(first: unknown, before: unknown): unknown {
   if (Array.isArray(first) && typeof before === 'string') return [before]
   const [only] = Array.isArray(before) ? (before as readonly unknown[]) : []

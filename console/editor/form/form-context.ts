@@ -22,7 +22,7 @@ export type FormActions = {
   readonly schemas: Schemas
   readonly edit: (edit: Edit) => void
   readonly issues: readonly Issue[]
-  /** Shows a value of any type. Parts of a form contain values, and values parts. */
+  /** Shows a value of any type. Passed through the context, because form parts and values are mutually recursive. */
   readonly Value: FunctionComponent<ValueFieldProps>
 }
 

@@ -16,11 +16,11 @@ export type InputProps = {
   readonly isRemovedEmpty?: boolean
 }
 
-/** A text. Where another definition is named, the names are suggested. */
+/** A text input. If it references another definition, names are suggested. */
 export function TextInput(props: InputProps & { readonly isLong: boolean }) {
   const { input, path, form, value, isLong, isRemovedEmpty = false } = props
   const { edit } = useForm()
-  // Names are loaded for the fields that somebody edits.
+  // Names are loaded only for the fields that the user edits.
   const [isUsed, setUsed] = useState(false)
   const kind = referenceAt(path, [form])
   const text = typeof value === 'string' ? value : ''
@@ -116,7 +116,7 @@ export function SwitchInput({ input, path, value }: InputProps) {
   )
 }
 
-/** Anything else, as YAML. Changes count when the field is left. */
+/** Any other value, as YAML. Changes apply when the field loses focus. */
 export function RawInput({ input, path, value }: InputProps) {
   const { edit } = useForm()
   const [text, setText] = useState('')

@@ -6,7 +6,7 @@ import type { InputProps } from './inputs.tsx'
 
 export type ListFormProps = InputProps & { readonly element: Schema }
 
-/** A list: plain texts as lines, everything else as parts that open. */
+/** A list: plain strings as lines, and anything else as collapsible sections. */
 export function ListForm(props: ListFormProps) {
   const { schemas } = useForm()
   const { element, value } = props
@@ -25,7 +25,7 @@ export function hasLines(schemas: Schemas, element: Schema): boolean {
 
 type ElementsProps = ListFormProps & { readonly elements: readonly unknown[] }
 
-/** One text a line. What is typed stays as it is while the list says the same. */
+/** One string per line. The typed text is preserved as long as it represents the same list. */
 function Lines({ input, label, path, elements, isRemovedEmpty = false }: ElementsProps) {
   const { edit } = useForm()
   const [text, setText] = useState(elements.join('\n'))
@@ -59,7 +59,7 @@ function linesOf(text: string): readonly string[] {
     .filter((line) => line !== '')
 }
 
-/** More parts than this begin closed. */
+/** With more sections than this, they start collapsed. */
 const OPEN_MAX = 3
 
 function Parts({ label, path, element, elements }: ElementsProps) {

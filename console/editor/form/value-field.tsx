@@ -8,7 +8,7 @@ import { hasLines } from './list-form.tsx'
 import { ValueInput } from './value-input.tsx'
 import { withCode } from './with-code.tsx'
 
-/** A value with its name, what it is, and what is wrong with it. Optional values can be removed. */
+/** A value with its name, description and errors. Optional values can be removed. */
 export function ValueField(props: ValueFieldProps) {
   const { label, path, schema, value, isRequired, staysShown = false, isUntitled = false } = props
   const { schemas, issues } = useForm()
@@ -127,7 +127,7 @@ function RemoveButton({ label, path }: { readonly label: string; readonly path: 
   )
 }
 
-/** What a field is, from its schema. Texts in backticks are code. */
+/** A field's description from its schema. Text in backticks is rendered as code. */
 function Hint({ id, text }: { readonly id: string; readonly text: string }) {
   return (
     <p id={id} class="hint">

@@ -13,12 +13,12 @@ export type ConflictDialogProps = {
   readonly kind: Kind
   readonly stored: Stored | null
   readonly mine: Comparable
-  /** `value` joins the changes of both; `stored` is the new base. */
+  /** `value` is the merged result; `stored` is the new base. */
   readonly onMerged: (value: unknown, stored: Stored | null) => void
   readonly onClose: () => void
 }
 
-/** Shows what somebody else changed meanwhile beside your changes, and joins both. */
+/** Shows another user's concurrent changes next to yours, and merges them. */
 export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: ConflictDialogProps) {
   const path = `v1/${KINDS[kind].plural}/${mine.name}`
   const { data, error } = useApi<Stored>(path, { on: [kind] })

@@ -13,13 +13,13 @@ import { saveDefinition, tryWrite, type Stored } from './write.ts'
 export type ReviewDialogProps = {
   readonly stored: Stored | null
   readonly value: Comparable
-  /** Somebody else changed the definition first. */
+  /** Someone else changed the definition first. */
   readonly onConflict: () => void
   readonly onSaved: (written: WrittenMany) => void
   readonly onClose: () => void
   /** Suggested text for the history. */
   readonly why?: string
-  /** What the change means, above the difference. */
+  /** An explanation of the change, shown above the diff. */
   readonly children?: ComponentChildren
 }
 
@@ -30,7 +30,7 @@ type Step =
   | { readonly type: 'refused'; readonly error: unknown }
   | { readonly type: 'behind'; readonly written: WrittenMany }
 
-/** Shows what a save changes, after the node has tried it. Then saves, and waits until gateways serve it. */
+/** Shows what a save changes, after a dry run on the node. Then saves, and waits until gateways serve it. */
 export function ReviewDialog(props: ReviewDialogProps) {
   const { stored, value, onConflict, onSaved, onClose, children } = props
   const [step, setStep] = useState<Step>({ type: 'checking' })

@@ -1,7 +1,7 @@
 import type { WrittenMany } from '../../../shared/api/common.ts'
 import { Notice } from '../../components/notice.tsx'
 
-/** Says which gateways serve a write, and why others do not. */
+/** Reports which gateways serve a write, and why others do not. */
 export function RolloutNotice({ written }: { readonly written: WrittenMany }) {
   const { revision, rollout } = written
   if (rollout === undefined) return <Notice type="good">Saved as revision {revision}.</Notice>

@@ -9,7 +9,7 @@ const PAUSE_MS = 350
 
 export type CheckState = {
   readonly issues: readonly Issue[]
-  /** Why the node could not check it, such as a missing right. */
+  /** Why the node could not check it, such as a missing permission. */
   readonly error: ApiError | null
 }
 

@@ -11,7 +11,7 @@ export type Stored = Comparable & { readonly revision: number }
 export type WriteOptions = {
   /** Revision of the definition that was edited; 0 if it is new. Undefined: whatever is there is replaced. */
   readonly ifRevision?: number
-  /** Why, for the history. */
+  /** The reason, recorded in the history. */
   readonly message?: string
 }
 
@@ -56,7 +56,7 @@ export function issuesOf(error: ApiError): readonly Issue[] {
   }))
 }
 
-/** Returns mistakes that only an editor can see: a definition cannot become another one. */
+/** Returns errors that only an editor can detect: a definition's kind and name cannot change. */
 export function identityIssues(
   value: unknown,
   { kind, name }: { readonly kind: Kind; readonly name: string | null },

@@ -13,7 +13,7 @@ const REFERENCES: Readonly<Record<string, Kind>> = {
   anonymous: 'Consumer',
 }
 
-/** Returns the kind whose names fit at a place, or null. */
+/** Returns the kind that the field at a path references, or null. */
 export function referenceAt(path: Path, forms: readonly Schema[]): Kind | null {
   if (!forms.some(({ type }) => type === 'string')) return null
   const field = path.findLast((step) => typeof step === 'string')

@@ -23,7 +23,7 @@ export type Schemas = Readonly<Record<string, Schema>>
 
 const REFERENCE = '#/components/schemas/'
 
-/** Follows references. What stands beside a reference, such as a description, wins. */
+/** Follows references. Siblings of a reference, such as a description, take precedence. */
 function resolve(schemas: Schemas, schema: Schema): Schema {
   if (schema.$ref === undefined) return schema
   const { $ref, ...beside } = schema
@@ -39,7 +39,7 @@ export function formsOf(schemas: Schemas, schema: Schema): readonly Schema[] {
   return anyOf.flatMap((form) => formsOf(schemas, form).map((each) => ({ ...beside, ...each })))
 }
 
-/** Returns the form that fits a value best: one of the same type, which knows most of its fields. */
+/** Returns the form that best matches a value: one of the same type that has most of its fields. */
 export function formFor(forms: readonly Schema[], value: unknown): Schema | null {
   let best: Schema | null = null
   let bestScore = 0
@@ -71,7 +71,7 @@ function knownShare({ properties = {}, required = [] }: Schema, value: Members):
 
 export type Members = Readonly<Record<string, unknown>>
 
-/** Whether a value is an object with members, and no list. */
+/** Whether a value is an object and not an array. */
 export function isMembers(value: unknown): value is Members {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
@@ -79,7 +79,7 @@ export function isMembers(value: unknown): value is Members {
 /** A place in a definition, such as `['spec', 'routes', 0, 'path']`. */
 export type Path = readonly (string | number)[]
 
-/** The forms that the value at `path` may have. `value` is the whole definition: it tells which alternatives count. */
+/** The forms that the value at `path` may have. `value` is the whole definition: it determines which alternatives apply. */
 export function formsAt(
   schemas: Schemas,
   root: Schema,

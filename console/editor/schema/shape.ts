@@ -8,7 +8,7 @@ export type Shape =
   | { readonly type: 'number'; readonly min: number | undefined; readonly max: number | undefined }
   | { readonly type: 'switch' }
   | { readonly type: 'choice'; readonly values: readonly string[] }
-  /** Nothing to enter: the form itself says it, such as `false` for "off". */
+  /** Nothing to enter: the value is fixed, such as `false` for "off". */
   | { readonly type: 'constant'; readonly value: unknown }
   | { readonly type: 'fields'; readonly fields: readonly FormField[] }
   | { readonly type: 'map'; readonly member: Schema }
@@ -66,13 +66,13 @@ export type Alternative = { readonly title: string; readonly form: Schema }
 /** Forms that only nodes write, in place of secrets. */
 const STORED = ['sealed', 'redacted']
 
-/** The forms between which a user may choose, each with a title of its own. */
+/** The forms between which a user may choose, each with its own title. */
 export function alternativesOf(forms: readonly Schema[]): readonly Alternative[] {
   const offered = forms.filter(({ required = [] }) => !STORED.includes(required[0] ?? ''))
   const seen = new Set<string>()
   return offered.flatMap((form) => {
     const title = titleOf(form)
-    // Texts with different patterns are one choice for people.
+    // Strings with different patterns are presented as one choice.
     if (seen.has(title)) return []
     seen.add(title)
     return [{ title, form }]
@@ -93,15 +93,12 @@ function titleOf(form: Schema): string {
   if (form.type !== 'object') return form.type ?? 'anything'
   const { properties = {}, required = [] } = form
   const names = Object.keys(properties)
-  // `{regex}` or `{label}`: the field says what the form is.
+  // `{regex}` or `{label}`: the field name identifies the form.
   const only = names.length === 1 ? names[0] : required.length === 1 ? required[0] : undefined
   return only ?? 'settings'
 }
 
-/**
- * Returns a first value for a new field: the example of the schema, or the least that is valid as far as a schema can
- * tell. Texts begin empty.
- */
+/** Returns an initial value for a new field: the schema's example, or the minimal valid value. Strings start empty. */
 export function firstValue(schemas: Schemas, schema: Schema): unknown {
   const [form] = formsOf(schemas, schema)
   if (form === undefined) return null

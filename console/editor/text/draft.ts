@@ -1,19 +1,19 @@
 import { parseDocument, type Document } from 'yaml'
 import { yamlFaults } from '../../../shared/text/yaml-message.ts'
 
-/** A definition as text, while somebody edits it. */
+/** A definition as text, while someone edits it. */
 export type Draft = {
   readonly text: string
-  /** What the text says. After a mistake in the YAML: what it said before. */
+  /** The parsed value. If the YAML is invalid, the last valid value. */
   readonly value: unknown
   /** Mistakes in the YAML. The form works only without them. */
   readonly faults: readonly TextFault[]
 }
 
-/** A mistake, with its place as offsets in the text. */
+/** A mistake, with its location as offsets in the text. */
 export type TextFault = { readonly from: number; readonly to: number; readonly message: string }
 
-/** Reads a text. `before` is the value that counts while the text cannot be read. */
+/** Parses a text. `before` is the value to use while the text is invalid. */
 export function readDraft(text: string, before: unknown = null): Draft {
   const document = parseText(text)
   const faults = yamlFaults(text, document).map(({ at, message }) => {
@@ -30,7 +30,7 @@ export function readDraft(text: string, before: unknown = null): Draft {
   }
 }
 
-/** Parses without limits on nesting or duplicates of its own: faults tell of them. */
+/** Parses without throwing on deep nesting or duplicates, which are reported as faults. */
 export function parseText(text: string): Document.Parsed {
   return parseDocument(text, { prettyErrors: false })
 }

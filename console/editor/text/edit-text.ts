@@ -22,14 +22,11 @@ export type Edit = {
   readonly path: Path
   /** Undefined removes the field or element. */
   readonly value: unknown
-  /** Names of the fields beside this one in the order of the schema: a new field goes to its place. */
+  /** The names of this field's siblings in schema order, which determines where a new field is inserted. */
   readonly order?: readonly string[]
 }
 
-/**
- * Changes one value in a YAML text without faults. Comments, order, anchors and everything else stay. Parents that do
- * not exist yet are made.
- */
+/** Changes one value in valid YAML, preserving comments, order, anchors and everything else. Missing parents are created. */
 export function editText(text: string, { path, value, order = [] }: Edit): string {
   const document = parseText(text)
   const formatted = document.toString(FORMAT)
@@ -48,7 +45,7 @@ function isSameValue(text: string, wanted: Document): boolean {
   return isRead && canonicalJson(document.toJS()) === canonicalJson(wanted.toJS())
 }
 
-/** Changes a text so that it says `wanted`, part by part: what is equal already stays as it is written. */
+/** Edits a text so that it represents `wanted`. Parts that are already equal keep their formatting. */
 export function rewriteText(text: string, wanted: unknown): string {
   const document = parseText(text)
   const edits: Edit[] = []
@@ -119,7 +116,7 @@ function setMember(
     pair.value = replaced(document, pair.value, value)
     return
   }
-  // An empty `{}` was written in braces. Fields in it read better in lines.
+  // An empty `{}` was in flow style. With fields, block style is easier to read.
   if (map.items.length === 0) map.flow = false
   const later = new Set(order.slice(order.indexOf(name) + 1))
   const next = order.includes(name) ? map.items.findIndex(({ key }) => later.has(nameOf(key))) : -1

@@ -1,6 +1,6 @@
 import { diffLines, type DiffLine } from '../../../shared/text/line-diff.ts'
 
-/** Three versions of a YAML text: as somebody wrote it, the same as the library writes it, and that after an edit. */
+/** Three versions of a YAML text: as the user wrote it, as the library formats it, and the formatted text after an edit. */
 export type FormattedEdit = {
   readonly written: string
   readonly formatted: string
@@ -39,7 +39,7 @@ function groupLines(differences: readonly DiffLine[]): readonly Group[] {
   let open: { group: Group; hasLine: boolean } | null = null
   for (const { type, text } of differences) {
     if (type === 'same') {
-      // Lines that only the writer has, such as a second empty line, belong to the one below them.
+      // Lines that exist only in the user's text, such as a second empty line, belong to the line below them.
       const group: Group = open === null || open.hasLine ? { lines: [] } : open.group
       group.lines.push(text)
       groups.push(group)

@@ -18,7 +18,7 @@ type Suggestion = {
   readonly label: string
   /** The type of the value, or `required`. */
   readonly detail: string
-  /** What it is, from the schema. */
+  /** The description from the schema. */
   readonly about: string
   /** The text to insert instead of the word at the cursor. */
   readonly insert: string
@@ -32,10 +32,10 @@ export type Suggestions = {
   readonly names: Kind | null
 }
 
-/** Stands for the word at the cursor, so that the parser tells where the cursor is. No user writes it. */
+/** Replaces the word at the cursor, so that the parser reveals the cursor's position. No user types it. */
 const CURSOR = 'cursor\u2060here'
 
-/** Returns what can stand at `offset` in the text of a definition, or null where nothing is known. */
+/** Returns the completions at `offset` in the text of a definition, or null if there are none. */
 export function suggest(
   schemas: Schemas,
   root: Schema,
@@ -94,7 +94,7 @@ type FieldContext = {
   readonly schemas: Schemas
   readonly taken: readonly string[]
   readonly indent: string
-  /** A colon stands behind the word already. */
+  /** The word is already followed by a colon. */
   readonly isNamed: boolean
   readonly isInBraces: boolean
 }

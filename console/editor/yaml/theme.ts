@@ -3,7 +3,7 @@ import type { Extension } from '@codemirror/state'
 import { EditorView } from '@codemirror/view'
 import { tags } from '@lezer/highlight'
 
-/** Colours are variables of the page, so the editor follows light and dark. */
+/** Colours are CSS variables, so the editor follows light and dark mode. */
 const LOOK = EditorView.theme({
   '&': {
     color: 'var(--text)',

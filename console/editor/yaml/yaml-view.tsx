@@ -26,7 +26,7 @@ export type YamlViewProps = {
   readonly onChange: (text: string) => void
 }
 
-/** The text of a definition, with suggestions while typing and mistakes in place. */
+/** The text of a definition, with completions and inline errors. */
 export function YamlView({ kind, schemas, draft, issues, onChange }: YamlViewProps) {
   const host = useRef<HTMLDivElement>(null)
   const view = useRef<EditorView | null>(null)
@@ -34,8 +34,8 @@ export function YamlView({ kind, schemas, draft, issues, onChange }: YamlViewPro
   change.current = onChange
   useLayoutEffect(() => {
     if (host.current === null) return undefined
-    // CodeMirror writes styles into the document, which the page's policy forbids. In a shadow root it uses style
-    // sheets that scripts may make.
+    // CodeMirror writes styles into the document, which the page's policy forbids. In a shadow root it uses style sheets that scripts
+    // may construct.
     const root = host.current.shadowRoot ?? host.current.attachShadow({ mode: 'open' })
     const made = new EditorView({
       root,
@@ -64,7 +64,7 @@ export function YamlView({ kind, schemas, draft, issues, onChange }: YamlViewPro
     const editor = view.current
     if (editor === null) return
     const { doc } = editor.state
-    // Somebody changed the text outside this view: a merge, or discarded changes.
+    // Someone changed the text outside this view: a merge, or discarded changes.
     if (doc.toString() !== draft.text)
       editor.dispatch({ changes: { from: 0, to: doc.length, insert: draft.text } })
     const places = [...draft.faults, ...placeIssues(draft.text, issues)]

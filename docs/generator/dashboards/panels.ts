@@ -6,7 +6,7 @@ export type Panel = {
   /** Widths are in columns, 24 to a row. Default: 8 for charts, 4 for numbers. */
   readonly width?: number
   readonly isNumber?: true
-  /** From this value on a number is red; `below` instead: under it. */
+  /** A number turns red at or above `from`, or under `below`. */
   readonly alarm?: { readonly from: number } | { readonly below: number }
   readonly queries: Readonly<Record<string, string>>
 }
@@ -21,7 +21,7 @@ export type Dashboard = {
   readonly rows: Readonly<Record<string, readonly Panel[]>>
 }
 
-/** The rate of a counter a second, summed by these labels. */
+/** The per-second rate of a counter, summed by these labels. */
 export function rate(metric: string, filter: string, by: string): string {
   return `sum by (${by}) (rate(${metric}{${filter}}[$__rate_interval]))`
 }
@@ -32,7 +32,7 @@ export function quantile(q: number, histogram: string, filter: string, by = ''):
   return `histogram_quantile(${q}, ${buckets})`
 }
 
-/** Three lines: half of the requests are faster than the first. */
+/** Three percentile lines, starting with the median. */
 export function latencies(histogram: string, filter: string): Readonly<Record<string, string>> {
   return {
     p50: quantile(0.5, histogram, filter),

@@ -4,10 +4,10 @@ import { CLOCK_SKEW_MS } from '../store/protocol.ts'
 import type { Clock } from '../../../control-plane/clock.ts'
 import type { ControlPlane } from '../../../control-plane/ports.ts'
 
-/** Deleted Apis that are remembered. The oldest are forgotten first, and then count as deleted when the list was full. */
+/** Deleted APIs that are remembered. The oldest are forgotten first, and then count as deleted when the list was full. */
 const ENDS_MAX = 10_000
 
-/** Latest revisions that are searched for deleted Apis after a start. */
+/** Latest revisions that are searched for deleted APIs after a start. */
 const HISTORY_READ = 100
 
 export type ApiBeginningsOptions = {
@@ -19,10 +19,7 @@ export type ApiBeginningsOptions = {
 
 type End = { readonly name: string; readonly atMs: number }
 
-/**
- * Remembers when Apis were deleted. A new Api of the same name may belong to somebody else, who must not see the records
- * of the old one.
- */
+/** Remembers when APIs were deleted. A new API of the same name may belong to someone else, who must not see the records of the old one. */
 export class ApiBeginnings {
   readonly #ends = new Map<string, number>()
   readonly #kept: KeptList<End>
@@ -58,7 +55,7 @@ export class ApiBeginnings {
     for (const { name, atMs } of await this.#kept.read()) this.#note(name, atMs)
   }
 
-  /** Earlier records with this name belong to another Api. In milliseconds since 1970. */
+  /** Earlier records with this name belong to another API. In milliseconds since 1970. */
   of(name: string): number {
     return Math.max(this.#floorMs, this.#ends.get(name) ?? 0)
   }
@@ -72,7 +69,7 @@ export class ApiBeginnings {
     this.#save()
   }
 
-  /** An Api ended before its successor was created. A later time came from a clock that was ahead. */
+  /** An API ended before its successor was created. A later time came from a clock that was ahead. */
   #correctEnd(name: string, createdMs: number): boolean {
     if ((this.#ends.get(name) ?? 0) <= createdMs + CLOCK_SKEW_MS) return false
     this.#ends.set(name, createdMs)
@@ -93,7 +90,7 @@ export class ApiBeginnings {
     void this.#kept.write([{ name: '', atMs: this.#floorMs }, ...items])
   }
 
-  /** A crash may have lost the last ends. They are in the history. */
+  /** A crash may have lost the latest deletions. They are in the history. */
   async #readHistory({ state }: ControlPlane): Promise<void> {
     const records = await state.historyOf({ kind: 'Api', limit: HISTORY_READ })
     for (const { atMs, changes } of records.toReversed()) {
@@ -104,7 +101,7 @@ export class ApiBeginnings {
     }
   }
 
-  /** An empty name stands for all Apis. */
+  /** An empty name stands for all APIs. */
   #note(name: string, atMs: number): void {
     if (name === '') this.#floorMs = Math.max(this.#floorMs, atMs)
     else this.#ends.set(name, Math.max(atMs, this.#ends.get(name) ?? 0))

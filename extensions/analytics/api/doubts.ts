@@ -6,9 +6,9 @@ import type { StoreClient } from '../store/store-client.ts'
 import type { Clock } from '../../../control-plane/clock.ts'
 import type { NodeCalls } from '../../../control-plane/api/cluster/node-calls.ts'
 
-/** How long another node may take to say whether it has a batch. The gateway waits meanwhile. */
+/** Timeout for another node to report whether it has a batch. The gateway waits in the meantime. */
 const CLAIM_MS_MAX = 2_000
-/** How often nodes that were away are asked again. */
+/** How often unavailable nodes are queried again. */
 const RETRY_MS = 15_000
 
 const claimSchema = z.object({ has: z.boolean() })
@@ -20,8 +20,8 @@ export type DoubtsOptions = {
 }
 
 /**
- * Makes a batch count once if a gateway sent it to several nodes: it does so when a node did not respond, and may have
- * stored it all the same. The later node asks the earlier ones. One that says no will never take the batch.
+ * Deduplicates a batch that a gateway sent to several nodes. That happens when a node did not respond, but may have stored the batch
+ * anyway. The later node queries the earlier ones. A node that reports not having the batch will never accept it.
  */
 export class Doubts {
   readonly #options: DoubtsOptions
@@ -72,7 +72,7 @@ export class Doubts {
     }
   }
 
-  /** Never rejects: what fails is asked again. */
+  /** Never rejects: failed queries are retried. */
   async #askAgain(): Promise<void> {
     const { store } = this.#options
     if (this.#isAsking || !store.isRunning) return

@@ -14,7 +14,7 @@ import { selectionOf } from './selection.ts'
 import { trafficOf } from './traffic.ts'
 import { ANALYTICS } from '../contracts.ts'
 
-/** Exports at a time. Each takes room on the disk. */
+/** Maximum number of concurrent exports. Each uses disk space. */
 const EXPORTS_MAX = 2
 /** How long another node may take to write its part. */
 const PART_MS_MAX = 10 * 60_000
@@ -52,17 +52,17 @@ async function sendExport({
     const day = new Date(range.fromMs).toISOString().slice(0, 10)
     response.setHeader('Content-Disposition', `attachment; filename="requests-${day}.${format}"`)
     if (missing.length > 0) response.setHeader('Raftway-Missing', missing.join(', '))
-    // If the client leaves, nobody else has to know.
+    // A client disconnect needs no reporting.
     await pipeline(file.createReadStream(), response).catch(() => {})
   } finally {
-    // A stream that was never read leaves it open. Then the garbage collector would end the node.
+    // A stream that was never read leaves it open. Then the garbage collector would crash the node.
     await file.close()
   }
 }
 
 /**
- * Writes the records of all nodes into one file. Other nodes send theirs as files, and the store merges them on the disk.
- * So an export of any size takes little memory. The file has no name any more, so it is gone when it is closed.
+ * Writes the records of all nodes into one file. Other nodes send theirs as files, and the store merges them on the disk. So an export
+ * of any size takes little memory. The file is unlinked, so it disappears when it is closed.
  */
 async function writeExport(
   api: ApiContext,

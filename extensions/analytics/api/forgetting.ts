@@ -7,7 +7,7 @@ import type { NodeCalls } from '../../../control-plane/api/cluster/node-calls.ts
 
 /** How long another node may take to delete records. */
 const NODE_MS_MAX = 60_000
-/** How often nodes that were away are asked again. */
+/** How often unavailable nodes are queried again. */
 const RETRY_MS = 10_000
 
 /** Records that a node still has to delete. */
@@ -21,7 +21,7 @@ export type ForgettingOptions = {
   readonly file: string | null
 }
 
-/** Tells other nodes to delete records. Those that are away are told when they are back. */
+/** Instructs other nodes to delete records. Unavailable nodes are notified when they return. */
 export class Forgetting {
   readonly #options: ForgettingOptions
   readonly #kept: KeptList<Pending> | null
@@ -75,7 +75,7 @@ export class Forgetting {
       const until = new Date(pending.untilMs).toISOString()
       const target = `/v1/analytics/consumers/${encodeURIComponent(pending.consumer)}?until=${until}`
       try {
-        // The node that took the call has checked the caller's rights.
+        // The node that received the call has checked the caller's permissions.
         const caller = localCaller('')
         await nodes.json(node, { method: 'DELETE', target, caller, timeoutMs: NODE_MS_MAX })
         return []

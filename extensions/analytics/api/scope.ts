@@ -5,7 +5,7 @@ import type { ApiContext } from '../../../control-plane/api/context.ts'
 import { seenBy } from '../../../control-plane/api/definitions/shown.ts'
 import { trafficOf } from './traffic.ts'
 
-/** The Apis whose records the caller may see. Null: all records, also those that belong to no Api. */
+/** The APIs whose records the caller may see. Null: all records, including those that belong to no API. */
 export function visibleApis(api: ApiContext, request: Request): readonly VisibleApi[] | null {
   const { caller } = api.authenticator.admitted(request)
   if (caller.scope === undefined && mayRead(caller, 'Api')) return null

@@ -14,7 +14,7 @@ const UNIT_MS: Readonly<Record<string, number>> = {
   d: 24 * HOUR_MS,
 }
 
-/** Words that people use for a field, besides its name. */
+/** Aliases for field names. */
 const OTHER_WORDS: Readonly<Record<string, string>> = {
   key: 'credential',
   address: 'client',
@@ -71,7 +71,7 @@ export function selectionOf(
 
 const TIME = /^(\d{4}-\d\d-\d\d)(?:[T ](\d\d:\d\d(?::\d\d(?:\.\d{1,9})?)?)(Z|[+ -]\d\d:?\d\d)?)?$/i
 
-/** Returns null if the text is no time. A time without an offset is in UTC. */
+/** Returns null if the text is not a time. A time without an offset is in UTC. */
 function parseTime(text: string, nowMs: number): number | null {
   const [, count, unit = ''] = /^-(\d{1,9})([smhd])$/.exec(text) ?? []
   if (count !== undefined) return Math.max(0, nowMs - Number(count) * (UNIT_MS[unit] ?? 0))
@@ -83,8 +83,8 @@ function parseTime(text: string, nowMs: number): number | null {
 }
 
 /**
- * Parses `name:value`. Returns what is wrong as a text. `!name:value` turns the condition around. In texts, `*` stands
- * for any characters. Numbers take `404`, `5xx`, `400-499`, `>=500` and `<=500`. A client can be a network.
+ * Parses `name:value`. Returns an error message as a string. `!name:value` negates the condition. In texts, `*` stands for any
+ * characters. Numbers take `404`, `5xx`, `400-499`, `>=500` and `<=500`. A client can be a network.
  */
 export function parseFilter(text: string): Filter | string {
   const isNot = text.startsWith('!')

@@ -94,8 +94,8 @@ class Traffic {
   }
 
   /**
-   * Asks all nodes. `here` asks this one. The others get `target`, and answer for themselves. Throws ANALYTICS_OFF if no
-   * node keeps records, and the error of this node if none answers.
+   * Queries all nodes. `here` queries this one. The others get `target`, and respond with their own records only. Throws ANALYTICS_OFF
+   * if no node keeps records, and this node's error if none responds.
    */
   async gather<T>(
     here: () => Promise<T>,
@@ -138,7 +138,7 @@ class Traffic {
     return { parts, missing: missing.toSorted() }
   }
 
-  /** Earlier records of an Api belong to another one that had its name. In milliseconds since 1970. */
+  /** Earlier records of an API belong to another one that had its name. In milliseconds since 1970. */
   beginningOf(api: string): number {
     return this.#beginnings?.of(api) ?? 0
   }

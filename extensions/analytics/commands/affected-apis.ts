@@ -6,8 +6,8 @@ import type { Comparable } from '../../../shared/text/comparable.ts'
 type Named = { readonly kind: string; readonly name: string }
 
 /**
- * Returns the names of the Apis whose requests a change can affect: changed ones, those that use a changed Upstream,
- * Secret or internal Api, and all if Defaults changed. `definitions` are those after the change.
+ * Returns the names of the APIs whose requests a change can affect: changed ones, those that use a changed Upstream, Secret or
+ * internal API, and all if Defaults changed. `definitions` are those after the change.
  */
 export function affectedApis(
   changed: readonly Named[],
@@ -38,7 +38,7 @@ function usesAny(
   )
 }
 
-/** Adds the Apis that continue requests in an affected internal one, directly or through others. */
+/** Adds the APIs that continue requests in an affected internal one, directly or through others. */
 function withCallers(
   affected: ReadonlySet<string>,
   apis: readonly Comparable[],

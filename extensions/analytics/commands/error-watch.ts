@@ -12,7 +12,7 @@ import { readDuration } from '../../../cli/start/option-values.ts'
 import { affectedApis } from './affected-apis.ts'
 import { ANALYTICS } from '../contracts.ts'
 
-/** Below this, chance decides. */
+/** Fewer requests are not statistically meaningful. */
 const REQUESTS_MIN = 100
 const SHARE_MAX = 0.01
 const GROWTH_MAX = 2
@@ -20,14 +20,14 @@ const GROWTH_MAX = 2
 const LOOK_MS = 2_000
 /** How long records of requests take to reach the nodes. */
 const LATE_MS = 2_000
-/** More Apis than any response has. */
+/** More APIs than any response has. */
 const APIS_MAX = 5_000
 
 /** Requests, and those that ended with 5xx. */
 type Count = { readonly requests: number; readonly errors: number }
 export type Counts = ReadonlyMap<string, Count>
 
-/** An Api that fails more often than before. `api`: null for all changed ones together. */
+/** An API that fails more often than before. `api`: null for all changed ones together. */
 type Fault = { readonly api: string | null; readonly now: Count; readonly before: Count }
 
 /** What `apply` has written. */
@@ -82,7 +82,7 @@ export const ERROR_CHECK: ApplyCheck = {
   },
 }
 
-/** Watches the errors of changed Apis after an `apply`, and undoes it if they rise. */
+/** Watches the errors of changed APIs after an `apply`, and undoes it if they rise. */
 class ErrorWatch {
   readonly #context: Context
   readonly #watchMs: number
@@ -126,7 +126,7 @@ class ErrorWatch {
     for (;;) {
       const leftMs = endMs - performance.now()
       try {
-        // The clock of the nodes counts, not that of this machine.
+        // Use the nodes' clock, not this machine's.
         from ??= (await countsSince(client, '-1s')).to
         const { counts } = await countsSince(client, from)
         onCount(sumOf(counts, apis))
@@ -163,7 +163,7 @@ class ErrorWatch {
   }
 }
 
-/** Returns the first Api that fails more often than before, or all of them together. Null if there is none. */
+/** Returns the first API that fails more often than before, or all of them together. Null if there is none. */
 export function findFault(apis: ReadonlySet<string>, before: Counts, now: Counts): Fault | null {
   const none: Count = { requests: 0, errors: 0 }
   const single = [...apis].map((api): Fault => ({

@@ -74,14 +74,14 @@ function errorsText({ errors, requests }: Row, red: (text: string) => string): s
   return red(`${errors} (${percent < 1 ? '<1' : Math.round(percent)}%)`)
 }
 
-/** Milliseconds with three digits that say something. */
+/** Milliseconds with three significant digits. */
 function durationText(ms: number): string {
   return ms >= 100 ? String(Math.round(ms)) : ms.toPrecision(ms >= 1 ? 3 : 2)
 }
 
 const UNITS = ['B', 'KiB', 'MiB', 'GiB', 'TiB', 'PiB']
 
-/** A size for people: `12.3 MiB`. */
+/** A size for humans: `12.3 MiB`. */
 function bytesText(bytes: number): string {
   const unit = Math.min(UNITS.length - 1, Math.floor(Math.log2(Math.max(1, bytes)) / 10))
   const size = bytes / 1_024 ** unit

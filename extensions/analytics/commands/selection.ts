@@ -25,7 +25,7 @@ function momentText(text: string): string {
   return /^\d+[a-z]+$/.test(text.trim()) ? `-${text.trim()}` : text
 }
 
-/** What to tell people if nodes did not respond. */
+/** The note to show if some nodes did not respond. */
 export function missingNote(missing: readonly string[]): string | null {
   if (missing.length === 0) return null
   return `without the requests of ${missing.join(' and ')}, which did not respond`

@@ -8,7 +8,7 @@ import { renderTotals } from './render.ts'
 import { missingNote, SELECTION_OPTIONS, selectionQuery } from './selection.ts'
 import { ANALYTICS, type Totals } from '../contracts.ts'
 
-/** The page shows the requests of this time, in seconds. */
+/** The time window that the page covers, in seconds. */
 const SPAN_SECONDS = 60
 const REFRESH_MS = 2_000
 /** Lines of the page that are not groups. */
@@ -55,14 +55,14 @@ export const TOP_COMMANDS = [
 
 type Page = { readonly by: string; readonly filter: readonly string[] | undefined }
 
-/** What a page must fit on. */
+/** The space available for a page. */
 type Room = { readonly rows: number; readonly width: number | null; readonly hasColour: boolean }
 
 function plainScreen({ hasColour }: Terminal): Room {
   return { rows: PLAIN_ROWS, width: null, hasColour }
 }
 
-/** Shows the page until `stop`. A node that is away for a moment does not end it. */
+/** Shows the page until `stop`. A brief node outage does not end it. */
 async function follow(
   client: ControlClient,
   page: Page,
@@ -79,7 +79,7 @@ async function follow(
       if (!stop.aborted) screen.show(`${text}\nq ends`)
       hasShown = true
     } catch (error) {
-      // A mistake in the options would not go away.
+      // An error in the options would persist.
       if (!hasShown) throw error
       screen.show(`${describeError(error)}\nTrying again. q ends`)
     }

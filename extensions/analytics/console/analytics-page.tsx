@@ -17,7 +17,7 @@ import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
 const REFRESH_MS = 5_000
 
-/** Who calls what, how often, and what fails. The address holds the whole view. */
+/** Traffic by caller, route and error. The URL holds the whole view. */
 export function AnalyticsPage({ query }: PageProps) {
   const view = viewOf(query, useApi<RecordFields>('v1/analytics/fields').data)
   const path = `v1/analytics?${callQuery(view)}&every=${view.everySeconds}`

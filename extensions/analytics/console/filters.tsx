@@ -2,12 +2,12 @@ import { useState } from 'preact/hooks'
 import { setQuery } from '../../../console/shell/router.ts'
 import { filterText, RANGES, type View } from './view.ts'
 
-/** Changes the filters in the address. */
+/** Changes the filters in the URL. */
 export function setFilters(filters: readonly string[]): void {
   setQuery({ filter: [...new Set(filters)].map(encodeURIComponent).join(',') })
 }
 
-/** Shows one part of the time, in seconds since 1970. */
+/** Zooms to a time range, in seconds since 1970. */
 export function setTimes(from: number, to: number): void {
   const text = (seconds: number): string => new Date(seconds * 1_000).toISOString()
   setQuery({ range: null, from: text(Math.floor(from)), to: text(Math.ceil(to)) })
@@ -122,7 +122,7 @@ function AddFilter({ view }: { readonly view: View }) {
   )
 }
 
-/** Forms of values that people would not guess. */
+/** Examples for value formats that are hard to guess. */
 const EXAMPLES: Readonly<Record<string, string>> = {
   status: '404, 5xx or 400-499',
   client: '10.0.0.0/8',

@@ -107,7 +107,7 @@ type Slot = {
   readonly p95Ms: number | null
 }
 
-/** One entry for each slot: the node leaves slots without requests out. The last one is not over, and is left out. */
+/** One entry per slot, because the node omits slots without requests. The last slot is incomplete, and is omitted. */
 function slotsOf({ to, rows }: Totals): readonly Slot[] {
   const bySecond = new Map(rows.map((row) => [Date.parse(row.time ?? '') / 1_000, row]))
   const last = Math.floor(Date.parse(to) / 1_000 / SLOT_SECONDS) * SLOT_SECONDS

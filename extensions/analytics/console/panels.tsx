@@ -61,7 +61,7 @@ function slotsOf(rows: readonly TotalsRow[], nowSeconds: number) {
   }
 }
 
-/** The most frequent callers, targets and errors of an Api. */
+/** The most frequent callers, targets and errors of an API. */
 export function ApiGroups({ name }: Props) {
   const filter = `api:${name}`
   return (

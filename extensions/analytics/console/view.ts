@@ -1,14 +1,14 @@
 import { filtersOf } from './link.ts'
 import type { RecordFields, Totals, TotalsRow } from '../contracts.ts'
 
-/** What the address says: the time, the filters, and what the table groups by. */
+/** The view in the URL: the time range, the filters, and what the table groups by. */
 export type View = {
-  /** As the API takes it: an ISO time, or `-1h`. */
+  /** In the format of the API: an ISO time, or `-1h`. */
   readonly from: string
   /** Empty: until now. */
   readonly to: string
   readonly everySeconds: number
-  /** As the API takes them: `api:petstore`. */
+  /** In the format of the API: `api:petstore`. */
   readonly filters: readonly string[]
   readonly by: string
   /** Empty until they are loaded. */
@@ -28,7 +28,7 @@ export const RANGES = [
 const STEPS = [1, 5, 10, 15, 30, 60, 300, 900, 1_800, 3_600, 7_200, 14_400, 28_800, 86_400]
 const POINTS_MAX = 120
 
-/** Reads the address. What it does not say, or says wrongly, has its default. */
+/** Parses the URL. Missing or invalid parameters get their defaults. */
 export function viewOf(query: Readonly<Record<string, string>>, fields: RecordFields | null): View {
   const { from = '', to = '', range = '', by = '' } = query
   const span = { from: Date.parse(from), to: to === '' ? Date.now() : Date.parse(to) }

@@ -20,7 +20,7 @@ import {
 import { columnsOf, createTable, createTables } from './tables.ts'
 
 const HOUR_MS = 3_600_000
-/** Records in the live table. With more, it is closed before its hour is over. */
+/** Maximum number of records in the live table. Beyond that, it is closed before its hour ends. */
 const LIVE_RECORDS_MAX = 100_000
 /**
  * How files of records are written. With the default of 122,880 rows, dictionaries outgrow the caches of the processor, and
@@ -28,9 +28,9 @@ const LIVE_RECORDS_MAX = 100_000
  */
 export const PARQUET_SQL =
   "FORMAT parquet, COMPRESSION zstd, ROW_GROUP_SIZE 20480, ROW_GROUP_SIZE_BYTES '8MB'"
-/** Closed files are for DuckDB alone. With the second version of the format, texts take three quarters of the time to read. */
+/** Only DuckDB reads closed files. With version 2 of the format, reading strings takes three quarters of the time. */
 export const CLOSED_FILE_SQL = `${PARQUET_SQL}, PARQUET_VERSION V2`
-/** How long the ids of batches are known. Gateways repeat a batch within minutes. */
+/** How long batch ids are remembered. Gateways retry a batch within minutes. */
 const BATCH_IDS_MS = 7 * 24 * HOUR_MS
 /** Contains the time that retention trusted last, to the hour. */
 const CLOCK_FILE = 'retention-clock'
@@ -54,9 +54,8 @@ export async function inTransaction<T>(
 }
 
 /**
- * Closes the live table into Parquet files, once an hour, and deletes old files. The table `files` says which files count.
- * It changes in the same transaction as the live table. So after a crash, each record is either in the table or in a file
- * that counts.
+ * Closes the live table into Parquet files, once an hour, and deletes old files. The table `files` lists the valid files. It changes
+ * in the same transaction as the live table. So after a crash, each record is either in the table or in a file that counts.
  */
 export class Archive {
   readonly sources: Sources
@@ -67,7 +66,7 @@ export class Archive {
   #savedClockMs = 0
   #hasForgotten = false
   #live: { count: number; hour: number } = { count: 0, hour: 0 }
-  /** The files when they were last looked at, the oldest first. */
+  /** The files as of the last check, oldest first. */
   #closed: readonly ClosedFile[] = []
   #scrubbed = 0
   #stored = 0
@@ -91,7 +90,7 @@ export class Archive {
   async open(): Promise<void> {
     const names = await readdir(this.#options.dir)
     const known = await this.#rows("SELECT 1 FROM duckdb_tables() WHERE table_name = 'files'")
-    // Somebody may have moved a damaged `live.duckdb` away. Then the closed files beside it count again.
+    // An operator may have moved a damaged `live.duckdb` away. The closed files next to it are then registered again.
     const found = known.length === 0 ? await this.#readable(names) : []
     await inTransaction(this.#connection, async () => {
       await createTables(this.#connection)
@@ -178,7 +177,7 @@ export class Archive {
     await this.#close(nowMs)
   }
 
-  /** Deletes what is too old, or more than there is room for. Call it when no other write runs. */
+  /** Deletes records that are too old or exceed the size limit. Call it when no other write runs. */
   async deleteOld(now: Instant): Promise<void> {
     const { free } = await this.checkDisk()
     const { expired, overSize, diskFull } = this.#retention.plan(await this.#files(), now, free)
@@ -204,7 +203,7 @@ export class Archive {
 
   async #delete(files: readonly ClosedFile[]): Promise<void> {
     for (const { id } of files) {
-      // The file goes first: on a full disk, the transaction needs its space.
+      // Delete the file first: on a full disk, the transaction needs its space.
       await rm(this.sources.pathOf(id), { force: true })
       await inTransaction(this.#connection, () => this.#remove(id))
       this.#closed = this.#closed.filter((file) => file.id !== id)
@@ -245,7 +244,7 @@ export class Archive {
   }
 
   /**
-   * Deletes the records of a consumer until a time, everywhere. Those that arrive later go by `dropForgotten`. Call it when
+   * Deletes the records of a consumer until a time, everywhere. Those that arrive later are removed by `dropForgotten`. Call it when
    * no other write runs.
    */
   async forget(consumer: string, untilMs: number): Promise<void> {
@@ -298,11 +297,11 @@ export class Archive {
         ])
     })
     this.#live = { count: 0, hour: hourOf(nowMs) }
-    // Frees the room of the closed table. While a query runs, DuckDB refuses: the next one does it.
+    // Frees the space of the closed table. DuckDB refuses while a query runs, and the next attempt then does it.
     await this.#connection.run('CHECKPOINT').catch(() => {})
   }
 
-  /** Runs a transaction that writes or replaces files. Whether it commits or not, only the files that count remain. */
+  /** Runs a transaction that writes or replaces files. Whether it commits or not, only registered files remain. */
   async #changeFiles(work: () => Promise<void>): Promise<void> {
     try {
       await inTransaction(this.#connection, work)
@@ -312,7 +311,7 @@ export class Archive {
     }
   }
 
-  /** Writes records to a new file, which counts from the end of the transaction on. */
+  /** Writes records to a new file, which is registered when the transaction commits. */
   async #write(select: string): Promise<void> {
     const [[next] = []] = await this.#rows("SELECT nextval('file_ids')")
     const id = Number(next)
@@ -330,7 +329,7 @@ export class Archive {
     await this.#count(id)
   }
 
-  /** From the end of the transaction on, the records of a file count. */
+  /** Registers a file's records as of the end of the transaction. */
   async #count(file: number): Promise<void> {
     const path = this.sources.pathOf(file)
     const checksum = await checksumOf(this.sources.pathOf(file))
@@ -341,7 +340,7 @@ export class Archive {
     if (records === 0) return
     const { size, mtimeMs } = await stat(path)
     const bytes = size + (await rollUp(this.#connection, { file, records, source }))
-    // A record from the future must not keep its file for ever. The median guards against a clock that is behind here.
+    // A record from the future must not keep its file forever. The median guards against a clock that is behind here.
     const expiresFrom = `least(max("time"), greatest(approx_quantile("time", 0.5), ${Math.ceil(mtimeMs)}))`
     await this.#connection.run(
       `INSERT INTO files (id, from_ms, to_ms, expires_from_ms, records, bytes, has_totals, checksum, columns)
@@ -351,8 +350,7 @@ export class Archive {
   }
 
   /**
-   * Looks at a file that a query could not read. Returns false if it is sound. A damaged one no longer counts, and stays
-   * beside the others as `.damaged`.
+   * Checks a file that a query could not read. Returns false if it is intact. A damaged file is unregistered, and renamed to `.damaged`.
    */
   async isGone(id: number): Promise<boolean> {
     const file = (await this.#files()).find((each) => each.id === id)
@@ -376,13 +374,13 @@ export class Archive {
     this.#damagedFiles++
   }
 
-  /** Looks at the files until one is damaged, as `isGone` does. For an error that names no file. */
+  /** Checks files as `isGone` does, until it finds a damaged one. For errors that do not name a file. */
   async isAnyGone(): Promise<boolean> {
     for (const { id } of await this.#files()) if (await this.isGone(id)) return true
     return false
   }
 
-  /** A file no longer counts. */
+  /** Unregisters a file. */
   async #remove(id: number): Promise<void> {
     await this.#connection.run(`DELETE FROM files WHERE id = ${id}`)
     for (const { name } of ROLLUP_TABLES)

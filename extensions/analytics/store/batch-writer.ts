@@ -13,14 +13,14 @@ type Waiting = {
   readonly reject: (reason: unknown) => void
 }
 
-/** Batches of one transaction. Each waits for the disk once. */
+/** Maximum number of batches per transaction. Each transaction syncs once. */
 const BATCHES_AT_ONCE_MAX = 64
-/** Batches that are recognized without a look into the table. */
+/** Number of recent batch ids kept to detect duplicates without a query. */
 const RECENT_MAX = 1_024
 
 /**
- * Writes batches to the live table. Those that arrive while others are written share the next transaction. The ids of
- * the batches are written with their records, so a repeated batch counts once, also after a crash.
+ * Writes batches to the live table. Those that arrive while others are written share the next transaction. The ids of the batches are
+ * written with their records, so a repeated batch counts once, even after a crash.
  */
 export class BatchWriter {
   readonly #connection: DuckDBConnection
@@ -36,7 +36,7 @@ export class BatchWriter {
     this.#filter = new RecordFilter(options)
   }
 
-  /** Reads the database of countries if it is new. */
+  /** Reloads the country database if it has changed. */
   refresh(): Promise<void> {
     return this.#filter.refresh()
   }
@@ -55,7 +55,7 @@ export class BatchWriter {
     }
   }
 
-  /** If the store refuses some together, one of them may be the reason. Then each is stored alone. */
+  /** If the store rejects a group, one batch may be the cause, so each is then stored separately. */
   async #storeAll(batches: readonly Waiting[], nowMs: number): Promise<void> {
     try {
       await this.#store(batches, nowMs)
@@ -99,7 +99,7 @@ export class BatchWriter {
     try {
       const stored = this.#filter.apply(decodeRecords(bytes))
       if (stored.columns['gateway'] === null) return stored
-      // A gateway speaks for itself only, whatever its records say.
+      // Records are attributed to the sending gateway, regardless of their contents.
       const names = Array.from({ length: stored.count }, () => gateway)
       return { ...stored, columns: { ...stored.columns, gateway: names } }
     } catch (error) {
@@ -116,12 +116,12 @@ export class BatchWriter {
       await this.#connection.run(sql, [id, nowMs])
       await this.noteAbsent(id, nowMs)
     })
-    // The batch may still be on its way.
+    // The batch may still be in flight.
     this.#recent.set(id, true)
     return false
   }
 
-  /** From now on, other nodes hear that this one lacks the batch, each time they ask. */
+  /** From now on, this node always reports that it does not have the batch. */
   async noteAbsent(id: string, nowMs: number): Promise<void> {
     const sql = 'INSERT INTO absent (id, "time") VALUES ($1, $2::DOUBLE::BIGINT)'
     await this.#connection.run(sql, [id, nowMs])

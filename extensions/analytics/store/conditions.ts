@@ -4,17 +4,14 @@ import { TOTAL_FIELDS, type Filter, type Selection } from './traffic-query.ts'
 /** Values by name. A condition refers to them as `$name`. */
 export type SqlValues = Record<string, string | number>
 
-/**
- * Conditions in SQL, and the values in them. Texts of callers are never part of the SQL. `time` is the range of time, and
- * `rest` everything else.
- */
+/** SQL conditions and their parameters. Caller input is never part of the SQL. `time` is the time range, and `rest` everything else. */
 export type SqlCondition = {
   readonly time: string
   readonly rest: string
   readonly values: SqlValues
 }
 
-/** Requests that failed: status 5xx, or a response that broke off after its head. */
+/** Failed requests: status 5xx, or a response that was interrupted after its head. */
 export const IS_ERROR_SQL = `("status" >= 500 OR ("code" IS NOT NULL AND "status" < 400))`
 
 /** The records that the total of a plugin's field covers. */
@@ -62,7 +59,7 @@ function filterSql(filter: Filter, bind: Bind): string {
         ? `(${column} IS NULL OR ${column}::VARCHAR = '')`
         : `${column} = ${bind(filter.value)}`
     case 'matches':
-      // ILIKE tries all places for each `*`: four of them take minutes for one long path.
+      // ILIKE backtracks for each `*`: four of them take minutes for one long path.
       return `regexp_full_match(${column}, ${bind(expressionOf(filter.pattern))}, 'is')`
     case 'between': {
       const ends = [
@@ -78,15 +75,12 @@ function filterSql(filter: Filter, bind: Bind): string {
   }
 }
 
-/** A regular expression for RE2. `*` stands for any characters. All others stand for themselves. */
+/** A regular expression for RE2. `*` matches any characters, and all others are literal. */
 function expressionOf(pattern: string): string {
   return pattern.replace(/[\\^$.|?+()[\]{}]/g, '\\$&').replace(/\*+/g, '.*')
 }
 
-/**
- * `in_network` takes half a microsecond a record. So for IPv4, the text of the whole bytes of the prefix is compared
- * first.
- */
+/** `in_network` takes half a microsecond per record. So for IPv4, the text of the whole bytes of the prefix is compared first. */
 function withinSql(column: string, network: string, bind: Bind): string {
   const found = `in_network(${column}, ${bind(network)})`
   const [text = '', length = ''] = network.split('/')

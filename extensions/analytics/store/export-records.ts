@@ -66,7 +66,7 @@ function cellSql({ name: field, type }: RecordField, format: ExportQuery['format
   return String.raw`regexp_replace("${field}", '(^|[;\t\r\n])([ "]*[=+@-])', '\1''\2', 'g')`
 }
 
-/** COPY takes no parameters, so their values take their places. */
+/** COPY accepts no parameters, so their values are inlined. */
 function inlined(sql: string, values: SqlValues): string {
   return sql.replace(/\$(v\d+)\b/g, (_found, name: string) => {
     const value = values[name] ?? ''

@@ -26,8 +26,8 @@ type Sum = {
 type Group = { readonly key: string; requests: number; readonly slots: Map<number | null, Sum> }
 
 /**
- * Merges what several nodes know. Without time slots, the groups with the most requests come first. With time slots, the
- * rows are in order of time. Yields after each row: thousands take longer than an election.
+ * Merges the results of several nodes. Without time slots, the groups with the most requests come first. With time slots, the rows are
+ * in order of time. Yields after each row: thousands take longer than an election.
  */
 export function* mergeTotals(
   parts: readonly PartialTotals[],

@@ -3,7 +3,7 @@ import type { ErrorCode } from '../../../shared/errors.ts'
 /** How far the clocks of nodes may differ. A stored time that is further ahead came from a wrong clock. */
 export const CLOCK_SKEW_MS = 5 * 60_000
 
-/** What the process of the store starts with. */
+/** The startup options of the store process. */
 export type StoreOptions = {
   readonly dir: string
   /** How long records are kept. */
@@ -16,7 +16,7 @@ export type StoreOptions = {
   readonly shortensAddresses: boolean
   /** Fields that are never stored. */
   readonly omits: readonly string[]
-  /** A database in MaxMind's format that knows the countries of addresses. */
+  /** A MaxMind database that maps addresses to countries. */
   readonly countriesFile: string | null
 }
 
@@ -34,7 +34,7 @@ export type IncomingBatch = {
   readonly doubt: Doubt | null
 }
 
-/** Other nodes may have a batch as well, and could not be asked yet. Its records count until one says that it has them. */
+/** Other nodes may also have a batch, but could not be queried yet. Its records count until one of them reports having it. */
 export type Doubt = {
   /** The gateway that sent the batch. */
   readonly gateway: string
@@ -52,7 +52,7 @@ export type StoreReport = {
   /** Time of the oldest record, to the hour while no hour is closed. Null: there is none. */
   readonly oldestMs: number | null
   readonly stored: number
-  /** Records that went before their time: for lack of room, or because their file was damaged. */
+  /** Records deleted before they expired: for lack of space, or because their file was damaged. */
   readonly deletedEarly: number
   /** What currently fails, with the remedy. Null if the store works. */
   readonly fault: string | null
@@ -60,10 +60,10 @@ export type StoreReport = {
   readonly damagedFiles: number
 }
 
-/** A message to the process of the store. */
+/** A message to the store process. */
 export type ToStore = { readonly id: number; readonly call: StoreCall; readonly ask: unknown }
 
-/** A message of the process of the store. */
+/** A message from the store process. */
 export type FromStore =
   /** The store is still opening. Sent every second. */
   | { readonly type: 'opening' }

@@ -22,7 +22,7 @@ export class RecordFilter {
     this.#options = options
   }
 
-  /** Reads the database of countries if it is new. Throws the errors of the file system, and if it is damaged. */
+  /** Reloads the country database if it has changed. Throws on file system errors, and if the database is damaged. */
   async refresh(): Promise<void> {
     const path = this.#options.countriesFile
     if (path === null) return
@@ -59,7 +59,7 @@ export class RecordFilter {
 
   #countryOf(client: string, { length }: Uint8Array): string | null {
     const countries = this.#countries
-    // A database for IPv4 would take the beginning of a longer address for one of its own.
+    // An IPv4 database would mistake the start of a longer address for an IPv4 address.
     if (countries === null || (length !== 4 && countries.metadata.ipVersion === 4)) return null
     return countries.get(client)?.country?.iso_code ?? null
   }

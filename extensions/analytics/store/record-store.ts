@@ -36,7 +36,7 @@ const CHECKPOINT_MIB = 1_024
 /** How long a failed batch counts as a fault if no other one arrives. Gateways retry sooner, or use another node. */
 const BATCH_FAULT_MS = 60_000
 
-/** What can fail for a long time, with the beginning of its description. */
+/** The operations that can fail persistently, with the prefix of their description. */
 const FAULTS = {
   batch: 'Records cannot be stored',
   close: 'The current hour cannot be written to a Parquet file',
@@ -47,8 +47,8 @@ const FAULTS = {
 } as const
 
 /**
- * The access records of one node, in DuckDB. Only one process can open its file. All writes go one after another; queries
- * run beside them and see a consistent state.
+ * The access records of one node, in DuckDB. Only one process can open its file. Writes are serialized; queries run concurrently and
+ * see a consistent state.
  */
 export class RecordStore {
   readonly #instance: DuckDBInstance
@@ -156,7 +156,7 @@ export class RecordStore {
     return { ...report, fault: faults.length === 0 ? null : faults.join(' ') }
   }
 
-  /** Deletes the records of a consumer until a time, also those that arrive later. */
+  /** Deletes the records of a consumer until a time, including those that arrive later. */
   async forget({ consumer, untilMs }: { consumer: string; untilMs: number }): Promise<null> {
     await this.#repaired(() => this.#write(() => this.#archive.forget(consumer, untilMs)))
     return null
@@ -205,11 +205,11 @@ export class RecordStore {
   async export(query: ExportQuery): Promise<null> {
     const { sources } = this.#archive
     await this.#read(() => exportRecords(this.#reader, sources, query), EXPORT_MEMORY_MIB)
-    await this.#read(async () => {}) // Gives the memory back.
+    await this.#read(async () => {}) // Releases the memory.
     return null
   }
 
-  /** Finishes what was begun, and closes the file. */
+  /** Finishes pending work, and closes the file. */
   async close(): Promise<void> {
     await Promise.allSettled([this.#writing, this.#reading])
     this.#reader.closeSync()
@@ -235,7 +235,7 @@ export class RecordStore {
     return done
   }
 
-  /** Repeats work that has failed because of a file which is now gone. */
+  /** Retries work that failed because of a file that has since been removed. */
   async #repaired<T>(work: () => Promise<T>): Promise<T> {
     for (;;) {
       try {

@@ -15,7 +15,7 @@ import {
 import { bucketOf } from './histogram.ts'
 import { STORED_FIELDS } from './traffic-query.ts'
 
-/** Rows of a data chunk. DuckDB takes no more. */
+/** Rows per data chunk, which is DuckDB's maximum. */
 const CHUNK_ROWS = 2_048
 
 /**
@@ -82,7 +82,7 @@ export function* chunksOf(
   batch: string | null,
 ): Generator<DuckDBDataChunk> {
   const types = [...COLUMNS.map(([, type]) => type), ...(batch === null ? [] : [VARCHAR])]
-  // One for all: the memory of others would be free only after the next garbage collection.
+  // Reuse one chunk, because discarded ones would be freed only by the next garbage collection.
   const chunk = DuckDBDataChunk.create(types)
   for (let from = 0; from < records.count; from += CHUNK_ROWS) {
     const rows = Math.min(CHUNK_ROWS, records.count - from)

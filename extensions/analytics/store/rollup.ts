@@ -12,8 +12,8 @@ const OF_PLUGINS = STORED_FIELDS.filter(
 ).map(({ name }) => name)
 
 /**
- * What long ranges are read from. Each cube is much smaller than the records, because it has few fields. A query uses the
- * first one that has all of its fields.
+ * The rollups used for long ranges. Each cube is much smaller than the records, because it has few fields. A query uses the first one
+ * that has all of its fields.
  */
 const CUBES: readonly Cube[] = [
   { slotMs: MINUTE_MS, fields: ['status', 'code'] },
@@ -39,7 +39,7 @@ const CUBES: readonly Cube[] = [
   { slotMs: null, fields: ['client', 'status', 'code'] },
 ]
 
-/** The table of a cube. Its name says what is in it: a later release may have other cubes. */
+/** The table of a cube. Its name describes its contents, because a later release may have other cubes. */
 export function rollupName(cube: number): string {
   const { slotMs, fields } = CUBES[cube] ?? { slotMs: null, fields: [] }
   return ['totals', slotMs ?? 'file', ...fields].join('_')
@@ -71,9 +71,9 @@ function columnsOf({ fields }: Cube): Readonly<Record<string, string>> {
 
 /** Files with fewer records always have rollups: there may be many of them. */
 const SMALL_FILE_RECORDS = 10_000
-/** A rollup with more rows than this share of the records takes too much room. Then the records themselves are read. */
+/** A rollup with more rows than this share of the records takes too much space. Then the records themselves are read. */
 const ROWS_SHARE_MAX = 1 / 3
-/** What a row of a rollup takes on disk, measured with ten million records. */
+/** Disk space per rollup row, measured with ten million records. */
 const ROW_BYTES = 20
 
 type RecordSource = {
@@ -106,7 +106,7 @@ function selectSql({ slotMs, fields }: Cube, file: number, source: string): stri
   const columns = fields.map((field) => `"${field}"`).join(', ')
   const counts = `count(*) AS requests, sum("requestBytes") AS sent, sum("responseBytes") AS received`
   if (slotMs === null) {
-    // Groups are small. To count their buckets takes twice the time, and saves no room.
+    // Groups are small. Counting their buckets takes twice as long, and saves no space.
     return `SELECT ${file}, NULL, ${columns}, ${counts}, list(bucket::SMALLINT), NULL
       FROM ${source} GROUP BY ALL`
   }
@@ -120,7 +120,7 @@ function selectSql({ slotMs, fields }: Cube, file: number, source: string): stri
 
 /** Returns the number of the cube that can answer a query for whole files. Null: only the records can. */
 export function cubeFor({ by, everyMs, filters, apis, fromMs }: TotalsQuery): number | null {
-  // Records of a former Api of the same name can only be told apart by their exact times.
+  // Records of a former API of the same name can only be told apart by their exact times.
   if (apis?.some(({ sinceMs }) => sinceMs > fromMs) === true) return null
   const needed: readonly string[] = [
     ...by,

@@ -21,8 +21,8 @@ import {
 type Source = { readonly from: string; readonly where: string; readonly isRolledUp: boolean }
 
 /**
- * Counts records by group and time slot. Finds the largest groups first, and reads the durations of these only: a field
- * may have a million values. Files that lie within the range are counted by their rollups, if these have the fields.
+ * Counts records by group and time slot. Finds the largest groups first, and reads the durations of these only: a field may have a
+ * million values. Files that are within the range are counted by their rollups, if these have the fields.
  */
 export async function selectTotals(
   connection: DuckDBConnection,

@@ -12,7 +12,7 @@ import type { RecordStore } from './record-store.ts'
 const PROCESS_FILE = import.meta.url.endsWith('.ts') ? './store-process.ts' : './store-process.js'
 /** Heap of the process. DuckDB has its own memory. */
 const HEAP_MIB = 64
-/** Space for young objects: those of a batch fit. */
+/** Size of the young generation, enough for the objects of one batch. */
 const YOUNG_MIB = 8
 /** Batches that may wait for the store. Gateways keep what is refused. */
 const WAITING_BYTES_MAX = 16 * 1024 * 1024
@@ -60,9 +60,8 @@ type Pending = {
 }
 
 /**
- * The store of access records, in a process of its own. So neither its memory, nor its processor time, nor a crash of the
- * native library can hold up consensus. The process starts with the first call, and is restarted if it crashes or
- * freezes.
+ * The store of access records, in its own process. So neither its memory, nor its CPU time, nor a crash of the native library can hold
+ * up consensus. The process starts with the first call, and is restarted if it crashes or freezes.
  */
 export class StoreClient {
   readonly #options: StoreOptions
@@ -96,7 +95,7 @@ export class StoreClient {
     return this.#process?.pid ?? null
   }
 
-  /** Whether the process runs. Questions that can wait should not start it. */
+  /** Whether the process is running. Calls that can wait should not start it. */
   get isRunning(): boolean {
     return this.#process !== null
   }
@@ -111,7 +110,7 @@ export class StoreClient {
     return !this.#isUp || (this.#report?.fault ?? null) !== null
   }
 
-  /** What the store last told. Null: its process has not started yet. */
+  /** The store's last report. Null: its process has not started yet. */
   get report(): StoreReport | null {
     return this.#report
   }
@@ -122,8 +121,8 @@ export class StoreClient {
   }
 
   /**
-   * Asks the store. Rejects with its error, or with OVERLOADED if too much waits or the process is down. Then the
-   * call may be repeated. If the process ends or freezes while it has a batch, rejects with INTERNAL: the batch may be stored.
+   * Calls the store. Rejects with its error, or with OVERLOADED if too much is queued or the process is down, in which case the call
+   * may be retried. If the process exits or freezes while it has a batch, rejects with INTERNAL: the batch may have been stored.
    */
   async ask<C extends StoreCall>(
     call: C,
@@ -140,7 +139,7 @@ export class StoreClient {
     return (await promise) as Awaited<ReturnType<RecordStore[C]>>
   }
 
-  /** Finishes what was begun, and ends the process. */
+  /** Finishes pending work, and stops the process. */
   async close(): Promise<void> {
     const running = this.#process
     this.#isClosed = true
@@ -174,7 +173,7 @@ export class StoreClient {
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     })
     started.on('message', (message: FromStore) => this.#hear(message))
-    started.on('error', () => {}) // The end follows, or a message was not sent because of it.
+    started.on('error', () => {}) // Either the process is about to exit, or a message was not sent because it has.
     // A process that could not be spawned emits no `exit`.
     started.once(
       started.pid === undefined ? 'close' : 'exit',
@@ -257,7 +256,7 @@ export class StoreClient {
   }
 
   #rejectAll(error: RaftwayError): void {
-    // The batch may be on the disk. With another code, its gateway would take it to be nowhere, and it would count twice.
+    // The batch may be on disk. With any other code, its gateway would assume that it was not stored, and it would count twice.
     const uncertain = new RaftwayError('INTERNAL', 'The analytics store did not confirm the batch.')
     for (const { bytes, reject } of this.#pending.values()) reject(bytes > 0 ? uncertain : error)
     this.#pending.clear()

@@ -6,14 +6,14 @@ import { describeError, isRaftwayError, type ErrorCode } from '../../../shared/e
 import type { FromStore, StoreOptions, ToStore } from './protocol.ts'
 import type { RecordStore } from './record-store.ts'
 
-/** Consensus and requests go first. */
+/** Consensus and requests take priority. */
 const NICENESS = 5
-/** How long the process of an earlier run may take to give up the file. */
+/** How long the process of an earlier run may take to release the file. */
 const LOCK_MS_MAX = 10_000
 const LOCK_RETRY_MS = 100
 /** How often hours are closed and old records deleted. */
 const MAINTENANCE_MS = 10_000
-/** How often the node hears that this process is alive. */
+/** How often this process sends a heartbeat to the node. */
 const HEARTBEAT_MS = 1_000
 /** Maintenance waits for other writes. If it takes longer than this, the disk has probably stalled. */
 const STALL_MS = 120_000
@@ -23,7 +23,7 @@ const FATAL = /FATAL|invalidated/
 const CLOSE_MS_MAX = 5_000
 
 assert(process.send !== undefined, 'a node starts this process')
-// The node decides when this process ends, also if a signal goes to both.
+// The node decides when this process ends, even if a signal goes to both.
 for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) process.on(signal, () => {})
 // Only root may lower a niceness, so a node that runs under `nice` keeps its own.
 setPriority(Math.max(NICENESS, getPriority()))

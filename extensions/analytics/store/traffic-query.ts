@@ -33,7 +33,7 @@ export function percentileName(field: string, percent: 50 | 95): string {
   return `${field.replace(/Ms$/, '')}P${percent}Ms`
 }
 
-/** One condition. `isNot` turns it around. */
+/** One condition. `isNot` negates it. */
 export type Filter = { readonly field: string; readonly isNot: boolean } & Condition
 
 type Condition =
@@ -46,7 +46,7 @@ type Condition =
   /** An address in one of these networks, in CIDR notation. */
   | { readonly type: 'within'; readonly network: string }
 
-/** An Api whose records the caller may see. Earlier records belong to a former Api of the same name. */
+/** An API whose records the caller may see. Earlier records belong to a former API of the same name. */
 export type VisibleApi = { readonly name: string; readonly sinceMs: number }
 
 /** Which records a call is about. */
@@ -56,7 +56,7 @@ export type Selection = {
   /** Excluded. */
   readonly toMs: number
   readonly filters: readonly Filter[]
-  /** Null: the caller may see all records, also those without an Api. */
+  /** Null: the caller may see all records, including those without an API. */
   readonly apis: readonly VisibleApi[] | null
 }
 
@@ -90,7 +90,7 @@ export type ExportQuery = Selection & {
 /** A value by which records are grouped. */
 export type GroupValue = string | number | null
 
-/** What one node knows of one group in one time slot. Can be merged with that of other nodes. */
+/** One node's totals for one group in one time slot. Can be merged with those of other nodes. */
 export type PartialRow = {
   /** In the order of `by`. */
   readonly group: readonly GroupValue[]

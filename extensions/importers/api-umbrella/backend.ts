@@ -17,7 +17,7 @@ import { planRules } from './rules.ts'
 
 type RoutesAndPlugins = Required<Pick<ApiSpec, 'routes' | 'plugins'>>
 
-/** Returns routes and plugins of an Api with some prefixes of a backend. */
+/** Returns the routes and plugins of an API that serves some of a backend's prefixes. */
 export function apiOf(
   { value, place }: Placed<Backend>,
   read: ReadBackend,
@@ -54,7 +54,7 @@ const STRICTER = 'rules fit some of its paths, and now protect all of them'
 const LOST_REWRITE =
   'another rewrite touches the same paths, or no route can say it: the path stays as it is'
 
-/** Moves into the Api what its routes share. */
+/** Moves plugins that all routes share up into the API. */
 function withSharedPlugins(routes: readonly FullRoute[], base: Plugins): RoutesAndPlugins {
   const { headers, ...others } = base
   const isShared = mayShareHeaders(

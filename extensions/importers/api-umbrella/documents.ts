@@ -92,7 +92,7 @@ const documentSchema = z.looseObject({
     .nullish(),
 })
 
-/** Something of the original with its place. */
+/** A part of the source config, with its location. */
 export type Placed<T> = { readonly place: string; readonly value: T }
 
 export type Backend = Readonly<z.infer<typeof backendSchema>>
@@ -101,7 +101,7 @@ export type Rewrite = Readonly<z.infer<typeof rewriteSchema>>
 type HostOptions = NonNullable<z.infer<typeof documentSchema>['hosts']>[number]
 type Document = z.infer<typeof documentSchema>
 
-/** Everything that the files say together. */
+/** The combined contents of all input files. */
 export type Original = {
   readonly backends: readonly Placed<Backend>[]
   readonly websites: readonly Placed<Website>[]

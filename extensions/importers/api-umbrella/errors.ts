@@ -5,7 +5,7 @@ import type { ErrorCode } from '../../../shared/errors.ts'
 import { ERROR_VARIABLES, errorTemplateFault } from '../../../shared/text/error-template.ts'
 import { says, type Settings } from './settings.ts'
 
-/** Errors of API Umbrella: the codes that stand for them here, and what clients get without settings. */
+/** API Umbrella's errors: the matching Raftway codes, and the default responses. */
 const ERRORS: Readonly<
   Record<string, { readonly codes: readonly ErrorCode[]; readonly usual: Members }>
 > = {
@@ -78,8 +78,8 @@ const ERRORS: Readonly<
 }
 
 /**
- * Returns the `errors` of an Api, and the members of `error_data` and `error_templates` that do not carry over. `keepErrors`:
- * also what nobody has set there, and the statuses.
+ * Returns the `errors` of an API, and the members of `error_data` and `error_templates` that cannot be converted. `keepErrors`: also
+ * include the default errors and the statuses.
  */
 export function errorsOf(
   settings: Settings,
@@ -117,7 +117,7 @@ export function errorsOf(
   }
   const all = { data, templates, messages, codes, statuses }
   const errors = Object.fromEntries(Object.entries(all).filter(([, members]) => says(members)))
-  // Pages read errors such as 429 by this header.
+  // Browser scripts need this header to read errors such as 429.
   return { errors: { headers: { 'Access-Control-Allow-Origin': '*' }, ...errors }, lost }
 }
 
@@ -134,7 +134,7 @@ function textsOf(members: Members | null | undefined): Readonly<Record<string, s
   return Object.fromEntries(texts)
 }
 
-/** Three braces are two here: values are escaped for the format of the text. */
+/** Triple braces become double braces, because values are escaped for the output format. */
 function plainTemplate(text: string): string {
   return text.replaceAll(/\{\{\{?&?\s*([A-Za-z][\w.-]*)\s*\}?\}\}/g, '{{$1}}')
 }

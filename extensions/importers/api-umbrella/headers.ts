@@ -12,14 +12,14 @@ type Edit = {
   readonly value: string
 }
 
-/** Lists of headers in settings, and what becomes of one. Null: it cannot be said. */
+/** The header lists in settings, and how to convert an entry. Null: it cannot be expressed. */
 const LISTS = {
   headers: (header: Header) => requestEdit(header),
   default_response_headers: (header: Header) => plainEdit('default', header),
   override_response_headers: (header: Header) => plainEdit('set', header),
 } as const
 
-/** Names the headers that do not carry over, by their place in the settings. */
+/** Reports unsupported headers by their location in the settings. */
 export function lostHeaders(settings: Settings): readonly string[] {
   return Object.entries(LISTS).flatMap(([list, edit]) =>
     (settings[list as keyof typeof LISTS] ?? []).flatMap((header, at) =>
@@ -54,7 +54,7 @@ export function headersOptions(
 }
 
 function editsOf(edits: readonly Edit[]): HeaderEdits | null {
-  // Of one name, the last counts.
+  // The last entry for a name wins.
   const last = [...new Map(edits.map((edit) => [edit.name.toLowerCase(), edit])).values()]
   if (last.length === 0) return null
   const valuesOf = (type: Edit['type']): object => {
@@ -67,11 +67,11 @@ function editsOf(edits: readonly Edit[]): HeaderEdits | null {
 }
 
 const VARIABLE = /\{\{\{\s*headers\.([\w-]+)\s*\}\}\}|\{\{&?\s*headers\.([\w-]+)\s*\}\}/g
-/** `{{^headers.x}}text{{/headers.x}}`: for requests without the header. Its value may stand beside it. */
+/** `{{^headers.x}}text{{/headers.x}}`: for requests without the header. The header's own value may appear next to it. */
 const FALLBACK =
   /^(?:\{\{\{?&?\s*headers\.([\w-]+)\s*\}?\}\})?\{\{\^\s*headers\.([\w-]+)\s*\}\}([^{}]*)\{\{\/\s*headers\.\2\s*\}\}(?:\{\{\{?&?\s*headers\.([\w-]+)\s*\}?\}\})?$/
 
-/** Whether the plugin takes such a header: some are set by the gateway alone. */
+/** Whether the plugin may edit this header. Some are set only by the gateway. */
 function isTaken(name: string, value: string): boolean {
   return declaration.options.safeParse({ request: { set: { [name]: value } } }).success
 }

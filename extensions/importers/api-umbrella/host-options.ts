@@ -6,7 +6,7 @@ import type { ImportedDefinition, ImportInput } from '../source.ts'
 import type { Original } from './documents.ts'
 import { hostOf, takesHost } from './hosts.ts'
 
-// What `api-umbrella.yml` says about hosts and about all requests.
+// Converts the host-level and global settings of `api-umbrella.yml`.
 
 /** Returns the Certificates of `hosts`. */
 export function certificatesOf(
@@ -32,7 +32,7 @@ export function certificatesOf(
   })
 }
 
-/** Adds the bans to an Api, and `Strict-Transport-Security` if one of its hosts has it. */
+/** Adds the bans to an API, and `Strict-Transport-Security` if one of its hosts has it. */
 export function withHostOptions(api: ImportedDefinition, original: Original): ImportedDefinition {
   const spec = api.spec as ApiSpec
   const headers = spec.plugins?.headers || {}
@@ -57,7 +57,7 @@ function hstsOf(served: readonly string[] | undefined, { hosts }: Original): str
 
 function bansOf({ options }: Original): PluginSet {
   const networks = options.flatMap(({ value }) => value.ban?.ips ?? [])
-  // These are keys of a `map` of nginx: `~` begins an expression, and `~*` one in any letter case.
+  // These are keys of an nginx `map`: `~` starts a regex, and `~*` a case-insensitive one.
   const deny = options
     .flatMap(({ value }) => value.ban?.user_agents ?? [])
     .map((key) => (key.startsWith('~') ? { regex: key.slice(1).replace(/^\*/, '(?i)') } : key))

@@ -16,12 +16,12 @@ type Parts = {
   readonly remarks: Remarks
 }
 
-/** A route, and the text with which all its paths begin. */
+/** A route, and the literal prefix of all its paths. */
 type Redirect = { readonly route: RouteSpec; readonly literal: string }
 
 const CLOSED = refusal('a rewrite of this host')
 
-/** Adds an Api for each host whose `rewrites`, in the syntax of nginx, are redirects. Other rewrites close their paths. */
+/** Adds an API for each host whose `rewrites`, in the syntax of nginx, are redirects. Other rewrites close their paths. */
 export function withHostRewrites(
   apis: readonly ImportedDefinition[],
   { original, entries, names, remarks }: Parts,
@@ -33,7 +33,7 @@ export function withHostRewrites(
     const prefixes = entries.flatMap((entry) => (takesHost(entry.host, host) ? entry.prefix : []))
     const all = (value.rewrites ?? []).map((line) => redirectOf(String(line), host))
     const routes = all.flatMap((each, at) => {
-      // In nginx the first rewrite wins, also over backends. Here a longer path would.
+      // In nginx the first rewrite wins, even over backends. In Raftway a longer path would win.
       const others = [...prefixes, ...all.slice(at + 1).flatMap((later) => later?.literal ?? [])]
       const isBeaten =
         each !== null &&
@@ -67,7 +67,7 @@ export function withHostRewrites(
   return [...apis.map((api) => withoutBypass(api, lost)), ...redirects, ...closed]
 }
 
-/** Closes the routes that would win over those for lost rewrites. `lost`: their expressions, by host. */
+/** Closes routes that would take precedence over those of unsupported rewrites. `lost`: their expressions, by host. */
 function withoutBypass(
   api: ImportedDefinition,
   lost: ReadonlyMap<string, ReadonlySet<string>>,

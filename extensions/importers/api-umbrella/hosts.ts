@@ -7,7 +7,7 @@ export type Entry = {
   readonly order: number
 }
 
-/** Writes a host as Raftway does: without port, in lower case. `*` is any host. */
+/** Normalizes a host: lower case, without port. `*` is any host. */
 export function hostOf(host: string | null | undefined): string {
   const text = (host ?? '*')
     .toLowerCase()
@@ -17,8 +17,8 @@ export function hostOf(host: string | null | undefined): string {
 }
 
 /**
- * Returns the hosts that a backend or website of `host` serves, with what adds to its order there. Those of the default host
- * also serve all other hosts, but lose against backends that name them. `all` are the hosts of all backends and websites.
+ * Returns the hosts that a backend or website of `host` serves, each with an offset for its order. Those of the default host also
+ * serve all other hosts, but lose against backends that name them. `all` are the hosts of all backends and websites.
  */
 export function servedHosts(
   host: string,
@@ -31,7 +31,7 @@ export function servedHosts(
   return hasRivals ? [{ host, delay: 0 }, any] : [any]
 }
 
-/** Whether a host pattern takes every host that another one takes. */
+/** Whether a host pattern matches every host that another one matches. */
 export function takesHost(wide: string, narrow: string): boolean {
   if (wide === '*' || wide === narrow) return true
   const [name, other] = [wide, narrow].map((host) => host.replace(/^\*?\./, ''))
@@ -40,9 +40,9 @@ export function takesHost(wide: string, narrow: string): boolean {
 }
 
 /**
- * Says on which hosts each entry must stand, so that the longest prefix wins over all hosts that fit. Raftway looks at the
- * closest host first. There, a shorter prefix or a website would hide longer prefixes of wider hosts. `websites`: hosts
- * with a website. An entry without hosts is never reached.
+ * Returns the hosts on which each entry must be placed, so that the longest prefix wins across all matching hosts. Raftway tries the
+ * most specific host first, where a shorter prefix or a website would shadow longer prefixes of wider hosts. `websites`: hosts with a
+ * website. An entry without hosts is unreachable.
  */
 export function placesOf<E extends Entry>(
   entries: readonly E[],
@@ -59,7 +59,7 @@ export function placesOf<E extends Entry>(
     }
     const hiding = websites.includes(host) ? [''] : []
     const byLength = [...winners.values()].sort((a, b) => a.prefix.length - b.prefix.length)
-    // What stands on this host already may hide the next ones.
+    // Entries already on this host may shadow later ones.
     const own = entries.filter((entry) => entry.host === host).map(({ prefix }) => prefix)
     for (const entry of byLength) {
       const isHidden = [...hiding, ...own].some((prefix) => entry.prefix.startsWith(prefix))

@@ -68,7 +68,7 @@ type Context = {
   readonly remarks: Remarks
 }
 
-/** Credentials for targets. Equal ones are one Secret. */
+/** Credentials for targets. Identical values share one Secret. */
 class Secrets {
   readonly #names = new Names()
   readonly #byValue = new Map<string, string>()
@@ -91,7 +91,7 @@ class Secrets {
   }
 }
 
-/** A prefix of a backend, and where it stands. `at` is its index in `url_matches`. */
+/** A backend prefix and its location. `at` is its index in `url_matches`. */
 type BackendEntry = Entry & {
   readonly backend: Placed<Backend>
   readonly target: string
@@ -144,7 +144,7 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
       const text = 'an older backend has the same prefix, and takes its requests'
       remarks.note(`${backend.place}.url_matches.${at}: ${text}`)
     }
-    // Prefixes that stand on the same hosts are one Api. Nearly always that is the whole backend.
+    // Prefixes on the same hosts form one API. That is nearly always the whole backend.
     const byHosts = Map.groupBy(reached, (entry) => [...(places.get(entry) ?? [])].sort().join())
     return [...byHosts.values()].flatMap((group) => {
       const [first] = group
@@ -154,7 +154,7 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
   })
 }
 
-/** An Api for any host has no list, so it cannot have names beside that. */
+/** An API for any host has no host list, so named hosts need a separate API. */
 function apisOnHosts(
   backend: Placed<Backend>,
   entries: readonly BackendEntry[],
@@ -198,7 +198,7 @@ function apisOnHosts(
   })
 }
 
-/** Comments on the routes that say `ambiguousPaths`. */
+/** Comments for the routes that set `ambiguousPaths`. */
 function commentsOn(routes: ApiSpec['routes']): readonly ImportedComment[] {
   const text =
     'Another backend or website takes the path without its final slash. "refuse" would close it.'
@@ -208,8 +208,8 @@ function commentsOn(routes: ApiSpec['routes']): readonly ImportedComment[] {
 }
 
 /**
- * Whether another server takes `/a` where a backend takes `/a/`. If its own server does, odd spellings must stay refused: they
- * would get past its checks.
+ * Whether another server serves `/a` where a backend serves `/a/`. If it is the backend's own server, ambiguous spellings must still
+ * be rejected, because they would bypass its checks.
  */
 function isShared({ backend, host, prefix }: BackendEntry, { entries, sites }: Context): boolean {
   const takers = [
@@ -236,7 +236,7 @@ function serversOf({ servers }: Backend): readonly string[] {
   return (servers ?? []).map(({ host, port }) => `${host}:${port}`)
 }
 
-/** Websites get what no backend takes. */
+/** Requests that match no API backend go to the website backend. */
 function websiteApis({
   entries,
   names,
@@ -248,7 +248,7 @@ function websiteApis({
     prefix === '/' && !isExact ? [host] : [],
   )
   return sites.flatMap(({ host, place, value }, at) => {
-    // The one with the longest text wins, and of equal ones the first.
+    // The longest prefix wins. On a tie, the first one wins.
     const isHidden =
       wholeHosts.some((wide) => takesHost(wide, host)) ||
       sites.some(

@@ -20,10 +20,10 @@ export const limitSchema = z
 
 export type UmbrellaLimit = z.infer<typeof limitSchema>
 
-/** API Umbrella shares limits between its routers from this window on, unless told otherwise. */
+/** By default, API Umbrella shares a limit between its routers if the window is at least this long. */
 const DISTRIBUTED_FROM_MS = 10_000
 
-/** Converts a limit. Limits of one name count together, as those with one window and `limit_by` do there. */
+/** Converts a limit. Limits with the same name share a counter, like those with the same window and `limit_by` in API Umbrella. */
 function limitOf({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
   const isByAddress = limit.limit_by === 'ip'
   return {
@@ -36,7 +36,7 @@ function limitOf({ duration, ...limit }: UmbrellaLimit): RateLimitSpec {
   }
 }
 
-/** Converts a list. Of two limits that count the same, the lower one remains. */
+/** Converts a list. If two limits count the same thing, the lower one is kept. */
 export function limitsOf(limits: readonly UmbrellaLimit[]): readonly RateLimitSpec[] {
   const byName = new Map<string, RateLimitSpec>()
   for (const limit of limits.map(limitOf)) {

@@ -7,7 +7,7 @@ import type { KeyPlaces } from './plugins.ts'
 const CONNECT_SECONDS = 30
 const READ_SECONDS = 60
 
-/** Waiting times of the old gateway. They are written out, because ours are shorter. */
+/** Timeouts of the old gateway. They are set explicitly, because our defaults are shorter. */
 export function timeoutsOf({ options }: Original): UpstreamSpec['timeouts'] {
   const nginx = options.findLast(({ value }) => value.nginx)?.value.nginx
   const readMs = (nginx?.proxy_read_timeout ?? READ_SECONDS) * 1_000

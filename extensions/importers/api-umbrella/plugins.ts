@@ -3,13 +3,13 @@ import { headersOptions } from './headers.ts'
 import type { Protection } from './protection.ts'
 import type { Settings } from './settings.ts'
 
-/** Plugins by name, with everything that holds for a route. */
+/** All plugins that apply to a route, by name. */
 export type Plugins = Readonly<Record<string, unknown>>
 
 /** Where requests may carry a key: members of `key-auth`. */
 export type KeyPlaces = NonNullable<PluginSet['key-auth']>
 
-/** What all backends have in common. */
+/** Settings shared by all backends. */
 export type PluginParts = {
   readonly keyPlaces: KeyPlaces
   /** Stores credentials for a target as a Secret, and returns its name. */
@@ -79,8 +79,8 @@ function momentText(ms: number): string {
 }
 
 /**
- * Moves plugins that routes share into their Api. `common` is what most of them have. Returns what each route says beside
- * that: `false` for a plugin that it does not have.
+ * Moves shared plugins into the API. `common` is what most routes have. Returns each route's overrides, with `false` for a plugin that
+ * it lacks.
  */
 export function differences(common: Plugins, own: Plugins): Plugins {
   const names = new Set([...Object.keys(common), ...Object.keys(own)])
@@ -94,7 +94,7 @@ export function differences(common: Plugins, own: Plugins): Plugins {
 
 type Roles = { readonly all: readonly string[] }
 
-/** Roles of a route add to those of its Api, unless it says otherwise. */
+/** A route's roles add to those of its API, unless the route overrides them. */
 function rolesBeside(common: unknown, own: unknown): unknown {
   if (own === undefined) return false
   if (common === undefined) return own
@@ -104,7 +104,7 @@ function rolesBeside(common: unknown, own: unknown): unknown {
   return { all: ofRoute.all.filter((role) => !ofApi.all.includes(role)) }
 }
 
-/** Whether routes may have their `headers` beside those of the Api: its headers would stay where a route has none of the name. */
+/** Whether the API and its routes can both have `headers`. A header of the API also applies to routes that do not override it. */
 export function mayShareHeaders(common: Plugins, others: readonly Plugins[]): boolean {
   const names = headerNames(common['headers'])
   return others.every((own) => names.isSubsetOf(headerNames(own['headers'])))

@@ -3,17 +3,17 @@ import { allowedName } from '../parts/names.ts'
 import { limitsOf } from './limits.ts'
 import type { Settings } from './settings.ts'
 
-/** What may refuse a request. Times are milliseconds since 1970. */
+/** The checks that may reject a request. Times are milliseconds since 1970. */
 export type Protection = {
   readonly needsKey: boolean
-  /** Keys made from then on need a verified address. -Infinity: all of them. Infinity: none. */
+  /** Keys created from this time on need a verified address. -Infinity: all of them. Infinity: none. */
   readonly verifiedFromMs: number
-  /** Keys made from then on need https. -Infinity: every request. Infinity: none. */
+  /** Keys created from this time on need https. -Infinity: every request. Infinity: none. */
   readonly httpsFromMs: number
   /** Whether requests without TLS are sent to https. */
   readonly redirects: boolean
   readonly roles: readonly string[]
-  /** Null: from everywhere. */
+  /** Null: any address. */
   readonly networks: readonly string[] | null
   readonly referers: readonly string[] | null
   readonly limits: readonly RateLimitSpec[]
@@ -48,7 +48,7 @@ function verifiedFrom(settings: Settings): number {
   return momentOf(settings.api_key_verification_transition_start_at)
 }
 
-/** Without a time, a transition is over. */
+/** A transition without a time counts as complete. */
 function momentOf(text: string | null | undefined): number {
   const ms = Date.parse(text ?? '')
   return Number.isNaN(ms) ? -Infinity : ms
@@ -72,7 +72,7 @@ function ownLimits(settings: Settings, frontendHost: string): readonly RateLimit
   }))
 }
 
-/** Roles here have no spaces and few signs. Others are written by their code, so that no two become one. */
+/** Raftway role names allow no spaces and few symbols. Other characters are encoded, so that distinct roles stay distinct. */
 export function roleName(role: string): string {
   const text = role.replaceAll(/[^A-Za-z0-9._:/-]|^[^A-Za-z0-9]|[^A-Za-z0-9]$/g, (sign) =>
     Array.from(Buffer.from(sign), (byte) => `:${byte.toString(16).padStart(2, '0')}`).join(''),
@@ -81,8 +81,8 @@ export function roleName(role: string): string {
 }
 
 /**
- * Returns protection that refuses whatever one of the two refuses. Null: no plugin can say that, because both have lists
- * of addresses or of pages.
+ * Returns a protection that rejects whatever either one rejects. Null: no plugin can express it, because both have address lists or
+ * referer lists.
  */
 export function bothOf(a: Protection, b: Protection): Protection | null {
   const networks = bothLists(a.networks, b.networks)
@@ -139,7 +139,7 @@ export function covers(strict: Protection, other: Protection): boolean {
   return both !== null && textOf(both) === textOf(strict)
 }
 
-/** Redirects refuse, too. Which limit clients see, and where it counts, is no protection. */
+/** Redirects also block requests. The limit shown to clients, and its scope, are not protection. */
 function textOf({ limits, roles, ...others }: Protection): string {
   const counted = limits.map(({ name, limit, absent, authenticated }) =>
     JSON.stringify([name, limit, absent, authenticated]),

@@ -2,7 +2,7 @@ import type { RouteSpec } from '../../../shared/definitions/api.ts'
 
 type Query = Pick<NonNullable<RouteSpec['rewrite']>, 'query'>
 
-/** Turns `append_query_string` into a part of `rewrite`. Null: it cannot be said. */
+/** Turns `append_query_string` into a part of `rewrite`. Null: it cannot be expressed. */
 export function queryEdits(text: string | null | undefined): Query | null {
   const pairs = [...new URLSearchParams(text ?? '')]
   if (pairs.length === 0) return {}

@@ -6,12 +6,12 @@ import { queryEdits } from './query.ts'
 import type { Rule } from './rules.ts'
 import { inherit, says, unknownMembers, type Settings } from './settings.ts'
 
-/** A backend, read for all of its Apis. */
+/** A parsed backend, shared by all of its APIs. */
 export type ReadBackend = {
   readonly settings: Settings
   readonly protection: Protection
   readonly rules: readonly Rule[]
-  /** What is unknown here, and may have refused requests. Null: nothing. */
+  /** An unsupported setting that may have restricted access. Null: none. */
   readonly unknown: string | null
 }
 
@@ -52,7 +52,7 @@ export function readBackend(
   }
 }
 
-/** Names what has no counterpart in settings. */
+/** Reports settings that have no equivalent. */
 function reportLost(place: string, settings: Settings | null | undefined, remarks: Remarks): void {
   if (settings === null || settings === undefined) return
   const lost = (member: string, text: string): void => remarks.lost(`${place}.${member}`, text)

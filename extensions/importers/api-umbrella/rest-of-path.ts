@@ -14,20 +14,17 @@ import {
   type Pattern,
 } from '../parts/regex-language.ts'
 
-/** Which paths below a prefix an expression fits, and what the query has to do with it. */
+/** Which paths below a prefix an expression matches, and how the query affects that. */
 export type Fit = {
-  /** For requests without a query: what the rest of the path must begin with. NEVER: none of them fits. */
+  /** For requests without a query: the pattern that the rest of the path must start with. NEVER: no path matches. */
   readonly rest: Pattern
-  /** Whether these paths fit with every query, too. */
+  /** Whether these paths also match with any query. */
   readonly isSure: boolean
-  /** Whether no other path fits because of its query. */
+  /** True if no other path can match because of its query. */
   readonly isTight: boolean
 }
 
-/**
- * Says which requests an expression fits whose path begins with `prefix`. API Umbrella searches path and query for a
- * match, in any letter case.
- */
+/** Determines which requests below `prefix` an expression matches. API Umbrella searches both path and query, ignoring case. */
 export function fitBelow(pattern: Pattern, prefix: string): Fit {
   const whole = behind(pattern, prefix)
   const plain = withoutQuery(whole)
@@ -44,7 +41,7 @@ export function fitBelow(pattern: Pattern, prefix: string): Fit {
 
 const FORMS_MAX = 64
 
-/** Writes a pattern once for each way through its choices: `a(b|c)` is `ab` and `ac`. */
+/** Expands the alternatives of a pattern: `a(b|c)` becomes `ab` and `ac`. */
 function formsOf(pattern: Pattern): ReadonlySet<string> {
   const forms = waysThrough(pattern).map((way) => printPattern(shortened(way)))
   return new Set(forms)
@@ -66,7 +63,7 @@ function waysThrough(pattern: Pattern): readonly Pattern[] {
   return ways
 }
 
-/** Returns what must follow `prefix`. A match may begin anywhere, unless the expression says otherwise. */
+/** Returns what must follow `prefix`. A match may begin anywhere, unless the expression is anchored. */
 function behind(pattern: Pattern, prefix: string): Pattern {
   const later = withoutStart(pattern)
   let current = pattern
@@ -99,8 +96,8 @@ function withoutQuery(pattern: Pattern): Pattern {
 }
 
 /**
- * Returns the paths with which a pattern matches up to the question mark, and then goes on. `then` is what follows the
- * pattern. `isSure`: only those with which it matches whatever the query is.
+ * Returns the paths that a pattern matches up to the question mark before it continues into the query. `then` is what follows the
+ * pattern. `isSure`: only paths that match with any query.
  */
 function crossing(pattern: Pattern, then: Pattern, isSure: boolean): Pattern {
   switch (pattern.type) {
@@ -143,7 +140,7 @@ function isWild(part: Pattern): boolean {
   return ['?', '/', 'a', '0', '=', '&', '%', '-', '.'].every(has)
 }
 
-/** Drops what does not change whether a pattern matches at the start of a text: `a.*` is `a`. */
+/** Drops parts that do not affect a prefix match: `a.*` becomes `a`. */
 function shortened(pattern: Pattern): Pattern {
   if (pattern.type === 'choice') return choiceOf(pattern.options.map(shortened))
   if (isNullable(pattern, false)) return EMPTY

@@ -6,19 +6,19 @@ import { printPattern, sequenceOf, type Pattern } from '../parts/regex-language.
 import { parsePattern } from './pattern.ts'
 import { fitBelow } from './rest-of-path.ts'
 
-/** A rewrite as a route of its own. */
+/** A rewrite as its own route. */
 export type RewriteRoute = {
   readonly at: number
   readonly route: RouteSpec
-  /** The text below the frontend prefix with which all of its paths begin. */
+  /** The literal prefix of all its paths, below the frontend prefix. */
   readonly head: string
 }
 
 type Prefixes = { readonly frontend: string; readonly backend: string; readonly isExact: boolean }
 
 /**
- * Turns rewrites into routes below a prefix. They see the path after the prefix was replaced, one after the other. So a route
- * can only stand for a rewrite that no other one touches.
+ * Converts rewrites to routes below a prefix. Rewrites apply in sequence, after the prefix is replaced. So a route can represent only
+ * a rewrite that interacts with no other.
  */
 export function planRewrites(
   rewrites: readonly Rewrite[],
@@ -36,7 +36,7 @@ export function planRewrites(
   }
 }
 
-/** Whether a path may fit two rewrites, or the first one may lead to the second. */
+/** Whether a path may match both rewrites, or the result of the first may match the second. */
 function touch(first: RewriteRoute, second: RewriteRoute, { backend }: Prefixes): boolean {
   if (first.at >= second.at) return false
   const [a, b] = [first.route, second.route]
@@ -55,7 +55,7 @@ function beginAlike(a: string, b: string): boolean {
   return a.startsWith(b) || b.startsWith(a)
 }
 
-/** Whether a path may fit two templates. */
+/** Whether a path may match both templates. */
 function fitAlike(a: string, b: string): boolean {
   const [ours, theirs] = [a.split('/'), b.split('/')]
   const isOpen = [...ours, ...theirs].some((segment) => segment.endsWith('*}'))
@@ -74,7 +74,7 @@ function routeOf(rewrite: Rewrite, at: number, prefixes: Prefixes): RewriteRoute
       ? byExpression(rewrite, prefixes)
       : byTemplate(rewrite, prefixes)
   if (typeof read === 'string') return read
-  // The route would take longer paths than the prefix does.
+  // The route would match longer paths than the prefix does.
   if (prefixes.isExact) return read.head === '' ? 'lost' : 'idle'
   return { at, head: read.head, route: { ...read.route, ...methods } }
 }
@@ -105,8 +105,8 @@ function byExpression(rewrite: Rewrite, prefixes: Prefixes): Read {
 }
 
 /**
- * Returns the `rewrite` for an expression that may match anywhere in the path. Null: it may match in the part of the backend's
- * prefix that clients do not send, or it is about the query.
+ * Returns the `rewrite` for an expression that may match anywhere in the path. Null: it may match in the part of the backend's prefix
+ * that clients do not send, or it matches the query.
  */
 function anywhere(
   {
@@ -141,7 +141,7 @@ function anywhere(
   }
 }
 
-/** Returns what follows a text in an expression that begins with it. Null: it does not, or not plainly. */
+/** Returns the rest of an expression after a literal prefix. Null: it does not start with that literal. */
 function behindPrefix(source: string, text: string): string | null {
   if (!source.startsWith('^')) return null
   let at = 1

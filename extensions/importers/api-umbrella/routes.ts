@@ -9,20 +9,20 @@ import type { RewriteRoute } from './rewrites.ts'
 import { areApart, headOf, type PlannedRule, type RulePlan } from './rules.ts'
 import type { Settings } from './settings.ts'
 
-/** A prefix of a backend: what clients call, and what the target gets in its place. */
+/** A backend prefix: the path that clients call, and its replacement for the target. */
 export type Prefix = {
   readonly frontend: string
   readonly backend: string
   readonly isExact: boolean
-  /** Another server takes the prefix without its final slash. */
+  /** Another server serves the prefix without its trailing slash. */
   readonly isShared: boolean
 }
 
-/** A route with every plugin that holds for it. */
+/** A route with every plugin that applies to it. */
 export type FullRoute = {
   readonly route: RouteSpec
   readonly plugins: Plugins
-  /** Index of the route's rewrite, if the route protects some paths more than the original. */
+  /** Index of the route's rewrite, if the route protects some paths more than the source config. */
   readonly stricterRewrite?: number
 }
 
@@ -87,7 +87,7 @@ function ruleRoutes(context: PrefixContext): readonly FullRoute[] {
   return plan.routes.flatMap((rule, at) => {
     if (prefix.isExact && !new RegExp(`^(?:${rule.rest})`).test('')) return []
     const order = isOrdered && !prefix.isExact ? {} : { priority: plan.routes.length - at }
-    // A route with methods goes before one without. So a rule for all methods needs a route for those of later rules.
+    // A route with methods takes precedence over one without. So a rule for all methods needs a route for the methods of later rules.
     const later = plan.routes
       .slice(at + 1)
       .flatMap((other) => (other.method === null || areApart(rule, other) ? [] : [other.method]))
@@ -119,8 +119,7 @@ function pluginsOfRule(
 }
 
 /**
- * An expression below a prefix. Its fixed text must end with the prefix, because routes with more fixed text would go before
- * those of other rules.
+ * An expression below a prefix. Its literal part must end with the prefix, because a longer literal would take precedence over other rules.
  */
 function pathOf(frontend: string, rest: string): string {
   const start = `^${quoteRegex(frontend)}`
@@ -139,7 +138,7 @@ function rewriteRoutes(rewrite: RewriteRoute, context: PrefixContext): readonly 
     ({ rest }) => headOf(rest).startsWith(text) || text.startsWith(headOf(rest)),
   )
   const methods = route.methods ?? [...new Set([...rules.map(({ method }) => method), null])]
-  // An expression for a rule has the same fixed text as one for a rewrite.
+  // A rule's expression has the same literal prefix as a rewrite's.
   const order =
     rules.length > 0 && route.match === 'regex' ? { priority: context.plan.routes.length + 1 } : {}
   return methods.map((method) => {
@@ -149,7 +148,7 @@ function rewriteRoutes(rewrite: RewriteRoute, context: PrefixContext): readonly 
   })
 }
 
-/** A route for a rewrite. It gets the protection of every rule that may hold for its paths. */
+/** A route for a rewrite. It gets the protection of every rule that may apply to its paths. */
 function rewriteRoute(
   { at, head, route }: RewriteRoute,
   rules: readonly PlannedRule[],
@@ -169,7 +168,7 @@ function rewriteRoute(
   const isSame = candidates.every(
     (each) => each.protection && protection && covers(each.protection, protection),
   )
-  // Templates replace the whole address, with what was appended.
+  // Templates replace the whole URL, including any appended query.
   const query = route.match === 'regex' ? safeQueryEdits(first.settings.append_query_string) : null
   return {
     route: { ...route, rewrite: { ...route.rewrite, ...query } },
@@ -182,8 +181,8 @@ function rewriteRoute(
 }
 
 /**
- * A script for routes behind rules that may protect a request because of its query. It refuses such requests, because no
- * route can say which ones they are.
+ * A script for routes that follow rules which may protect a request based on its query. It rejects such requests, because no route can
+ * match them.
  */
 function guardOf(
   { byQuery }: RulePlan,

@@ -18,19 +18,16 @@ export type Rule = {
 export type PlannedRule = Pick<Rule, 'method' | 'settings'> & {
   /** Index of the rule. */
   readonly at: number
-  /** The expression for what follows the prefix, in any case. Empty: everything. */
+  /** The expression for what follows the prefix, ignoring case. Empty: everything. */
   readonly rest: string
-  /** Null: no plugin can say it, so the path must stay closed. */
+  /** Null: no plugin can express it, so the path must stay closed. */
   readonly protection: Protection | null
 }
 
 export type RulePlan = {
-  /** In the order in which they count. */
+  /** In order of precedence. */
   readonly routes: readonly PlannedRule[]
-  /**
-   * Rules that may also fit because of what is in the query, and then protect. No route can say that. They concern all routes
-   * behind them.
-   */
+  /** Protective rules that may also match because of the query, which no route can express. They affect all later routes. */
   readonly byQuery: readonly number[]
   readonly losses: readonly {
     readonly at: number
@@ -40,8 +37,8 @@ export type RulePlan = {
 }
 
 /**
- * Turns the rules of a backend into routes below one of its prefixes. The first rule that fits counts. A rule that no route
- * can say is left out if it only opens something. If it protects, its route protects more.
+ * Converts the rules of a backend to routes below one of its prefixes. The first matching rule wins. A rule that no route can express
+ * is omitted if it only relaxes access. If it restricts access, its route is stricter than the rule.
  */
 export function planRules(
   rules: readonly Rule[],
@@ -51,7 +48,7 @@ export function planRules(
   const routes: PlannedRule[] = []
   const byQuery: number[] = []
   const losses: RulePlan['losses'][number][] = []
-  // From the last to the first, so that it is known which ones a rule would leave its requests to.
+  // Iterate backwards, so that each rule knows which later rules its requests would fall through to.
   for (const [at, rule] of [...rules.entries()].reverse()) {
     const fit = fitOf(rule.expression, backendPrefix)
     if (fit.rest === null && fit.isTight) continue
@@ -92,25 +89,25 @@ const MORE_LOOKAHEAD =
 
 type RuleShape = Pick<PlannedRule, 'method' | 'rest'>
 
-/** Whether no request can fit both rules. */
+/** Whether no request can match both rules. */
 export function areApart(a: RuleShape, b: RuleShape): boolean {
   if (a.method !== null && b.method !== null && a.method !== b.method) return true
   const [ours, theirs] = [headOf(a.rest), headOf(b.rest)]
   return !ours.startsWith(theirs) && !theirs.startsWith(ours)
 }
 
-/** The plain text with which an expression begins, in lower case. */
+/** The literal prefix of an expression, in lower case. */
 export function headOf(rest: string): string {
   if (rest.includes('|')) return ''
   return (/^(?:[^\\()[\]{}.*+?^$|](?![*+?{]))*/.exec(rest)?.[0] ?? '').toLowerCase()
 }
 
-/** As `Fit`, with the rest as an expression. Null: no path fits by itself. */
+/** Like `Fit`, with the rest as an expression. Null: no path matches on its own. */
 type RuleFit = {
   readonly rest: string | null
   readonly isSure: boolean
   readonly isTight: boolean
-  /** Whether the expression can be said without lookahead and the like. */
+  /** Whether the expression can be written without lookaheads and similar constructs. */
   readonly isParsed: boolean
 }
 

@@ -37,7 +37,7 @@ export const settingsSchema = z.looseObject({
 
 export type Settings = Readonly<z.infer<typeof settingsSchema>>
 
-/** What holds where nothing is set. */
+/** The defaults for unset settings. */
 export const DEFAULT_SETTINGS: Settings = {
   require_https: 'required_return_error',
   rate_limits: [
@@ -55,11 +55,11 @@ export const DEFAULT_SETTINGS: Settings = {
   ],
 }
 
-/** Members beside those of the schema that say nothing about requests. */
+/** Members outside the schema that do not affect requests. */
 const HARMLESS =
   /^_?id$|_string$|_yaml_strings$|^(created|updated|deleted)_|^(disable_analytics|version)$/
 
-/** Lists members that this version does not know. They may have refused requests. */
+/** Lists members that this version does not recognize. They may have restricted access. */
 export function unknownMembers(settings: Settings | null | undefined): readonly string[] {
   return Object.entries(settings ?? {})
     .filter(
@@ -74,10 +74,10 @@ export function says(value: unknown): boolean {
   return typeof value !== 'object' || Object.keys(value).length > 0
 }
 
-/** Returns the settings of a rule or backend with what it inherits. Lists replace lists; only roles add up. */
+/** Returns the settings of a rule or backend with what it inherits. Lists replace lists; only roles accumulate. */
 export function inherit(parent: Settings, own: Settings | null | undefined): Settings {
   const set = Object.entries(own ?? {}).filter(
-    // `false` counts: four members are never null, so theirs always replaces the parent's.
+    // `false` is a value: four members are never null, so they always override the parent's.
     ([, value]) => value === false || says(value),
   )
   const merged: Settings = { ...parent, ...Object.fromEntries(set) }

@@ -37,8 +37,8 @@ const userSchema = z.looseObject({
 
 type User = z.infer<typeof userSchema>
 /**
- * Converts a user from the admin API of API Umbrella, alone or below `user`, to the members of a row. The user's own
- * limits replace those of Apis, as in API Umbrella. An unlimited user gets the Plan `unlimited`.
+ * Converts a user from the admin API of API Umbrella, alone or below `user`, to the members of a row. The user's own limits replace
+ * those of APIs, as in API Umbrella. An unlimited user gets the Plan `unlimited`.
  */
 export function umbrellaUser(
   shown: Members,
@@ -78,10 +78,7 @@ function leftOutOf(user: User): readonly Issue[] {
   return leftOut
 }
 
-/**
- * API Umbrella applies a user's own limits even without a mode. An empty list is no limit: those of the Apis stay in
- * force.
- */
+/** API Umbrella applies a user's own limits even without a mode. An empty list is no limit: those of the APIs stay in force. */
 function hasOwnLimits({ settings }: User): boolean {
   return settings?.rate_limit_mode !== 'unlimited' && some(settings?.rate_limits) !== undefined
 }

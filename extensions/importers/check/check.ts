@@ -5,7 +5,7 @@ import { changesBetween, type Change } from './compare.ts'
 import { requestsFor, type CheckRequest, type Uncompared } from './requests.ts'
 import { sendCheck, type Sent } from './send.ts'
 
-/** What the old gateway does otherwise than the new one. */
+/** A difference in behavior between the old gateway and the new one. */
 type Difference = Change & { readonly api: string; readonly request: string }
 
 export type CheckResult = {
@@ -17,18 +17,18 @@ export type CheckResult = {
 
 type Gateways = {
   readonly old: URL
-  /** A gateway of ours with the imported definitions. */
+  /** A temporary gateway with the imported definitions. */
   readonly trial: URL
 }
 
 const REQUESTS_MAX = 300
 const CHECK_MS_MAX = 120_000
-/** At most 20 requests a second. */
+/** At most 20 requests per second. */
 const INTERVAL_MS = 50
 
 /**
- * Sends the same harmless requests to both gateways, one after another, and compares the responses. Rejects if the old gateway
- * does not answer at all.
+ * Sends the same harmless requests to both gateways, in sequence, and compares the responses. Rejects if the old gateway does not
+ * answer at all.
  */
 export async function compareGateways(
   definitions: readonly DefinitionInput[],
@@ -72,7 +72,7 @@ async function compareOne(
       'X-Forwarded-Proto': old.protocol.slice(0, -1),
     }
     const headers = { ...request.headers, ...forwarded }
-    // Both are called by the same name, so that they write the same links.
+    // Send the same host name to both, so that they generate the same links.
     return {
       before,
       now: await sendCheck(trial, { ...request, host: request.host ?? old.host, headers }),
@@ -82,7 +82,7 @@ async function compareOne(
     const first = await ask()
     const changes = changesBetween(first.before, first.now, options)
     if (changes.length === 0) return changes
-    // What one gateway answers otherwise each time does not tell the two apart.
+    // Ignore values that already differ between two responses of the same gateway.
     const second = await ask()
     const restless = new Set(
       [

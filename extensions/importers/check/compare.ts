@@ -1,4 +1,4 @@
-/** A response, as far as it is compared. */
+/** The parts of a response that are compared. */
 export type CheckResponse = {
   readonly status: number
   /** By lower-case name. */
@@ -14,7 +14,7 @@ export type Change = {
   readonly now: string | null
 }
 
-/** Headers about the connection, the gateway itself or this one request. */
+/** Headers specific to the connection, the gateway or a single request. */
 const OWN = new RegExp(
   [
     '^(?:age|connection|content-length|date|keep-alive|server|transfer-encoding|via|x-powered-by|x-served-by)$',
@@ -24,8 +24,8 @@ const OWN = new RegExp(
 )
 
 /**
- * Compares the response of the old gateway with that of the new one. Errors have other headers and bodies at each gateway, so
- * only their status counts, and their body if `hasErrors`.
+ * Compares the responses of the old and the new gateway. Error responses differ between gateways, so only their status is compared,
+ * plus their body if `hasErrors`.
  */
 export function changesBetween(
   before: CheckResponse,
@@ -49,7 +49,7 @@ function changedHeaders(before: CheckResponse, now: CheckResponse): readonly Cha
   })
 }
 
-/** Lists in any order. Cookies without their values, which are made for each client. */
+/** List order is ignored. So are cookie values, which are generated per client. */
 function comparable(name: string, values: readonly string[] | undefined): string | null {
   if (values === undefined) return null
   if (name === 'set-cookie') {
@@ -63,11 +63,11 @@ function comparable(name: string, values: readonly string[] | undefined): string
   const isList = name === 'vary' || name === 'allow' || name.startsWith('access-control-')
   if (!isList) return values.join(', ')
   const words = values.flatMap((value) => value.split(',')).map((word) => word.trim())
-  // Names of headers and methods, which no gateway has in both cases.
+  // Header and method names are compared without regard to case.
   return words.toSorted().join(', ').toLowerCase()
 }
 
-/** Whether two texts are equal, but for numbers and ids that are made for each request. */
+/** Whether two strings are equal, ignoring per-request numbers and ids. */
 function sameShape(a: string, b: string): boolean {
   const shape = (text: string): string =>
     text

@@ -8,7 +8,7 @@ import type { ImportedDefinition } from '../source.ts'
 import type { CheckResult } from './check.ts'
 import type { Uncompared } from './requests.ts'
 
-/** How many things are named with each reason why they were not compared. */
+/** Maximum number of items listed for each reason that they were not compared. */
 const NAMED_MAX = 5
 
 /** Reads the address of the old gateway. Throws UsageError. */
@@ -23,7 +23,7 @@ export function oldGateway(text: string): URL {
   return url
 }
 
-/** Compares the old gateway with a trial one that has the definitions, and says what differs. */
+/** Compares the old gateway with a temporary one that serves the definitions, and reports the differences. */
 export async function checkAgainst(
   old: URL,
   imported: {

@@ -4,11 +4,11 @@ import type { PatternSpec } from '../../../shared/definitions/pattern.ts'
 import { isObject, type Members } from '../../../shared/text/json.ts'
 import { pathFor } from './regex-example.ts'
 
-/** A request that changes nothing, for the old gateway and the new one. */
+/** A read-only request to send to both gateways. */
 export type CheckRequest = {
   readonly api: string
   readonly method: string
-  /** What the client calls the gateway. Null: by its address. */
+  /** The host name that the client uses. Null: the gateway's address. */
   readonly host: string | null
   /** With the query. */
   readonly path: string
@@ -25,12 +25,12 @@ type Planned = {
 
 const SAFE = ['GET', 'HEAD', 'OPTIONS']
 const WRONG = 'raftway-check'
-/** Nothing is below this path, unless a route takes everything. */
+/** A path that only a catch-all route matches. */
 const UNKNOWN_PATH = '/raftway-check'
 
 /**
- * Derives requests from definitions: one for each route, and for each Api one with a wrong credential, one as browsers send it
- * before others, one for the head only, and one for a path that no route should have.
+ * Derives requests from definitions: one per route, and for each API one with a wrong credential, a CORS preflight, a HEAD request,
+ * and one for a path that should not exist.
  */
 export function requestsFor(definitions: readonly DefinitionInput[]): Planned {
   const defaults = definitions.flatMap((definition) =>
@@ -57,7 +57,7 @@ export function requestsFor(definitions: readonly DefinitionInput[]): Planned {
   }
 }
 
-/** If there are too many, each Api has had its turn. */
+/** Round-robin, so that every API is covered if the list is truncated. */
 function takenInTurn<T>(lists: readonly (readonly T[])[]): readonly T[] {
   const longest = Math.max(0, ...lists.map(({ length }) => length))
   return Array.from({ length: longest }, (_, at) =>
@@ -106,7 +106,7 @@ function hostOf({ hosts: [host] = [] }: ApiSpec): string | null {
   return host.replace(/^\*\./, 'raftway-check.').replace(/^\./, '')
 }
 
-/** Returns a request that a route takes, or why there is none. */
+/** Returns a request that matches a route, or the reason why there is none. */
 function requestFor(
   route: RouteSpec,
   { version }: ApiSpec,
@@ -130,7 +130,7 @@ function examplePath({ path, match = 'prefix' }: RouteSpec): string | null {
   return encodeURI(filled).replaceAll(/%25(?=[\dA-F]{2})/gi, '%')
 }
 
-/** Returns values that fit the patterns. Null: there is an expression that none was found for. */
+/** Returns values that match the patterns. Null: no value was found for some expression. */
 function examples(
   patterns: Readonly<Record<string, PatternSpec>> = {},
 ): Record<string, string> | null {
@@ -144,7 +144,7 @@ function examples(
   return values
 }
 
-/** The same request with a credential that nobody has. Null: the route asks for none that can be made up. */
+/** The same request with an invalid credential. Null: the route requires none that can be faked. */
 function wrongCredentials(plugins: Members, request: CheckRequest): CheckRequest | null {
   const withHeader = (name: string, value: string): CheckRequest => ({
     ...request,

@@ -7,7 +7,7 @@ import { SILENT } from '../../../shared/logger.ts'
 import type { ImportedDefinition } from '../source.ts'
 import { importedYaml } from '../yaml.ts'
 
-/** They would tell others about the trial, or open ports. */
+/** These kinds would send data to other systems, or open ports. */
 const LEFT_OUT = ['Sink', 'Stream', 'Webhook']
 const START_MS_MAX = 30_000
 const LOOK_MS = 20
@@ -25,7 +25,7 @@ export async function withTrialGateway<T>(
     await writeFile(join(definitionsDir, 'imported.yaml'), importedYaml(served), { mode: 0o600 })
     const { startGateway } = await import('../../../gateway/main.ts')
     const ports = { http: '127.0.0.1:0', status: '127.0.0.1:0' }
-    // The check says whether its client uses TLS, as a proxy does.
+    // The check acts as a proxy, and reports whether its client uses TLS.
     const network = { trustedProxies: ['127.0.0.1'] }
     const gateway = await startGateway(
       {

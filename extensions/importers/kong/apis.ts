@@ -13,7 +13,7 @@ import { ANY_PATH, rewriteOf, rewriteTo } from './paths.ts'
 import { sharePlugins } from './plugin-sets.ts'
 import type { RoutePlan } from './routes.ts'
 
-/** An Api whose upstreams are not written yet: `upstreams.ts` decides which ones become definitions. */
+/** An API whose upstreams are not written yet: `upstreams.ts` decides which ones become definitions. */
 export type ApiDraft = {
   readonly definition: ImportedDefinition & {
     readonly spec: Omit<ApiSpec, 'routes'> & { readonly routes: RouteSpec[] }
@@ -24,7 +24,7 @@ export type ApiDraft = {
 
 const PREFIX_FIELD = 'X-Forwarded-Prefix'
 
-/** Writes an Api for each service, and one more where its routes have other hosts. */
+/** Writes an API for each service, and one more where its routes have other hosts. */
 export function apisOf(entries: readonly Entry[], names: Names): readonly ApiDraft[] {
   const services = Map.groupBy(entries, ({ plan: { route } }) => (route.service ?? route).place)
   return [...services.values()].flatMap((ofService) => {
@@ -38,7 +38,7 @@ export function apisOf(entries: readonly Entry[], names: Names): readonly ApiDra
   })
 }
 
-/** Entries that differ only in their host are one route. For any host there is an Api of its own. */
+/** Entries that differ only in their host become one route. The catch-all host gets a separate API. */
 function routeKey({ host, plan, own, place, methods, headers, priority }: Entry): string {
   return JSON.stringify([
     host === '*',
@@ -130,7 +130,7 @@ function routeOf({ own, place, plan, methods, headers, priority, origin }: Entry
 
 function pluginsOf({ plan, own }: Entry): PluginSet {
   const { draft, rule } = plan
-  // Only the refusal stands there: checks before it would respond in its place.
+  // Emit only the rejection, because earlier checks would respond instead of it.
   if (draft.closedBy !== null) return refusal(draft.closedBy)
   if (draft.plugins.reply !== undefined) {
     const response = headerEdits(draft.response)
@@ -149,7 +149,7 @@ function pluginsOf({ plan, own }: Entry): PluginSet {
   return { ...draft.plugins, ...(Object.keys(headers).length > 0 && { headers }) }
 }
 
-/** Returns the upstream of a route with the Host that its targets get. Undefined: no target is asked. */
+/** Returns the upstream of a route with the Host that its targets get. Undefined: no target is called. */
 export function upstreamOf({ target, draft, keepsHost }: RoutePlan): UpstreamSpec | undefined {
   if (draft.internal !== null) return { api: draft.internal.api }
   if (target === null) return undefined
@@ -158,7 +158,7 @@ export function upstreamOf({ target, draft, keepsHost }: RoutePlan): UpstreamSpe
   return { ...upstream, ...(host !== undefined && { hostHeader: host }) }
 }
 
-/** Says above a closed route what it needs before it opens again. */
+/** Comments for closed routes that explain how to reopen them. */
 function commentsOf(entries: readonly Entry[]): readonly ImportedComment[] {
   return entries.flatMap(({ plan: { draft } }, at) => {
     if (draft.closedBy === null || draft === entries[at - 1]?.plan.draft) return []

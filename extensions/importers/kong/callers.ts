@@ -11,7 +11,7 @@ type TargetHeaders = NonNullable<NonNullable<PluginSet['authentication']>['heade
 /** Label of consumers in a group that some route refuses. */
 const GROUP_LABEL = 'group/'
 
-/** Who the callers are: names, groups and keys of consumers, as other definitions need them. */
+/** The names, groups and keys of consumers, in the form that other definitions need. */
 export class Callers {
   readonly #config: KongConfig
   readonly #names = new Map<string, string>()
@@ -21,9 +21,9 @@ export class Callers {
   readonly #tokenKeys: TokenKeys
   /** Consumers whose requests are all refused. */
   readonly #ended: ReadonlySet<string>
-  /** Consumers that stand for callers without credentials. */
+  /** Consumers that represent anonymous callers. */
   readonly #guests = new Set<string>()
-  /** What targets can read from names and roles here, so that it needs no metadata. */
+  /** Whether Raftway names and roles already match what targets expect, so that no metadata is needed. */
   readonly #keepsNames: boolean
   readonly #keepsGroups: boolean
   readonly #hasIds: boolean
@@ -95,7 +95,7 @@ export class Callers {
     return this.#groupsOf.get(place) ?? []
   }
 
-  /** Returns the role that stands for a group. Two groups never share one. */
+  /** Returns the role that represents a group. Two groups never share one. */
   roleOf(group: string): string {
     const known = this.#roles.get(group)
     if (known !== undefined) return known
@@ -123,7 +123,7 @@ export class Callers {
     return Object.fromEntries(groups.map((group) => [this.deniedLabelOf(group), 'member']))
   }
 
-  /** What targets read of the caller. Kong has names for these headers that programs rely on. */
+  /** The identity headers for targets. Programs rely on Kong's names for them. */
   headersFor({
     hasGroups,
     hasGuest,

@@ -5,7 +5,7 @@ import type { KongConfig } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
 import { isKeyOf } from '../../../shared/definitions/certificate-checks.ts'
 
-/** Returns the certificates that Kong shows clients, with their keys. */
+/** Returns the certificates that Kong presents to clients, with their keys. */
 export function certificateDefinitions(
   config: KongConfig,
   remarks: Remarks,

@@ -18,12 +18,12 @@ import type { Remarks } from '../parts/remarks.ts'
 
 type Credentials = NonNullable<ConsumerSpec['credentials']>
 
-/** Plugins of consumers that have a counterpart in the spec of a Consumer. */
+/** Plugins of consumers that have an equivalent in the spec of a Consumer. */
 const OF_CONSUMERS = ['rate-limiting', 'ip-restriction', 'request-termination']
 
 /**
- * Returns the places of consumers whose requests must all be refused: a plugin ends them, or refused some of them and does not carry
- * over.
+ * Returns the locations of consumers whose requests must all be rejected: a plugin terminates them, or an unsupported plugin rejected
+ * some of them.
  */
 export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySet<string> {
   const ended = new Set<string>()
@@ -54,7 +54,7 @@ export function endedConsumers(config: KongConfig, remarks: Remarks): ReadonlySe
   return ended
 }
 
-/** Returns the rules that say where a plugin applies: the Apis of its service or route. */
+/** Returns the rules that select where a plugin applies: the APIs of its service or route. */
 type RulesOf = (plugin: KongPlugin) => readonly AccessRule[] | undefined
 
 type Parts = {
@@ -155,7 +155,7 @@ function allowanceOf(
     limits.push(...own.limits.map(placed))
     quotas.push(...own.quotas.map(placed))
   }
-  // The plugin of a consumer replaces that of a service as a whole, also limits of other periods.
+  // A consumer's plugin replaces the service's plugin entirely, including limits for other periods.
   const leavesOthers =
     limits.length > 0 &&
     [...limitNamesOf(general)].some((name) => limits.every((limit) => limit.name !== name))
@@ -208,7 +208,7 @@ function credentialsOf(
     const [username, password] = [fields.text('username') ?? '', fields.text('password') ?? '']
     const fault =
       faultOf(fields, username, USERNAME_CHARS_MAX) ?? (password === '' ? 'it is empty' : null)
-    // A dump of decK has the hashes, and does not say so.
+    // A decK dump contains hashes without marking them as such.
     const isPlain = hasPlainPasswords && !(isDeck && /^[\da-f]{40}$/.test(password))
     if (fault === null && isPlain && !username.includes(':')) {
       return [{ username, hash: hashedPassword(password) }]
@@ -239,7 +239,7 @@ function hasPlace({ service, route }: KongPlugin): boolean {
   return service !== null || route !== null
 }
 
-/** A plugin that is switched off is as good as absent. */
+/** A disabled plugin is treated as absent. */
 export function isOn({ place, value }: KongPlugin): boolean {
   return new Fields({ place, value }).flag('enabled') !== false
 }

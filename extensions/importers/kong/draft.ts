@@ -6,7 +6,7 @@ type HeaderEdits = NonNullable<NonNullable<PluginSet['headers']>['request']>
 type QueryEdits = NonNullable<NonNullable<RouteSpec['rewrite']>['query']>
 type Values = Record<string, string>
 
-/** Edits that plugins add to, one after the other. */
+/** Edits that plugins append to, in order. */
 export type Edits = {
   readonly remove: Set<string>
   readonly replace: Values
@@ -19,7 +19,7 @@ export type Edits = {
 export type Login = {
   readonly plugin: 'key-auth' | 'basic-auth' | 'jwt' | 'mtls'
   readonly place: string
-  /** Who callers without credentials are. Null: they are refused. */
+  /** The consumer for callers without credentials. Null: they are rejected. */
   readonly anonymous: KongConsumer | null
   /** OPTIONS needs no credentials. */
   readonly isOpenToOptions: boolean
@@ -33,7 +33,7 @@ export type Computed = {
   readonly ifAbsent: string | undefined
 }
 
-/** What the plugins of Kong make of a route. */
+/** The accumulated effect of Kong's plugins on a route. */
 export type RouteDraft = {
   readonly plugins: PluginSet
   readonly request: Edits
@@ -52,13 +52,13 @@ export type RouteDraft = {
   readonly computed: Computed[]
   /** Headers that are removed if they are blank. */
   readonly blank: string[]
-  /** An internal Api that gets the requests in place of the service, and the path there. */
+  /** An internal API that receives the requests instead of the service, and the path within it. */
   internal: { readonly api: string; readonly path: string } | null
   method: string | null
   hostHeader: string | null
-  /** The place of the plugin with a limit for a year, which needs a Consumer. */
+  /** Location of the plugin with a yearly limit, which requires a Consumer. */
   quotaPlace: string | null
-  /** What did not carry over, although it may have refused requests. Null: nothing. */
+  /** An unsupported setting that may have restricted access. Null: none. */
   closedBy: string | null
 }
 

@@ -22,7 +22,7 @@ const MESSAGES: ApiErrors['messages'] = {
   UPSTREAM_UNREACHABLE: 'An invalid response was received from the upstream server',
 }
 
-/** Returns errors as clients of Kong know them: JSON with a `message`. `plugins` are those of a route, which may have messages. */
+/** Returns errors in Kong's format: JSON with a `message`. `plugins` are those of a route, and may set messages. */
 export function kongErrors(plugins: readonly KongPlugin[]): ApiErrors {
   const messages = { ...MESSAGES }
   const statuses: NonNullable<ApiErrors['statuses']> = { HTTPS_REQUIRED: 426 }

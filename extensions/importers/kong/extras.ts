@@ -1,9 +1,9 @@
 import { Names } from '../parts/names.ts'
 import type { ImportedDefinition } from '../source.ts'
 
-/** Secrets and internal Apis that plugins need beside their routes. Equal ones are defined once. */
+/** Secrets and internal APIs that plugins need in addition to their routes. Identical ones are defined once. */
 export class Extras {
-  /** The names of all Apis. */
+  /** The names of all APIs. */
   readonly apiNames = new Names()
   readonly #secretNames = new Names()
   readonly #bySpec = new Map<string, ImportedDefinition>()

@@ -80,7 +80,7 @@ export const importKong: ImportSource = (input) => {
   return { definitions, losses, notes: remarks.notes }
 }
 
-/** Puts Kong's usual errors into Defaults, which also count for requests that no Api takes. Apis keep those that differ. */
+/** Puts Kong's default errors into Defaults, which also apply to unmatched requests. APIs keep only the errors that differ. */
 function withUsualErrors(
   definitions: readonly ImportedDefinition[],
 ): readonly ImportedDefinition[] {
@@ -94,7 +94,7 @@ function withUsualErrors(
   return [{ kind: 'Defaults', name: 'default', spec: { errors, ...defaults?.spec } }, ...others]
 }
 
-/** Messages may belong to a route, but errors belong to an Api. */
+/** Messages may belong to a route, but errors belong to an API. */
 function errorsOf(plans: readonly RoutePlan[], config: KongConfig): ApiErrors {
   return kongErrors(plans.flatMap(({ route }) => pluginsOf(route, config)))
 }
@@ -107,7 +107,7 @@ function routesOf(config: KongConfig): KongConfig['routes'] {
   )
 }
 
-/** The names of upstreams that the original has, too. */
+/** The upstream names that also exist in the source config. */
 function namedUpstreams(plans: readonly RoutePlan[]): ReadonlyMap<string, string> {
   return new Map(
     plans.flatMap((plan) =>
@@ -116,7 +116,7 @@ function namedUpstreams(plans: readonly RoutePlan[]): ReadonlyMap<string, string
   )
 }
 
-/** Names the Apis that a plugin of a consumer applies to. Undefined: all. */
+/** Lists the APIs that a consumer's plugin applies to. Undefined: all. */
 function rulesOf(
   { service, route }: KongPlugin,
   apis: readonly ApiDraft[],

@@ -19,7 +19,7 @@ const PERIODS_MS = {
 type KongLimits = {
   readonly limits: readonly RateLimitSpec[]
   readonly quotas: readonly QuotaSpec[]
-  /** Clients are not told what is left. */
+  /** The remaining allowance is hidden from clients. */
   readonly isHidden: boolean
 }
 
@@ -29,8 +29,8 @@ export function isLimiter(name: string): boolean {
 }
 
 /**
- * Names the count of each plugin that limits requests, by its place. Kong has one count for a plugin, on however many paths it runs.
- * Here each route would count by itself.
+ * Names the bucket of each rate-limiting plugin, by its location. Kong has one counter per plugin across all its paths. Without a
+ * bucket, each route would count separately.
  */
 export function bucketsOf({ plugins }: KongConfig): ReadonlyMap<string, string> {
   const names = new Names()

@@ -6,8 +6,7 @@ import type { Remarks } from '../parts/remarks.ts'
 type Authentication = NonNullable<PluginSet['authentication']>
 
 /**
- * Brings the plugins together that identify callers, and the groups that may call. In Kong, each of them must succeed, unless it
- * names an anonymous consumer.
+ * Combines the authentication plugins and the allowed groups. In Kong, each plugin must succeed, unless it specifies an anonymous consumer.
  */
 export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remarks): void {
   const { groups, logins, plugins, quotaPlace } = draft
@@ -16,7 +15,7 @@ export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remar
   const usable = logins.filter(({ plugin }) => plugins[plugin] !== undefined)
   const isHopeless = strict.some((login) => !usable.includes(login))
   if (isHopeless || (usable.length === 0 && (groups !== null || logins.length > 0))) {
-    // The plugins of a closed route stand in its comment.
+    // A closed route lists its plugins in its comment.
     if (draft.closedBy === null) refuseAll(draft)
     else addGroups(draft, callers)
     return
@@ -44,7 +43,7 @@ export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remar
   addGroups(draft, callers)
 }
 
-/** Kong overwrites these, so targets trust them. Where we have no value, that of the client must not pass. */
+/** Kong overwrites these, so targets trust them. If we have no value, the client's must be removed. */
 const CALLER_HEADERS = [
   'X-Consumer-ID',
   'X-Consumer-Custom-ID',
@@ -117,15 +116,15 @@ function leaveOut({ place, plugin }: Login, plugins: PluginSet, remarks: Remarks
 }
 
 /**
- * An anonymous consumer that `request-termination` ends means: one login of several is enough, and nobody gets in without. Kong's
- * documentation recommends it.
+ * An anonymous consumer with `request-termination` means that any one method is enough, but one is required. Kong's documentation
+ * recommends this pattern.
  */
 function guestOf(logins: readonly Login[], callers: Callers): Pick<Authentication, 'anonymous'> {
   const guest = logins.findLast(({ anonymous }) => anonymous !== null)?.anonymous ?? null
   return guest === null || callers.isEnded(guest) ? {} : { anonymous: callers.nameOf(guest) }
 }
 
-/** Nobody can log in, so Kong refuses everybody. */
+/** No credential exists, so Kong rejects every request. */
 function refuseAll({ plugins }: RouteDraft): void {
   plugins.reply = { status: 401, body: '{"message":"Unauthorized"}' }
 }

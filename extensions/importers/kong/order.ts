@@ -8,14 +8,14 @@ export type Entry = {
   readonly plan: RoutePlan
   readonly own: KongPath
   readonly place: Place
-  /** The place of the route that it comes from. Only copies stand somewhere else. */
+  /** The position of the source route. Only copies are placed elsewhere. */
   readonly origin: Place
-  /** The text that all its paths begin with. */
+  /** The literal prefix of all its paths. */
   readonly literal: string
   readonly host: string
   readonly methods: readonly string[]
   readonly headers: RoutePlan['headers']
-  /** It stands there only so that it wins where it won in Kong. */
+  /** It exists only to preserve Kong's precedence. */
   readonly isCopy: boolean
   readonly priority: number
 }
@@ -24,23 +24,23 @@ type Path = {
   readonly plan: RoutePlan
   readonly own: KongPath
   readonly rank: readonly number[]
-  /** The text that all its paths begin with. */
+  /** The literal prefix of all its paths. */
   readonly literal: string
 }
 
-/** Calls back for routes whose order does not carry over. */
+/** Callbacks for routes whose precedence cannot be preserved. */
 type Conflicts = {
-  /** `by` asks for the same requests. */
+  /** `by` matches the same requests. */
   readonly onHidden: (hidden: RoutePlan, by: RoutePlan) => void
-  /** Requests that both routes take respond with 503. */
+  /** Requests that match both routes get 503. */
   readonly onClosed: (plan: RoutePlan, other: RoutePlan) => void
 }
 
 const MATCHES = ['exact', 'template', 'regex', 'prefix', 'text-prefix'] as const
 
 /**
- * Lists the entries of all routes. Kong first counts what a route asks for; we compare hosts, then paths. Where another route would
- * win, the right one gets entries of its own there. Entries are in the order of the routes.
+ * Lists the entries of all routes, in route order. Kong ranks routes by their number of conditions first, while we compare hosts, then
+ * paths. Where the wrong route would win, the right one gets additional entries.
  */
 export function orderedEntries(
   plans: readonly RoutePlan[],
@@ -52,11 +52,11 @@ export function orderedEntries(
       return { plan, own, rank: rankOf(plan, own), literal }
     }),
   )
-  // Of equal ones, the first in the file wins.
+  // On a tie, the first in the file wins.
   const worstFirst = paths.toReversed().toSorted((a, b) => compareRanks(a.rank, b.rank))
   const entries = new Map<string, Entry>()
   const hide = (hidden: Entry, by: Entry): void => {
-    // Kong knows the order of all others, so nobody misses them.
+    // For all other routes Kong's order is well defined, so dropping them loses nothing.
     const isEqual = compareRanks(rankOf(hidden.plan, hidden.own), rankOf(by.plan, by.own)) === 0
     if (isEqual && hidden.plan !== by.plan && !hidden.isCopy) onHidden(hidden.plan, by.plan)
   }
@@ -72,7 +72,7 @@ export function orderedEntries(
     const copies = [...entries.values()].flatMap((other) =>
       copiesOver(path, own, other).map((copy) => checkedCopy(copy, other, onClosed)),
     )
-    // Of two copies on one place, that for the whole path must stay.
+    // If two copies share a position, keep the one for the whole path.
     for (const entry of [...copies.toReversed(), ...own]) put(entry)
   }
   const place = ({ plan, own, isCopy }: Entry): readonly number[] => [
@@ -102,7 +102,7 @@ function placesBehind(
   const winner = better.find((each) => each.own.isExpression && mayMeet(each, path, template))
   if (winner === undefined) return places
   if (!hasParameters(plan)) return [regexOf(own)]
-  // It must stay a template, and would take requests of the winner.
+  // It must remain a template, and would capture the winner's requests.
   onClosed(plan, winner.plan)
   plan.draft.closedBy ??= ORDER
   return places
@@ -115,7 +115,7 @@ function hasParameters({ draft: { request, query } }: RoutePlan): boolean {
   return JSON.stringify([request, query]).includes('{{path.')
 }
 
-/** Closes a copy of an expression that cannot do what its route does: it lacks parameters, or may take too many paths. */
+/** Closes a copy of an expression that cannot behave like its route, because it lacks parameters or may match too many paths. */
 function checkedCopy(copy: Entry, other: Entry, onClosed: Conflicts['onClosed']): Entry {
   const { own, origin, place, plan } = copy
   if (!own.isExpression || place === origin) return copy
@@ -128,9 +128,9 @@ function expressionOf({ path }: Place): Expression {
   return parseExpression(path.replace(/^\^\(\?i\)/, '(?i)^'), false)
 }
 
-/** Whether an expression may take a request of a path that is a template. */
+/** Whether an expression may match a request for a template path. */
 function mayMeet({ plan, own, literal }: Path, path: Path, template: Place): boolean {
-  // A longer text wins anyway.
+  // A longer literal prefix wins anyway.
   if (!path.literal.startsWith(literal)) return false
   if (bothMethods(plan.methods, path.plan.methods) === null) return false
   const [place] = placesOf(own, plan.rule) ?? []
@@ -174,12 +174,12 @@ function copiesOver(path: Path, own: readonly Entry[], other: Entry): readonly E
   })
 }
 
-/** Returns places where an entry wins over another one, which begins with the same text or a longer one. */
+/** Returns the positions where an entry wins over another one with the same or a longer literal prefix. */
 function placesFor({ own, place, literal, plan }: Entry, other: Entry): readonly Place[] {
   const isBeside = other.literal === literal
   if (own.isExact || (isBeside && other.place.match === 'text-prefix')) return [place]
   if (!own.isExpression) {
-    // Below an expression, the path alone would get a slash behind the path of the service.
+    // Below an expression, the bare path would get an extra slash after the service path.
     const needsOwn = other.place.match === 'regex' && plan.rule.isStripped && plan.rule.base !== ''
     const alone = needsOwn ? narrowedTo(other.place, { path: own.text, match: 'exact' }) : []
     return [other.place, ...alone]
@@ -199,14 +199,14 @@ function narrowedTo(place: Place, other: Place): readonly Place[] {
   return found.takes === 'all' ? [other] : []
 }
 
-/** Whether an entry takes all paths of another one that its route takes. */
+/** Whether an entry matches all paths of another entry that its route matches. */
 function takesAllOf(entry: Entry, other: Entry): boolean {
   if (entry.place.match === 'exact') return entry.own.isExact
   const isWhole = entry.place.match === 'prefix' && entry.place.path !== '/'
   return !isWhole || other.place.match !== 'text-prefix'
 }
 
-/** Whether `a` comes first in our table, for requests that both match. Equal ones get priorities later. */
+/** Whether `a` comes first in our table, for requests that both match. Ties get priorities later. */
 function beats(a: Entry, b: Entry): boolean {
   if (a.literal.length !== b.literal.length) return a.literal.length > b.literal.length
   const [matchOfA, matchOfB] = [MATCHES.indexOf(a.place.match), MATCHES.indexOf(b.place.match)]
@@ -249,14 +249,17 @@ function keyOf({ host, place, methods, headers }: Entry): string {
   return JSON.stringify([host, place, methods.toSorted(), headers])
 }
 
-/** Entries with the same text, kind of match and number of conditions need numbers to keep their order. `entries` begin with the worst. */
+/**
+ * Entries with the same literal, match type and number of conditions need priorities to keep their order. `entries` start with the
+ * lowest rank.
+ */
 function withPriorities(entries: readonly Entry[]): readonly Entry[] {
   const groups = Map.groupBy(entries, (entry) => {
     const { match, path } = entry.place
     const text = match === 'regex' ? entry.literal : path.replaceAll(/\{\w+\}/g, '{}')
     return JSON.stringify([entry.host, match, text, conditionsOf(entry)])
   })
-  // An expression that is stripped has a place for the whole path, and one for all longer ones.
+  // A stripped expression has one position for the exact path, and one for all longer paths.
   const orderOf = ({ plan, own, origin }: Entry): readonly number[] => [
     ...rankOf(plan, own),
     takesWhole(origin) ? 1 : 0,
@@ -269,7 +272,7 @@ function withPriorities(entries: readonly Entry[]): readonly Entry[] {
   return entries.map((entry) => ({ ...entry, priority: priorities.get(entry) ?? 0 }))
 }
 
-/** Leaves out entries that no request can reach, because another one on the same path takes them all. */
+/** Omits entries that another entry on the same path shadows completely. */
 function withoutHidden(
   entries: readonly Entry[],
   onHidden: (hidden: Entry, by: Entry) => void,

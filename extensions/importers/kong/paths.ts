@@ -13,16 +13,16 @@ export type KongPath = {
   readonly isExact: boolean
 }
 
-/** A path as our routes have it. */
+/** A path in the form that our routes use. */
 export type Place = {
   readonly path: string
   readonly match: NonNullable<RouteSpec['match']>
 }
 
-/** How the path for the target follows from that of the request. */
+/** How the target path is derived from the request path. */
 export type PathRule = {
   readonly isStripped: boolean
-  /** The path of the service, without a slash at its end. */
+  /** The path of the service, without a trailing slash. */
   readonly base: string
   /** The path of the service ends with a slash. */
   readonly hasFinalSlash: boolean
@@ -30,10 +30,10 @@ export type PathRule = {
 
 type Rewrite = Pick<NonNullable<RouteSpec['rewrite']>, 'prefix' | 'regex' | 'to'>
 
-/** The path of a route that names none. */
+/** The path of a route that specifies none. */
 export const ANY_PATH: KongPath = { text: '/', isExpression: false, isExact: false }
 
-/** Reads a path as its format says. */
+/** Parses a path according to the file's format version. */
 export function readPath(text: string, isBefore3: boolean): KongPath {
   const hasMark = text.startsWith('~')
   const isExpression = hasMark || (isBefore3 && !/^[A-Za-z0-9.\-_~/%]*$/.test(text))
@@ -46,8 +46,8 @@ export function readPath(text: string, isBefore3: boolean): KongPath {
 }
 
 /**
- * Returns the places that take the same requests as a path of Kong, which is the beginning of a text. Null: it is an expression that
- * RE2 does not know.
+ * Returns the positions that match the same requests as a Kong path, which is a string prefix. Null: it is an expression that RE2 does
+ * not support.
  */
 export function placesOf(path: KongPath, rule: PathRule): readonly Place[] | null {
   const { text, isExact, isExpression } = path
@@ -57,7 +57,7 @@ export function placesOf(path: KongPath, rule: PathRule): readonly Place[] | nul
     const source = `^${text}`
     const compiled = compileRegex(source)
     if (!compiled.ok || (!compiled.regex.isAnchored && rule.isStripped)) return null
-    // An expression that ends somewhere else strips the path in two ways: with and without a rest.
+    // An expression that is not anchored at the end strips the path in two ways: with and without a remainder.
     const isOpen = rule.isStripped && rule.base !== '' && !text.endsWith('$')
     if (rule.isStripped && !text.endsWith('$')) {
       const whole = isOpen ? [{ path: `${source}$`, match: 'regex' as const }] : []
@@ -86,7 +86,7 @@ export function literalOf({ path, match }: Place): string {
 /** Returns the plain text before the first special character of an expression. */
 export function literalBefore(expression: string): string {
   const [literal = ''] = /^(?:[\w~%/-]|\\[^\w])*/.exec(expression) ?? []
-  // A quantifier concerns the last character.
+  // A quantifier applies to the last character.
   const isRepeated = /^[?*+{]/.test(expression.slice(literal.length))
   const text = literal.replaceAll('\\', '')
   return isRepeated ? text.slice(0, -1) : text
@@ -97,7 +97,7 @@ export function takesWhole({ path, match }: Place): boolean {
   return match === 'template' || (match === 'regex' && path.endsWith('$'))
 }
 
-/** Returns how a route of Kong changes the path of requests to a place, which may lie below its own one, `origin`. */
+/** Returns how a Kong route rewrites requests to a position, which may be below the route's own position, `origin`. */
 export function rewriteOf(
   own: KongPath,
   { place, origin }: { readonly place: Place; readonly origin: Place },
@@ -123,7 +123,7 @@ export function rewriteOf(
   return { prefix: match === 'text-prefix' ? `${base}/` : base || '/' }
 }
 
-/** Returns the rewrite for `replace.uri` of a transformer. Null: its text has something that no rewrite can say. */
+/** Returns the rewrite for `replace.uri` of a transformer. Null: its text has something that no rewrite can express. */
 export function rewriteTo(
   uri: NonNullable<RouteDraft['uri']>,
   own: KongPath,
@@ -155,7 +155,7 @@ export function parameterNames(path: KongPath): ReadonlySet<string> {
   return new Set(Array.from(template.matchAll(/\{(\w+)\}/g), ([, name = '']) => name))
 }
 
-/** `/users/(?<id>[^/]+)$` is the template `/users/{id}`. Null: the expression is none. */
+/** `/users/(?<id>[^/]+)$` is the template `/users/{id}`. Null: the expression is not a template. */
 function templateOf({ text, isExpression }: KongPath): string | null {
   const segment = String.raw`\/(?:(?:[\w~-]|\\\.)+|\(\?P?<[A-Za-z_]\w*>\[\^\/\]\+\))`
   if (!isExpression || !new RegExp(`^(?:${segment})+\\$$`).test(text)) return null

@@ -5,13 +5,13 @@ import type { Fields } from './read/fields.ts'
 import type { KongConfig, KongPlugin } from './read/entities.ts'
 import type { Remarks } from '../parts/remarks.ts'
 
-/** Where a plugin runs, and what it may ask. */
+/** The context in which a plugin runs. */
 export type PluginSite = {
   readonly plugin: KongPlugin
   readonly place: string
   /** Parameters that the path of the route has for templates. */
   readonly pathNames: ReadonlySet<string>
-  /** The name of the count of each plugin that limits requests, by its place. */
+  /** The bucket name of each rate-limiting plugin, by its location. */
   readonly buckets: ReadonlyMap<string, string>
   readonly callers: Callers
   readonly extras: Extras
@@ -20,5 +20,7 @@ export type PluginSite = {
   readonly remarks: Remarks
 }
 
-/** Notes in the draft of a route what a plugin of Kong does. It reads every field that it knows, so that the others are found. */
+/**
+ * Records the effect of a Kong plugin in a route's draft. It reads every field that it supports, so that unsupported ones can be detected.
+ */
 export type PluginReader = (config: Fields, draft: RouteDraft, site: PluginSite) => void

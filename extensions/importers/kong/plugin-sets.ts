@@ -4,7 +4,7 @@ import { sameJson } from '../../../shared/routing/same-json.ts'
 type HeaderEdits = NonNullable<NonNullable<PluginSet['headers']>['request']>
 type Side = 'request' | 'response'
 
-/** The plugins of an Api and of its routes, which say together what each route needs. */
+/** The plugins of an API and of its routes, which together give each route its effective plugins. */
 export type SharedPlugins = {
   readonly api: PluginsOrOff
   /** One for each route, in order. */
@@ -12,8 +12,8 @@ export type SharedPlugins = {
 }
 
 /**
- * Writes plugins that most routes have into the Api. Other routes replace them, or switch them off. Of `headers`, only what all routes
- * have goes there, because those of a route add to them.
+ * Moves plugins that most routes have into the API. Other routes override or disable them. For `headers`, only entries common to all
+ * routes are moved, because a route's headers add to the API's.
  */
 export function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
   const api: Record<string, unknown> = {}
@@ -27,12 +27,12 @@ export function sharePlugins(sets: readonly PluginSet[]): SharedPlugins {
     for (const [at, value] of values.entries()) {
       const route = routes[at]
       if (route === undefined || sameJson(value, common)) continue
-      // Roles of a route would add to those of its Api.
+      // Roles of a route would add to those of its API.
       const isAdded = name === 'roles' && common !== undefined && value !== undefined
       route[name] = isAdded ? { ...(value as object), mode: 'override' } : (value ?? false)
     }
   }
-  // Where no target is asked, headers for it do no harm.
+  // Request headers are harmless on routes that call no target.
   const headers = shareHeaders(sets.map((set) => set.headers ?? (set.reply && 'any')))
   if (headers.api !== undefined) api['headers'] = headers.api
   for (const [at, own] of headers.routes.entries()) {
@@ -70,7 +70,7 @@ function shareHeaders(all: readonly (Headers | 'any')[]): {
   return { api: headersOf(common), routes: own.map((entries) => headersOf(entries)) }
 }
 
-/** What is said of each header, as a text. Order and case of names do not count. */
+/** The edit for each header, as a string. The order and case of names are ignored. */
 function entriesOf(headers: Headers): ReadonlyMap<string, string> {
   const entries = new Map<string, object>()
   for (const side of ['request', 'response'] as const) {

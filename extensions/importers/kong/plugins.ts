@@ -35,7 +35,7 @@ const METRICS = 'gateways have metrics for Prometheus on their status port'
 const TRACES = 'traces are an option of gateways: --otlp'
 const LOGS = 'access logs are an option of gateways, and Sinks send them on'
 
-/** Plugins with a counterpart, in the order in which Kong runs them. */
+/** Plugins with an equivalent, in the order in which Kong runs them. */
 const READERS: Readonly<Record<string, PluginReader>> = {
   cors: readCors,
   'bot-detection': readBotDetection,
@@ -64,7 +64,7 @@ const READERS: Readonly<Record<string, PluginReader>> = {
   zipkin: optionOfGateway(TRACES),
 }
 
-/** Plugins without a counterpart that refuse no request. Routes work without them. */
+/** Plugins without an equivalent that refuse no request. Routes work without them. */
 const WITHOUT = new Set(
   words(`
     http-log tcp-log udp-log syslog loggly kafka-log statsd statsd-advanced datadog
@@ -73,7 +73,7 @@ const WITHOUT = new Set(
   `),
 )
 
-/** Plugins that only change what passes. */
+/** Plugins that only modify requests and responses. */
 const CHANGES = new Set(
   words(`
     proxy-cache correlation-id cors prometheus file-log opentelemetry zipkin
@@ -98,7 +98,7 @@ function isTransformer(name: string): boolean {
   return /^(request|response)-transformer(-advanced)?$/.test(name)
 }
 
-/** Notes in the draft of a route what one plugin does. What does not carry over and may have refused requests closes the route. */
+/** Records the effect of one plugin in a route's draft. An unsupported setting that may have restricted access closes the route. */
 export function readPlugin(draft: RouteDraft, site: PluginSite): void {
   const { plugin, remarks } = site
   const { name, place } = plugin
@@ -126,7 +126,7 @@ function faultOf(name: string, { missing: [missing], unknown: [unknown] }: Field
   return `${name} has the field "${unknown}", which the importer does not know`
 }
 
-/** Removes a new plugin whose options a node would refuse, and returns why. Null: all are good. */
+/** Removes a new plugin whose options a node would refuse, and returns why. Null: all are valid. */
 function dropInvalid(plugins: PluginSet, before: PluginSet): string | null {
   for (const name of Object.keys(plugins) as (keyof PluginSet)[]) {
     // A redirect may get its address from a later plugin. The import checks replies at its end.

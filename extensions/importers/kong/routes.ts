@@ -25,7 +25,7 @@ import type { Remarks } from '../parts/remarks.ts'
 import { pluginsOf } from './scopes.ts'
 import type { ServiceTarget } from './targets.ts'
 
-/** A route of Kong as it works here: where it stands in the order, and what it does. */
+/** A converted Kong route: its precedence and its behavior. */
 export type RoutePlan = {
   readonly route: KongRoute
   readonly target: ServiceTarget | null
@@ -38,7 +38,7 @@ export type RoutePlan = {
   readonly rule: PathRule
   /** The target gets the Host of the client. */
   readonly keepsHost: boolean
-  /** Kong compares these numbers of two routes, one after the other. The larger one wins. */
+  /** Kong compares these numbers of two routes in order. The larger one wins. */
   readonly rank: readonly number[]
 }
 
@@ -103,7 +103,7 @@ export function planRoute(
   }
   const keepsHost = fields.flag('preserve_host') === true
   checkRest(fields, remarks)
-  // A closed path needs no target, so it is one text.
+  // A closed path needs no target, so a single prefix is enough.
   const rule = draft.closedBy === null ? given : CLOSED
   const plan = { ...conditions, route, target: usable, draft, paths, rule, keepsHost }
   const isOnlyLost = conditions.hosts.includes('*') && lost.length > 0
@@ -113,7 +113,7 @@ export function planRoute(
   ]
 }
 
-/** Combines what several plugins have noted. */
+/** Combines the edits that several plugins have recorded. */
 function finishEdits(
   draft: RouteDraft,
   { paths, place }: { readonly paths: readonly KongPath[]; readonly place: string },
@@ -186,7 +186,7 @@ function withPreflight(plan: RoutePlan): readonly RoutePlan[] {
   return [{ ...plan, draft: preflight, methods: ['OPTIONS'] }, plan]
 }
 
-/** Closes the hosts of an expression, which only the header can say. */
+/** Closes the hosts of an expression, which only a header condition can match. */
 function closedHost(plan: RoutePlan, regex: string): RoutePlan {
   const draft = { ...newDraft(), closedBy: 'a host name with an asterisk at its end' }
   const headers = { ...plan.headers, Host: { regex } }
@@ -237,7 +237,7 @@ function closedUnlessKnown(
   return { text, isExpression: false, isExact: false }
 }
 
-/** One of the values must match, in any case. `~*` begins an expression. */
+/** One of the values must match, ignoring case. `~*` begins an expression. */
 function headersOf(
   fields: Fields,
   draft: RouteDraft,
@@ -260,12 +260,15 @@ function headersOf(
   return Object.fromEntries(patterns)
 }
 
-/** Returns the texts, or none if one lacks a variable. A route without the condition is closed for all that it may have taken. */
+/**
+ * Returns the strings, or none if one has an unset variable. The route then loses the condition, and is closed for everything that it
+ * may have matched.
+ */
 function known(texts: readonly string[]): readonly string[] {
   return texts.some((text) => missingIn(text).length > 0) ? [] : texts
 }
 
-/** `lost` are expressions for hosts such as `shop.*`, which hosts cannot say here. */
+/** `lost` are expressions for hosts such as `shop.*`, which `hosts` cannot express. */
 function hostsOf(
   fields: Fields,
   remarks: Remarks,

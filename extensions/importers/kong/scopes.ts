@@ -2,7 +2,7 @@ import { isOn } from './consumers.ts'
 import { isOnlyForHttp } from './plugins.ts'
 import type { KongConfig, KongPlugin, KongRoute } from './read/entities.ts'
 
-/** Returns the plugins that run for a route, whoever calls. Of one name, the closest one runs, as a whole. */
+/** Returns the plugins that run for a route, regardless of the caller. For each name, only the most specific one runs. */
 export function pluginsOf(route: KongRoute, config: KongConfig): readonly KongPlugin[] {
   return closestOf(route, config, runsForRequests)
 }

@@ -13,9 +13,9 @@ export type ServiceTarget = {
   readonly hostHeader: string
   /** A name for the Upstream, if it becomes a definition. */
   readonly name: string
-  /** It has a name in the original, too. */
+  /** It has a name in the source config, too. */
   readonly isNamed: boolean
-  /** The path before every path, without a slash at its end. */
+  /** The path before every path, without a trailing slash. */
   readonly base: string
   /** Whether the path of the service ends with a slash. */
   readonly hasFinalSlash: boolean
@@ -28,7 +28,7 @@ const KONG_MS = 60_000
 const KONG_RETRIES = 5
 const [OUR_CONNECT_MS, OUR_FIRST_BYTE_MS, OUR_IDLE_MS, OUR_RETRIES] = [3_000, 30_000, 60_000, 1]
 
-/** Returns where a service sends its requests, or why that cannot be said. */
+/** Returns where a service sends its requests, or why that cannot be expressed. */
 export function targetOf(
   service: KongService,
   config: KongConfig,
@@ -138,7 +138,7 @@ function timeoutsOf(fields: Fields): Pick<UpstreamSpec, 'timeouts'> {
   return Object.keys(timeouts).length === 0 ? {} : { timeouts }
 }
 
-/** Kong verifies no certificate unless it is told to. Here they are verified. */
+/** By default Kong does not verify certificates. Raftway does. */
 function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<UpstreamSpec, 'tls'> {
   fields.ignore('tls_verify_depth', 'tls_sans')
   if (fields.flag('tls_verify') !== true) {
@@ -166,7 +166,7 @@ const KNOWN = words(`
   connect_timeout read_timeout write_timeout tls_verify tls_verify_depth tls_sans client_certificate ca_certificates
 `)
 
-/** Names the fields of a service that the importer does not know. */
+/** Reports the fields of a service that the importer does not support. */
 export function checkService(service: KongService, remarks: Remarks): void {
   const fields = new Fields(service).ignore(...KNOWN)
   for (const name of fields.unknown) {

@@ -27,7 +27,7 @@ export class TokenKeys {
     this.#parts = parts
   }
 
-  /** The Secrets that keys of `keysFor` name. */
+  /** The Secrets that the keys from `keysFor` reference. */
   get definitions(): readonly ImportedDefinition[] {
     return [...this.#secrets.values()]
   }

@@ -26,7 +26,7 @@ export function upstreamFields(
     if (target === null) remarks.lost(item.place, 'this is no target with a host and a port')
     else weights.set(target.url, target.weight)
   }
-  // Weights go up to 65,535 there.
+  // Kong's weights go up to 65,535.
   const scale = Math.min(1, TARGET_WEIGHT_MAX / Math.max(...weights.values()))
   const targets = [...weights].flatMap(([url, weight]) =>
     weight > 0 ? [{ url, weight: Math.ceil(weight * scale) }] : [],
@@ -55,7 +55,7 @@ export function upstreamFields(
   return spec
 }
 
-/** Returns the URL of a target, without the usual port. Null: it is none. */
+/** Returns the URL of a target, without the default port. Null: it is invalid. */
 export function urlOf(scheme: 'http' | 'https', host: string, port: number): string | null {
   const text = targetUrl(scheme, host, port === USUAL_PORTS[scheme] ? null : port)
   return host !== '' && /^[\w.[\]:-]+$/.test(host) && URL.canParse(text) ? text : null
@@ -69,7 +69,7 @@ function targetOf(fields: Fields, scheme: 'http' | 'https'): Target | null {
   return url === null || fields.missing.length > 0 ? null : { url, weight }
 }
 
-/** The port of the target stands behind the name, unless it is the usual one. */
+/** The target's port follows the name, unless it is the default port. */
 function hostOf(name: string | undefined, url: string): string {
   if (name === undefined) return 'target'
   const { port } = new URL(url)
@@ -142,7 +142,7 @@ function activeOf(fields: Fields, remarks: Remarks): HealthSpec['active'] {
   return {
     ...(!isHttp && { type: type.startsWith('grpc') ? ('grpc' as const) : ('tcp' as const) }),
     ...(isHttp && path !== '/' && { path }),
-    // 200 and 302 are the default there; here, 200 to 399.
+    // Kong's default is 200 and 302. Ours is 200 to 399.
     ...(isHttp && statuses.length > 0 && !isUsual(statuses) && { statuses }),
     ...(intervalMs !== 10_000 && { intervalMs: Math.min(intervalMs, DAY_MS / 24) }),
     ...(timeoutMs !== 2_000 && { timeoutMs }),

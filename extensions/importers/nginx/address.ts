@@ -66,7 +66,7 @@ export function rewriteOf(
   }
 }
 
-/** Whether the route has no path that the expression does not take. The caller has chosen the route by it. */
+/** Whether the expression matches every path of the route. The caller selected the route by that expression. */
 function takesAll({ source }: Expression): boolean {
   return /^\^?(?:\.\*|\(\.\*\))?\$?$/.test(source)
 }
@@ -98,7 +98,7 @@ export function splitOrigin(text: string): { readonly origin: string; readonly r
 
 type Site = { readonly known: Known; readonly place: string }
 
-/** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may name. Null: it is no address. */
+/** Reads the address of `return 301 ADDRESS`. `captured` are the groups that it may reference. Null: it is not a valid address. */
 export function redirectTo(value: Value, captured: Expression | null, site: Site): Redirect | null {
   const { origin, rest } = splitOrigin(writtenValue(value))
   if (origin === '' && !rest.startsWith('/') && !/^\$(?:request_)?uri/.test(rest)) return null
@@ -191,7 +191,7 @@ export function addressIn(text: string, from: Expression | null, keepsQuery: boo
   }
 }
 
-/** A value as nginx writes it. */
+/** A value in nginx syntax. */
 export function writtenValue(value: Value): string {
   return value.map((part) => (typeof part === 'string' ? part : `$${part.variable}`)).join('')
 }

@@ -9,7 +9,7 @@ import type { Placed } from './paths/placement.ts'
 import type { Site } from './sites.ts'
 import type { NamedUpstream } from './upstreams.ts'
 
-/** An Api whose upstreams are still written out in each route. */
+/** An API whose upstreams are still written out in each route. */
 export type DraftApi = {
   readonly name: string
   readonly hosts: readonly string[] | null
@@ -24,10 +24,10 @@ export type DraftRoute = Omit<RouteSpec, 'upstream' | 'plugins'> &
     readonly upstream?: NamedUpstream
   }
 
-/** Hosts that are served alike. */
+/** Hosts with identical behavior. */
 type Group = { readonly keys: readonly HostKey[]; readonly site: Site }
 
-/** Turns sites into Apis: one for all hosts that are served alike. `file` names an Api without a host. */
+/** Converts sites to APIs, one for each set of hosts with identical behavior. `file` provides the name of an API without a host. */
 export function apisOf(sites: readonly Site[], file: string, names: Names): readonly DraftApi[] {
   const groups: Group[] = []
   for (const site of sites) {
@@ -46,7 +46,7 @@ export function apisOf(sites: readonly Site[], file: string, names: Names): read
     const apis: DraftApi[] = []
     const isWide = site.body.length > 1
     if (group === fallback && patterned.some((other) => other !== group) && isWide) {
-      // Its longer paths would win over shorter ones of hosts that are known by a header only.
+      // Its longer paths would win over shorter ones of hosts that are matched only by a header condition.
       const inner = names.take(`${name}-paths`, 'paths')
       apis.push(
         ...apisFor({ ...group, site: { ...site, isHttpsOnly: false } }, inner, {
@@ -65,7 +65,7 @@ export function apisOf(sites: readonly Site[], file: string, names: Names): read
       })
       return apis
     }
-    // The only Api takes every host anyway.
+    // A single API matches every host anyway.
     const isOnly = group === fallback && groups.length === 1
     for (const pattern of keys.length > 1 && !isOnly ? keys.filter(isPattern) : []) {
       const own = { keys: [pattern], site }
@@ -95,7 +95,7 @@ function isAlike(a: Site, b: Site): boolean {
   )
 }
 
-/** `photos.*` and expressions, which `hosts` cannot say. */
+/** `photos.*` and expressions, which `hosts` cannot express. */
 function isPattern({ type }: HostKey): boolean {
   return type === 'prefix' || type === 'expression'
 }
@@ -107,7 +107,7 @@ function nameOf({ keys, site }: Group, file: string): string {
   )
 }
 
-/** The internal Apis that decide further. Routes that decide alike share one. */
+/** Internal APIs for a second routing step. Routes with the same second step share one. */
 class Parts {
   readonly drafts: DraftApi[] = []
   readonly #names: Names
@@ -117,7 +117,7 @@ class Parts {
     this.#names = names
   }
 
-  /** Returns the name of the Api with these routes. */
+  /** Returns the name of the API with these routes. */
   take(routes: readonly Placed<Piece>[], owner: string): string {
     const key = JSON.stringify(routes)
     const known = this.#known.get(key)
@@ -192,7 +192,7 @@ function isSameSpot(a: DraftRoute, b: DraftRoute): boolean {
   )
 }
 
-/** Without a broader Api, requests without a route get 404 anyway. Other routes with 404 keep requests from broader ones. */
+/** Without a broader API, unmatched requests get 404 anyway. Other 404 routes stop requests from reaching broader routes. */
 function withoutIdle(placed: readonly Placed<Piece>[], isAlone: boolean): readonly Placed<Piece>[] {
   const busy = placed.filter(
     ({ spot, value }) => value.special !== 'missing' || !same(spot, { path: '/' }),

@@ -9,11 +9,11 @@ import { closest, type Scope } from './read/scope.ts'
 
 type Certificates = {
   readonly definitions: readonly ImportedDefinition[]
-  /** Places of `ssl_verify_client` that did not carry over. */
+  /** Locations of `ssl_verify_client` directives that could not be converted. */
   readonly unverified: ReadonlySet<string>
 }
 
-/** Reads the certificates of servers with TLS, and which client certificates they ask for. */
+/** Reads the certificates of servers with TLS, and which client certificates they request. */
 export function certificatesOf(
   servers: readonly ServerBlock[],
   {
@@ -124,7 +124,7 @@ function readCertificate(
     : null
 }
 
-/** Null: none are asked for, or the file of the authorities cannot be read. */
+/** Null: none are requested, or the CA file cannot be read. */
 function clientsOf(
   { scope }: Pick<ServerBlock, 'scope'>,
   read: (name: string) => string | undefined,

@@ -5,7 +5,7 @@ import type { Expression } from '../parts/expression.ts'
 type Patterns = NonNullable<RouteSpec['headers']>
 type Pattern = Patterns[string]
 
-/** What a route asks of requests, beside the beginning of the path. */
+/** The conditions of a route, other than its path prefix. */
 export type Conditions = {
   readonly methods?: string[]
   readonly headers?: Patterns
@@ -14,16 +14,16 @@ export type Conditions = {
   readonly path?: Expression
 }
 
-/** A value for requests that fit the conditions, and no earlier ones. */
+/** A value for requests that match these conditions and no earlier ones. */
 export type Case<T> = { readonly conditions: Conditions; readonly value: T }
 
 /**
- * Asks which of several conditions a request fits. Returns the index of the first one. The last one must take every request.
- * Within a run, the same question has the same answer.
+ * Returns the index of the first condition that a request matches. The last one must match every request. Within a run, the same
+ * question always gets the same answer.
  */
 export type Choose = (question: string, options: readonly Conditions[]) => number
 
-/** Something that cannot be said in Raftway. `place` is the directive. */
+/** Something that Raftway cannot express. `place` is the location of the directive. */
 export class Untold extends Error {
   override readonly name = 'Untold'
   readonly place: string
@@ -68,7 +68,7 @@ export function casesOf<T>(place: string, decide: (choose: Choose) => T): readon
   throw new Untold(place, `has more than ${CASES_MAX} combinations of conditions`)
 }
 
-/** Drops cases whose requests get the same from the last one. */
+/** Drops cases that have the same result as the last one. */
 function withoutIdle<T>(cases: readonly Case<T>[]): readonly Case<T>[] {
   const left = [...cases]
   while (left.length > 1 && same(left.at(-1)?.value, left.at(-2)?.value)) left.splice(-2, 1)
@@ -79,7 +79,7 @@ export function same(a: unknown, b: unknown): boolean {
   return a === b || JSON.stringify(a) === JSON.stringify(b)
 }
 
-/** The conditions of requests that fit both. Null: there are none. Throws Untold if they cannot be said. */
+/** The intersection of two sets of conditions. Null: it is empty. Throws Untold if it cannot be expressed. */
 export function both(a: Conditions, b: Conditions, place: string): Conditions | null {
   const methods =
     a.methods === undefined || b.methods === undefined
@@ -118,7 +118,7 @@ function merged(
   return all
 }
 
-/** The pattern that takes what both take. Null: nothing. Undefined: it cannot be said. */
+/** The intersection of two patterns. Null: it is empty. Undefined: it cannot be expressed. */
 function narrower(a: Pattern, b: Pattern): Pattern | null | undefined {
   if (same(a, b)) return a
   const [fitsA, fitsB] = [valueFits(a, b), valueFits(b, a)]
@@ -129,7 +129,7 @@ function narrower(a: Pattern, b: Pattern): Pattern | null | undefined {
   return undefined
 }
 
-/** Whether a pattern takes the only value of another one. Undefined: the other has several. */
+/** Whether a pattern matches the only value of another one. Undefined: the other has several values. */
 function valueFits(pattern: Pattern, other: Pattern): boolean | undefined {
   if (typeof other === 'object') {
     if (!('present' in other) || other.present) return undefined

@@ -22,11 +22,11 @@ export type Piece = WithPlace & {
   readonly rewrite?: RouteSpec['rewrite']
   readonly plugins?: PluginSet
   readonly upstream?: NamedUpstream
-  /** `https`: to the same address over TLS. `closed`: lost. `missing`: 404 because nothing serves the path. */
+  /** `https`: to the same address over TLS. `closed`: unsupported. `missing`: 404 because nothing serves the path. */
   readonly special?: 'https' | 'closed' | 'missing'
-  /** Nothing of the location is left: what served its requests has no counterpart. */
+  /** The location is dropped, because its content handler has no equivalent. */
   readonly isUnserved?: true
-  /** These routes decide further, about the address that `rewrite` gives. */
+  /** Routes for a second routing step, applied to the URL that `rewrite` produces. */
   readonly nested?: readonly Placed<Piece>[]
 }
 
@@ -39,11 +39,11 @@ export type Search = {
 export type Server = Context & {
   readonly blocks: ReadonlyMap<string, Directive>
   readonly search: Search
-  /** The requests come from a `rewrite`, through an internal Api. */
+  /** The requests come from a `rewrite`, through an internal API. */
   readonly isRewritten: boolean
 }
 
-/** What stands for a path whose original did not carry over. */
+/** The replacement for a path that could not be converted. */
 export function closed(what: string): Piece {
   return { special: 'closed', plugins: refusal(what) }
 }
@@ -76,7 +76,7 @@ function redirectPiece(
 
 type Reply = NonNullable<PluginSet['reply']>
 
-/** nginx responds before it checks who calls. */
+/** nginx responds before it authenticates the caller. */
 function reply(
   options: Reply,
   scope: Scope,
@@ -215,7 +215,7 @@ function sayErrorPages(scope: Scope, protection: PluginSet | 'nobody', { remarks
   }
 }
 
-/** Returns the method that `proxy_method` names. Throws Untold for the other changes of requests, which have no counterpart. */
+/** Returns the method that `proxy_method` names. Throws Untold for the other changes of requests, which have no equivalent. */
 function methodOf(scope: Scope): string | null {
   for (const part of ['headers', 'body']) {
     const [passed] = closest(scope, `proxy_pass_request_${part}`)
@@ -232,7 +232,7 @@ function methodOf(scope: Scope): string | null {
   throw new Untold(given.place, `sends the method ${method}, which no route can do`)
 }
 
-/** Names the first directive that may have refused requests. */
+/** Returns the first unsupported directive that may have restricted access. */
 function unknownIn(scope: Scope, { remarks, unverified }: Server): string | null {
   let first: string | null = null
   for (const { args, name, place } of holding(scope)) {
@@ -262,7 +262,7 @@ function triedFiles(scope: Scope): Directive | undefined {
   return isInBlock ? undefined : ofLocation(scope, (name) => name === 'try_files')
 }
 
-/** Files do not carry over. If others serve what is no file, they get all requests. */
+/** Static files are unsupported. If a fallback serves requests that match no file, it gets all requests. */
 function filesPiece(
   { address, scope }: Extract<Decision, { type: 'serve' }>,
   protection: PluginSet,
@@ -274,7 +274,7 @@ function filesPiece(
   const named = last.startsWith('@') ? last : page
   if (named !== undefined) {
     const place = (tried ?? closest(scope, 'error_page')[0])?.place ?? ''
-    // People write a file that cannot exist to jump to a named location.
+    // A file that cannot exist is a common idiom for jumping to a named location.
     const hasFiles =
       tried?.args.slice(0, -1).some((file) => !NO_FILE.test(file)) ??
       closest(scope, 'root', 'alias').length > 0

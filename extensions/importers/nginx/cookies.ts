@@ -21,7 +21,7 @@ const FLAGS: ReadonlyMap<string, Flags> = new Map<string, Flags>([
 const LAX_TO_STRICT = [undefined, 'none', 'lax', 'strict']
 
 /**
- * Reads `proxy_cookie_flags`, and the flags that people append to the replacement of `proxy_cookie_path` or `proxy_cookie_domain`.
+ * Reads `proxy_cookie_flags`, and the flags that users append to the replacement of `proxy_cookie_path` or `proxy_cookie_domain`.
  * Throws Untold for a flag that is only known at run time.
  */
 export function cookiesOf(
@@ -61,7 +61,7 @@ export function cookiesOf(
   return Object.keys(flags).length === 0 ? {} : { cookieFlags: flags }
 }
 
-/** Whether the gateway gives cookies this path or domain by itself. */
+/** Whether the gateway already translates cookies to this path or domain. */
 function isTranslated(
   { args: [from = '', replacement = ''], name }: Directive,
   { host, prefix }: Target,

@@ -9,7 +9,7 @@ import { same } from './conditions.ts'
 import { withErrors } from './errors.ts'
 import type { NamedUpstream } from './upstreams.ts'
 
-/** Writes Apis as a person would: what all routes share stands in the Api, and shared targets are Upstreams. */
+/** Writes APIs as a person would: settings common to all routes go in the API, and shared targets become Upstreams. */
 export function definitionsOf(
   drafts: readonly DraftApi[],
   errors: ApiSpec['errors'] | null,
@@ -30,7 +30,7 @@ export function definitionsOf(
   ]
 }
 
-/** Upstreams that several Apis use, or one beside others. */
+/** Upstreams that several APIs use, or that one API uses alongside others. */
 function sharedUpstreams(drafts: readonly DraftApi[]): readonly NamedUpstream[] {
   const all = drafts.map(({ routes }) =>
     different(routes.flatMap(({ upstream }) => upstream ?? [])),
@@ -44,7 +44,7 @@ function sharedUpstreams(drafts: readonly DraftApi[]): readonly NamedUpstream[] 
     .map((upstream) => ({ ...upstream, name: names.take(upstream.name, 'target') }))
 }
 
-/** Where only some routes replace a prefix, their way to treat redirects is good for all. */
+/** If only some routes replace a prefix, their redirect handling works for all routes. */
 function withOneWay(drafts: readonly DraftApi[]): readonly DraftApi[] {
   const all = drafts.flatMap(({ routes }) => routes.flatMap(({ upstream }) => upstream?.spec ?? []))
   const absolute = all.filter(({ redirects }) => redirects === 'absolute')
@@ -62,7 +62,7 @@ function withOneWay(drafts: readonly DraftApi[]): readonly DraftApi[] {
   }))
 }
 
-/** Upstreams that differ only in how long they wait for a response are one. Their routes say the time. */
+/** Merges upstreams that differ only in their response timeout, and sets the timeout on their routes. */
 function withOwnTimeouts(drafts: readonly DraftApi[]): readonly DraftApi[] {
   const all = drafts.flatMap(({ routes }) => routes.flatMap(({ upstream }) => upstream?.spec ?? []))
   const rest = ({ timeouts, ...others }: UpstreamSpec): unknown => [
@@ -104,7 +104,7 @@ function written(
   const upstreams = routes.flatMap(({ upstream }) => (upstream === undefined ? [] : [of(upstream)]))
   const main = mostCommon(upstreams)
   const plugins = sharedPlugins(routes)
-  // The settings of the Api come from this route, among others.
+  // The settings of the API come from this route, among others.
   const typical = routes.find(({ upstream }) => upstream !== undefined && same(of(upstream), main))
   return {
     place: [typical, ...routes].find((route) => route?.[PLACE])?.[PLACE],
@@ -133,7 +133,7 @@ function mostCommon<T>(list: readonly T[]): T | undefined {
   return groups.toSorted((a, b) => b.length - a.length)[0]?.[0]
 }
 
-/** Plugins that all routes have alike. A route of the gateway's own may have none of those that change nothing for it. */
+/** Plugins common to all routes. A route that the gateway responds to itself may lack those that have no effect on it. */
 function sharedPlugins(routes: readonly DraftRoute[]): PluginSet {
   const [first] = routes.flatMap(({ plugins }) =>
     plugins?.reply === undefined ? (plugins ?? {}) : [],
@@ -153,7 +153,7 @@ function sharedPlugins(routes: readonly DraftRoute[]): PluginSet {
 
 const INDIFFERENT = ['size-limit', 'compress', 'cache']
 
-/** Limits of one zone share one count. In one place they do so by themselves. */
+/** Limits of one zone share one counter. A zone that is used only once needs no bucket. */
 function nameBuckets(specs: readonly ApiSpec[]): void {
   const places = specs.flatMap((spec) => [
     spec.plugins,

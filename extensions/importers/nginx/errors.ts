@@ -7,7 +7,7 @@ const PAGE =
   '<html>\r\n<head><title>{{status}} {{message}}</title></head>\r\n<body>\r\n<center><h1>{{status}} {{message}}</h1></center>\r\n' +
   '<hr><center>nginx</center>\r\n</body>\r\n</html>'
 
-/** Gives an Api the errors of nginx. Replies with an error status and no body get its page, too. */
+/** Gives an API nginx's error responses. Replies with an error status and no body also get nginx's page. */
 export function withErrors(spec: ApiSpec, errors: ApiSpec['errors']): ApiSpec {
   const paged = <T extends Pick<ApiSpec, 'plugins'>>(holder: T): T => {
     const reply = holder.plugins?.reply
@@ -23,7 +23,7 @@ export function withErrors(spec: ApiSpec, errors: ApiSpec['errors']): ApiSpec {
   return { ...paged(spec), routes: spec.routes.map(paged), errors }
 }
 
-/** Errors as clients of nginx know them: its statuses, reasons and pages. */
+/** Errors in nginx's format: its statuses, reasons and pages. */
 export function errorsOf(http: Scope, servers: readonly ServerBlock[]): ApiSpec['errors'] {
   const scope =
     servers.find(({ scope: each }) => setting(each, 'limit_req_status') !== undefined)?.scope ??

@@ -10,7 +10,7 @@ import { expand, textOf, type Known, type Run, type Value } from './values.ts'
 
 type Edits = NonNullable<HeadersOptions['request']>
 
-/** Variables with a counterpart in Raftway. */
+/** Variables with an equivalent in Raftway. */
 const VARIABLES: Readonly<Record<string, string>> = {
   remote_addr: 'client.address',
   proxy_add_x_forwarded_for: 'client.address',
@@ -26,7 +26,7 @@ const VARIABLES: Readonly<Record<string, string>> = {
   http_host: 'header.host',
 }
 
-/** Writes a value as a template of Raftway. Null: it has a variable without a counterpart. */
+/** Writes a value as a template of Raftway. Null: it has a variable without an equivalent. */
 export function templateOf(value: Value, known: Known): string | null {
   const pieces = value.map((part) => {
     if (typeof part === 'string') return part.includes('{{') ? null : part
@@ -44,7 +44,7 @@ export function templateOf(value: Value, known: Known): string | null {
     .replace(/^\{\{request\.scheme\}\}:\/\/\{\{header\.host\}\}/, '{{request.origin}}')
 }
 
-/** What the gateway tells targets by itself. */
+/** Headers that the gateway sends to targets by default. */
 const OWN: Readonly<Record<string, readonly string[]>> = {
   'x-real-ip': ['remote_addr'],
   // Not `$remote_addr`, which also discards the addresses that the client claims.
@@ -64,7 +64,7 @@ const PROTECTIVE =
 const FOR_STATISTICS =
   /\$\{?(?:msec|time_\w+|request_time|remote_port|connection|hostname|server_addr|upstream_(?:cache_status|addr|status|\w+_time))\b/
 
-/** What targets get: the Host header as an Upstream says it, and changes of other headers. */
+/** The request headers for targets: the Upstream's Host setting, and edits to other headers. */
 export type ForTarget = {
   /** Undefined: nginx sends the name in `proxy_pass`. */
   readonly host: string | undefined
@@ -77,7 +77,7 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
   let host: string | undefined
   for (const { args, place } of closest(scope, 'proxy_set_header', 'grpc_set_header')) {
     const [name = '', text = ''] = args
-    // The Host of a client has its port already.
+    // The client's Host already includes the port.
     const value = expand(text.replace(/^\$host:\$server_port$/, '$host'), run, place)
     const [first, second] = value
     if (name.toLowerCase() === 'host') {
@@ -93,7 +93,7 @@ export function requestHeaders(scope: Scope, run: Run, remarks: Remarks): ForTar
     const isOwn = isOnly && OWN[name.toLowerCase()]?.includes(first.variable) === true
     if (isOwn || !isEditable(name)) continue
     const template = templateOf(value, run.known)
-    // The header of the client passes anyway.
+    // The client's header is forwarded anyway.
     if (template === `{{header.${name.toLowerCase()}}}`) continue
     if (template === null) {
       const remark = `targets no longer get ${name}: no variable of Raftway has its value`
@@ -125,12 +125,12 @@ function hostOf(value: Value, known: Known): string | undefined {
   return text === null || text === '' ? undefined : hostNamedLike(text)
 }
 
-/** A host may have the name of a rule for `hostHeader`. */
+/** A host name may collide with a keyword of `hostHeader`. */
 export function hostNamedLike(name: string): string {
   return name === 'client' || name === 'target' ? `=${name}` : name
 }
 
-/** What clients get. `always` counts for errors, too. `without`: names in lower case that are left out. */
+/** The response headers for clients. `always` also applies to errors. `without`: lower-case names to omit. */
 export function responseHeaders(
   scope: Scope,
   run: Run,
@@ -242,7 +242,7 @@ function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] |
   return {
     ...validityOf(scope, remarks),
     ...(key.length > 0 && { key }),
-    // nginx drops what nobody asked for in ten minutes.
+    // nginx evicts entries that were not requested for ten minutes.
     ...(isStaleUsed && { staleIfErrorSeconds: 600 }),
   }
 }
@@ -252,7 +252,7 @@ const ANY_STATUS = Object.keys(STATUS_CODES)
   .map(Number)
   .filter((status) => status >= 200 && status !== 206 && status !== 304)
 
-/** A cache has one time for all statuses: that of 200. Statuses with a shorter time are not stored. */
+/** Our cache has one lifetime for all statuses, taken from status 200. Statuses with a shorter lifetime are not cached. */
 function validityOf(
   scope: Scope,
   remarks: Remarks,
@@ -282,11 +282,11 @@ function validityOf(
   return { defaultSeconds, statuses }
 }
 
-/** Every key of the cache has these. */
+/** Every cache key already includes these. */
 const IN_EVERY_KEY =
   /^(?:scheme|request_method|(?:http_|proxy_)?host|server_name|(?:request_)?uri|is_args|args|query_string|arg_\w+)$/
 
-/** Returns the other parts of a `proxy_cache_key` as templates. Null: one has no counterpart. */
+/** Returns the other parts of a `proxy_cache_key` as templates. Null: one has no equivalent. */
 function keyOf(value: Value, known: Known): string[] | null {
   const parts = value
     .filter((part) => typeof part === 'object' && !IN_EVERY_KEY.test(part.variable))

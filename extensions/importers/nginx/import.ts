@@ -84,7 +84,7 @@ function* variablesIn(directives: readonly Directive[]): Generator<string> {
   }
 }
 
-/** Names what holds for all requests and no definition can say. */
+/** Reports global settings that no definition can express. */
 function sayOptions(directives: readonly Directive[], remarks: Remarks): void {
   for (const { args, block, name, place } of directives) {
     if (name === 'set_real_ip_from') {

@@ -26,7 +26,7 @@ export type Zone = {
 export type Context = {
   readonly zones: ReadonlyMap<string, Zone>
   readonly remarks: Remarks
-  /** Text of a file beside the configuration. */
+  /** Reads a file next to the configuration. */
   readonly read: (name: string) => string | undefined
   /** Places of `ssl_verify_client` whose authorities cannot be read. */
   readonly unverified: ReadonlySet<string>
@@ -55,7 +55,7 @@ export function protectionOf(scope: Scope, context: Context): PluginSet | 'nobod
   }
 }
 
-/** Joins the checks of two locations that one request passes. Throws Untold if both have other lists of allowed addresses. */
+/** Merges the checks of two locations that one request passes. Throws Untold if both have other lists of allowed addresses. */
 export function bothProtections(first: PluginSet, second: PluginSet, place: string): PluginSet {
   const [allowed, others] = [first['ip-allow'], second['ip-allow']]
   if (allowed !== undefined && others !== undefined && !same(allowed, others)) {
@@ -70,7 +70,7 @@ export function bothProtections(first: PluginSet, second: PluginSet, place: stri
   }
 }
 
-/** The largest body. nginx allows 1 MiB where nothing is said. */
+/** The maximum body size. nginx's default is 1 MiB. */
 export function sizeLimit(scope: Scope): PluginSet {
   const text = setting(scope, 'client_max_body_size')
   const size = text === undefined ? BODY_BYTES_DEFAULT : bytes(text)
@@ -94,7 +94,7 @@ function loginOf(scope: Scope, { read, remarks }: Context): PluginSet['basic-aut
   return { ...(isPlain && { realm }), keep: true }
 }
 
-/** Reads a zone, with its name. If a `map` gives the key or nothing, the zone counts everybody by that key. */
+/** Reads a zone, with its name. If a `map` yields either the key or an empty string, the zone counts all clients by that key. */
 export function readZone(
   { args, place }: Directive,
   maps: ReadonlyMap<string, MapBlock>,
@@ -111,7 +111,7 @@ export function readZone(
   return [name, { by: values.size === 1 ? keyOf(only) : null, rate, hasExceptions, place }]
 }
 
-/** Null: no limit of Raftway counts by this. */
+/** Null: Raftway limits cannot count by this key. */
 function keyOf(text: string): Limit['by'] | null {
   if (!text.includes('$')) return 'api'
   const parts = text.match(/\$\{?\w+\}?|[^$]+/g) ?? []

@@ -47,7 +47,7 @@ export function proxied(
   return { ...(rewrite && { rewrite }), upstream: { name, spec, [PLACE]: place }, request }
 }
 
-/** Takes the value of `proxy_pass` apart. `path` is empty if it has none. */
+/** Parses the value of `proxy_pass`. `path` is empty if it has none. */
 function targetOf(
   value: Value,
   captured: Address['from'],

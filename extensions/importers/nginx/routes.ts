@@ -23,13 +23,13 @@ import { textOf, type Known, type MapBlock, type Run } from './values.ts'
 export type Shared = Context & {
   readonly blocks: ReadonlyMap<string, Directive>
   readonly maps: ReadonlyMap<string, MapBlock>
-  /** Variables that some `set` fills. */
+  /** Variables that some `set` assigns. */
   readonly declared: ReadonlySet<string>
 }
 
 const NOT_FOUND: Piece = { special: 'missing', plugins: { reply: { status: 404 } } }
 const SEARCHES_MAX = 10
-/** Each level is an Api that calls the next one. */
+/** Each level is an API that calls the next one. */
 const NESTED_MAX = 3
 
 /** The routes of one server, for the requests that `known` describes. */
@@ -120,7 +120,7 @@ export class ServerRoutes {
         (other.kind === 'exact' || (other.kind === 'prefix' && other.outer === outer)),
     )
     if (!text.endsWith('/') || short === '' || !isProxied || isTaken) return []
-    // The location around it may not get this path.
+    // The enclosing location may not match this path.
     if (outer !== null && !short.startsWith(outer.text)) return []
     const spot = { path: short, match: 'exact' } as const
     if (isInternal(location) && this.#depth === 0) {
@@ -197,7 +197,7 @@ export class ServerRoutes {
       : piece
   }
 
-  /** The files of a location are lost. nginx has none of its own where nothing names them. */
+  /** The static files of a location are unsupported. nginx serves none unless a directive specifies them. */
   #files({ directive, scope, text }: Location): Piece {
     const { remarks } = this.#shared
     if (directive !== null && this.#pages.has(text)) {
@@ -310,7 +310,7 @@ function isInternal(location: Location | null): boolean {
   )
 }
 
-/** Whether a location compares or takes apart a rewritten address. Only the routes of an internal Api see that address. */
+/** Whether a location matches or parses a rewritten address. Only the routes of an internal API see that address. */
 function readsAddress(
   { expression, scope }: Location,
   { query, keepsQuery }: Address,
@@ -327,7 +327,7 @@ function readsAddress(
   return scope.directives.some(reads)
 }
 
-/** Requests with other methods than those of `limit_except` get what is in its block. Null: all others. */
+/** Requests with methods other than those of `limit_except` get the contents of its block. Null: all others. */
 function exceptionFor({ scope }: Location, run: Run): Scope | null {
   const except = scope.directives.find(({ name }) => name === 'limit_except')
   if (except === undefined) return null
@@ -353,18 +353,18 @@ export function withFixedPrefix(
   })
 }
 
-/** A case as a line of a list for all paths. */
+/** A case as a list item for all paths. */
 export function asItem({ conditions: { path, ...conditions }, value }: Case<Piece>): Item<Piece> {
   return { path: path ?? null, conditions, value, place: value[PLACE] ?? '' }
 }
 
-/** `rewrite` of a route leaves other paths alone. So two cases that only differ in it are one. */
+/** A route's `rewrite` leaves non-matching paths unchanged. So two cases that differ only in it are merged. */
 function withOwnRewrite(cases: readonly Case<Piece>[]): readonly Case<Piece>[] {
   return cases.reduceRight<readonly Case<Piece>[]>((later, { conditions, value }) => {
     const { path, ...others } = conditions
     const { rewrite, ...rest } = value
     const [next, ...after] = later
-    // Edits of the query hold for all paths of a route.
+    // Edits of the query apply to all paths of a route.
     const isOwn =
       path !== undefined && rewrite?.query === undefined && rewrite?.regex === wholePath(path)
     return isOwn && next !== undefined && same(next, { conditions: others, value: rest })

@@ -11,7 +11,7 @@ export type Region =
   | {
       readonly type: 'exact' | 'below'
       readonly text: string
-      /** The text of the location, where a search led to it with a longer one. */
+      /** The location's prefix, if a search reached it with a longer one. */
       readonly location?: string
     }
   | { readonly type: 'matching'; readonly expression: Expression }
@@ -37,11 +37,11 @@ export type Decision =
     }
   /** Find a location for the new address. */
   | { readonly type: 'search'; readonly address: Address; readonly place: string }
-  /** What the scope says serves the request. */
+  /** The content handler of the scope serves the request. */
   | {
       readonly type: 'serve'
       readonly address: Address | null
-      /** The address led here, so `proxy_pass` may still replace the beginning of its path. */
+      /** The URL matched this location, so `proxy_pass` may still replace its prefix. */
       readonly isFound: boolean
       readonly captured: Expression | null
       readonly scope: Scope
@@ -209,7 +209,7 @@ export function forgetGroups(variables: Run['variables']): void {
   }
 }
 
-/** Writes a group that takes the whole path as `$uri`. */
+/** Replaces a group that captures the whole path with `$uri`. */
 function withOwnPath(source: string, to: string): string {
   const slash = /^\^?(\/?)\(\.\*\)\$?$/.exec(source)?.[1]
   return slash === undefined ? to : to.replace(new RegExp(`${slash}\\$1(?=\\?|$)`), '$uri')
@@ -232,7 +232,7 @@ function filledIn(to: string, expression: Expression, state: State, place: strin
   return to.replaceAll(/\$(\d)/g, (_, group: string) => groups[Number(group)] ?? '')
 }
 
-/** Whether an expression takes the current path. Asks if that depends on the request. */
+/** Whether an expression matches the current path. Branches if that depends on the request. */
 function takes(expression: Expression, { address, region, run }: State, place: string): boolean {
   if (!expression.isExact) throw new Untold(place, 'has an expression that RE2 does not know')
   if (address !== null) {

@@ -31,7 +31,7 @@ export type Site = {
 
 type Body = readonly Placed<Piece>[]
 
-/** Returns the sites of all hosts that servers name, and that of all other hosts. */
+/** Returns a site for each host that a server names, and one for all other hosts. */
 export function sitesOf(servers: readonly ServerBlock[], shared: Shared): readonly Site[] {
   const keys: HostKey[] = []
   for (const { names } of servers) {
@@ -75,12 +75,12 @@ function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): re
   const site = { key, server: main.server, isHttpsOnly: false, plain: [] }
   if (plain === undefined) return [{ ...site, isHttpsOnly: true, body: bodyOf(main, true) }]
   const given = bodyOf(plain, false)
-  // Behind a proxy that ends TLS, one port has both kinds of requests.
+  // Behind a proxy that terminates TLS, one port receives both kinds of requests.
   const isBehind = tls === undefined && asksForProto(plain.server)
   if (tls === undefined && !isBehind) return withoutTls(site, given)
   const body = bodyOf(main, true)
   if (isAlikeButForScheme(given, body)) return [{ ...site, body }]
-  // An unknown host is refused on one port. So it is on all of them.
+  // An unknown host that is rejected on one port is rejected on all of them.
   if (key.type === 'any' && isError(given)) return []
   const { remarks } = among.shared
   const before = withOwnRedirects(given, { key, plain, main }, remarks)
@@ -89,7 +89,7 @@ function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): re
     if (mixed !== null) return [{ ...site, body: mixed }]
     return [{ ...site, isHttpsOnly: true, body, plain: withoutRedirect(before, plain, remarks) }]
   }
-  // A port's default server also gets hosts that it does not name. The server that names the host counts.
+  // A port's default server also gets hosts that it does not name. The server that names the host takes precedence.
   if (!isMeantFor(key, main.server) && plain.server !== main.server) {
     return [{ ...site, server: plain.server, body: before }]
   }
@@ -160,7 +160,7 @@ function onlyFrom(reach: Reach, body: Body): Body {
   })
 }
 
-/** `$scheme://a.example` is two addresses, and a route has one. The one with TLS is good for all clients. */
+/** `$scheme://a.example` is two URLs, and a route has only one. The https URL works for all clients. */
 function isAlikeButForScheme(plain: Body, tls: Body): boolean {
   const [a, b] = [plain, tls].map((body) =>
     JSON.stringify(body).replaceAll('"redirect":"http://', '"redirect":"https://'),
@@ -168,7 +168,7 @@ function isAlikeButForScheme(plain: Body, tls: Body): boolean {
   return a === b
 }
 
-/** A redirect to https with another name counts as one with the same name, because no route can ask for the scheme. */
+/** A redirect to https on another host is treated as one to the same host, because no route can match on the scheme. */
 function withOwnRedirects(
   before: Body,
   { key, plain, main }: { readonly key: HostKey; readonly plain: Chosen; readonly main: Chosen },
@@ -197,7 +197,7 @@ function withOwnRedirects(
   })
 }
 
-/** Returns the routes that stay open without TLS. A route that lies above a redirect would take its requests, so it does not stay. */
+/** Returns the routes that stay open without TLS. A route above a redirect would capture its requests, so it is dropped. */
 function withoutRedirect(before: Body, { server }: Chosen, remarks: Remarks): Body {
   const redirects = before.filter(({ value }) => isToHttps(value))
   const rest = before.filter(({ value }) => !isToHttps(value))
@@ -257,7 +257,7 @@ function isError(routes: Body, only?: number): boolean {
   })
 }
 
-/** Whether a server tells apart what a proxy before it got with and without TLS. */
+/** Whether a server distinguishes requests that a proxy in front of it received with and without TLS. */
 function asksForProto({ scope }: ServerBlock): boolean {
   const asks = ({ args, block, name }: Directive): boolean =>
     !/^(?:proxy_set_header|add_header|log_format)$/.test(name) &&
@@ -265,7 +265,7 @@ function asksForProto({ scope }: ServerBlock): boolean {
   return scope.directives.some(asks)
 }
 
-/** Decides which server gets a host without or with TLS: one that names it, on the usual port if there are several. */
+/** Selects the server for a host, with or without TLS: one that names the host, on the default port if there are several. */
 function chosen(key: HostKey, isTls: boolean, servers: readonly ServerBlock[]): Chosen | undefined {
   const ports = servers.flatMap((server) => server.ports).filter((port) => port.isTls === isTls)
   const usual = isTls ? 443 : 80
@@ -285,7 +285,7 @@ function chosen(key: HostKey, isTls: boolean, servers: readonly ServerBlock[]): 
   return server === undefined ? undefined : { server, port: main }
 }
 
-/** A firewall may have kept clients away from some ports. A gateway serves all Apis on the same ones. */
+/** A firewall may have kept clients away from some ports. A gateway serves all APIs on the same ones. */
 function sayPorts(servers: readonly ServerBlock[], remarks: Remarks): void {
   const reach = widestReach(servers)
   if (reach !== 'public') {
@@ -341,7 +341,7 @@ function sayUnused(
   } else remarks.note(`${directive.place}: no request reaches this server`)
 }
 
-/** Joins what happens before a location is found with the locations. */
+/** Combines the server-level directives with the locations. */
 function bodyFor(server: ServerRoutes, remarks: Remarks): Body {
   const fronts = server.front()
   const { nested, ...others } = fronts[0]?.value ?? {}
@@ -357,7 +357,7 @@ function bodyFor(server: ServerRoutes, remarks: Remarks): Body {
   }
 }
 
-/** A single location for all paths needs no Api of its own. */
+/** A single location for all paths needs no API of its own. */
 function inlined({ conditions, value }: Case<Piece>): Case<Piece> {
   const [only, second] = value.nested ?? []
   const isPlain = only !== undefined && second === undefined && same(only.spot, { path: '/' })

@@ -9,7 +9,7 @@ import type { Remarks } from '../parts/remarks.ts'
 import { closest, milliseconds, setting, type Scope } from './read/scope.ts'
 import type { Run } from './values.ts'
 
-/** An upstream of a route, and how it would be called if several routes share it. */
+/** A route's upstream, and the name that it gets if several routes share it. */
 export type NamedUpstream = WithPlace & { readonly name: string; readonly spec: UpstreamSpec }
 
 /** The address in `proxy_pass` or `grpc_pass`, without its path. */
@@ -17,7 +17,7 @@ export type Origin = { readonly scheme: string; readonly host: string; readonly 
 
 const TIME_DEFAULT = '60s'
 
-/** Builds the upstream for an address, with all settings of the place where it is named. */
+/** Builds the upstream for an address, with all settings of the scope that references it. */
 export function upstreamFor(
   { scheme, host, place }: Origin,
   {
@@ -60,7 +60,7 @@ export function upstreamFor(
   const redirects = redirectsOf(scope, replaced, remarks)
   sayIntercepted(scope, remarks)
   return {
-    // An address alone is no name that people know.
+    // A bare address is not a useful name.
     name: /^[\d.]+:|^\[|^localhost:/.test(host) ? host : host.replace(/:\d+$/, ''),
     request,
     spec: {
@@ -76,7 +76,7 @@ export function upstreamFor(
   }
 }
 
-/** nginx translates whole addresses only, and none with `off` or with a variable in `proxy_pass`. */
+/** nginx translates only absolute URLs, and none with `off` or with a variable in `proxy_pass`. */
 function redirectsOf(
   scope: Scope,
   prefix: ReplacedPrefix | null,
@@ -141,7 +141,7 @@ function tlsOf(
   }
 }
 
-/** Gateways trust the authorities of their system unless the upstream names others. */
+/** Gateways trust the system's authorities unless the upstream specifies others. */
 function authoritiesOf(scope: Scope, read: Context['read']): UpstreamSpec['tls'] {
   const [file] = closest(scope, 'proxy_ssl_trusted_certificate')
   const path = file?.args[0] ?? ''
@@ -230,8 +230,8 @@ function balanceOf(
 }
 
 /**
- * nginx takes a server out for 10 seconds after one failure, unless there is only one. It does not count responses with 5xx, and
- * Raftway does. So one alone is no reason, unless the configuration says so.
+ * nginx ejects a server for 10 seconds after one failure, unless it is the only one. It does not count 5xx responses as failures, but
+ * Raftway does. So a single failure ejects a target only if the configuration sets that explicitly.
  */
 function healthOf(servers: readonly Directive[]): Pick<UpstreamSpec, 'health'> {
   if (servers.length < 2) return {}

@@ -5,7 +5,7 @@ import { wordsOf } from '../parts/regex-language.ts'
 import type { Directive } from './read/parse.ts'
 import type { Remarks } from '../parts/remarks.ts'
 
-/** A text with variables that only a request can fill. */
+/** A string with variables that are known only at request time. */
 export type Value = readonly (string | { readonly variable: string })[]
 
 /** A `map`: its source, and its lines in the order in which nginx compares them. */
@@ -23,7 +23,7 @@ export type MapBlock = {
 export type Known = {
   /** Null: several. */
   readonly host: string | null
-  /** Then these are not among them. */
+  /** If `host` is null: the hosts that are excluded. */
   readonly otherHosts: readonly string[]
   /** No server names the hosts. */
   readonly isUnknownHost: boolean
@@ -36,14 +36,14 @@ export type Known = {
   readonly serverName: string
 }
 
-/** One run through the directives that decide about a request. */
+/** One evaluation of the directives for a request. */
 export type Run = {
   readonly choose: Choose
   readonly known: Known
   readonly maps: ReadonlyMap<string, MapBlock>
-  /** Variables that some `set` fills. They are empty before. */
+  /** Variables that some `set` assigns. They are empty until then. */
   readonly declared: ReadonlySet<string>
-  /** Variables that `set` has filled so far. */
+  /** Variables that `set` has assigned so far. */
   readonly variables: Map<string, Value>
   readonly remarks: Remarks
   /** Variables that routes cannot compare any more, because a rewrite has changed the request. */
@@ -123,21 +123,21 @@ function joined(parts: Value): Value {
 function valueOf(variable: string, run: Run, place: string): Value {
   const set = run.variables.get(variable)
   if (set !== undefined) return set
-  // An internal Api only sees the rewritten address. Nothing has a value for this name.
+  // An internal API only sees the rewritten address. This name is deliberately undefined.
   if (variable === 'request_uri' && run.stale.has(variable))
     return [{ variable: 'request_uri_before_rewrite' }]
   const map = run.maps.get(variable)
   if (map === undefined) return run.declared.has(variable) ? [] : [{ variable }]
   if (map.isIncomplete)
     throw new Untold(map.place, 'includes a missing file, so its value is unknown')
-  // Only WebSocket needs it, and Raftway does that by itself.
+  // Only WebSocket needs it, and Raftway handles that automatically.
   if (map.source === '$http_upgrade') return [{ variable: 'http_connection' }]
   const source = expand(map.source, run, place)
   const line = map.lines.find(({ key }) => isEqual(source, keyTest(key), run, map.place))
   return expand(line === undefined ? map.other : line.value, run, place)
 }
 
-/** Returns the text if nothing of it depends on the request. */
+/** Returns the string if it does not depend on the request. */
 export function textOf(value: Value, known: Known): string | null {
   let text = ''
   for (const part of value) {
@@ -223,14 +223,14 @@ function passes(text: string, test: Test, place: string): boolean {
   return scriptPattern(test.expression, place).test(text)
 }
 
-/** The expression for texts that are known already. */
+/** The expression for matching strings that are known at import time. */
 export function scriptPattern(expression: Expression, place: string): RegExp {
   const pattern = asRegExp(expression)
   if (pattern === null) throw new Untold(place, 'has an expression that RE2 does not know')
   return pattern
 }
 
-/** The conditions of requests whose variable passes the test. A request that fits any of them does. */
+/** The conditions under which a request's variable passes the test. Matching any one of them is enough. */
 function conditionsFor(variable: string, test: Test, place: string): readonly Conditions[] {
   if (test.type === 'matches' && !test.expression.isExact) {
     throw new Untold(place, 'has an expression that RE2 does not know')
@@ -286,7 +286,7 @@ function methodsFor(test: Test): string[] {
   return valid.length > 0 ? valid : ['NONE']
 }
 
-/** Whether an expression is for the whole text: `^(GET|POST)$`. */
+/** Whether an expression is anchored at both ends: `^(GET|POST)$`. */
 function isWhole(source: string): boolean {
   return /^(?:\(\?i\))?\^\((?!\?)[^()]*\)\$$/.test(source) || /^(?:\(\?i\))?\^\w+\$$/.test(source)
 }
@@ -306,12 +306,12 @@ function patternsFor(test: Test): readonly Pattern[] {
   }
   const { source } = test.expression
   if (source === '^$') return [{ present: false }, '']
-  // A header that is not there is an empty text for nginx.
+  // nginx treats a missing header as an empty string.
   const takesEmpty = scriptPattern(test.expression, '').test('')
   return takesEmpty ? [{ regex: source }, { present: false }] : [{ regex: source }]
 }
 
-/** The header may have a port, which `$host` has not. */
+/** The header may include a port, which `$host` does not. */
 function patternsForHost(test: Test): readonly Pattern[] {
   if (test.type === 'true') return [{ present: true }]
   if (test.type === 'is') return [{ regex: `(?i)^${quoteRegex(test.text)}\\.?(?::\\d+)?$` }]

@@ -2,9 +2,9 @@
 export type Address = {
   /** Scheme, host and port, as a target of an Upstream has them. */
   readonly origin: string
-  /** Without a slash at its end: empty, or `/api/v1`. */
+  /** Without a trailing slash: empty, or `/api/v1`. */
   readonly path: string
-  /** As written, for addresses that are whole: `/`, or `/api/v1/`. */
+  /** As written, for complete URLs: `/`, or `/api/v1/`. */
   readonly wholePath: string
   /** Without the question mark. */
   readonly query: string
@@ -20,7 +20,7 @@ const SCHEMES: Readonly<Record<string, string>> = {
   'grpcs:': 'https:',
 }
 
-/** Reads an absolute address. Null: it is none, or still a placeholder such as `https://{{My URL}}`. */
+/** Reads an absolute address. Null: it is invalid, or still a placeholder such as `https://{{My URL}}`. */
 export function addressOf(text: string): Address | null {
   const scheme = /^([a-z][a-z0-9+.-]*:)\/\//i.exec(text)?.[1]?.toLowerCase() ?? ''
   const web = SCHEMES[scheme]
@@ -40,7 +40,7 @@ export function withoutFinalSlash(path: string): string {
   return path.replace(/\/+$/, '')
 }
 
-/** The Upstream for an address. Most targets choose by Host, so they get their own name. */
+/** The Upstream for an address. Most targets route by Host, so they get their own name. */
 export function upstreamOf(
   { origin, isHttp2 }: Address,
   more: { readonly timeouts?: object } = {},

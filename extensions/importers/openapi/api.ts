@@ -10,10 +10,7 @@ type Route = {
   readonly refusedFor?: string | undefined
 }
 
-/**
- * Writes Apis with the routes. What most routes have is written once, above them. An Api with too many routes becomes
- * several.
- */
+/** Builds APIs from the routes. Settings that most routes share are written once, in the API. An API with too many routes is split. */
 export function apisOf(
   name: string,
   { hosts, served, plugins: common, errors }: Reading,
@@ -77,7 +74,7 @@ function isSame(a: unknown, b: unknown): boolean {
 
 type Merged = Omit<Served, 'method'> & { readonly methods: readonly string[] | null }
 
-/** Makes one route of operations that differ in nothing but their method. */
+/** Merges operations that differ only in their method into one route. */
 function merged(served: readonly Served[]): readonly Merged[] {
   const routes = new Map<string, Merged>()
   for (const { method, ...rest } of served) {
@@ -109,7 +106,7 @@ function routeOf(
   return { spec, refusedFor }
 }
 
-/** What a route has beside the plugins of its Api, and which of them it has not. */
+/** The plugins that a route adds to those of its API, and those that it disables. */
 function ownPlugins(plugins: Plugins, usual: Plugins): Plugins {
   const more = Object.entries(plugins).filter(([name, options]) => !isSame(options, usual[name]))
   const less = Object.keys(usual).filter((name) => !Object.hasOwn(plugins, name))

@@ -5,7 +5,7 @@ import { listOf } from './servers.ts'
 export type Scheme =
   | { readonly type: 'key'; readonly in: 'header' | 'query' | 'cookie'; readonly name: string }
   | { readonly type: 'token'; readonly token: Token }
-  /** Something that has no counterpart here, with its place. */
+  /** Something that has no equivalent here, with its location. */
   | { readonly type: 'unknown'; readonly place: string; readonly text: string }
 
 /** Tokens of one issuer, and where clients send them. */
@@ -20,17 +20,17 @@ export type Fault = { readonly place: string; readonly text: string }
 
 export type Plugins = Readonly<Record<string, unknown>>
 
-/** Plugins that ask for what an operation needs, or why there are none. */
+/** Plugins that enforce an operation's requirements, or the reason why there are none. */
 export type Checks =
   | { readonly ok: true; readonly plugins: Plugins; readonly faults: readonly Fault[] }
   | { readonly ok: false; readonly faults: readonly Fault[] }
 
-/** Schemes of which all are needed. */
+/** Schemes that are all required. */
 type Item = readonly Scheme[]
 
 /**
- * Turns `security` into plugins: one of its items must hold, with all of its schemes. An item that cannot be checked here is
- * left out, as long as there is another one: fewer clients pass then, never more.
+ * Converts `security` to plugins: one item must be satisfied, with all of its schemes. An item that cannot be checked is omitted if
+ * another one remains, which admits fewer clients, never more.
  */
 export function checksOf(
   security: unknown,
@@ -40,7 +40,7 @@ export function checksOf(
   const given = listOf(security).map((item) => Object.keys(isObject(item) ? item : {}))
   const items = given
     .filter((names) => names.length > 0)
-    // Who has a key and a token also has a key.
+    // An item that requires a key and a token is redundant if a key alone is enough.
     .filter((names) => !given.some((other) => isPartOf(other, names)))
     .map((names) => names.map(schemeOf))
   const isOptional = given.some((names) => names.length === 0)
@@ -77,7 +77,7 @@ function pluginsOf(items: readonly Item[], isOptional: boolean): Plugins | null 
   if (!(isAny || isAll) || keyAuth === null || jwt === null) return null
   return {
     ...(isOptional && { authentication: { require: 'none' } }),
-    // A key says which program calls, a token says who uses it.
+    // A key identifies the program, and a token its user.
     ...(isAll && { authentication: { require: 'all', agreeOn: false } }),
     ...(keys.length > 0 && { 'key-auth': keyAuth }),
     ...(tokens.length > 0 && { jwt }),
@@ -88,7 +88,7 @@ function unique<T>(values: readonly T[]): readonly T[] {
   return [...new Map(values.map((value) => [JSON.stringify(value), value])).values()]
 }
 
-/** Null: the plugin looks in one parameter and one cookie only. */
+/** Null: the plugin supports only one parameter and one cookie. */
 function keyOptions(keys: readonly Extract<Scheme, { type: 'key' }>[]): Members | null {
   const namesIn = (place: string): readonly string[] =>
     keys.flatMap((key) => (key.in === place ? [key.name] : []))

@@ -10,7 +10,7 @@ export type ApiDocument = {
   readonly name: string
   readonly version: '2.0' | '3.0' | '3.1' | '3.2'
   readonly root: Members
-  /** Puts the file in front of a place if there are several files. */
+  /** Prefixes a location with the file name if there are several files. */
   readonly placeOf: (place: string) => string
 }
 
@@ -24,12 +24,12 @@ export type Operation = {
   readonly item: Members
   /** `paths./pets/{id}.get`. */
   readonly place: string
-  /** The path cannot be read, so nobody knows what protects it. */
+  /** The path cannot be read, so its protection is unknown. */
   readonly isLost?: boolean
 }
 
 const METHODS = ['get', 'put', 'post', 'delete', 'options', 'head', 'patch', 'trace']
-/** More references in a row are a circle. */
+/** A longer chain of references is treated as a cycle. */
 const REFERENCES_MAX = 32
 const ALIASES_MAX = 1_000
 
@@ -39,7 +39,7 @@ function parseText(name: string, text: string): unknown {
     try {
       return JSON.parse(text)
     } catch {
-      // The YAML parser says where the mistake is.
+      // The YAML parser reports the location of the error.
     }
   }
   const lineCounter = new LineCounter()
@@ -124,7 +124,7 @@ function fileAt(
   return { name, root: text === undefined ? undefined : parseText(name, text) }
 }
 
-/** Returns a security scheme by its name, with its place. */
+/** Returns a security scheme by its name, with its location. */
 export function schemeAt(
   { root, version, placeOf }: ApiDocument,
   name: string,

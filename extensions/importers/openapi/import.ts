@@ -22,8 +22,8 @@ import { routePath } from './route-path.ts'
 import { membersOf, textOf } from './servers.ts'
 
 /**
- * Turns OpenAPI documents into Apis. A document with `x-google-*` or `x-amazon-apigateway-*` configures a gateway, which checks
- * keys and tokens. Any other one describes an API that checks its callers itself.
+ * Turns OpenAPI documents into APIs. A document with `x-google-*` or `x-amazon-apigateway-*` configures a gateway, which checks keys
+ * and tokens. Any other one describes an API that authenticates its own callers.
  */
 export function importOpenapi(input: ImportInput): ImportOutput {
   const names = new Names()
@@ -40,7 +40,7 @@ export function importOpenapi(input: ImportInput): ImportOutput {
     }
     const title = textOf(membersOf(document.root['info'])['title'])
     const whole = read(document, operations, { input, api: title })
-    // A single Api needs no host to be told from others.
+    // A single API needs no host to distinguish it from others.
     const reading = documents.length === 1 ? { ...whole, hosts: undefined } : whole
     const { clashes, served } = withoutClashes(document, reading, routes)
     for (const fault of [...faults, ...reading.losses, ...clashes]) remarks.lost(fault, fault.text)
@@ -85,7 +85,7 @@ function withoutClashes(
   return { served: left, clashes }
 }
 
-/** Operations of all paths. Of paths that cannot be told apart, only the first one counts. */
+/** The operations of all paths. If several paths are indistinguishable, only the first is used. */
 function listedOperations(
   document: ApiDocument,
   input: ImportInput,

@@ -7,7 +7,7 @@ import type { Reading, Served } from './served.ts'
 import { isObject, type Members } from '../../../shared/text/json.ts'
 import { listOf, otherServers, serverOf } from './servers.ts'
 
-/** Reads a document that describes an API. It checks its callers itself, so their credentials pass. */
+/** Reads a document that describes an API. The API authenticates its own callers, so their credentials are forwarded. */
 export function readPlain(
   document: ApiDocument,
   operations: readonly Operation[],
@@ -28,7 +28,7 @@ export function readPlain(
   return { served, plugins: {}, losses, notes: notesOn(document, operations) }
 }
 
-/** Documents from which decK makes the configuration of a Kong. Its plugins may refuse requests. */
+/** Documents from which decK generates a Kong configuration. Its plugins may reject requests. */
 function kongPlugins({ root, placeOf }: ApiDocument, operation: Operation): readonly Fault[] {
   const { item, path, place, value } = operation
   const holders: readonly [Members, string][] = [

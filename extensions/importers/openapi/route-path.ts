@@ -1,10 +1,10 @@
 import { parameterName } from '../../../shared/routing/match/query-parameters.ts'
 
-/** A path of a document as a route has it. */
+/** A document path in the form that a route uses. */
 export type RoutePath = {
   readonly path: string
   readonly match: 'exact' | 'template' | 'regex' | 'prefix'
-  /** Some documents tell operations apart by a query behind the path. */
+  /** Some documents distinguish operations by a query string after the path. */
   readonly query?: Readonly<Record<string, string>>
   /** Parameters by the names that they have in the document, with those in the template. */
   readonly parameters: readonly { readonly name: string; readonly as: string }[]
@@ -52,7 +52,7 @@ function piecesOf(base: string, path: string): readonly Piece[] | null {
   return pieces.filter((piece) => !('text' in piece) || piece.text !== '')
 }
 
-/** Names of templates have fewer characters than those of documents, and stand there once. */
+/** Template parameter names allow fewer characters than those of documents, and must be unique. */
 function namedParameters(pieces: readonly Piece[]): RoutePath['parameters'] {
   const taken = new Set<string>()
   return pieces.flatMap((piece) => {
@@ -65,7 +65,7 @@ function namedParameters(pieces: readonly Piece[]): RoutePath['parameters'] {
   })
 }
 
-/** In a template, parameters do not touch, and one with slashes comes last. */
+/** In a template, parameters must not be adjacent, and one that spans slashes must come last. */
 function isTemplate(pieces: readonly Piece[]): boolean {
   return pieces.every((piece, at) => {
     const next = pieces[at + 1]
@@ -85,7 +85,7 @@ function regexOf(pieces: readonly Piece[]): string {
 function queryOf(query: string): Readonly<Record<string, string>> | undefined {
   const pairs = query.split('&').flatMap((pair) => {
     const value = pair.slice(pair.indexOf('=') + 1)
-    // A parameter as a value says nothing about the request.
+    // A value that is a parameter does not constrain the request.
     return pair.includes('=') && !value.includes('{') ? [[parameterName(pair), value]] : []
   })
   return pairs.length === 0 ? undefined : Object.fromEntries(pairs)

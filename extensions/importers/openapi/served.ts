@@ -2,12 +2,12 @@ import type { Members } from '../../../shared/text/json.ts'
 import type { Fault, Plugins } from './checks.ts'
 import type { RoutePath } from './route-path.ts'
 
-/** What becomes of an operation. */
+/** A converted operation. */
 export type Served = {
   readonly path: RoutePath
   /** Null: every method that no other route has. */
   readonly method: string | null
-  /** Null: nobody knows where requests go. */
+  /** Null: the target is unknown. */
   readonly upstream: object | null
   readonly rewrite?: Members | undefined
   readonly plugins: Plugins
@@ -17,7 +17,7 @@ export type Served = {
 
 /** How a document is read: a plain one, or one that configures a gateway. */
 export type Reading = {
-  /** What clients call the old gateway. Undefined: anything. */
+  /** The host names of the old gateway. Undefined: any host. */
   readonly hosts?: readonly string[] | undefined
   readonly served: readonly Served[]
   /** Plugins of all routes. */

@@ -3,19 +3,19 @@ import type { ImportInput } from '../source.ts'
 import { addressOf, withoutFinalSlash, type Address } from './address.ts'
 import type { ApiDocument, Operation } from './document.ts'
 
-/** What `servers` say about an operation. */
+/** The server of an operation, from `servers`. */
 export type Server = {
-  /** Stands before each path, for clients and target alike. */
+  /** Prefixed to each path, for both clients and the target. */
   readonly path: string
   /** Null: the document names no target. */
   readonly address: Address | null
-  /** Why there is no target, at its place. */
+  /** Why there is no target, with the location. */
   readonly fault: { readonly place: string; readonly text: string } | null
 }
 
 type Given = { readonly url: string; readonly place: string }
 
-/** Returns the server of an operation: its own, that of its path, or that of the document. The first one counts. */
+/** Returns the server of an operation: its own, that of its path, or that of the document. The first one is used. */
 export function serverOf(
   document: ApiDocument,
   operation: Pick<Operation, 'item' | 'path' | 'place' | 'value'>,
@@ -30,7 +30,7 @@ export function serverOf(
   ]
   for (const [holder, place] of holders) {
     const servers = listOf(holder['servers'])
-    // A relative address in front of a whole one is for the pages of the API itself.
+    // A relative URL listed before an absolute one is meant for the API's own pages.
     const at = Math.max(
       0,
       servers.findIndex((server) => !isRelative(urlOf(server))),
@@ -43,7 +43,7 @@ export function serverOf(
   return resolved({ url: '/', place: document.placeOf('servers') }, document, options)
 }
 
-/** The servers of the document behind the one that is used. */
+/** The servers listed after the one that is used. */
 export function otherServers({ root, version }: ApiDocument): readonly string[] {
   if (version === '2.0') return []
   const urls = listOf(root['servers']).map(urlOf)
@@ -51,7 +51,7 @@ export function otherServers({ root, version }: ApiDocument): readonly string[] 
   return urls.filter((url) => url !== used && !isRelative(url))
 }
 
-/** The path in front of all others, where the first server is the old gateway itself. */
+/** The base path, if the first server is the old gateway itself. */
 export function pathOfServer({ root, version }: ApiDocument): string {
   const url = version === '2.0' ? textOf(root['basePath']) : urlOf(listOf(root['servers'])[0])
   const { pathname } = URL.parse(url, 'http://unknown/') ?? { pathname: '' }
@@ -64,7 +64,7 @@ function givenByHost({ root, placeOf }: ApiDocument, operation: Members): Given 
   const path = basePath === '' || basePath.startsWith('/') ? basePath : `/${basePath}`
   const host = textOf(root['host'])
   if (host === '') return { url: path === '' ? '/' : path, place: placeOf('host') }
-  // Some write a whole URL here.
+  // Some documents have a full URL here.
   if (host.includes('://')) return { url: host + path, place: placeOf('host') }
   const [scheme] = [...listOf(operation['schemes']), ...listOf(root['schemes'])]
   const start = scheme === undefined ? '' : `${textOf(scheme)}:`
@@ -77,7 +77,7 @@ function resolved(
   { target }: ImportInput['options'],
 ): Server {
   if (!isRelative(url)) {
-    // Without a scheme, the one of the document counts. A file has none.
+    // Without a scheme, use the one that the document was fetched with. A file has none.
     const scheme = /^https?:/.exec(name)?.[0] ?? 'http:'
     const address = addressOf(url.startsWith('//') ? scheme + url : url)
     if (address !== null) return { path: address.path, address, fault: null }
@@ -98,7 +98,7 @@ function resolved(
 export function urlOf(server: unknown): string {
   const variables = memberOf(server, 'variables')
   const url = textOf(memberOf(server, 'url'))
-  // Some write `localhost:8080/v1`.
+  // Some documents have `localhost:8080/v1`.
   const whole = /^[\w.-]+:\d+(\/|$)/.test(url) ? `//${url}` : url
   const filled = whole.replaceAll(/\{([^{}]+)\}/g, (variable, name: string) => {
     const usual = memberOf(memberOf(variables, name), 'default')

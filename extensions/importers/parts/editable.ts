@@ -1,6 +1,6 @@
 import { pluginsSchema } from '../../../shared/plugins/schema.ts'
 
-/** Whether definitions may change a header. Some only the gateway sets. */
+/** Whether definitions may change a header. Some headers are set only by the gateway. */
 export function isEditable(name: string): boolean {
   return pluginsSchema.shape.headers.safeParse({ request: { remove: [name] } }).success
 }

@@ -52,13 +52,13 @@ export function parseExpression(source: string, ignoresCase: boolean): Expressio
   }
 }
 
-/** Which paths with a beginning an expression takes. */
+/** Which paths with a given prefix an expression matches. */
 export type Below =
   | { readonly takes: 'none' | 'all' }
-  /** `source` takes just those paths. */
+  /** `source` matches exactly those paths. */
   | { readonly takes: 'some'; readonly source: string }
 
-/** Returns what an expression takes of the paths that begin with `text`. */
+/** Returns which of the paths that start with `text` an expression matches. */
 export function below(expression: Expression, text: string): Below {
   let pattern = sequenceOf([ANYTHING, expression.pattern, ANYTHING])
   for (const [at, character] of Array.from(text).entries())
@@ -212,7 +212,7 @@ const CLASSES: Readonly<Record<string, string>> = {
   punct: '!-/:-@[-`{-~',
 }
 
-/** The only texts that an expression for whole texts takes: `^(films|music)\.a\.example$`. Null: there are others. */
+/** Lists all strings that an anchored expression matches: `^(films|music)\.a\.example$`. Null: they cannot be listed. */
 export function expressionWords(source: string): readonly string[] | null {
   const whole = /^\^([^]*)\$$/.exec(source)?.[1]
   if (whole === undefined) return null
@@ -220,7 +220,7 @@ export function expressionWords(source: string): readonly string[] | null {
   return isExact ? wordsOf(pattern) : null
 }
 
-/** Returns the expression as one of JavaScript, for texts that are known already. Null: it has no exact equivalent. */
+/** Converts the expression to a JavaScript RegExp, for strings known at import time. Null: it has no exact equivalent. */
 export function asRegExp({ ignoresCase, isExact, source }: Expression): RegExp | null {
   const text = source
     .replace(/^\(\?i\)/, '')

@@ -3,7 +3,7 @@ import { sameJson } from '../../../shared/routing/same-json.ts'
 import type { ImportedDefinition } from '../source.ts'
 
 /**
- * Moves plugins and errors that all Apis have alike into `Defaults`. Without any, the definitions stay as they are. Internal Apis
+ * Moves plugins and errors that all APIs have in common into `Defaults`. Without any, the definitions stay as they are. Internal APIs
  * get nothing from `Defaults`, so they keep theirs.
  */
 export function liftDefaults(
@@ -50,7 +50,7 @@ function isPublicApi({ kind, spec }: ImportedDefinition): boolean {
   return kind === 'Api' && (spec as ApiSpec).internal !== true
 }
 
-/** In `Defaults`, a reply would take the requests of all other Apis, and their targets would get a Secret. */
+/** In `Defaults`, a reply would capture the requests of all other APIs, and a Secret would be sent to their targets. */
 function mayBeDefault([name, options]: readonly [string, unknown]): boolean {
   return name !== 'reply' && !JSON.stringify(options).includes('{{secret.')
 }

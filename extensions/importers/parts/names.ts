@@ -1,6 +1,6 @@
 import { NAME_CHARS_MAX } from '../../../shared/limits.ts'
 
-/** Gives definitions of one kind names that are allowed here and unlike each other. */
+/** Assigns valid, unique names to the definitions of one kind. */
 export class Names {
   readonly #taken = new Set<string>()
   /** The next number for each name. Thousands of keys may want the same one. */
@@ -23,7 +23,7 @@ export class Names {
   }
 }
 
-/** Returns the closest allowed name, or an empty text. */
+/** Returns the closest allowed name, or an empty string. */
 export function allowedName(text: string): string {
   return text
     .toLowerCase()

@@ -6,7 +6,7 @@ import { runToEnd } from '../../../shared/steps.ts'
 
 type Spot = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 
-/** Drops the routes of an Api whose requests another of its routes takes. Other gateways allow such rules, and nodes refuse them. */
+/** Drops routes that another route of the same API shadows. Other gateways allow such rules, but nodes reject them. */
 export function reachableRoutes<Route extends Spot>(routes: readonly Route[]): Route[] {
   const spots = routes.map(({ path, match, methods, headers, query, priority }) => ({
     path,

@@ -1,6 +1,6 @@
 /**
- * Plugins of a path whose protection did not carry over. It responds with 503 until somebody decides, so no broader route takes
- * its requests.
+ * The plugins for a path whose protection could not be converted. It responds with 503 until an operator reviews it, so that no
+ * broader route receives its requests.
  */
 export function refusal(lost: string): { readonly reply: object } {
   return {

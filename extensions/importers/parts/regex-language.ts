@@ -13,7 +13,7 @@ export type Pattern =
 
 export const NEVER: Pattern = { type: 'never' }
 export const END: Pattern = { type: 'end' }
-/** Matches the empty text. */
+/** Matches the empty string. */
 export const EMPTY: Pattern = { type: 'sequence', parts: [] }
 /** `.` */
 export const ANY: Pattern = { type: 'set', source: '.', has: () => true }
@@ -74,7 +74,7 @@ export function derivative(pattern: Pattern, character: string, isStart: boolean
   }
 }
 
-/** Whether a pattern matches the empty text while more text follows. */
+/** Whether a pattern matches the empty string while more text follows. */
 export function isNullable(pattern: Pattern, isStart: boolean): boolean {
   switch (pattern.type) {
     case 'sequence':

@@ -1,6 +1,6 @@
 import type { Loss } from '../source.ts'
 
-/** A location in the original, or something that has one. */
+/** A location in the source config, or something that has one. */
 type Located = string | { readonly place: string }
 
 /** Collects what an import reports. Repeated remarks are reported once. */
@@ -8,7 +8,7 @@ export class Remarks {
   readonly #losses = new Map<string, Loss>()
   readonly #notes = new Set<string>()
 
-  /** Reports a setting that has no counterpart. */
+  /** Reports a setting that has no equivalent. */
   lost(at: Located, text: string): void {
     this.add('lost', at, text)
   }

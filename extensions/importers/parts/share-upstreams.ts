@@ -4,8 +4,8 @@ import type { ImportedDefinition } from '../source.ts'
 import { Names } from './names.ts'
 
 /**
- * Makes definitions of upstreams that several places in Apis have, so that each is written once. `nameOf` returns the name that an
- * upstream has in the original: those become definitions in any case. Null: it has none, and gets the name of its first target.
+ * Extracts upstreams that are used in several places into definitions. `nameOf` returns an upstream's name in the source config, and
+ * named ones always become definitions. Null: it has none, and is named after its first target.
  */
 export function shareUpstreams(
   definitions: readonly ImportedDefinition[],
@@ -48,7 +48,7 @@ export function shareUpstreams(
 
 type Upstream = NonNullable<ApiSpec['upstream']>
 
-/** Replaces each upstream that is written in an Api or its routes. */
+/** Replaces each upstream that is written in an API or its routes. */
 function mapUpstreams(spec: ApiSpec, change: (upstream: UpstreamSpec) => Upstream): ApiSpec {
   const changed = (upstream: Upstream): Upstream =>
     typeof upstream === 'string' || upstream.api !== undefined ? upstream : change(upstream)

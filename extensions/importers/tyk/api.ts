@@ -11,10 +11,10 @@ import { withPlugins } from './routes/route-settings.ts'
 import { REFUSE } from './common-plugins.ts'
 import { routesOf, type PlacedRoute } from './routes/routes.ts'
 
-/** An Api of Raftway, made of one version of an API. */
+/** A Raftway API, converted from one version of a Tyk API. */
 export type MadeApi = {
   readonly definition: ImportedDefinition
-  /** What policies call the API and its version. The version is empty if there are none. */
+  /** How policies refer to the API and its version. The version is empty if there are none. */
   readonly id: string
   readonly version: string
   readonly routes: readonly PlacedRoute[]
@@ -29,10 +29,10 @@ export type Unit = {
   readonly name: string
   /** Paths that policies name. */
   readonly ruled: readonly EndpointPath[]
-  /** Listen paths of other APIs that lie within this one. Tyk gives them all their requests. */
+  /** Listen paths of other APIs nested in this one. Tyk routes all their requests to those APIs. */
   readonly inner: readonly string[]
   readonly isStrict: boolean
-  /** Since 1970. */
+  /** Milliseconds since 1970. */
   readonly nowMs: number
   readonly errors: ApiSpec['errors']
 }
@@ -83,7 +83,7 @@ export function closedApi(api: TykApi, name: string, isStrict: boolean): Importe
   return { kind: 'Api', name, spec }
 }
 
-/** Refuses requests for versions that do not exist, so that no other version takes them. */
+/** Refuses requests for versions that do not exist, so that no other version receives them. */
 export function unknownVersions(
   api: TykApi,
   { location, key, defaultVersion }: VersionChoice,
@@ -119,7 +119,7 @@ function wholeRoute(api: TykApi, isStrict: boolean): RouteSpec {
   return first?.route ?? { path: api.listenPath }
 }
 
-/** If the path stays as it is, Tyk takes every path that begins with the text. */
+/** If the path is not stripped, Tyk matches it as a string prefix. */
 function listenOf(api: TykApi, isStrict: boolean): ReturnType<typeof listenRegion> {
   const isText = !api.stripsListenPath && !api.listenPath.endsWith('/') && !isStrict
   return listenRegion(api.listenPath, isText)
@@ -149,9 +149,9 @@ function servedRoutes({ api, version, choice, ruled, isStrict }: Unit): readonly
   })
 }
 
-/** Returns the host names of an API. Empty: every host, also if Raftway cannot say which. */
+/** Returns the host names of an API. Empty: every host, which is also the fallback if Raftway cannot express them. */
 export function hostsOf({ host }: Pick<TykApi, 'host'>): Pick<ApiSpec, 'hosts'> {
-  // A parameter for a whole label is any name there.
+  // A parameter that spans a whole label matches any name.
   const name = host
     .toLowerCase()
     .replace(/:\d+$/, '')
@@ -168,13 +168,13 @@ function versionOf({ name }: TykVersion, choice: VersionChoice | null): Pick<Api
   return { version: { ...place, value: name, ...(isDefault ? { default: true } : {}) } }
 }
 
-/** A version that has ended refuses every request. */
+/** An expired version rejects every request. */
 function endingOf({ endsAt }: TykVersion, nowMs: number): Plugins {
   if (endsAt === null) return {}
   return Date.parse(endsAt) <= nowMs ? REFUSE : { deprecation: { sunset: endsAt, refuse: true } }
 }
 
-/** Limits of a route replace those of its Api. So it names those too, and counts them together. */
+/** A route's limits replace those of its API. So the route repeats them, with a shared bucket. */
 function withCommonLimits(route: RouteSpec, common: Plugins, name: string): RouteSpec {
   const [own, ofApi] = [route.plugins?.['rate-limit'], common['rate-limit']]
   if (own === undefined || own === false || ofApi === undefined || ofApi === false) return route
@@ -183,7 +183,10 @@ function withCommonLimits(route: RouteSpec, common: Plugins, name: string): Rout
   return { ...route, plugins: { ...route.plugins, 'rate-limit': { ...own, limits } } }
 }
 
-/** An Api has one text for 403, and with a login that is about the key. So with Tyk's errors, a blocked path responds by itself. */
+/**
+ * An API has one message for 403, which is about the key if it has authentication. So with Tyk's errors, a blocked path needs its own
+ * reply.
+ */
 function withOwnText(route: RouteSpec, { api: { login }, errors }: Unit): RouteSpec {
   if (errors === undefined || login.type === 'none' || route.plugins !== REFUSE) return route
   return { ...route, plugins: { ...withoutLogin(login), reply: FORBIDDEN_REPLY } }
@@ -196,14 +199,14 @@ function withoutLogin(login: Login): Plugins {
   )
 }
 
-/** Tyk checks the size for the API and that for the endpoint. So the smaller one counts. */
+/** Tyk checks both the API's and the endpoint's size limit, so the smaller one applies. */
 function withCommonSize(route: RouteSpec, common: Plugins): RouteSpec {
   const [own, ofApi] = [route.plugins?.['size-limit'], common['size-limit']]
   if (!own || !ofApi || own.bytes <= ofApi.bytes) return route
   return { ...route, plugins: { ...route.plugins, 'size-limit': ofApi } }
 }
 
-/** Whether all paths of a route lie in a listen path. */
+/** Whether all paths of a route are in a listen path. */
 function liesIn({ path, match }: RouteSpec, listenPath: string): boolean {
   const compiled = match === 'regex' ? compileRegex(path) : null
   const literal = compiled?.ok === true ? compiled.regex.literal : path
@@ -223,7 +226,7 @@ function withVersionHeader(plugins: Plugins, choice: VersionChoice | null): Plug
   return { ...plugins, headers: { ...headers, request: { ...headers?.request, remove } } }
 }
 
-/** Returns the route with its members as people write them: what it takes, then what it does. */
+/** Orders a route's members conventionally: what it matches, then what it does. */
 function inOrder(route: RouteSpec): RouteSpec {
   const { path, match, methods, headers, query, priority, rewrite, ...others } = route
   const first = { path, match, methods, headers, query, priority, rewrite }

@@ -16,7 +16,7 @@ import { Remarks } from '../parts/remarks.ts'
 
 /** The Apis of an import. */
 export type ReadApis = {
-  /** As Tyk has them. */
+  /** In Tyk's form. */
   readonly read: readonly TykApi[]
   /** Those that serve requests. */
   readonly made: readonly MadeApi[]
@@ -64,7 +64,7 @@ export function apisOf(files: TykFiles, context: Context): ReadApis {
     definitions.push({ ...one.definition, [PLACE]: definition.place })
   }
   for (const { field, api } of all) {
-    // Tyk serves an inactive API, so the API around it never got these requests.
+    // Tyk serves inactive APIs, so the enclosing API never received these requests.
     const isHiding =
       stateOf(field).at('active').value === false &&
       !stateOf(field).at('internal').isOn &&
@@ -96,7 +96,7 @@ function internalApi(given: TykApi, name: string, shared: Shared): MadeApi {
   const endpoints = version.endpoints.flatMap((each): Endpoint[] => {
     const { effect } = each
     if (effect.type === 'block' && effect.cause === 'internal') return []
-    // An Api cannot lead to itself.
+    // An API cannot call itself.
     const isCircle =
       effect.type === 'rewrite' &&
       effect.rewrites.some(({ upstream }) => typeof upstream === 'object' && upstream.api === name)
@@ -114,7 +114,7 @@ const BY_ID = 'Tyk also serves each API below /API_ID/. Here it has only its lis
 
 type Read = { readonly field: Field; readonly api: TykApi }
 
-/** Leaves out and reports the APIs that take no requests here. */
+/** Omits and reports the APIs that would receive no requests. */
 function servedOf(all: readonly Read[], context: Context): readonly Read[] {
   const versionIds = new Set(
     all.flatMap(({ field }) => oasVersions(field)?.versions.map(([, id]) => id) ?? []),
@@ -134,7 +134,7 @@ function servedOf(all: readonly Read[], context: Context): readonly Read[] {
   })
 }
 
-/** Whether an API takes a part of the listen path of another one. An API with a domain comes before all without. */
+/** Whether an API serves part of the listen path of another one. An API with a domain comes before all without. */
 function isWithin(inner: TykApi, outer: TykApi): boolean {
   const { length } = outer.listenPath.replace(/\/?$/, '/')
   const isLonger = inner.listenPath.length > length && inner.listenPath.startsWith(outer.listenPath)
@@ -172,7 +172,7 @@ function readApi(field: Field, context: Context): TykApi {
     ...missing.map(([name]) => `the variable ${name}`),
     ...unreadable.map(({ path }) => `the path ${path.source}`),
   ]
-  // A listen path with a missing variable may be any that begins like it.
+  // A listen path with an unset variable may be any path with the same prefix.
   const [listenPath = '/'] = api.listenPath.replace(/^\/?/, '/').split('${')
   return { ...api, listenPath, refusals }
 }
@@ -234,7 +234,7 @@ function otherDrafts(
       context.remarks.lost(place, `version ${name} is left out: no file has the definition ${id}`)
       return []
     }
-    // What the definition loses is reported where it stands for itself.
+    // Losses are reported where the definition is imported on its own.
     const api = oasApi(field, { ...context, remarks: new Remarks() }, base)
     const [version] = api.versions
     if (version === undefined || api.refusals.length > 0) return []

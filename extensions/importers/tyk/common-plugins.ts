@@ -8,12 +8,12 @@ import type { Remarks } from '../parts/remarks.ts'
 
 type Cors = Exclude<Plugins['cors'], false | undefined>
 
-/** The most that limits and quotas can count. People write larger numbers for "no limit". */
+/** The maximum for limits and quotas. Users write larger numbers to mean "no limit". */
 export const COUNT_MAX = 1_000_000_000
 const WINDOW_MS_MAX = 31 * 86_400_000
 const YEAR_SECONDS = 365 * 86_400
 
-/** What browsers may send without asking, which Tyk allows if a definition says nothing. */
+/** Methods that need no preflight, which Tyk allows by default. */
 const SIMPLE_METHODS = ['GET', 'POST', 'HEAD']
 const SIMPLE_HEADERS = ['Origin', 'Accept', 'Content-Type', 'X-Requested-With']
 
@@ -34,7 +34,7 @@ export function corsOf(member: (name: string) => Field, remarks: Remarks): Plugi
       ? {}
       : { headers: headers.length === 0 ? SIMPLE_HEADERS : [...headers] }),
     ...(exposed.length === 0 ? {} : { exposed: [...exposed], exposedOnly: true }),
-    // Browsers accept no credentials for any origin.
+    // Browsers reject credentials with a wildcard origin.
     ...(member('allow_credentials').isOn && !isAny ? { credentials: true } : {}),
     ...(maxAgeSeconds > 0 ? { maxAgeSeconds: Math.min(maxAgeSeconds, 86_400) } : {}),
   }
@@ -52,7 +52,7 @@ function originsOf(text: string): Cors['origins'] {
   return [{ regex: text.toLowerCase().split('*').map(quoteRegex).join('.*') }]
 }
 
-/** Returns the plugins for lists of addresses. An empty list lets everybody pass. */
+/** Returns the plugins for lists of addresses. An empty list allows everyone. */
 export function addressLists(
   allowed: Field | null,
   blocked: Field | null,
@@ -71,7 +71,7 @@ export function addressLists(
 /** Refuses every request with 403, before the login. */
 export const REFUSE = { 'ip-deny': { networks: ['0.0.0.0/0', '::/0'] } } satisfies Plugins
 
-/** Closes an endpoint whose protection did not carry over. */
+/** Closes an endpoint whose protection could not be converted. */
 export const CLOSED = refusal('a setting of this endpoint') satisfies { reply: object }
 
 function networksOf(list: Field | null, remarks: Remarks): string[] {
@@ -88,7 +88,7 @@ export function isLimit(rate: number, perSeconds: number): boolean {
   return rate > 0 && perSeconds > 0
 }
 
-/** Returns a limit on the requests in some seconds. */
+/** Returns a limit on the requests per number of seconds. */
 export function limitOf(
   name: string,
   rate: number,
@@ -96,12 +96,12 @@ export function limitOf(
 ): RateLimitSpec & { limit: number; windowMs: number } {
   const windowMs = Math.min(Math.max(1, Math.round(perSeconds * 1_000)), WINDOW_MS_MAX)
   const limit = Math.min(Math.floor(rate), COUNT_MAX)
-  // A part of a request in a second is a whole one in more seconds.
+  // A fractional rate becomes one request in a longer window.
   if (limit >= 1) return { name, limit, windowMs }
   return { name, limit: 1, windowMs: Math.round(windowMs / rate) }
 }
 
-/** Returns the plugin for a cache that stores responses without any word about it. `codes`: the only statuses to store, if any. */
+/** Returns the cache plugin for responses without caching headers. `codes`: the only statuses to store, if any. */
 export function cacheFor(seconds: number, headers: readonly string[], codes: Field): Plugins {
   const statuses = codes.items
     .map(({ number }) => number)

@@ -10,7 +10,7 @@ export type Context = {
   readonly settings: TykSettings
   readonly policies: Policies
   readonly input: Pick<ImportInput, 'env' | 'document' | 'read' | 'options'>
-  /** Since 1970. */
+  /** Milliseconds since 1970. */
   readonly nowMs: number
   /** Metadata of keys that headers send to targets. They become labels of Consumers. */
   readonly labels: Set<string>

@@ -13,7 +13,7 @@ import { runToEnd } from '../../../shared/steps.ts'
 
 const REPLY_CHARS_MAX = 65_536
 
-/** A response that Tyk gives without asking the target. */
+/** A response that Tyk sends without calling the target. */
 export type GivenReply = {
   readonly status: number
   readonly body: string
@@ -61,7 +61,7 @@ export function transformEffect(
   if (template === null) {
     return lostEffect(field, `the template for bodies of the ${part} cannot be read`, context)
   }
-  // Tyk leaves the content type alone, so the template itself says what it writes.
+  // Tyk does not change the content type, so infer it from the template.
   const writesXml = /^\s*</.test(template) || (isXml && !/^\s*[{[]/.test(template))
   const parsed = parseBodyTemplate(template, writesXml ? 'xml' : 'json')
   if (!parsed.ok) {
@@ -79,12 +79,12 @@ export function transformEffect(
 
 type Validate = Exclude<Plugins['validate'], false | undefined>
 
-/** Returns the effect of a check of requests. One that Raftway cannot make refuses all requests to the endpoint. */
+/** Returns the effect of request validation. If Raftway cannot perform it, all requests to the endpoint are rejected. */
 export function validateEffect(validate: Validate, field: Field, { remarks }: Context): Effect {
   const [issue] = issuesOf(validate)
   if (issue === undefined) {
     const { openapi } = validate
-    // People read YAML better. Commands and gateways turn it back.
+    // YAML is easier to read. Commands and gateways convert it back.
     const readable = openapi === undefined ? validate : { openapi: stringify(JSON.parse(openapi)) }
     return { type: 'plugins', name: 'validate', plugins: { validate: readable } }
   }
@@ -109,7 +109,7 @@ export function limitEffect(rate: number, perSeconds: number): Effect | null {
   return { type: 'plugins', name: 'rate-limit', plugins: { 'rate-limit': { limits } } }
 }
 
-/** Returns the effect of the cache for one endpoint. `seconds` 0: as long as the API says. */
+/** Returns the effect of the cache for one endpoint. `seconds` 0: use the API's setting. */
 export function cacheEffect(
   seconds: number,
   api: {
@@ -127,7 +127,7 @@ export function cacheEffect(
   return { type: 'plugins', name: 'cache', plugins }
 }
 
-/** Reads a template. Its path is that on the machine of Tyk, so the end of it is looked for in the folder, too. Null: not found. */
+/** Reads a template. Its path refers to Tyk's machine, so suffixes of it are also tried in the imported folder. Null: not found. */
 export function templateFile(path: string, { input }: Context): string | null {
   const parts = path.split('/')
   const texts = parts.map((_, at) => input.read(parts.slice(at).join('/')))
@@ -145,7 +145,7 @@ export function breakerEffect(share: number, samples: number, openSeconds: numbe
   return { type: 'breaker', breaker }
 }
 
-/** Decodes base64. Null: it is none. */
+/** Decodes base64. Null: it is invalid. */
 export function fromBase64(text: string): string | null {
   const plain = text.replaceAll(/\s/g, '')
   if (plain === '' || !/^[A-Za-z0-9+/_-]+=*$/.test(plain)) return null

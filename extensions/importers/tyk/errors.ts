@@ -9,7 +9,7 @@ const TEMPLATES = {
 
 type Code = keyof NonNullable<ApiErrors['messages']>
 
-/** Status and text of an error, as clients of Tyk know them. */
+/** The status and message of an error, as Tyk's clients expect them. */
 type Known = readonly [code: Code, status: number, text: string]
 
 const ALWAYS: readonly Known[] = [
@@ -59,7 +59,7 @@ const OPENID: readonly Known[] = [
   ['OVER_RATE_LIMIT', 429, 'Rate limit exceeded'],
 ]
 
-/** Returns errors as Tyk sends them, for an Api whose Api and routes have these plugins. */
+/** Returns errors in Tyk's format, for an API that has these plugins on itself or its routes. */
 export function errorsFor(plugins: readonly Plugins[]): ApiErrors {
   const has = (name: keyof Plugins): boolean => plugins.some((each) => Boolean(each[name]))
   const isOpenId = plugins.some(({ jwt }) => (jwt === false ? null : jwt)?.scopes?.claim === 'aud')

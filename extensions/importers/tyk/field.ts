@@ -1,10 +1,10 @@
-/** A value of a JSON file of Tyk, with its place in the file. Values of another type than expected count as absent. */
+/** A value in a Tyk JSON file, with its location. Values of an unexpected type count as absent. */
 export class Field {
   readonly value: unknown
   readonly #file: string
   readonly #path: readonly (string | number)[]
 
-  /** `file`: what stands before `#` in places. Empty if the import has only one file. */
+  /** `file`: the part of a location before `#`. Empty if the import has only one file. */
   constructor(value: unknown, file: string, path: readonly (string | number)[] = []) {
     this.value = value
     this.#file = file
@@ -17,7 +17,7 @@ export class Field {
     return this.#file === '' ? path : path === '' ? this.#file : `${this.#file}#${path}`
   }
 
-  /** Returns a member or item, whether or not it exists. As in Go, names count in any letter case. */
+  /** Returns a member or item, whether or not it exists. As in Go, names are case-insensitive. */
   at(...names: readonly (string | number)[]): Field {
     let value = this.value
     const path = [...this.#path]
@@ -57,7 +57,7 @@ export class Field {
     return Object.keys(value).map((name) => [name, this.at(name)])
   }
 
-  /** Whether the value says nothing: absent, false, 0, an empty text, or only such values inside. */
+  /** Whether the value is empty: absent, false, 0, an empty string, or a container of only such values. */
   get isEmpty(): boolean {
     return saysNothing(this.value)
   }

@@ -4,7 +4,7 @@ import { Field } from './field.ts'
 import type { Session } from './callers/keys.ts'
 import type { Remarks } from '../parts/remarks.ts'
 
-/** What the files of an import hold. */
+/** The contents of the input files. */
 export type TykFiles = {
   /** Definitions, classic or in OpenAPI form. */
   readonly definitions: readonly Field[]
@@ -15,7 +15,7 @@ export type TykFiles = {
   readonly conf: Field | null
 }
 
-/** Sorts files by what is in them. */
+/** Classifies files by their content. */
 export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remarks): TykFiles {
   const names = new Set(files.map(({ name }) => name))
   const definitions: Field[] = []
@@ -24,9 +24,9 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
   let conf: Field | null = null
   let hasPolicies = false
   for (const { name, text } of files) {
-    // Tyk writes some definitions twice. The OpenAPI form says more.
+    // Tyk writes some definitions twice. The OpenAPI form is more complete.
     if (names.has(name.replace(/(?:\.json)?$/, '-oas.json'))) continue
-    // A template for bodies is no JSON, whatever its name.
+    // A body template is not JSON, regardless of its name.
     if (isFolder === true && text.includes('{{') && !TYK_WORDS.test(text)) continue
     const field = new Field(parsed(name, filledIn(text, env)), isFolder === true ? name : '')
     const kind = kindOf(name, field)
@@ -89,7 +89,7 @@ function filledIn(text: string, env: ImportInput['env']): string {
 /** Members that do nothing here, so their variables are not needed. */
 const UNFILLED = new Set(['config_data', 'slug', 'event_handlers', 'uptime_tests'])
 
-/** Finds variables that nobody has set. */
+/** Finds variables that are not set. */
 export function missingVariables(field: Field): readonly (readonly [name: string, at: Field])[] {
   const [, name] = /(?:\$\{|^env:\/\/)([A-Za-z_]\w*)/.exec(field.text) ?? []
   if (name !== undefined) return [[name, field]]

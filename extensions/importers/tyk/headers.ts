@@ -11,7 +11,7 @@ export type GivenHeaders = {
   readonly remove: readonly Field[]
 }
 
-/** Returns edits of headers, or null if nothing is edited. Reports what Raftway cannot say. */
+/** Returns edits of headers, or null if nothing is edited. Reports what Raftway cannot express. */
 export function headerEdits(given: GivenHeaders, context: Context): Edits | null {
   const set: Record<string, string> = {}
   for (const [name, value] of given.set) {
@@ -38,7 +38,7 @@ function reasonAgainst(name: string): string {
 const VARIABLE =
   /\$(tyk_context|tyk_meta|secret_env|secret_conf|secret_vault|secret_consul)\.([A-Za-z0-9_.-]+)/g
 
-/** Turns the variables of Tyk into ours: `$tyk_context.remote_addr`. Null: one of them has no counterpart. */
+/** Turns the variables of Tyk into ours: `$tyk_context.remote_addr`. Null: one of them has no equivalent. */
 export function valueTemplate(text: string, context: Context): string | null {
   let isWhole = !text.includes('{{')
   const value = text.replaceAll(VARIABLE, (_, kind: string, name: string) => {

@@ -31,7 +31,7 @@ export function importTyk(input: ImportInput): ImportOutput {
     settings,
     policies: new Policies(files.policies, new Set(files.sessions.flatMap(policiesOf))),
     input,
-    // Only versions that have ended are written in another way.
+    // The time affects only how expired versions are written.
     nowMs: Date.now(),
     labels: new Set(),
     secrets: new Map(),

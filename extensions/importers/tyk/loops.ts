@@ -31,8 +31,8 @@ export class Loops {
   }
 
   /**
-   * Returns the internal Api for an address, and the path in it. `self` is the definition that contains the address. Null: no file
-   * has the API, it has versions, or its target would get another path than from Tyk.
+   * Returns the internal Api for an address, and the path in it. `self` is the definition that contains the address. Null: no file has
+   * the API, it has versions, or its target would get a different path than in Tyk.
    */
   resolve(address: string, self: Field): { readonly api: string; readonly path: string } | null {
     const [, host = '', path = ''] = /^tyk:\/\/([^/?]+)(.*)$/.exec(address) ?? []

@@ -3,13 +3,13 @@ import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstrea
 import type { EndpointPath, PathReading } from './routes/endpoint-path.ts'
 import type { Field } from './field.ts'
 
-// Classic definitions and those in OpenAPI form say the same in other words. Both become these types.
+// Classic and OpenAPI definitions express the same settings differently. Both are converted to these types.
 
 export type Plugins = NonNullable<RouteSpec['plugins']>
 
 /** An API of Tyk. */
 export type TykApi = {
-  /** What policies and keys call it. */
+  /** The id that policies and keys use. */
   readonly id: string
   readonly name: string
   readonly listenPath: string
@@ -18,20 +18,20 @@ export type TykApi = {
   readonly host: string
   readonly target: Target
   readonly login: Login
-  /** Plugins that hold for the whole API, beside its login. */
+  /** Plugins that apply to the whole API, other than its authentication. */
   readonly plugins: Plugins
   readonly reading: PathReading
   /** Never empty. */
   readonly versions: readonly TykVersion[]
   /** Null: there are no versions to choose from. */
   readonly choice: VersionChoice | null
-  /** What may have refused requests and does not carry over. The API responds with 503. */
+  /** Unsupported settings that may have restricted access. The API responds with 503. */
   readonly refusals: readonly string[]
 }
 
 export type Target = {
   readonly upstream: UpstreamSpec
-  /** Stands before the paths of requests. Without a final slash. */
+  /** Prefixed to request paths. No trailing slash. */
   readonly path: string
 }
 
@@ -50,7 +50,7 @@ export type TokenPolicies = {
 export type TykVersion = {
   /** Empty if there are no versions. */
   readonly name: string
-  /** When it ends, in UTC. Null: never. */
+  /** When it expires, in UTC. Null: never. */
   readonly endsAt: string | null
   /** Null: that of the API. */
   readonly target: Target | null
@@ -58,15 +58,15 @@ export type TykVersion = {
   readonly endpoints: readonly Endpoint[]
 }
 
-/** How requests name a version. */
+/** How requests specify a version. */
 export type VersionChoice = {
   readonly location: 'header' | 'query' | 'path'
   readonly key: string
-  /** Empty: requests must name one. */
+  /** Empty: requests must specify one. */
   readonly defaultVersion: string
   /** Requests for unknown versions get the default. */
   readonly fallsBack: boolean
-  /** Whether the target learns the version. */
+  /** Whether the version is removed before the request is forwarded. */
   readonly isStripped: boolean
 }
 
@@ -81,7 +81,7 @@ export type Endpoint = {
 
 export type Effect =
   | { readonly type: 'open' | 'allow' }
-  /** An open endpoint overrides a block, unless that has a `cause`. `lost`: a setting that did not carry over. */
+  /** An open endpoint overrides a block, unless that has a `cause`. `lost`: a setting that could not be converted. */
   | { readonly type: 'block'; readonly cause?: 'internal' | 'lost' }
   /** `isOpen`: Tyk responds before the login. */
   | { readonly type: 'reply'; readonly isOpen: boolean; readonly reply: ReplyOptions }

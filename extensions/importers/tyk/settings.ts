@@ -1,13 +1,13 @@
 import type { PathReading } from './routes/endpoint-path.ts'
 import type { Field } from './field.ts'
 
-/** What `tyk.conf` says about the meaning of definitions. */
+/** The settings in `tyk.conf` that affect how definitions are interpreted. */
 export type TykSettings = {
-  /** Whether the domain of an API counts. */
+  /** Whether API domains are enforced. */
   readonly hasDomains: boolean
-  /** Names the hash in new keys. */
+  /** The hash algorithm named in new keys. */
   readonly keyHash: string
-  /** A listen path `/x` takes whole segments only. */
+  /** A listen path `/x` matches only whole segments. */
   readonly isStrict: boolean
   readonly reading: PathReading
   /** Tags may decide which gateways serve an API. Otherwise they are only labels. */

@@ -9,7 +9,7 @@ export type GivenTargets = {
   readonly isUnverified: boolean
 }
 
-/** Returns the target of an API. A text says why it has none. */
+/** Returns the target of an API. A string explains why it has none. */
 export function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Target | string {
   const weights = new Map<string, number>()
   const paths = new Set<string>()
@@ -18,7 +18,7 @@ export function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Targe
     if (url === null) return `${JSON.stringify(text)} is no address`
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       return `${url.protocol}// has no counterpart`
-    // `URL` drops the default port, as people write it.
+    // `URL` drops the default port, as a person would.
     const origin = url.origin
     weights.set(origin, (weights.get(origin) ?? 0) + weight)
     paths.add(url.pathname.replace(/\/+$/, ''))

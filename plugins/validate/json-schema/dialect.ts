@@ -1,6 +1,6 @@
 /** What differs between versions of JSON Schema. */
 export type Dialect = {
-  /** `$ref` hides all keywords beside it. */
+  /** `$ref` overrides all sibling keywords. */
   readonly isRefAlone: boolean
   /** `exclusiveMinimum` and `exclusiveMaximum` are true or false. */
   readonly hasExclusiveFlags: boolean

@@ -1,7 +1,7 @@
 import { parseAddress } from '../../../shared/addresses/ip-address.ts'
 import type { Run } from './run.ts'
 
-/** Longer texts have none of the formats. The expressions below take linear time. */
+/** Longer strings match no format. The expressions below take linear time. */
 const TEXT_CHARS_MAX = 64 * 1024
 
 type TextFormat = { readonly words: string; readonly test: (text: string) => boolean }
@@ -89,7 +89,7 @@ export function formatWords(name: string): string {
   return TEXTS[name]?.words ?? `a whole number of ${INTEGER_BITS.get(name)} bits`
 }
 
-/** Replaces letters beyond ASCII by one within, for rules that know only ASCII. */
+/** Replaces non-ASCII letters with an ASCII one, for rules that support only ASCII. */
 function inAscii(text: string): string {
   return text.replaceAll(/[^\0-\x7f]/g, 'a')
 }

@@ -39,8 +39,8 @@ export class PatternSet {
 }
 
 /**
- * Compiles a regular expression in the syntax of JavaScript (JSON Schema, Core 6.4) for RE2. Some that RE2 does not know
- * become several simpler conditions: see `simplified`.
+ * Compiles a regular expression in the syntax of JavaScript (JSON Schema, Core 6.4) for RE2. Some that RE2 does not support become
+ * several simpler conditions: see `simplified`.
  */
 export function compilePattern(source: string): CompiledPattern {
   const { charsMin, charsMax, conditions } = simplified(source)
@@ -118,7 +118,7 @@ function isOneCharacter({ type, source }: Term): boolean {
   return type === 'literal' || type === 'class' || type === 'any'
 }
 
-/** Compiles an expression again if its last match was cut off by force: the state of its automaton could be half written. */
+/** Recompiles an expression if its last match was forcibly terminated, because its automaton may be in an inconsistent state. */
 function renewing(first: Regex): (text: string) => boolean {
   let regex = first
   let isMatching = false

@@ -7,9 +7,9 @@ import { jsonSchema, KEYWORD_NAMES, reachableSchemas, type SchemaNode } from './
 
 /** Schemas that the requests of one OpenAPI document use. @limit Request validation */
 const SCHEMAS_MAX = 50_000
-/** Schemas that check one and the same value, one within the other, counted for each way that leads to them. */
+/** Nested schemas that validate the same value, counted once per path that leads to them. */
 const SCHEMA_FORMS_MAX = 10_000
-/** Schemas that check the same value one within the other. Each level needs the call stack. */
+/** Nesting depth of schemas that validate the same value. Each level uses the call stack. */
 const LEVELS_MAX = 200
 
 /** Finds the mistakes in a standalone JSON Schema, including misspelt keywords. Yields after each subschema. */
@@ -54,7 +54,7 @@ export function* schemaIssues(
     else if (weight > SCHEMA_FORMS_MAX) {
       const bound = `${SCHEMA_FORMS_MAX} (SCHEMA_FORMS_MAX)`
       issues.push({ path: schema.pathTo(), message: `checks a value in more than ${bound} ways` })
-      // Schemas around it would repeat the issue.
+      // Enclosing schemas would repeat the issue.
       weights.set(schema, 1)
     }
   }
@@ -70,10 +70,10 @@ function misspeltKeywords(node: SchemaNode): readonly Issue[] {
   })
 }
 
-/** A schema whose weight is being found. */
+/** Marks a schema whose weight is being computed. */
 const OPEN = -1
 
-/** Returns how many schemas check a value because of this one, at most. Null: without end. */
+/** Returns how many schemas check a value because of this one, at most. Null: unbounded. */
 function weightOf(
   schema: SchemaNode,
   weights: Map<SchemaNode, number>,
@@ -92,7 +92,7 @@ function weightOf(
     }
     weight += inner
   }
-  // One issue is enough for a circle.
+  // One issue is enough for a cycle.
   weights.set(schema, weight ?? 1)
   return weight
 }

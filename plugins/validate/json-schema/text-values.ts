@@ -2,14 +2,14 @@ import { isObject, memberOf } from '../../../shared/text/json.ts'
 import type { Run } from './run.ts'
 import type { SchemaNode } from './schema.ts'
 
-/** What a client wrote where everything is text: in a query, a header, a path or a form. */
+/** A client's input where all values are strings: in a query, a header, a path or a form. */
 export type Texts = string | readonly Texts[] | ReadonlyMap<string, Texts>
 
 const NUMBER = /^-?\d+(\.\d+)?([eE][+-]?\d+)?$/
 
 /**
- * Returns the value that a text stands for. `7` is a number if the schema wants one, and text otherwise. A text that fits
- * none of the wanted types stays text, so that the schema refuses it.
+ * Converts a string to the value that it represents. `7` is a number if the schema expects one, and a string otherwise. A string that
+ * matches none of the expected types is left unchanged, so that the schema rejects it.
  */
 export function valueOfTexts(schema: SchemaNode | null, texts: Texts, run: Run): unknown {
   run.spend(1)
@@ -53,7 +53,7 @@ export function typesOf(schema: SchemaNode): ReadonlySet<string> {
     const { type, enum: values, const: value } = isObject(given) ? given : {}
     for (const name of [type].flat()) if (typeof name === 'string') types.add(name)
     if (type !== undefined) continue
-    // Without a type, the permitted values say it.
+    // Without a type, infer it from the permitted values.
     for (const each of Array.isArray(values) ? values : value === undefined ? [] : [value])
       types.add(each === null ? 'null' : typeof each)
     if (memberOf(given, 'properties') !== undefined) types.add('object')
@@ -93,7 +93,7 @@ export function partOf(
   return null
 }
 
-/** Schemas that are asked for the type of a text. */
+/** Maximum number of schemas inspected to find the type of a string. */
 const ASKED_MAX = 100
 const SAME_VALUE = new WeakMap<SchemaNode, ReadonlySet<SchemaNode>>()
 

@@ -135,7 +135,7 @@ function addLogin(
   draft.logins.push({ plugin, place, anonymous: guest, isOpenToOptions })
 }
 
-/** `acl`: groups of consumers. `login.ts` makes roles of them. */
+/** `acl`: groups of consumers. `login.ts` converts them to roles. */
 export const readAcl: PluginReader = (config, draft, { callers, place, remarks }) => {
   draft.groups = {
     allow: [...config.texts('allow'), ...config.texts('whitelist')],
@@ -181,7 +181,7 @@ export const readSizeLimit: PluginReader = (config, draft) => {
   }
 }
 
-/** Words of the list that Kong has of its own: programs that fetch pages by themselves. */
+/** Names from Kong's built-in list of bots. */
 const BOTS = (
   'bot spider crawl scrape archiver indexer slurp facebookexternalhit axios okhttp Go-http-client ' +
   'Python-urllib Apache-HttpClient Google-HTTP-Java-Client WinHTTP JNLP nutch heritrix ia_archiver ' +

@@ -12,7 +12,7 @@ const PATHS: Readonly<Record<string, string>> = {
 
 /**
  * `ai-proxy`, for providers with OpenAI's format. Kong accepts calls on any path of the route, and `model` recognizes them by their
- * path. So the route leads to an internal Api with that plugin.
+ * path. So the route leads to an internal API with that plugin.
  */
 export const readAiProxy: PluginReader = (config, draft, { extras, place, remarks }) => {
   const [auth, model] = [config.group('auth'), config.group('model')]
@@ -57,7 +57,7 @@ export const readAiProxy: PluginReader = (config, draft, { extras, place, remark
   draft.internal = { api: extras.add('Api', `model-${name ?? ''}`, spec), path }
 }
 
-/** Returns an empty text for providers whose format Kong translates. */
+/** Returns an empty string for providers whose format Kong translates. */
 function addressOf(model: Fields, options: Fields, path: string): string {
   const provider = model.text('provider') ?? ''
   const own = options.text('upstream_url')

@@ -23,7 +23,7 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
   config.ignore('allow_origin_absent')
   if (!isAny && origins.length === 0) return
   draft.plugins.cors = {
-    // Kong names each origin by itself if pages may send credentials.
+    // Kong echoes each origin if credentials are allowed.
     origins: isAny ? [credentials ? { regex: '.*' } : '*'] : origins,
     ...(methods.length > 0 && !methods.includes('*') && { methods }),
     ...(headers.length > 0 && !headers.includes('*') && { headers: [...headers] }),
@@ -36,12 +36,12 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
   }
 }
 
-/** People write several names into one item, and Kong passes that on. */
+/** Users put several names into one item, and Kong passes it on unchanged. */
 function wordsIn(texts: readonly string[]): readonly string[] {
   return texts.flatMap((text) => text.split(/[\s,]+/)).filter((word) => word !== '')
 }
 
-/** An origin with other characters is an expression for the whole of it. Returns none if it cannot be read. */
+/** An origin with special characters is a regex for the whole origin. Returns none if it cannot be parsed. */
 function originsOf(
   text: string,
   lose: (why: string) => void,
@@ -50,7 +50,7 @@ function originsOf(
   // Kong compares scheme, host and port.
   const [, plain] = /^(\*|[a-z][a-z\d+.-]*:\/\/[a-z\d.:-]+)(?:\/[a-z\d./-]*)?$/i.exec(text) ?? []
   if (plain !== undefined) return [plain.replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2')]
-  // Without a scheme, a name is for every scheme.
+  // A name without a scheme matches every scheme.
   const regex = /^[a-z\d.:-]+$/i.test(text) ? `([a-z]+://)?${quoteRegex(text)}` : text
   if (compileRegex(regex).ok) return [{ regex: `(?i)${regex}` }]
   lose(`the origin ${text} is no expression; write it as https://*.example.com`)
@@ -161,7 +161,7 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
   }
 }
 
-/** Plugins whose work is that of the gateway's own options. */
+/** Plugins that correspond to gateway options. */
 export function optionOfGateway(text: string): PluginReader {
   return (config: Fields, _draft, { remarks }) => {
     config.ignore(...config.names)

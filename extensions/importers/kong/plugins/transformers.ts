@@ -55,7 +55,7 @@ export const readResponseTransformer: PluginReader = (config, draft, site) => {
   reportBodies(steps, 'json', draft, site)
 }
 
-/** Added fields are only lost. Removed, renamed and replaced ones were hidden from somebody, so the route closes. */
+/** Dropping an added field is harmless. Removed, renamed and replaced fields may have been hidden on purpose, so the route is closed. */
 function reportBodies(
   steps: Steps,
   field: string,
@@ -82,7 +82,7 @@ function reportBodies(
 const REMOVES_BLANK =
   /^local (\w+) = kong\.request\.get_header\("([\w-]+)"\) if \1 == nil or \1 == ""(?: or \1:find\("\^%s\*\$"\))? then kong\.service\.request\.clear_header\("\2"\) end$/
 
-/** `post-function`. Any other Lua may have refused requests. */
+/** `post-function`. Any other Lua may have restricted access. */
 export const readPostFunction: PluginReader = (config, draft, { place, remarks }) => {
   for (const source of config.texts('access')) {
     const plain = source
@@ -124,7 +124,7 @@ function stepsOf(config: Fields): Steps {
 type Editing = {
   readonly pathNames: ReadonlySet<string>
   readonly lose: (text: string) => void
-  /** Has a script compute a value from the Lua of `replace` and of `add`. Returns false if that is not possible either. */
+  /** Computes a value in a script, from the Lua of `replace` and `add`. Returns false if that is not possible either. */
   readonly compute: (
     target: Pick<Computed, 'field' | 'name'>,
     values: readonly (string | undefined)[],
@@ -156,7 +156,7 @@ function edit(steps: Steps, edits: Edits, given: Editing & Pick<Computed, 'field
     if (isKnown(from)) edits.remove.add(from)
     if (variable === null || !isKnown(from) || !isKnown(to)) lose(`the new name ${to} of ${from}`)
     else if (!isRemoved(from)) edits.set[to] = variable(from)
-    // Without the old one, a new one of the client stays.
+    // If the old name is absent, the client's value for the new name is kept.
     if (variable !== null && isKnown(to) && !isRemoved(to)) edits.default[to] = variable(to)
   }
   const [replaced, added] = [pairsIn(steps.replace, field), pairsIn(steps.add, field)]
@@ -189,7 +189,7 @@ function edit(steps: Steps, edits: Edits, given: Editing & Pick<Computed, 'field
   }
 }
 
-/** Returns false if there are more alternatives than edits can say. */
+/** Returns false if there are more alternatives than edits can express. */
 function put(
   edits: Edits,
   name: string,
@@ -200,7 +200,7 @@ function put(
     readonly own: string | null
   },
 ): boolean {
-  // What the client sent stays where it is, and is nothing where it is missing.
+  // The client's value is left in place, and stays absent if it was not sent.
   const replace = given.replace?.[0] === given.own ? undefined : given.replace
   const add = given.add?.filter((value) => value !== given.own)
   if (replace !== undefined && replace.join('\n') === add?.join('\n')) {

@@ -26,7 +26,7 @@ export type KongPlugin = Item & {
 /** Something that belongs to another entity: a key to a consumer, a target to an upstream. */
 export type Owned<T> = Item & { readonly owner: T }
 
-/** All entities of the files, wherever they stand. */
+/** All entities in the files, at any nesting level. */
 export type KongConfig = {
   /** Before format 3.0, a path with special characters is an expression. */
   readonly isBefore3: boolean
@@ -54,13 +54,13 @@ const CREDENTIALS = words(`
   hmacauth_credentials oauth2_credentials oauth2_tokens mtls_auth_credentials
 `)
 
-/** Lists of entities that the reader takes apart. */
+/** Entity lists that the reader parses. */
 const ENTITIES = words(`
   services routes consumers consumer_groups upstreams targets plugins
   certificates snis ca_certificates filter_chains
 `)
 
-/** Lists that refuse and route nothing by themselves. */
+/** Lists that affect neither routing nor access on their own. */
 const HARMLESS = ['vaults', 'workspaces', 'keys', 'key_sets', 'licenses', 'parameters', 'tags']
 const URL_PARTS = ['protocol', 'host', 'port', 'path']
 const DECK_MARKS = ['_info', '_plugin_configs', '_konnect', '_workspace']
@@ -160,14 +160,14 @@ class Reader {
     }
   }
 
-  /** Returns the entities of a list at the top. */
+  /** Returns the entities of a top-level list. */
   #all(list: string, kind?: string): readonly Item[] {
     return this.#documents.flatMap(({ place, value }) =>
       itemsIn({ place, value }, list).map((item) => this.#withDefaults(item, kind)),
     )
   }
 
-  /** Returns the entities of a list in their owners, and those at the top that name one. */
+  /** Returns the entities of a list that are nested in their owners, and top-level ones that reference an owner. */
   #owned(
     list: string,
     owners: readonly Item[],
@@ -188,13 +188,13 @@ class Reader {
     const usual = kind === undefined ? undefined : this.#defaults[kind]
     if (!isObject(usual)) return item
     const given = Object.entries(item.value).filter(([, value]) => value !== null)
-    // A URL says all parts of an address.
+    // A URL specifies all parts of an address.
     const hasUrl = isGiven(item.value['url'])
     const left = Object.entries(usual).filter(([name]) => !hasUrl || !URL_PARTS.includes(name))
     return { ...item, value: Object.fromEntries([...left, ...given]) }
   }
 
-  /** Entities refer to each other by name, by id, or as `{name: …}`. Null: the field is absent, or names nothing. */
+  /** Entities refer to each other by name, by id, or as `{name: …}`. Null: the field is absent, or the reference is dangling. */
   #refer(item: Item, field: string, owners: readonly Item[]): Item | null {
     const reference = item.value[field]
     if (reference === undefined || reference === null) return null
@@ -217,7 +217,7 @@ class Reader {
       const [service, route] = [own('service'), own('route') as KongRoute | null]
       const [consumer, group] = [own('consumer'), own('consumer_group')]
       const scope = { service, route, consumer, group }
-      // A reference that leads nowhere must not make the plugin one for all.
+      // A dangling reference must not turn the plugin into a global one.
       const found = { service, route, consumer, consumer_group: group }
       if (Object.entries(found).some(([field, each]) => !each && isGiven(item.value[field]))) return
       const { config, _config: shared } = item.value
@@ -231,7 +231,7 @@ class Reader {
       }
     }
     for (const item of this.#all('plugins')) take(item, {})
-    // A filter in WebAssembly may refuse requests, like a plugin of its own.
+    // A WebAssembly filter may reject requests, like a custom plugin.
     const takeChain = (item: Item, holder: Partial<Record<string, Item>>): void =>
       take({ ...item, value: { ...item.value, name: 'filter chain' } }, holder)
     for (const item of this.#all('filter_chains')) takeChain(item, {})
@@ -278,7 +278,7 @@ class Reader {
   }
 }
 
-/** Finds entities by what references may say. An id wins over a name, and a user name over a custom id. */
+/** Indexes entities by every key that a reference may use. An id wins over a name, and a user name over a custom id. */
 function indexOf(items: readonly Item[]): ReadonlyMap<unknown, Item> {
   return new Map(
     ['custom_id', 'username', 'name', 'id'].flatMap((field) =>

@@ -1,7 +1,7 @@
 import { ANY_PATH, type KongPath } from '../paths.ts'
 
 /**
- * Reads the `expression` of a route: `http.path == "/x"` or `http.path ^= "/x"`. Anything else has no counterpart. Then `paths` are
+ * Reads the `expression` of a route: `http.path == "/x"` or `http.path ^= "/x"`. Anything else has no equivalent. Then `paths` are
  * those that it may match, as far as it names any.
  */
 export function readExpression(text: string): {

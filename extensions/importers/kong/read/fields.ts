@@ -1,12 +1,12 @@
 import { isObject, type Members } from '../../../../shared/text/json.ts'
 import { missingIn } from './placeholders.ts'
 
-/** A part of the original with its place. */
+/** A part of the source config with its location. */
 export type Item = { readonly place: string; readonly value: Members }
 
 /**
- * Reads the fields of a part of the original, and remembers which ones. Null counts as absent, as in Kong. Fields that nobody has
- * read are unknown to the importer.
+ * Reads the fields of a part of the source config, and tracks which were read. Null counts as absent, as in Kong. Unread fields are
+ * unsupported.
  */
 export class Fields {
   readonly place: string
@@ -14,7 +14,7 @@ export class Fields {
   readonly #known = new Set<string>()
   readonly #missing: Set<string>
 
-  /** `missing`: where a group notes what it lacks, so that its parent knows. */
+  /** `missing`: shared with the parent, which collects the missing variables of its groups. */
   constructor({ place, value }: Item, missing = new Set<string>()) {
     this.#missing = missing
     this.place = place
@@ -26,7 +26,7 @@ export class Fields {
     return this.#textOf(this.#take(name))
   }
 
-  /** Returns a number, also if a placeholder gave it as a text. */
+  /** Returns a number, even if a placeholder gave it as a text. */
   number(name: string): number | undefined {
     const text = this.text(name)
     const number = Number(text)
@@ -59,7 +59,7 @@ export class Fields {
     return group.names.map((each) => [each, group.texts(each)])
   }
 
-  /** Declares fields that change nothing here. */
+  /** Marks fields as having no effect. */
   ignore(...names: readonly string[]): this {
     for (const name of names) this.#known.add(name)
     return this
@@ -72,7 +72,7 @@ export class Fields {
     )
   }
 
-  /** Names of fields with a value that nobody has read. Empty lists, `false` and names that begin with `_` change nothing. */
+  /** Names of fields with a value that were never read. Empty lists, `false` and names that begin with `_` change nothing. */
   get unknown(): readonly string[] {
     return this.names.filter((name) => {
       const value = this.#value[name]
@@ -82,7 +82,7 @@ export class Fields {
     })
   }
 
-  /** What the fields lack that were read: variables without a value. */
+  /** The unset variables in the fields that were read. */
   get missing(): readonly string[] {
     return [...this.#missing]
   }
@@ -106,7 +106,7 @@ export function textAt(value: Members, name: string): string {
   return typeof text === 'string' || typeof text === 'number' ? String(text) : ''
 }
 
-/** Takes a list of names apart that stands in one text. */
+/** Splits a string into a list of names. */
 export function words(text: string): readonly string[] {
   return text.trim().split(/\s+/)
 }

@@ -2,7 +2,7 @@
 
 import { missingIn } from './placeholders.ts'
 
-/** A value, or what stands in for it where it is empty. Never empty. */
+/** A value, followed by its fallbacks if it is empty. The list is never empty. */
 export type Alternatives = readonly [string, ...string[]]
 
 const EXPRESSION = /\$\(((?:[^()]|\([^()]*\))*)\)/g
@@ -10,7 +10,7 @@ const CAPTURE = /^uri_captures(?:\.([A-Za-z_]\w*)|\[\s*["']?(\w+)["']?\s*\])$/
 
 /**
  * Translates a value with expressions into templates. `pathNames` are the parameters of the route's path. Null: it has Lua that no
- * template can say.
+ * template can express.
  */
 export function templatesOf(text: string, pathNames: ReadonlySet<string>): Alternatives | null {
   if (text.includes('{{') || missingIn(text).length > 0) return null
@@ -51,7 +51,7 @@ function captureOf(operand: string): string | null {
 }
 
 /**
- * Translates a path with `$(uri_captures.NAME)` by `write`, which returns what stands for a capture. Null: it has something else,
+ * Translates a path with `$(uri_captures.NAME)` by `write`, which returns the replacement for a capture. Null: it has something else,
  * or a capture that does not exist.
  */
 export function pathWithCaptures(

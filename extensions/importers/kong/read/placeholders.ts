@@ -1,17 +1,17 @@
-// Kong files have placeholders of three kinds: `${{ env "NAME" }}` of decK, `$NAME` and `${NAME}` of start scripts, and
-// `{vault://…}` of Kong itself. A value that is not to be had becomes a mark, which `missingIn` finds. So the text of a
-// placeholder never becomes a key or an address.
+// Kong files have placeholders of three kinds: `${{ env "NAME" }}` of decK, `$NAME` and `${NAME}` of start scripts, and `{vault://…}`
+// of Kong itself. An unavailable value becomes a marker, which `missingIn` finds. So the text of a placeholder never becomes a key or
+// an address.
 
 type Env = Readonly<Record<string, string | undefined>>
 
-// Private characters of Unicode, which no configuration has.
+// Unicode private-use characters, which no configuration contains.
 const [OPEN, CLOSE] = ['\uE000', '\uE001']
 const DECK = /\$\{\{\s*(.*?)\s*\}\}/g
 const PLACEHOLDERS =
   /\uE000(?<deck>\d+)\uE001|\{vault:\/\/(?<vault>[^}]*)\}|\$\{(?<braced>[A-Za-z_]\w*)(?::?-(?<usual>[^}]*))?\}|\$(?<plain>[A-Z_][A-Z0-9_]*)\b|^\$(?<whole>[A-Za-z_]\w*)$/g
 const MARK = /\uE000([^\uE001]*)\uE001/g
 
-/** Takes the expressions of decK out of a file, so that it can be parsed. `fillPlaceholders` puts their values in. */
+/** Extracts decK expressions from a file, so that it can be parsed. `fillPlaceholders` inserts their values. */
 export function protectDeck(text: string): {
   readonly text: string
   readonly expressions: readonly string[]
@@ -41,12 +41,12 @@ export function fillPlaceholders(
   )
 }
 
-/** Returns what a text lacks, in words: `the variable NAME`. */
+/** Describes the missing values in a string: `the variable NAME`. */
 export function missingIn(text: string): readonly string[] {
   return Array.from(text.matchAll(MARK), ([, what = '']) => what)
 }
 
-/** Returns a text with words in place of the marks for missing values. */
+/** Replaces the markers for missing values with readable descriptions. */
 export function readable(text: string): string {
   return text.replaceAll(MARK, '($1)')
 }
@@ -68,14 +68,14 @@ function fillText(text: string, expressions: readonly string[], env: Env): strin
   })
 }
 
-/** `env "NAME"`, with functions such as `| toInt` behind it. YAML needs none of them here. */
+/** `env "NAME"`, optionally followed by functions such as `| toInt`. YAML needs none of them here. */
 function deckValue(expression: string, env: Env): string {
   const [, name] = /^env\s+["'`]?([A-Za-z_]\w*)/.exec(expression) ?? []
   if (name === undefined) return marked(`the value of "${expression}"`)
   return env[name] ?? marked(`the variable ${name}`)
 }
 
-/** Kong reads `{vault://env/my-key}` from the variable MY_KEY. Other vaults are out of reach. */
+/** Kong reads `{vault://env/my-key}` from the variable MY_KEY. Other vaults are not accessible. */
 function vaultValue(reference: string, env: Env): string {
   const [, name] = /^env\/([\w-]+)$/.exec(reference) ?? []
   const value = name === undefined ? undefined : env[name.toUpperCase().replaceAll('-', '_')]

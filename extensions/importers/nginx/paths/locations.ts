@@ -19,14 +19,14 @@ export type Location = {
   readonly directive: Directive | null
 }
 
-/** Reads the locations of a server, those within others too. The first one is the server itself. */
+/** Reads the locations of a server, including nested ones. The first one is the server itself. */
 export function locationsOf(server: Scope, remarks: Remarks): readonly Location[] {
   const root: Location = {
     kind: 'prefix',
     text: '',
     expression: null,
     isFinal: false,
-    // What the server itself decides has been decided before.
+    // The server's own directives have already been evaluated.
     scope: partOf(server, []),
     outer: null,
     directive: null,
@@ -99,7 +99,7 @@ function readLocation(directive: Directive, outer: Location): Location {
         : sign === '='
           ? 'exact'
           : 'prefix',
-    // Every path begins with a slash, so `/` is what all others are not.
+    // Every path starts with a slash, so `/` is the catch-all.
     text: text === '/' && sign !== '=' ? '' : text,
     expression: isExpression ? parseExpression(text, sign === '~*') : null,
     isFinal: sign === '^~',
@@ -123,7 +123,7 @@ export function expressionsFor(location: Location, all: readonly Location[]): re
   return found
 }
 
-/** Returns the prefix location with the longest text that a path begins with. Of equal ones, the nested one. */
+/** Returns the location with the longest prefix of a path. On a tie, the nested one wins. */
 export function longestPrefix(path: string, all: readonly Location[]): Location | undefined {
   return all
     .filter(({ kind, text }) => kind === 'prefix' && path.startsWith(text))
@@ -131,9 +131,7 @@ export function longestPrefix(path: string, all: readonly Location[]): Location 
     .at(-1)
 }
 
-/**
- * Returns the location of a path, or of all paths with a beginning. Null: that depends on the rest of the path. Undefined: none.
- */
+/** Returns the location of a path, or of all paths with a prefix. Null: that depends on the rest of the path. Undefined: none. */
 export function locate(
   path: string,
   isWhole: boolean,

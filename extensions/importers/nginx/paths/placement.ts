@@ -3,13 +3,13 @@ import { quoteRegex } from '../../../../shared/routing/compile/regex.ts'
 import { both, same, Untold, weightOf, type Conditions } from '../conditions.ts'
 import { asRegExp, below, literalPrefix, type Expression } from '../../parts/expression.ts'
 
-// nginx takes the first of several expressions. In Raftway the route with the longest literal text wins, then expressions before
-// prefixes, then the number of conditions, then `priority`. These functions say the order of nginx in these terms.
+// nginx uses the first matching expression. In Raftway the route with the longest literal prefix wins, then expressions before
+// prefixes, then the number of conditions, then `priority`. These functions express nginx's order in those terms.
 
-/** What a route asks beside its path. */
+/** The conditions of a route, other than its path. */
 type Asked = Omit<Conditions, 'path'>
 
-/** One line of a list of which the first that fits counts. */
+/** One item of a list in which the first match wins. */
 export type Item<T> = {
   /** Null: every path. */
   readonly path: Expression | null
@@ -18,7 +18,7 @@ export type Item<T> = {
   readonly place: string
 }
 
-/** Where a route stands: everything but what it does. */
+/** The matching fields of a route, without its behavior. */
 type Spot = Pick<RouteSpec, 'path' | 'match' | 'methods' | 'headers' | 'query' | 'priority'>
 
 export type Placed<T> = { readonly spot: Spot; readonly value: T }
@@ -33,15 +33,15 @@ type Entry<T> = {
 const GROUPS_MAX = 200
 
 /**
- * Places a list for the paths that begin with `text`. `isOurs` says whether paths with a longer beginning still belong here, and
- * not to another list.
+ * Places a list for the paths that begin with `text`. `isOurs` says whether paths with a longer prefix still belong here, and not to
+ * another list.
  */
 export function place<T>(
   text: string,
   items: readonly Item<T>[],
   isOurs: (longer: string) => boolean,
 ): readonly Placed<T>[] {
-  /** By the literal text with which the paths of a route begin. */
+  /** Keyed by the literal prefix of the route's paths. */
   const groups = new Map<string, Entry<T>[]>([[text, []]])
   const add = (index: number, at: string): void => {
     const item = items[index]
@@ -55,7 +55,7 @@ export function place<T>(
     if (!group.some((entry) => entry.index === index)) group.push({ index, source, item })
   }
   for (const index of items.keys()) add(index, text)
-  // A route with a longer text would win over earlier items. So these stand there, too. New groups are visited as well.
+  // A route with a longer literal would win over earlier items, so those are repeated there. New groups are visited as well.
   for (const [longer, group] of groups) {
     if (groups.size > GROUPS_MAX)
       throw new Untold(items[0]?.place ?? '', 'has too many expressions')
@@ -78,7 +78,7 @@ export function placeExact<T>(path: string, items: readonly Item<T>[]): readonly
   }))
 }
 
-/** Undefined: there are no such paths. Null: it takes all of them. */
+/** Undefined: there are no such paths. Null: it matches all of them. */
 function sourceBelow(path: Expression, text: string): string | null | undefined {
   const found = below(path, text)
   if (found.takes === 'some') return found.source
@@ -95,7 +95,7 @@ function placeGroup<T>(text: string, group: readonly Entry<T>[]): readonly Place
   const lastExpression = ordered.findLastIndex(({ source }) => source !== null)
   const expressions = ordered.slice(0, lastExpression + 1)
   const prefixes = ordered.slice(lastExpression + 1)
-  // What comes behind a prefix without conditions gets no request.
+  // Items after an unconditional prefix are unreachable.
   const end = prefixes.findIndex(({ item }) => weightOf(item.conditions) === 0)
   return [
     ...arranged(expressions).map(({ entry, conditions, priority }) => ({
@@ -128,7 +128,7 @@ type Arranged<T> = {
 
 const ARRANGED_MAX = 500
 
-/** Gives routes of one text the order of the list: by copies with more conditions, and by `priority`. */
+/** Preserves the list order among routes with the same literal, using copies with more conditions and `priority`. */
 function arranged<T>(entries: readonly Entry<T>[]): readonly Arranged<T>[] {
   let list = entries.map((entry) => ({ entry, conditions: entry.item.conditions }))
   for (let isOrdered = false; !isOrdered;) {
@@ -156,7 +156,7 @@ function arranged<T>(entries: readonly Entry<T>[]): readonly Arranged<T>[] {
   })
 }
 
-/** Whether only `priority` decides between two routes that some request fits. */
+/** Whether only `priority` decides between two routes that can match the same request. */
 function isRival(a: Conditions, b: Conditions): boolean {
   if (weightOf(a) !== weightOf(b)) return false
   try {
@@ -166,7 +166,7 @@ function isRival(a: Conditions, b: Conditions): boolean {
   }
 }
 
-/** A route for GET takes HEAD, too. */
+/** A GET route also matches HEAD. */
 function withHead(conditions: Conditions): Conditions {
   const { methods } = conditions
   return methods?.includes('GET') === true

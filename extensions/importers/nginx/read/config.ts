@@ -3,7 +3,7 @@ import type { ImportInput } from '../../source.ts'
 import { parseNginx, type Directive } from './parse.ts'
 import type { Remarks } from '../../parts/remarks.ts'
 
-/** Files that need not be there. Their directives, if they matter. */
+/** Files that may be missing, with their directives if those matter. */
 const KNOWN: ReadonlyMap<string, string> = new Map(
   Object.entries({
     'mime.types': '',
@@ -38,7 +38,7 @@ export function readConfig(input: ImportInput, remarks: Remarks): readonly Direc
     name,
     directives: reader.read({ name, text }, []),
   }))
-  // In a folder, files that others include are no files of their own.
+  // In a folder, files that others include are not read as top-level files.
   return read.filter(({ name }) => !included.has(name)).flatMap(({ directives }) => directives)
 }
 
@@ -72,7 +72,10 @@ class IncludeReader {
     )
   }
 
-  /** Replaces each `include` by what the files hold. A missing file becomes `missing_file`, whatever its name: it may refuse requests. */
+  /**
+   * Replaces each `include` with the contents of its files. A missing file becomes `missing_file`, regardless of its name, because it
+   * may restrict access.
+   */
   #resolve(directives: readonly Directive[], open: readonly string[]): readonly Directive[] {
     return directives.flatMap((directive): readonly Directive[] => {
       const { args, block, name, place } = directive
@@ -106,7 +109,7 @@ class IncludeReader {
     return [{ name: 'missing_file', args: [path], place, block: null }]
   }
 
-  /** A folder that exists and has no matching file is no loss: nginx includes nothing either. */
+  /** An existing folder without matching files loses nothing: nginx includes nothing either. */
   #hasFolder(pattern: string): boolean {
     const folder = posix.dirname(pattern)
     return folder === '.' || endsOf(folder).some((end) => this.#input.hasFolder?.(end) === true)
@@ -131,7 +134,7 @@ class IncludeReader {
     return []
   }
 
-  /** Returns the files that fit `pattern`, which is the end of the path `whole`. */
+  /** Returns the files that match `pattern`, which is the end of the path `whole`. */
   #fitting(pattern: string, whole: string): readonly string[] {
     const source = pattern
       .replaceAll(/[.+^${}()|\\]/g, '\\$&')
@@ -139,7 +142,7 @@ class IncludeReader {
       .replaceAll('?', '[^/]')
     const test = new RegExp(`^${source}$`)
     const named = this.#input.files.map(({ name }) => name).filter((name) => test.test(name))
-    // Without its folder, `conf.d/*.conf` fits any file. Then only the files that the user named count, and only once.
+    // Without its folder, `conf.d/*.conf` matches any file. Then only the files that the user passed are used, and only once.
     if (pattern !== whole && !pattern.includes('/')) {
       const isForServers = /\/(?:conf\.d|http\.d|sites-enabled)\/[^/]*$/.test(whole)
       return isForServers ? named.filter((name) => !this.#included.has(name)) : []

@@ -1,4 +1,5 @@
-// What a directive that no importer reads means for the path where it holds. Source: the modules of nginx 1.22, and the usual others.
+// Classifies directives that the importer does not convert, by their effect on the path where they apply. Source: the modules of nginx
+// 1.22, and common third-party modules.
 
 /** These are read elsewhere. */
 const READ = [
@@ -35,7 +36,7 @@ const HARMLESS = [
 const CHANGING =
   /^(?:sub_filter|addition_|add_(?:before|after)_body|add_trailer|mirror|ssi|image_filter|slice|pagespeed|proxy_store|limit_rate)/
 
-/** `known`: nothing is lost. `changing`: something is, but no protection. `unknown`: it may have refused requests. */
+/** `known`: nothing is lost. `changing`: something is, but no protection. `unknown`: it may have restricted access. */
 export function meaningOf(name: string): 'known' | 'changing' | 'unknown' {
   const isKnown = [...READ, ...HARMLESS].some((pattern) => pattern.test(name))
   if (isKnown) return 'known'

@@ -2,10 +2,10 @@ import type { Directive } from './parse.ts'
 import { expressionWords } from '../../parts/expression.ts'
 import { within, type Scope } from './scope.ts'
 
-/** Which hosts a name of nginx stands for. `prefix` is `photos.*`. */
+/** The hosts that an nginx server name matches. `prefix` is `photos.*`. */
 export type HostKey = {
   readonly type: 'exact' | 'below' | 'suffix' | 'prefix' | 'any' | 'expression'
-  /** As in `hosts` of an Api, but for prefixes. Empty for `any`. */
+  /** As in `hosts` of an API, except for prefixes. Empty for `any`. */
   readonly text: string
 }
 
@@ -72,7 +72,7 @@ export function reachOf(address: string): Reach {
   return isPrivate.test(address) ? 'private' : 'public'
 }
 
-/** `_` and its like are names that no request has. */
+/** `_` and similar names match no request. */
 function keysOf(name: string): readonly HostKey[] {
   const text = name.toLowerCase()
   if (name.startsWith('~')) {
@@ -87,7 +87,7 @@ function keysOf(name: string): readonly HostKey[] {
   return [{ type: text.startsWith('.') ? 'suffix' : 'exact', text }]
 }
 
-/** Finds the server that nginx takes for a host on a port: by the whole name, the longest pattern, or the default of the port. */
+/** Finds the server that nginx selects for a host on a port: the exact name, then the longest pattern, then the port's default. */
 export function serverFor(
   key: HostKey,
   port: number,
@@ -118,7 +118,7 @@ function rank({ type }: HostKey): number {
   return { exact: 4, suffix: 3, below: 3, prefix: 2, expression: 1, any: 0 }[type]
 }
 
-/** Whether a pattern takes every host of another key. */
+/** Whether a pattern matches every host of another key. */
 export function covers(pattern: HostKey, key: HostKey): boolean {
   if (key.type === 'any' || key.type === 'expression') return false
   const name = key.text.replace(/^\*/, '')

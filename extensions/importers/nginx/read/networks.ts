@@ -3,7 +3,7 @@ import type { Directive } from './parse.ts'
 
 type Network = { readonly address: bigint; readonly prefix: number; readonly bits: 32 | 128 }
 
-/** Whom `allow` and `deny` let pass. Both lists hold: nobody in `denied`, and only those in `allowed`, if there are any. */
+/** The clients that `allow` and `deny` admit. Both lists apply: none in `denied`, and only those in `allowed` unless it is empty. */
 export type Access =
   | { readonly type: 'nobody' }
   | {
@@ -12,7 +12,7 @@ export type Access =
       readonly denied: readonly string[]
     }
 
-/** Turns rules of which the first that fits counts into two lists. Null: one of them cannot be read. */
+/** Converts first-match rules to two lists. Null: a rule cannot be parsed. */
 export function accessOf(rules: readonly Directive[]): Access | null {
   const end = rules.findIndex(({ args }) => args[0] === 'all')
   const isOpen = rules[end]?.name !== 'deny'
@@ -42,7 +42,7 @@ function parseNetwork(text: string): Network | null {
   if (!Number.isInteger(prefix) || prefix < 0 || prefix > bits) return null
   const value = parsed.reduce((sum, byte) => (sum << 8n) | BigInt(byte), 0n)
   const rest = BigInt(bits - prefix)
-  // nginx ignores bits behind the prefix.
+  // nginx ignores the host bits.
   return { address: (value >> rest) << rest, prefix, bits }
 }
 
@@ -56,7 +56,7 @@ function overlap(a: Network, b: Network): boolean {
   return contains(a, b) || contains(b, a)
 }
 
-/** The networks without a hole: halves that do not have it stay whole. */
+/** Subtracts a network by splitting: halves that do not contain it are kept whole. */
 function without(networks: readonly Network[], hole: Network): readonly Network[] {
   return networks.flatMap((network): readonly Network[] => {
     if (contains(hole, network)) return []

@@ -69,7 +69,7 @@ export function parseNginx(text: string, file: string): readonly Directive[] {
   return last === null ? top : fault(last, 'ends within a directive: a ";" or "}" is missing')
 }
 
-/** A quoted word, a plain word, or a mark. In a plain word, `${` opens a variable and no block. */
+/** A quoted word, a plain word, or punctuation. In a plain word, `${` opens a variable, not a block. */
 const TOKEN =
   /(?<space>\s+|#[^\n]*)|"(?<double>(?:\\[^]|[^"\\])*)"|'(?<single>(?:\\[^]|[^'\\])*)'|(?<mark>[;{}])|(?<word>(?:\\[^]|\$\{|[^\s;{\\])+)/y
 
@@ -108,7 +108,7 @@ function* tokens(
   }
 }
 
-/** Returns the index behind the brace that closes a block of Lua. Braces in its texts and comments do not count. */
+/** Returns the index after the brace that closes a Lua block. Braces in strings and comments are ignored. */
 function endOfLua(text: string, start: number): number {
   const parts =
     /--\[(=*)\[[^]*?\]\1\]|--[^\n]*|\[(=*)\[[^]*?\]\2\]|"(?:\\[^]|[^"\\\n])*"|'(?:\\[^]|[^'\\\n])*'|[{}]/g

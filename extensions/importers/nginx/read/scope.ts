@@ -1,10 +1,10 @@
 import type { Directive } from './parse.ts'
 
-/** A block with those around it. Most settings come from the closest block that has them. */
+/** A block and its enclosing blocks. Most settings come from the innermost block that has them. */
 export type Scope = {
   readonly directives: readonly Directive[]
   readonly outer: Scope | null
-  /** `if` and `limit_except` also inherit what serves the request. */
+  /** `if` and `limit_except` also inherit the content handler. */
   readonly isPart: boolean
 }
 
@@ -30,7 +30,9 @@ export function setting(scope: Scope | null, name: string): string | undefined {
   return closest(scope, name).at(-1)?.args[0]
 }
 
-/** Returns the directive that serves requests, or one of the location that says so. Outer locations and servers do not count. */
+/**
+ * Returns the location's own content handler, or a directive of the location that specifies it. Outer locations and servers are ignored.
+ */
 export function ofLocation(
   scope: Scope,
   isWanted: (name: string) => boolean,

@@ -36,7 +36,7 @@ export function isForAmazon(root: Members, operations: readonly Operation[]): bo
     .some((name) => name.startsWith(PREFIX))
 }
 
-/** Reads a document of Amazon's API Gateway, which checks callers, and knows the targets. */
+/** Reads a document of Amazon's API Gateway, which authenticates callers and specifies the targets. */
 export function readAmazon(
   document: ApiDocument,
   operations: readonly Operation[],

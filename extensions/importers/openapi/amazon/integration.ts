@@ -12,7 +12,7 @@ type Integration = {
 
 const TIMEOUT_MS = 29_000
 
-/** Returns where an operation leads: a URL, with parameters of the path in it. Or why it leads nowhere. `own` is the operation's method. */
+/** Returns the target URL of an operation, with its path parameters, or the reason why there is none. `own` is the operation's method. */
 export function integrationOf(
   given: Members,
   path: RoutePath,
@@ -37,7 +37,7 @@ export function integrationOf(
       text: 'changes requests in a way that is not read',
     }
   }
-  // A variable of a route cannot stand in a URL while it is parsed.
+  // A route variable cannot appear in a URL while it is parsed.
   const names: string[] = []
   const parsed = uri.replaceAll(/\{([^{}$]+)\}/g, (variable, name: string) => {
     const as = parameters.get(name)

@@ -2,7 +2,7 @@ import type { Scheme } from '../checks.ts'
 import { schemeAt, type ApiDocument } from '../document.ts'
 import { listOf, membersOf, textOf } from '../servers.ts'
 
-/** Returns what a security scheme asked for at Amazon's API Gateway. */
+/** Returns what a security scheme required at Amazon's API Gateway. */
 export function amazonScheme(document: ApiDocument, name: string): Scheme {
   const { scheme, place } = schemeAt(document, name)
   const authorizer = membersOf(scheme['x-amazon-apigateway-authorizer'])

@@ -10,17 +10,17 @@ import { membersOf, textOf } from '../servers.ts'
 /** Where Google's gateway sends the requests of an operation. */
 export type Backend = {
   readonly address: Address
-  /** The address is whole: the path of the request is not added. */
+  /** The URL is complete: the request path is not appended. */
   readonly isConstant: boolean
   readonly deadlineMs: number
-  /** The gateway showed the target a token of its own. */
+  /** The gateway presented its own token to the target. */
   readonly hasOwnToken: boolean
 }
 
 const DEADLINE_SECONDS = 15
 /** The name of the parameters that stand for `*` and `**`. */
 const WILDCARD = '_any'
-/** What our gateways wait for the head of a response, unless they are told. */
+/** Our default timeout for a response head. */
 const FIRST_BYTE_MS = 30_000
 
 /** Returns the backend of an operation, or else of the document, or why there is none. */
@@ -39,7 +39,7 @@ export function backendOf(
     typeof given === 'string' ? placeOf(`x-google-api-management.backends.${given}`) : place
   const backend = membersOf(typeof given === 'string' ? named : given)
   const text = textOf(backend['address'])
-  // A backend without an address runs beside the gateway.
+  // A backend without an address runs next to the gateway.
   const address = addressOf(text || (target ?? ''))
   if (address === null) {
     const why =

@@ -6,7 +6,7 @@ const UNREGISTERED =
 
 const UNAVAILABLE = 'upstream connect error or disconnect/reset before headers'
 
-/** `errors` of an Api whose clients know those of Google's gateway. */
+/** `errors` for an API whose clients expect the errors of Google's gateway. */
 export function googleErrors(): object {
   return {
     templates: { json: '{"message":{{message}},"code":{{status}}}' },

@@ -43,7 +43,7 @@ export function isForGoogle(root: Members, operations: readonly Operation[]): bo
 
 type Asked = { readonly operation: Operation; readonly path: RoutePath }
 
-/** Reads a document of Google's gateway, which checks keys and tokens, and knows the targets. */
+/** Reads a document of Google's gateway, which checks keys and tokens, and specifies the targets. */
 export function readGoogle(
   document: ApiDocument,
   operations: readonly Operation[],
@@ -150,14 +150,14 @@ function unanswered(asked: readonly Asked[]): readonly Asked[] {
 function restOf(document: ApiDocument, options: ImportInput['options']): readonly Served[] {
   if (document.root['x-google-allow'] !== 'all') return []
   const backend = backendOf(document, options)
-  // The document has no target for them, so there is nothing to pass them on to.
+  // The document has no target for them, so there is nothing to forward them to.
   if ('place' in backend) return []
   const path = { path: '/', match: 'prefix', parameters: [], shape: '/*' } as const
   const rewrite = withFront(backend.address.path, path)
   return [{ path, method: null, upstream: upstreamOfBackend(backend), rewrite, plugins: {} }]
 }
 
-/** What the targets of Google's gateway read. */
+/** The headers that targets of Google's gateway expect. */
 function toldToTargets(hasTokens: boolean, backends: readonly Backend[]): Plugins {
   const isMoved = backends.some(({ hasOwnToken }) => hasOwnToken)
   if (!hasTokens) return {}

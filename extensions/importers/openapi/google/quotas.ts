@@ -5,7 +5,7 @@ import { listOf, membersOf, textOf } from '../servers.ts'
 
 type Limit = { readonly name: string; readonly metric: string; readonly perMinute: number }
 
-/** Limits by key, as `x-google-management` and `x-google-quota` have them. They hold for all gateways together. */
+/** Per-key limits from `x-google-management` and `x-google-quota`. They apply across all gateways. */
 export function quotasOf(
   { root }: ApiDocument,
   operations: readonly Operation[],
@@ -17,7 +17,7 @@ export function quotasOf(
     return membersOf(quota['metricCosts'] ?? quota)
   }
   const costs = new Set(operations.map((operation) => JSON.stringify(costsOf(operation))))
-  // Limits of single routes would each count for themselves.
+  // Without a bucket, each route would count separately.
   const bucket = costs.size > 1 ? { bucket: allowedName(api) || 'api' } : {}
   return (operation) => {
     const own = costsOf(operation)

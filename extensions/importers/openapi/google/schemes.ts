@@ -4,10 +4,10 @@ import type { Scheme } from '../checks.ts'
 import { schemeAt, type ApiDocument } from '../document.ts'
 import { listOf, membersOf, textOf } from '../servers.ts'
 
-/** Where Google's gateway looks for a token if the document does not say. Our plugin looks into `Authorization` anyway. */
+/** Where Google's gateway looks for a token by default. Our plugin always reads `Authorization`. */
 const USUAL_PLACES = { query: 'access_token' }
 
-/** Returns what a security scheme asked for at Google's gateway. */
+/** Returns what a security scheme required at Google's gateway. */
 export function googleScheme(document: ApiDocument, input: ImportInput, name: string): Scheme {
   const { scheme, place } = schemeAt(document, name)
   const unknown = (text: string, below = ''): Scheme => ({
@@ -44,7 +44,7 @@ type TokenFields = {
   readonly locationsAt: string
 }
 
-/** Each version of OpenAPI has other names for the same. */
+/** Each OpenAPI version has different names for these fields. */
 function tokenFields(scheme: Members): TokenFields {
   const auth = scheme['x-google-auth']
   if (auth !== undefined) {
@@ -70,7 +70,7 @@ function keysOf(issuer: string, input: ImportInput): string {
   return textOf(memberOf(found, 'jwks_uri'))
 }
 
-/** One text with commas, or a list. Without it, tokens must be for the service itself. */
+/** A comma-separated string, or a list. If absent, tokens must be issued for the service itself. */
 function audiencesOf(given: unknown, { root, version }: ApiDocument): readonly string[] {
   const texts = Array.isArray(given) ? given.map(String) : textOf(given).split(',')
   const audiences = texts.map((text) => text.trim()).filter((text) => text !== '')
@@ -80,7 +80,7 @@ function audiencesOf(given: unknown, { root, version }: ApiDocument): readonly s
   return host === '' ? [] : [`https://${host}`]
 }
 
-/** Null: tokens in several headers or parameters, or behind another word than Bearer. */
+/** Null: tokens in several headers or parameters, or with a prefix other than Bearer. */
 function placesOf(
   locations: readonly unknown[],
 ): { readonly header?: string | false; readonly query?: string } | null {

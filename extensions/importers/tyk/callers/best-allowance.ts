@@ -7,8 +7,8 @@ import { idOf, type Policy } from './policies.ts'
 type Allowance = Pick<ConsumerSpec, 'limits' | 'quotas'>
 
 /**
- * Returns what a key with several policies needs beside their Plans. For each API, Tyk takes the highest rate and the highest quota of
- * the policies that name it. Here, the Plan with the highest priority would count everywhere.
+ * Returns the overrides that a key with several policies needs in addition to their Plans. For each API, Tyk uses the highest rate and
+ * the highest quota among the policies that list it. In Raftway, the Plan with the highest priority would apply everywhere.
  */
 export function bestAllowance(policies: readonly Policy[], made: MadeApis): Allowance {
   const isWhole = ({ field }: Policy): boolean => field.at('partitions').isEmpty
@@ -25,7 +25,7 @@ export function bestAllowance(policies: readonly Policy[], made: MadeApis): Allo
     name: allowedName(`of-${policy.plan}`),
     only: apis.map((api) => ({ api })),
   })
-  // The first item of each list switches off those of the Plans.
+  // The first item of each list disables those of the Plans.
   const limits = [
     { name: 'rate', unlimited: true as const },
     ...rates.flatMap((winner) => (of(winner[0]).limits ?? []).map((each) => placed(each, winner))),
@@ -38,7 +38,7 @@ export function bestAllowance(policies: readonly Policy[], made: MadeApis): Allo
   return { ...(rates.length > 1 && { limits }), ...(hasQuotas && { quotas: counted }) }
 }
 
-/** A policy, and the names of the Apis where it counts. */
+/** A policy, and the names of the APIs where it applies. */
 type Winner = readonly [policy: Policy, apis: readonly string[]]
 
 function winnersOf(

@@ -6,7 +6,7 @@ import type { Plugins } from '../model.ts'
 
 /**
  * Returns the plugins that admit only the listed client certificates. Tyk checks them on every path, also in keyless APIs. Returns a
- * text if the check does not carry over.
+ * text if the check cannot be converted.
  */
 export function certificatePlugins(
   list: Field,

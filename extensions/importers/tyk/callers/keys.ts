@@ -31,7 +31,7 @@ export function policiesOf({ field }: Session): readonly string[] {
   return listed.length > 0 || only === '' ? listed : [only]
 }
 
-/** Turns keys into Consumers. A key without a policy for its rights gets a Plan of its own. */
+/** Turns keys into Consumers. A key without a policy for its rights gets its own Plan. */
 export function consumersOf(
   sessions: readonly Session[],
   made: Made,
@@ -56,7 +56,7 @@ export function consumersOf(
       context.remarks.lost(field.at('jwt_data'), `the secret of ${name} does not sign tokens here`)
     }
     const { spec, own } = rightsOf(session, name, { made, context })
-    // The key of a user with a password is only the name.
+    // For a user with a password, the key is only the user name.
     const keys = password.isEmpty ? spellings.map((each) => keyOf(each, field, context)) : []
     const secret = field.at('hmac_enabled').isOn ? field.at('hmac_string').text : ''
     const hmac = secret === '' ? [] : spellings.map((each) => ({ keyId: each.key, secret }))
@@ -90,7 +90,7 @@ function rightsOf(
   { made, context }: { readonly made: Made; readonly context: Context },
 ): { readonly spec: ConsumerSpec; readonly own: readonly ImportedDefinition[] } {
   const { field } = session
-  // Without any file of policies, the session says what they gave the key.
+  // Without a policy file, use the rights that the policies copied into the session.
   const policies = context.policies.all === null ? [] : policiesOf(session)
   const known = policies.flatMap((id) => context.policies.byId(id) ?? [])
   const isBlank = policies.length < policiesOf(session).length && field.at('access_rights').isEmpty
@@ -101,7 +101,7 @@ function rightsOf(
     )
     return { spec: { enabled: false }, own: [] }
   }
-  // A session repeats what its policies say, but for the parts that they leave to it.
+  // A session duplicates its policies, except for the partitions that they leave to it.
   const partitions = known.map((policy) => policy.field.at('partitions'))
   const leaves = (part: string): boolean =>
     partitions.every((each) => each.members.some(([, { isOn }]) => isOn) && !each.at(part).isOn)
@@ -165,7 +165,7 @@ function narrowedPlans(
 type Spelling = { readonly name: string; readonly key: string }
 
 /**
- * Tyk knows a key by three texts, and clients use any: base64 of organisation and id, both texts together, and the id alone.
+ * Tyk accepts a key in three forms, and clients use any of them: base64 of organisation and id, both concatenated, and the id alone.
  * Source: Tyk, `storage.GenerateToken` and `SessionDetail`.
  */
 function spellingsOf({ key, field }: Session, hash: string): readonly Spelling[] {
@@ -196,7 +196,7 @@ function ownersOf(sessions: readonly Session[], hash: string): ReadonlyMap<strin
       owners.set(key, other === undefined || other === session.key ? session.key : '')
     }
   }
-  // A key as the file has it is its own.
+  // The exact form in the file always belongs to that key.
   for (const { key } of sessions) owners.set(key, key)
   return owners
 }
@@ -231,7 +231,7 @@ function metadataOf(field: Field): Record<string, string> {
   return Object.fromEntries(texts.slice(0, METADATA_MAX))
 }
 
-/** Headers can send labels to targets, and no metadata. */
+/** Headers can send labels to targets, but not metadata. */
 function labelsOf(field: Field, { labels, remarks }: Context): Record<string, string> {
   const used = textsIn(field.at('meta_data')).filter(([name]) => labels.has(name))
   const fitting = used.filter(([name, text]) => {

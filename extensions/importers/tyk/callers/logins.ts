@@ -5,7 +5,7 @@ import { fromBase64 } from '../effects.ts'
 import type { Field } from '../field.ts'
 import type { Login, Plugins, TokenPolicies } from '../model.ts'
 
-/** Where requests carry what they log in with. An empty text: not there. */
+/** Where requests carry their credential. An empty string: not in that location. */
 export type Places = {
   readonly header: string
   readonly query: string
@@ -27,13 +27,13 @@ export function keyLogin({ header, query, cookie, keep }: Places): Login {
       ...(cookie === '' ? {} : { cookie }),
       ...(keep ? { keep } : {}),
     },
-    // Clients go on sending old keys after a move. That must not lock their address out.
+    // Clients keep sending old keys after a migration. That must not lock out their address.
     authentication: { attempts: false },
   }
   return { type: 'login', plugins, policies: null }
 }
 
-/** Says what becomes of the users of `basicLogin`. */
+/** Explains what happens to the users of `basicLogin`. */
 export const WITHOUT_USERS =
   'passwords cannot be read here: give the users new ones with "raftway password set"'
 
@@ -75,7 +75,7 @@ type TokenKey = NonNullable<Jwt['keys']>[number]
 
 function tokenPlaces({ header, query, cookie, keep }: Places): Partial<Jwt> {
   return {
-    // Tyk takes tokens without "Bearer", too.
+    // Tyk also accepts tokens without "Bearer".
     header: header !== '' && header,
     ...(query === '' ? {} : { query }),
     ...(cookie === '' ? {} : { cookie }),
@@ -89,7 +89,7 @@ export type Provider = {
   readonly clients: readonly (readonly [clientId: string, policy: string])[]
 }
 
-/** Returns the login by tokens of OpenID providers. A text says why there is none. */
+/** Returns the login by tokens of OpenID providers. A string explains why there is none. */
 export function openIdLogin(
   providers: readonly Provider[],
   places: Places,
@@ -140,7 +140,7 @@ const WITHOUT_POLICIES = 'a login by policies that are in no file'
 
 type NamedPlans = { readonly plans: Record<string, string>; readonly ids: readonly string[] }
 
-/** Finds the Plans of policies. As in Tyk, nobody gets in by a policy that does not exist. */
+/** Finds the Plans of policies. As in Tyk, a policy that does not exist grants no access. */
 function plansOf(
   policies: readonly (readonly [value: string, policy: string])[],
   { policies: known }: Context,
@@ -178,7 +178,7 @@ export type GivenJwt = {
   readonly checks?: Pick<Jwt, 'issuers' | 'audiences' | 'claims'>
 }
 
-/** Returns the login by signed tokens. A text says why there is none. */
+/** Returns the login by signed tokens. A string explains why there is none. */
 export function jwtLogin(
   given: GivenJwt,
   api: string,

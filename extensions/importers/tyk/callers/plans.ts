@@ -19,14 +19,14 @@ export type MadeApis = {
 export function accessOf(rights: Field, made: MadeApis): PlanSpec['access'] {
   if (rights.members.length === 0) return undefined
   const rules = rights.members.flatMap(([key, right]) => rulesFor(idOf(key, right), right, made))
-  // A Plan cannot say "nothing". It can name an Api that does not exist.
+  // A Plan cannot express "no access", but it can list an API that does not exist.
   return rules.length === 0 ? [...NOTHING] : rules
 }
 
 /** For Plans that give access to nothing. */
 export const NOTHING = [{ api: 'no-api' }] as const
 
-/** Returns a part of an access right that refuses requests and has no counterpart: limits of endpoints, and rules for GraphQL. */
+/** Returns a part of an access right that refuses requests and has no equivalent: limits of endpoints, and rules for GraphQL. */
 export function lostPartOf(right: Field): Field | undefined {
   const names = ['endpoints', 'restricted_types', 'allowed_types', 'field_access_rights']
   return names.map((name) => right.at(name)).find(({ isEmpty }) => !isEmpty)
@@ -57,13 +57,13 @@ function rulesFor(id: string, right: Field, { apis, pathFor }: MadeApis): readon
 
 type Allowance = Pick<PlanSpec, 'limits' | 'quotas'>
 
-/** What a policy or key says about limits. */
+/** The limit settings of a policy or key. */
 export type LimitOptions = {
   /** Callers by token are told apart by this claim. Null: callers are Consumers. */
   readonly callerClaim: string | null
-  /** Several policies may meet, and the highest limit counts. So "no limit" must be said. */
+  /** Several policies may apply, and the highest limit wins. So "no limit" must be explicit. */
   readonly isRanked: boolean
-  /** The source is a key without policies. Its limits for single APIs count without further ado. */
+  /** The source is a key without policies. Its limits for single APIs always apply. */
   readonly isOwn?: boolean
 }
 
@@ -144,7 +144,7 @@ function periodOf(seconds: number): Pick<QuotaSpec, 'everyMs' | 'period'> {
   return { everyMs: Math.min(QUOTA_PERIOD_MS_MAX, Math.max(QUOTA_PERIOD_MS_MIN, seconds * 1_000)) }
 }
 
-/** Returns the requests a second. Of several policies the highest counts: -1 is the highest, and 0 says nothing. */
+/** Returns the requests per second. Among several policies the highest wins: -1 is the highest, and 0 means unset. */
 export function rateOf(source: Field): number {
   const [rate, per] = [source.at('rate').number, source.at('per').number]
   if (rate < 0) return Infinity

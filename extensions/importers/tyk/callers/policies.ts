@@ -6,14 +6,14 @@ export type Policy = {
   readonly id: string
   /** The name of its Plan for Consumers. */
   readonly plan: string
-  /** The name of its Plan for callers with tokens. They are no Consumers, so their limits are counted in another way. */
+  /** The name of its Plan for callers with tokens. They are not Consumers, so their limits are counted differently. */
   readonly tokenPlan: string
   readonly field: Field
 }
 
 /** The policies of an import, by id. */
 export class Policies {
-  /** Null: no file has any, so nobody knows what policies say. */
+  /** Null: no file contains policies, so their contents are unknown. */
   readonly all: readonly Policy[] | null
   /** Names of Plans. */
   readonly names = new Names()
@@ -50,7 +50,7 @@ export function idOf(key: string, right: Field): string {
   return right.at('api_id').text || key
 }
 
-/** Ids made by a machine tell people nothing. */
+/** Generated ids make poor names. */
 function planName(id: string, field: Field): string {
   return /^[0-9a-f]{24,}$/i.test(id) || id === '' ? field.at('name').text || id : id
 }

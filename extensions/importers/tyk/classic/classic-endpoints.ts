@@ -33,7 +33,7 @@ export type EndpointPlace = RewritePlace & {
   readonly cacheCodes: Field
 }
 
-/** Makes the effect of an entry, or null if it does nothing here. */
+/** Creates the effect of an entry, or returns null if it has none. */
 type Reader = (entry: Field, place: EndpointPlace) => Effect | null
 
 /** Lists whose entries change requests and responses. */
@@ -108,7 +108,7 @@ function lostBodies(entry: Field, { context }: EndpointPlace): Effect {
   )
 }
 
-/** Lists that decide who may call, in the order in which Tyk looks through them. */
+/** Lists that decide who may call, in the order in which Tyk checks them. */
 const ACCESS_LISTS = { ignored: 'open', black_list: 'block', white_list: 'allow' } as const
 
 /** Returns the endpoints of a version. */
@@ -197,7 +197,7 @@ function bodyEffect(
   return transformEffect(part, { template, isXml }, { field: entry, context })
 }
 
-/** Says that headers are not added without their processor. Edits that remove a header always apply, as in later versions. */
+/** Reports that headers are not added without their processor. Edits that remove a header always apply, as in later versions. */
 export function noteProcessor({ place }: Field, { remarks }: Context): null {
   remarks.note(
     `${place}: Tyk up to 5.2 changes responses only with header_injector in response_processors, and so does the import`,
@@ -205,7 +205,7 @@ export function noteProcessor({ place }: Field, { remarks }: Context): null {
   return null
 }
 
-/** Returns a schema of draft 4, which most definitions have, in the words of today's JSON Schema. */
+/** Converts a draft 4 schema, which most definitions use, to current JSON Schema. */
 function newerSchema({ $schema: _version, ...schema }: Members): Members {
   const newer = (value: unknown): unknown => {
     if (Array.isArray(value)) return value.map(newer)

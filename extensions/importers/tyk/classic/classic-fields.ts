@@ -1,6 +1,6 @@
 import type { Field } from '../field.ts'
 
-/** Members of classic definitions that are read elsewhere, or that refuse nobody. */
+/** Members of classic definitions that are read elsewhere, or that do not restrict access. */
 const KNOWN = new Set(
   `
   _id active allowed_ips analytics_plugin api_definition api_id auth auth_configs auth_provider
@@ -32,14 +32,14 @@ const KNOWN = new Set(
     .split(/\s+/),
 )
 
-/** Names that sound like protection. A newer Tyk may know them. */
+/** Names that suggest access control. A newer Tyk may support them. */
 const PROTECTING =
   /^(use|enable|require)_|auth|jwt|secur|cert|sign|access|_ips?$|^ip_|valid|plugin/i
 
 /** Members of versions and of `proxy`. People put them at the top, where Tyk does not read them. */
 const MISPLACED = /^use_extended_paths$|^enable_(load_balancing|cache|cors)$|^auth_header_name$/
 
-/** Returns members that say something and that nobody here knows. Tyk ignores those that it does not know either. */
+/** Returns non-empty members that the importer does not recognize. Tyk also ignores members that it does not recognize. */
 export function unknownFields(
   definition: Field,
 ): readonly { readonly name: string; readonly field: Field; readonly mayRefuse: boolean }[] {

@@ -11,7 +11,7 @@ import {
 } from '../callers/logins.ts'
 import type { Login } from '../model.ts'
 
-/** Logins that have no counterpart, by the member that switches them on. */
+/** Logins that have no equivalent, by the member that switches them on. */
 const WITHOUT_COUNTERPART: Readonly<Record<string, string>> = {
   use_oauth2: 'the OAuth 2.0 server',
   enable_coprocess_auth: 'the login by a plugin',
@@ -19,9 +19,9 @@ const WITHOUT_COUNTERPART: Readonly<Record<string, string>> = {
   custom_plugin_auth_enabled: 'the login by a plugin',
 }
 
-/** Returns the login of a classic definition. A text says what has no counterpart: it is reported. */
+/** Returns the authentication of a classic definition, or a string that describes what is unsupported, to be reported. */
 export function classicLogin(field: Field, context: Context): Login | string {
-  // Then Tyk asks nobody, whatever else is switched on.
+  // Tyk then skips authentication, regardless of what else is enabled.
   if (field.at('use_keyless').isOn) return { type: 'none' }
   const lost = Object.entries(WITHOUT_COUNTERPART).filter(([name]) => field.at(name).isOn)
   const check = field.at('custom_middleware', 'auth_check')

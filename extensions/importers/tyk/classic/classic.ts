@@ -70,11 +70,11 @@ export const NO_LOGIN: Login = { type: 'none' }
 
 type VersionPlace = EndpointPlace & {
   readonly traits: Pick<GivenTargets, 'keepsHost' | 'isUnverified'>
-  /** Grows when a version has something that may have refused requests. */
+  /** Grows when a version has something that may have restricted access. */
   readonly refusals: string[]
 }
 
-/** Reports plugins and logins of the users' own. */
+/** Reports custom plugins and custom authentication. */
 function pluginsThatMayRefuse(field: Field, { remarks }: Context): string[] {
   const refusals: string[] = []
   const refuse = (at: Field, what: string): void => {
@@ -129,7 +129,7 @@ function unknown(field: Field, { remarks }: Context): readonly string[] {
   })
 }
 
-/** What refuses nobody, and has no counterpart. */
+/** Reports unsupported settings that do not restrict access. */
 function reportOthers(field: Field, { remarks, settings }: Context): void {
   const lost = (at: Field, text: string): void => {
     if (!at.isEmpty) remarks.lost(at, text)
@@ -324,7 +324,7 @@ function responseEdits(version: Field, place: VersionPlace): ReturnType<typeof h
   return headerEdits(given, place.context)
 }
 
-/** Reads `2026-01-31 00:00`. Null: the version does not end. */
+/** Reads `2026-01-31 00:00`. Null: the version does not expire. */
 export function endOf(text: string): string | null {
   const [, day, time = '00:00'] = /^(\d{4}-\d{2}-\d{2})(?:[ T](\d{2}:\d{2}))?/.exec(text) ?? []
   const moment = `${day}T${time}:00Z`

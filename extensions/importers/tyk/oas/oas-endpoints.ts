@@ -73,7 +73,7 @@ const READERS: Readonly<Record<string, Reader>> = {
 /** Members of an operation that do nothing to requests. */
 const SILENT = new Set(['trackEndpoint', 'doNotTrackEndpoint'])
 
-/** What an operation has that may refuse requests, and that has no counterpart. */
+/** Unsupported settings of an operation that may reject requests. */
 export type Refused = (field: Field, what: string) => void
 
 /** Returns the endpoints of a document. */
@@ -102,7 +102,7 @@ export function oasEndpoints(
   )
 }
 
-/** Lists of plugins have a switch in each item. */
+/** In plugin lists, each item has its own enabled flag. */
 function isOn(entry: Field): boolean {
   return entry.at('enabled').isOn || entry.items.some((each) => each.at('enabled').isOn)
 }

@@ -11,7 +11,7 @@ import {
 } from '../callers/logins.ts'
 import type { Login } from '../model.ts'
 
-/** Returns the login of a definition in OpenAPI form. A text says what has no counterpart: it is reported. */
+/** Returns the authentication of a definition in OpenAPI form, or a string that describes what is unsupported, to be reported. */
 export function oasLogin(document: Field, context: Context): Login | string {
   const given = document.at('x-tyk-api-gateway', 'server', 'authentication')
   if (!given.at('enabled').isOn) return { type: 'none' }
@@ -120,7 +120,7 @@ function oasJwt(scheme: Field): Parameters<typeof jwtLogin>[0] {
   }
 }
 
-/** A place counts if it is on. Without any, the document says where the key is. */
+/** Only enabled locations are used. If there are none, the document specifies where the key is. */
 function placesOf(scheme: Field, component: Field | null, keep: boolean): Places {
   const fallback = component?.at('name').text || 'Authorization'
   const placeIn = (part: 'header' | 'query' | 'cookie'): string => {

@@ -11,8 +11,8 @@ export type Operation = {
 type Validate = Exclude<Plugins['validate'], false | undefined>
 
 /**
- * Returns a check of requests to an operation. A single schema for a JSON body stands in the definition as it is. For all else,
- * the definition gets a document with this operation alone.
+ * Returns a check of requests to an operation. A single schema for a JSON body is inlined in the definition. Otherwise, the definition
+ * gets a document with this operation alone.
  */
 export function validateOptions(given: Operation, listenPath: string): Validate {
   const { path, method, document } = given

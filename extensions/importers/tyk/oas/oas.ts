@@ -88,7 +88,7 @@ function hostOf(domain: Field): string {
 
 const GLOBAL_PLUGINS = ['prePlugin', 'postAuthenticationPlugin', 'postPlugin', 'responsePlugin']
 
-/** Members that are read here, or that refuse nobody. */
+/** Members that are read here, or that do not restrict access. */
 const KNOWN = {
   server: `
     listenPath slug authentication clientCertificates gatewayTags customDomain detailedActivityLogs detailedTracing
@@ -99,7 +99,7 @@ const KNOWN = {
     trafficLogs requestSizeLimit skipRateLimit skipQuota skipQuotaReset`,
 }
 
-/** Reports plugins of the users' own, and what has no counterpart. */
+/** Reports custom plugins and unsupported settings. */
 function reportPlugins(
   tyk: Field,
   { remarks, settings }: Context,

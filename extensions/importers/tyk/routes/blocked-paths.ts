@@ -3,10 +3,10 @@ import { isAnySegment, textSegment, type EndpointPath, type Segment } from './en
 import { expressionOfSegments, type Region } from './region.ts'
 
 /**
- * Returns expressions for the paths in a region that a blocked endpoint refuses. Each begins like the region, so that it wins
- * over the region's own route.
+ * Returns expressions for the paths in a region that a blocked endpoint refuses. Each begins like the region, so that it wins over the
+ * region's own route.
  *
- * Tyk searches the endpoint anywhere in the path. It can begin behind the region, or within it: `/lines/old` refuses
+ * Tyk searches the endpoint anywhere in the path. The match can begin after the region, or within it: `/lines/old` refuses
  * `/x/lines/old` in the region `/x/lines`.
  */
 export function blockedPaths(
@@ -16,7 +16,7 @@ export function blockedPaths(
 ): readonly string[] {
   const deep = region.segments.findIndex(({ isDeep }) => isDeep)
   if (deep < 0) return pathsIn(path, region, listen)
-  // The endpoint may lie within a segment that spans slashes, so everything from there on counts.
+  // The endpoint may be within a segment that spans slashes, so everything from there on counts.
   const rest: Region = {
     segments: [...region.segments.slice(0, deep), textSegment(region.segments[deep]?.start ?? '')],
     end: 'text',
@@ -73,14 +73,14 @@ function pathsIn(
   return [...found]
 }
 
-/** Returns a segment for texts that fit both, or a wider one. Null: there are none. */
+/** Returns a segment that matches the intersection of both, or a superset of it. Null: the intersection is empty. */
 function intersection(
   here: Segment,
   wanted: Segment,
   { isPrefix, ignoresCase }: Readonly<Record<'isPrefix' | 'ignoresCase', boolean>>,
 ): Segment | null {
   if (here === wanted) return here
-  // An open end has been written out, and says more than the endpoint does.
+  // The open end was written out, and is more specific than the endpoint.
   if (here.text === null)
     return isAnySegment(wanted) || here.source.endsWith('[^/]*') ? here : wanted
   const compiled = compileRegex(
@@ -89,10 +89,10 @@ function intersection(
   return !compiled.ok || compiled.regex.test(here.text) ? here : null
 }
 
-/** In a region that ends within a segment, more text may follow: `/tracking` also takes `/tracking-old`. */
+/** In a region that ends within a segment, more text may follow: `/tracking` also matches `/tracking-old`. */
 function longer(here: Segment, wanted: Segment): Segment {
   if (here.text === null) return here
-  // Without any text, the segment is whatever the endpoint wants.
+  // A segment without a literal takes the endpoint's value.
   if (here.text === '' || wanted.text?.startsWith(here.text) === true) return wanted
   if (wanted.text !== null) return here
   return { source: `${here.source}[^/]*`, text: null, isDeep: false }

@@ -10,7 +10,7 @@ export type PathReading = {
   readonly ignoresCase: boolean
 }
 
-/** What stands between two slashes. */
+/** The part of a path between two slashes. */
 export type Segment = {
   /** RE2 source. */
   readonly source: string
@@ -18,11 +18,11 @@ export type Segment = {
   readonly text: string | null
   /** Whether the expression may match slashes. */
   readonly isDeep: boolean
-  /** The text with which the expression begins, if any text may follow it. */
+  /** The literal prefix of the expression, if anything may follow it. */
   readonly start?: string
 }
 
-/** Any one segment, as `{id}` stands for. */
+/** Matches any one segment, like `{id}`. */
 const ANY_SEGMENT = '[^/]+'
 
 /**
@@ -32,7 +32,7 @@ const ANY_SEGMENT = '[^/]+'
 export class EndpointPath {
   readonly source: string
   readonly segments: readonly Segment[]
-  /** The same as people mean it: `health` is `/health`, although Tyk also finds it in `/ill-health`. */
+  /** The path as the user intended it: `health` is `/health`, although Tyk also finds it in `/ill-health`. */
   readonly meant: readonly Segment[]
   /** Whether it begins with `^`. */
   readonly isAnchored: boolean
@@ -45,7 +45,7 @@ export class EndpointPath {
   readonly #strip: (path: string) => string
   readonly #search: Regex | null
   readonly #whole: Regex | null
-  /** What `fits` has found out. Large definitions ask for the same paths again and again. */
+  /** Memoized results of `fits`. Large definitions test the same paths repeatedly. */
   readonly #known = new Map<string, boolean>()
 
   constructor(source: string, reading: PathReading, listenPath: string) {
@@ -72,7 +72,7 @@ export class EndpointPath {
     return this.#search !== null
   }
 
-  /** Whether Tyk finds the endpoint in the path of a request. An expression that nobody can read fits everything. */
+  /** Whether Tyk finds the endpoint in the path of a request. An unparsable expression matches everything. */
   fits(path: string): boolean {
     const known = this.#known.get(path)
     if (known !== undefined) return known
@@ -155,7 +155,7 @@ export function textSegment(text: string): Segment {
   return { source: quoteRegex(text), text, isDeep: false }
 }
 
-/** Whether every text without a slash fits. */
+/** Whether it matches every string without a slash. */
 export function isAnySegment({ source }: Segment): boolean {
   return source === ANY_SEGMENT || source === '[^/]*'
 }

@@ -2,7 +2,7 @@ import type { EndpointPath } from './endpoint-path.ts'
 import { compileRegex } from '../../../../shared/routing/compile/regex.ts'
 import type { Effect, Endpoint, UrlRewrite } from '../model.ts'
 
-/** What decides about requests to the paths of an API. */
+/** The rules that apply to requests to an API's paths. */
 export type Rules = {
   readonly endpoints: readonly Endpoint[]
   /** Paths that policies name. Each needs a route that Plans can name. */
@@ -13,16 +13,16 @@ export type Rules = {
 
 /** What Tyk does with requests to a path. */
 export type Outcome = {
-  /** `refused`: the path is in no list of allowed ones. `closed`: a setting did not carry over. */
+  /** `refused`: the path is in no list of allowed ones. `closed`: a setting could not be converted. */
   readonly type: 'served' | 'blocked' | 'refused' | 'closed'
   readonly isOpen: boolean
-  /** The endpoints whose settings hold, one of each kind. */
+  /** The endpoints whose settings apply, one of each kind. */
   readonly endpoints: readonly Endpoint[]
   /** Equal for requests that are treated alike. */
   readonly key: string
 }
 
-/** Paths that stand for those of a region. What opens a path must fit all of them. */
+/** Sample paths that represent a region. A rule opens the region only if it matches all of them. */
 export type Samples = readonly [string, ...string[]]
 
 /** Returns what Tyk does with requests to a region. `method` null: one that no endpoint names. */
@@ -60,17 +60,17 @@ export function methodsAt(paths: Samples, { endpoints }: Rules): readonly string
 
 function fits({ path, method, effect }: Endpoint, paths: Samples, by: string | null): boolean {
   if (method !== null && method !== by) return false
-  // An open endpoint stands for itself alone: what is below it was hardly meant.
+  // An open endpoint covers only its own path. Opening the paths below it was probably not intended.
   if (effect.type === 'open') return paths.every((each) => path.fitsWhole(each))
   if (effect.type === 'allow') return paths.every((each) => path.fits(each))
   return path.fits(paths[0]) && (effect.type !== 'rewrite' || isRewritten(effect.rewrites, paths))
 }
 
-/** A path that the expression does not fit keeps its address. */
+/** A path that the expression does not match is not rewritten. */
 function isRewritten([first]: readonly UrlRewrite[], paths: Samples): boolean {
   const compiled = compileRegex(first?.rewrite.regex ?? '')
   if (!compiled.ok) return false
-  // Without a fixed beginning, the expression names no region of its own. So it counts in that of the endpoint.
+  // Without a literal prefix, the expression has no region of its own, so it applies in the endpoint's region.
   return compiled.regex.literal === '' || paths.every(compiled.regex.test)
 }
 
@@ -78,7 +78,7 @@ function hasSettings({ type }: Effect): boolean {
   return type !== 'open' && type !== 'allow' && type !== 'block'
 }
 
-/** In each list, Tyk takes the first endpoint that fits. */
+/** In each list, Tyk uses the first matching endpoint. */
 function firstOfEachKind(endpoints: readonly Endpoint[]): readonly Endpoint[] {
   const seen = new Set<string>()
   return endpoints.filter(({ effect }) => {

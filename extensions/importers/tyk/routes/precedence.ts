@@ -8,7 +8,7 @@ type Placed = {
   readonly groups: readonly { readonly methods: readonly string[] | null }[]
 }
 
-/** How a region comes before wider ones that begin with the same text. */
+/** How a region takes precedence over wider ones with the same literal prefix. */
 export type Precedence = {
   readonly priority: number
   /** Methods that the wider ones name. The number of conditions counts before the priority, so this region must name them too. */
@@ -19,7 +19,7 @@ export type Precedence = {
 
 const FIRST: Precedence = { priority: 0, methods: [], hasPeers: false }
 
-/** Raftway orders expressions by the text with which they begin. Of two with the same text, the narrower one must win. */
+/** Raftway orders expressions by their literal prefix. If two have the same prefix, the narrower one must win. */
 export function precedenceOf(each: Placed, all: readonly Placed[]): Precedence {
   if (isLiteral(each.region)) return FIRST
   const literal = literalOf(each.region)

@@ -2,7 +2,7 @@ import type { RouteSpec } from '../../../../shared/definitions/api.ts'
 import { compileRegex, quoteRegex } from '../../../../shared/routing/compile/regex.ts'
 import { isAnySegment, textSegment, type EndpointPath, type Segment } from './endpoint-path.ts'
 
-/** Paths that one route takes. */
+/** The paths that one route matches. */
 export type Region = {
   /** From the beginning of the path. */
   readonly segments: readonly Segment[]
@@ -15,7 +15,7 @@ const OTHER = '~other'
 
 const BETWEEN: Segment = { source: '.+', text: null, isDeep: true }
 
-/** Texts of which one fits most expressions for a segment. */
+/** Sample strings. Most expressions for a segment match one of them. */
 const SAMPLES = [
   OTHER,
   ...'1 a A 12 ab a1 a-1 123 abc 1234 abcd v1 1.0 12345 123456 1234567 12345678 123456789'.split(
@@ -25,7 +25,7 @@ const SAMPLES = [
   '3f2504e0-4f89-41d3-9a0c-0305e82c3301',
 ]
 
-/** Returns the regions that begin with the path of an endpoint: the path alone, and what lies below it. */
+/** Returns the regions that begin with the path of an endpoint: the path alone, and what is below it. */
 export function regionsOf(path: EndpointPath, listen: Region): readonly Region[] {
   const isWhole =
     path.meant.length > listen.segments.length &&
@@ -35,7 +35,7 @@ export function regionsOf(path: EndpointPath, listen: Region): readonly Region[]
   if (path.isEnded) return [{ segments, end: 'alone' }]
   if (segments.length === listen.segments.length) return []
   return [
-    // After a final slash, any text may follow.
+    // After a trailing slash, any text may follow.
     { segments, end: segments.at(-1)?.text === '' ? 'text' : 'below' },
     { segments, end: 'alone' },
   ]
@@ -47,7 +47,7 @@ export function widerRegionsOf(path: EndpointPath, listen: Region): readonly Reg
   if (own === undefined) return []
   const end = path.isEnded ? 'alone' : 'text'
   const further = { segments: [...listen.segments, BETWEEN, ...path.meant], end } as const
-  // After a parameter, any text fits anyway.
+  // After a parameter, any string matches anyway.
   const longer = own.segments.at(-1)?.text === null ? [] : [{ ...own, end } as const]
   return path.isAnchored ? longer : [...longer, further]
 }
@@ -96,7 +96,7 @@ export function overlapsOf(path: EndpointPath, region: Region, listen: Region): 
   })
 }
 
-/** Returns regions in which the endpoint lies within a segment that spans slashes, and the other segments follow. */
+/** Returns regions in which the endpoint is within a segment that spans slashes, and the other segments follow. */
 function spannedBy(
   { segments: wanted, isEnded }: EndpointPath,
   { segments, end }: Region,
@@ -130,8 +130,8 @@ function beginning(start: string, isDeep: boolean): Segment {
 }
 
 /**
- * Returns paths in the region that stand for all of them. Below a region, the first one has an empty segment. So it is in no region
- * such as `/books/{id}`.
+ * Returns sample paths that represent the region. For paths below a region, the first sample has an empty segment, so it is not in a
+ * region such as `/books/{id}`.
  */
 export function samplesOf(region: Region): readonly [string, ...string[]] {
   const usual = samplesWith(region, sampleOf)
@@ -143,7 +143,7 @@ export function samplesOf(region: Region): readonly [string, ...string[]] {
   return [...usual, ...samplesWith(region, spanning)]
 }
 
-/** Stands for several segments, some of them empty, so that no parameters fit. */
+/** Represents several segments, some of them empty, so that no parameter matches. */
 const SEVERAL = `/${OTHER}//${OTHER}/`
 
 function samplesWith(
@@ -153,7 +153,7 @@ function samplesWith(
   const path = segments.map((segment) => `/${textOf(segment)}`).join('')
   if (end === 'alone') return [path === '' ? '/' : path]
   const below = path.endsWith('/') ? path : `${path}/`
-  // An expression also takes the path itself. A literal one has an exact route where that is treated otherwise.
+  // An expression also matches the path itself. A literal region has an exact route if that path is treated differently.
   const own = isLiteral({ segments, end }) ? [] : [path]
   const longer = end === 'text' ? [`${path}${OTHER}`] : []
   return [
@@ -170,7 +170,7 @@ function sampleOf({ text, source, start }: Segment): string {
   if (text !== null) return text
   if (start !== undefined) return `${start}${OTHER}`
   const compiled = compileRegex(`^(?:${source})$`)
-  // The usual texts might fit other endpoints by chance.
+  // The default samples might match other endpoints by accident.
   const first = source.startsWith('[^/]*') ? written(source) : OTHER
   return (
     (compiled.ok ? [first, ...SAMPLES, written(source)].find(compiled.regex.test) : undefined) ??
@@ -178,7 +178,7 @@ function sampleOf({ text, source, start }: Segment): string {
   )
 }
 
-/** Writes out a simple expression: `[A-Z]{2}-\d+` gives `AA-1`. */
+/** Generates a match for a simple expression: `[A-Z]{2}-\d+` gives `AA-1`. */
 function written(source: string): string {
   return source
     .replace(/^\[\^\/\]\*/, '~')
@@ -191,7 +191,7 @@ function written(source: string): string {
     .replaceAll(/[()+?*\\]|\|.*/g, '')
 }
 
-/** Whether a path lies in the region. */
+/** Whether a path is in the region. */
 export function contains(region: Region, path: string): boolean {
   let test = TESTS.get(region)
   if (test === undefined) {
@@ -264,7 +264,7 @@ function expressionOf({ segments, end }: Region): string {
   const start = `^${expressionOfSegments(segments)}`
   if (end === 'text') return start
   if (end === 'alone') return `${start}$`
-  // A segment that takes everything up to the next slash needs no end.
+  // A segment that matches everything up to the next slash needs no terminator.
   const last = segments.at(-1)
   return last !== undefined && isAnySegment(last) ? start : `${start}(/|$)`
 }

@@ -3,11 +3,11 @@ import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upst
 import type { Effect, Endpoint, Plugins, UrlRewrite } from '../model.ts'
 import { expressionOfSegments, isLiteral, literalOf, type Region } from './region.ts'
 
-/** How paths for the target begin. */
+/** The prefix of target paths. */
 export type TargetPath = {
-  /** Without a final slash. */
+  /** Without a trailing slash. */
   readonly path: string
-  /** Whether it replaces the listen path, or stands before it. */
+  /** Whether it replaces the listen path, or is prepended to it. */
   readonly strips: boolean
 }
 

@@ -21,8 +21,8 @@ import {
 } from './region.ts'
 import { addressOf, routesWith, type TargetPath } from './route-settings.ts'
 
-// Tyk looks through the endpoints of each list. Raftway has one route for a request. So we ask for each path that an endpoint names
-// what Tyk would do there, and write a route where that differs from the route around it.
+// Tyk searches the endpoints of each list, while Raftway selects one route per request. So for each endpoint path, we compute what Tyk
+// would do, and write a route where that differs from the enclosing route.
 
 /** The paths of an API, or of one of its versions. */
 export type Served = Rules & {
@@ -37,9 +37,9 @@ export type Served = Rules & {
 
 export type PlacedRoute = {
   readonly route: RouteSpec
-  /** Paths that it takes. */
+  /** Paths that it matches. */
   readonly samples: Samples
-  /** Stands above it in the YAML. */
+  /** Printed above it in the YAML. */
   readonly comment?: string
   /** The route is closed, because this endpoint could not be combined with others. */
   readonly lost?: Endpoint
@@ -157,7 +157,7 @@ function idOf({ segments, end }: Region): string {
   return JSON.stringify([segments.map(({ source }) => source), end])
 }
 
-/** Returns the region whose route would take the requests if this one had none. */
+/** Returns the region whose route would receive the requests if this one had none. */
 function regionAround(region: Region, [sample]: Samples, regions: readonly Region[]): Region {
   const around = regions.filter(
     (each) => each.end !== 'alone' && isWider(each, region) && contains(each, sample),
@@ -177,7 +177,7 @@ function isWider(region: Region, other: Region): boolean {
 
 const WIDEST_FIRST = ['text', 'below', 'alone']
 
-/** Returns the groups that are treated otherwise than around the region. Null: nothing is around it. */
+/** Returns the groups that are treated differently from the enclosing region. Null: there is no enclosing region. */
 function groupsOf(samples: Samples, around: Samples | null, rules: Rules): readonly Group[] {
   const methods = [
     ...methodsAt(samples, rules),
@@ -194,7 +194,7 @@ function groupsOf(samples: Samples, around: Samples | null, rules: Rules): reado
   const byKey = new Map<string, { methods: string[]; outcome: Outcome }>()
   for (const method of new Set(methods)) {
     const outcome = outcomeAt(samples, method, rules)
-    // A route for all methods needs exceptions. Without it, the other routes and the blocked paths already say the same.
+    // A route for all methods needs exceptions. Without it, the other routes and the blocked paths are already equivalent.
     const isNeeded = isWhole ? outcome.key !== others.key : differs(method, outcome)
     if (!isNeeded) continue
     const group = byKey.get(outcome.key)
@@ -252,8 +252,7 @@ function pathOf(
 }
 
 /**
- * Tyk drops a final slash behind the path of the target: the listen path `/x/` itself reaches `/base`. Returns routes that do the
- * same.
+ * Tyk drops a trailing slash behind the path of the target: the listen path `/x/` itself reaches `/base`. Returns routes that do the same.
  */
 function finalSlash(
   { listen, listenPath, target }: Served,
@@ -354,7 +353,7 @@ function blocksOf(
   const plugins = effect.cause === 'lost' ? CLOSED : REFUSE
   return written.flatMap(({ region, groups, samples }) => {
     const isFirst = isLiteral(region)
-    // Whether a single path is blocked is known already.
+    // For a single path, it is already known whether it is blocked.
     const isKnown = region.end === 'alone' && isFirst
     const all = isKnown
       ? []

@@ -23,7 +23,7 @@ export type GivenTrigger = {
   /** Whether all conditions must hold. */
   readonly needsAll: boolean
   readonly conditions: readonly {
-    /** Null: a part of requests that routes cannot ask for. */
+    /** Null: a part of the request that routes cannot match on. */
     readonly in: 'headers' | 'query' | null
     readonly name: string
     readonly regex: string
@@ -31,7 +31,7 @@ export type GivenTrigger = {
   }[]
 }
 
-/** How the API sends paths on. */
+/** How the API forwards paths. */
 export type RewritePlace = {
   readonly definition: Field
   readonly listenPath: string
@@ -39,7 +39,7 @@ export type RewritePlace = {
   readonly targetPath: string
 }
 
-/** Returns the effect of a rewrite. One without a counterpart closes the endpoint: Tyk never sent its paths to the target. */
+/** Returns the effect of a rewrite. One without an equivalent closes the endpoint: Tyk never sent its paths to the target. */
 export function rewriteEffect(
   { endpoint, pattern: given, to, triggers }: GivenRewrite,
   place: RewritePlace,
@@ -75,7 +75,7 @@ function withConditions(
   return all
 }
 
-/** Null: Raftway cannot say it. */
+/** Null: Raftway cannot express it. */
 function oneRewrite(
   pattern: string,
   to: Field,
@@ -113,8 +113,8 @@ function oneRewrite(
 }
 
 /**
- * Returns the parameters that the target does not get; `*` is all. The new address replaces the query, too. So the query stays only
- * if the last group takes it along, as `(.*)` does. `captured` are the parameters that the pattern names.
+ * Returns the parameters that the target does not get; `*` is all. The new address replaces the query, too. So the query stays only if
+ * the last group captures it, as `(.*)` does. `captured` are the parameters that the pattern names.
  */
 function droppedParameters(pattern: string, to: string, captured: readonly string[]): string[] {
   const [, group = ''] = /(\((?:[^()\\]|\\.)*\))\??\$?$/.exec(pattern) ?? []
@@ -123,13 +123,13 @@ function droppedParameters(pattern: string, to: string, captured: readonly strin
   if (last.ok && rests.some(last.regex.test)) {
     return whole.ok && to.includes(`$${whole.regex.groupCount}`) ? [...captured] : ['*']
   }
-  // An expression that must end before the query fits only requests without one.
+  // An expression that must end before the query matches only requests without one.
   return pattern.endsWith('$') && captured.length === 0 ? [] : ['*']
 }
 
 /**
- * Tyk searches the pattern anywhere in the address. Returns it from the beginning of the path, with as much fixed text as the listen
- * path and the endpoint tell. Such an expression gets a route of its own, so other paths keep their usual address.
+ * Tyk searches the pattern anywhere in the address. Returns it from the beginning of the path, with as long a literal prefix as the
+ * listen path and the endpoint allow. Such an expression gets its own route, so other paths keep their usual address.
  */
 function anchored(given: string, endpoint: string, listenPath: string): string {
   if (given.startsWith('^')) return given
@@ -138,7 +138,7 @@ function anchored(given: string, endpoint: string, listenPath: string): string {
   const expressionOf = (path: string): string =>
     expressionOfSegments(listenRegion(path, false).segments)
   const listen = expressionOf(listenPath)
-  // `/(.*)` already fits at the listen path.
+  // `/(.*)` already matches at the listen path.
   const isWhole = ['/', '('].some((next) => listen !== '' && pattern.startsWith(`${listen}${next}`))
   if (isWhole || /^\/\(?\.[*+]/.test(pattern)) return `^${pattern}`
   const [first = ''] = /^\/[\w-]+/.exec(pattern) ?? []

@@ -1,8 +1,8 @@
 import * as extensions from '../extensions/list.ts'
 import type { Comparable } from '../shared/text/comparable.ts'
 import type { ControlClient } from './client.ts'
-import type { Command, OptionSpecs, Terminal } from './command.ts'
-import type { ExitCode } from './exit-codes.ts'
+import type { Command, OptionSpecs, Terminal } from '../shared/command/command.ts'
+import type { ExitCode } from '../shared/command/exit-codes.ts'
 import type { PlannedChange } from './plan.ts'
 import type { WaitArguments } from './rollout.ts'
 

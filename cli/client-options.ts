@@ -1,7 +1,7 @@
-import type { ArgumentsOf, OptionSpecs, Terminal } from './command.ts'
+import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
 import type { Contract, ResponseOf } from '../shared/api/contract.ts'
 import { ControlClient, type CallInput } from './client.ts'
-import { UsageError } from './failures.ts'
+import { UsageError } from '../shared/command/failures.ts'
 import { readTrust } from './trust.ts'
 import { readToken, TOKEN_OPTIONS } from './token-option.ts'
 
@@ -18,17 +18,6 @@ export const CONTROL_OPTION = {
       'PEM file with the authorities to trust for https; default: the one that the token names, or those of the system',
   },
   ...TOKEN_OPTIONS,
-} as const satisfies OptionSpecs
-
-/** Text for humans, or JSON for programs. */
-export const OUTPUT_OPTION = {
-  output: {
-    type: 'string',
-    alias: 'o',
-    choices: ['text', 'json'],
-    default: 'text',
-    describe: 'text for people; json prints machine-readable output on stdout and nothing else',
-  },
 } as const satisfies OptionSpecs
 
 /** The arguments from `CONTROL_OPTION`. */

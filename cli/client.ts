@@ -14,9 +14,9 @@ import { tlsMismatch } from '../shared/net/tls-mismatch.ts'
 import { CLIENT_RETRY_MS, CLIENT_ROUNDS_MAX } from '../shared/limits.ts'
 import { WATCH_FORMAT_HEADER, watchFormatIssue } from '../shared/protocols/watch-format.ts'
 import { CLIENT_CONNECT_MS, Connections, Silence } from './connections.ts'
-import { EXIT } from './exit-codes.ts'
-import { ApiProblem, CommandFailure } from './failures.ts'
-import type { Progress } from './progress.ts'
+import { EXIT } from '../shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure } from '../shared/command/failures.ts'
+import type { Terminal } from '../shared/command/command.ts'
 
 /** After this time without a response, check whether the node is alive, provided that there is another one to try. */
 const CLIENT_DOUBT_MS = 1_000
@@ -71,7 +71,7 @@ const RETRIED = new Set([
 export class ControlClient {
   readonly #urls: readonly string[]
   readonly #say: (message: string) => void
-  readonly #progress: Progress | null
+  readonly #progress: Terminal['progress'] | null
   readonly #token: string | null
   readonly #authorization: Readonly<Record<string, string>>
   readonly #ca: string | null
@@ -91,7 +91,7 @@ export class ControlClient {
     /** Trusted authorities as PEM. Null: those of the system. */
     readonly ca?: string | null
     readonly say: (message: string) => void
-    readonly progress?: Progress
+    readonly progress?: Terminal['progress']
   }) {
     this.#urls = parts.urls
     this.#say = parts.say

@@ -2,11 +2,11 @@ import type { ResponseOf } from '../shared/api/contract.ts'
 import type { Rollout, WriteContract } from '../shared/api/common.ts'
 import { WAIT_APPLIED_MS_MAX } from '../shared/limits.ts'
 import type { ControlClient, CallInput } from './client.ts'
-import type { ArgumentsOf, OptionSpecs, Terminal } from './command.ts'
+import type { ArgumentsOf, OptionSpecs, Terminal } from '../shared/command/command.ts'
 import { withClient, type ClientArguments } from './client-options.ts'
-import { EXIT, type ExitCode } from './exit-codes.ts'
-import { UsageError } from './failures.ts'
-import { printable } from './render/table.ts'
+import { EXIT, type ExitCode } from '../shared/command/exit-codes.ts'
+import { UsageError } from '../shared/command/failures.ts'
+import { printable } from '../shared/command/output.ts'
 
 /** Options of every command that can wait for gateways. */
 export const WAIT_OPTIONS = {

@@ -1,8 +1,8 @@
 import { describeError, isRaftwayError } from '../shared/errors.ts'
-import { GROUPS, loadCommands, helpPath, type CommandTree } from './parse/command-tree.ts'
-import type { Command, Terminal } from './command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from './exit-codes.ts'
-import { ApiProblem, CommandFailure, InvalidInput, UsageError } from './failures.ts'
+import { groupsOf, loadCommands, helpPath, type CommandTree } from './parse/command-tree.ts'
+import type { Command, Terminal } from '../shared/command/command.ts'
+import { EXIT, exitCodeOf, type ExitCode } from '../shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure, InvalidInput, UsageError } from '../shared/command/failures.ts'
 import { usePlugins } from './parse/plugins-option.ts'
 import { readPlainLine } from './parse/plain-line.ts'
 import { closedPort } from './closed-port.ts'
@@ -25,7 +25,7 @@ export async function runCommandLine(
     // The user's own plugins may fail to load.
     return report(error, '', terminal)
   }
-  const tree: CommandTree = { commands, groups: GROUPS, version: VERSION }
+  const tree: CommandTree = { commands, groups: groupsOf(commands), version: VERSION }
   if (argv[0] === COMPLETE) {
     // Loaded on demand, because completion needs the schemas of all kinds.
     const { completeWords } = await import('./parse/complete.ts')

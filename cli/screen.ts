@@ -1,4 +1,4 @@
-import type { Screen } from './command.ts'
+import type { Screen } from '../shared/command/command.ts'
 
 const ESCAPE = '\u001b['
 /** The alternate buffer keeps what was on the screen before. */

@@ -1,5 +1,5 @@
 import { isLeftAlone, kindOf, type Kind } from '../shared/definitions/kinds.ts'
-import type { ArgumentsOf, OptionSpecs } from './command.ts'
+import type { ArgumentsOf, OptionSpecs } from '../shared/command/command.ts'
 import { readKind } from './parse/kind-argument.ts'
 import type { Comparable } from '../shared/text/comparable.ts'
 

@@ -1,5 +1,5 @@
 import picocolors from 'picocolors'
-import type { Terminal } from './command.ts'
+import type { Terminal } from '../shared/command/command.ts'
 import { Progress } from './progress.ts'
 import { openScreen } from './screen.ts'
 

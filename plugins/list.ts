@@ -18,6 +18,7 @@ import { manifest as mcp } from './mcp/manifest.ts'
 import { manifest as model } from './model/manifest.ts'
 import { manifest as script } from './script/manifest.ts'
 import { manifest as transform } from './transform/manifest.ts'
+import type { Command } from '../shared/command/command.ts'
 
 /**
  * Every plugin, in the order in which they handle a request. To add a plugin, add one line here and its folder.
@@ -184,6 +185,7 @@ export const PLUGINS = {
     declared: () => import('./script/options.ts'),
     code: () => import('./script/plugin.ts'),
     service: () => import('./script/service.ts'),
+    commands: async () => (await import('./script/command.ts')).SCRIPT_COMMANDS,
     manifest: script,
   },
   cache: {
@@ -213,6 +215,8 @@ type PluginLine = {
   /** `service.ts`. Workers and the supervisor load it. */
   readonly service?: () => Promise<object>
   readonly manifest?: PluginManifest
+  /** The subcommands of `raftway NAME`. */
+  readonly commands?: () => Promise<readonly Command[]>
   /** Whether the plugin may refuse requests: never, or only with some options. Omitted: with any options. */
   readonly refuses?: false | ((options: unknown) => boolean)
   /** The plugin authenticates clients. */
@@ -280,6 +284,6 @@ export function canRefuse(set: Readonly<Record<string, unknown>>): boolean {
   return REFUSING.some((name) => refusalOf(set, name) !== undefined)
 }
 
-function namesOf(isWanted: (line: PluginLine) => boolean): readonly PluginName[] {
-  return [...LINES].filter(([, line]) => isWanted(line)).map(([name]) => name as PluginName)
+function namesOf(isWanted: (line: PluginLine) => boolean): readonly string[] {
+  return [...LINES].filter(([, line]) => isWanted(line)).map(([name]) => name)
 }

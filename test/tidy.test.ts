@@ -17,6 +17,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'shared/definitions/': ['shared/', 'plugins/'],
   // What a route can do: options for nodes, code for gateways.
   'plugins/': [
+    'shared/command/',
     'shared/',
     'shared/http1/',
     'shared/definitions/',
@@ -24,6 +25,8 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'shared/routing/',
     'gateway/',
   ],
+  // What commands are made of, for cli/, extensions and plugins.
+  'shared/command/': ['shared/', 'shared/documents/'],
   'shared/routing/': ['shared/', 'shared/definitions/', 'plugins/'],
   // The only codec of HTTP/1.1: converts between bytes and messages, for any transport.
   'shared/http1/': ['shared/'],
@@ -86,6 +89,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'control-plane/access/',
   ],
   'extensions/': [
+    'shared/command/',
     'shared/net/',
     'shared/',
     'shared/definitions/',
@@ -128,6 +132,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     'gateway/request/errors/',
   ],
   'cli/': [
+    'shared/command/',
     'shared/',
     'shared/definitions/',
     'shared/routing/',
@@ -140,9 +145,17 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   // Pages for browsers. They know nodes only by their API.
   'console/': ['shared/', 'shared/definitions/'],
   // Makes packages out of the program. Their man pages come from the table of commands.
-  'deploy/': ['cli/'],
+  'deploy/': ['shared/command/', 'cli/'],
   // Makes the reference pages out of everything that users meet.
-  'docs/': ['shared/', 'shared/definitions/', 'plugins/', 'control-plane/api/', 'gateway/', 'cli/'],
+  'docs/': [
+    'shared/command/',
+    'shared/',
+    'shared/definitions/',
+    'plugins/',
+    'control-plane/api/',
+    'gateway/',
+    'cli/',
+  ],
 }
 
 /** The files of other processes that `cli/` may import. Everything behind them is off limits. */
@@ -154,7 +167,6 @@ const DOORS = [
   'gateway/main.ts',
   'gateway/process/options.ts',
   'gateway/process/worker-thread.ts',
-  'plugins/script/sandbox/desk.ts',
 ]
 
 /** Files from which shell rooms may import only types. */

@@ -1,6 +1,6 @@
 import type { Cluster } from '../../shared/api/cluster.ts'
 import { alarmsOf, renderAlarms } from '../render/alarms.ts'
-import type { Colours } from '../render/colour.ts'
+import type { Colours } from '../../shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
 import type { InspectedCluster, InspectedMember } from './inspect.ts'
 

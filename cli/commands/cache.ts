@@ -1,8 +1,8 @@
 import { CONFIG } from '../../shared/api/config.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION } from '../client-options.ts'
-import { defineCommand } from '../command.ts'
-import { UsageError } from '../failures.ts'
-import { printJson } from '../output.ts'
+import { CONTROL_OPTION } from '../client-options.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { UsageError } from '../../shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { reportRollout, WAIT_OPTIONS, writeOnce } from '../rollout.ts'
 
 /** `raftway cache purge`. */

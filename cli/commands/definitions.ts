@@ -3,18 +3,12 @@ import type { DefinitionResponse } from '../../shared/api/common.ts'
 import type { InputOf } from '../../shared/api/contract.ts'
 import { isAccessKind, KIND_NAMES, writerOf, type Kind } from '../../shared/definitions/kinds.ts'
 import { PAGE_ITEMS_MAX } from '../../shared/limits.ts'
-import {
-  CONTROL_OPTION,
-  OUTPUT_OPTION,
-  withClient,
-  callOnce,
-  type ClientArguments,
-} from '../client-options.ts'
+import { CONTROL_OPTION, withClient, callOnce, type ClientArguments } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand, type OptionSpecs, type Terminal } from '../command.ts'
-import { EXIT, type ExitCode } from '../exit-codes.ts'
+import { defineCommand, type OptionSpecs, type Terminal } from '../../shared/command/command.ts'
+import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
 import { readKind } from '../parse/kind-argument.ts'
-import { printJson, printYaml } from '../output.ts'
+import { printJson, printYaml, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { definitionTable } from '../render/definition-table.ts'
 import { kindsOf, SELECTION_OPTIONS, selectionOf } from '../selection.ts'
 import { reportRollout, WAIT_OPTIONS, writeOnce, type WaitArguments } from '../rollout.ts'

@@ -1,12 +1,11 @@
 import { resolve } from 'node:path'
-import { OUTPUT_OPTION } from '../client-options.ts'
-import { defineCommand } from '../command.ts'
+import { defineCommand } from '../../shared/command/command.ts'
 import { makePlan, resetData } from '../dev/plan.ts'
 import { DevSession } from '../dev/session.ts'
 import { pathFrom } from '../dev/words.ts'
 import { consoleUrl, renderSummary, suggestCommands } from '../dev/summary.ts'
-import { EXIT } from '../exit-codes.ts'
-import { counted, printJson } from '../output.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { counted, printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 
 /** `raftway dev`: runs a whole local cluster. */

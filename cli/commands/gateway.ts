@@ -1,7 +1,7 @@
 import { GATEWAY_OPTIONS } from '../../gateway/process/options.ts'
 import { prepareWorkerThread } from '../../gateway/process/worker-thread.ts'
 import { nameOfHost } from '../../shared/process/options.ts'
-import { defineCommand } from '../command.ts'
+import { defineCommand } from '../../shared/command/command.ts'
 import { PLUGINS_OPTION } from '../parse/plugins-option.ts'
 import { readGatewayToken } from '../start/gateway-token.ts'
 import { LOG_OPTION, processLogger } from '../start/log.ts'

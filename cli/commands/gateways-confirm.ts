@@ -1,11 +1,11 @@
 import { setTimeout as pause } from 'node:timers/promises'
 import { GATEWAYS, type Gateway } from '../../shared/api/gateways.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand } from '../command.ts'
-import { EXIT } from '../exit-codes.ts'
-import { UsageError } from '../failures.ts'
-import { printJson } from '../output.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { UsageError } from '../../shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 
 const POLL_MS = 200
 

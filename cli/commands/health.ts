@@ -1,11 +1,11 @@
 import { httpRequest } from '../../shared/net/http-client.ts'
 import { describeError } from '../../shared/errors.ts'
 import { tlsMismatch } from '../../shared/net/tls-mismatch.ts'
-import { OUTPUT_OPTION, readControlUrls } from '../client-options.ts'
-import { defineCommand } from '../command.ts'
-import { EXIT } from '../exit-codes.ts'
-import { UsageError } from '../failures.ts'
-import { printJson } from '../output.ts'
+import { readControlUrls } from '../client-options.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { UsageError } from '../../shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { membersOf, tryParseJson } from '../../shared/text/json.ts'
 
 /** Maximum response size that is read. A longer response does not come from Raftway. */

@@ -1,15 +1,15 @@
 import { CLUSTER } from '../../shared/api/cluster.ts'
 import { SILENT } from '../../shared/logger.ts'
 import { REVISION_BUMP } from '../../shared/limits.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
-import { defineCommand } from '../command.ts'
-import { EXIT } from '../exit-codes.ts'
-import { UsageError, offline } from '../failures.ts'
-import { printJson } from '../output.ts'
+import { CONTROL_OPTION, withClient } from '../client-options.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { UsageError, offline } from '../../shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION, printable } from '../../shared/command/output.ts'
 import { readHostPort } from '../start/option-values.ts'
 import { nameOfHost, hostPortText } from '../../shared/process/options.ts'
 import type { Founder, BackupContents } from '../../control-plane/offline.ts'
-import { printable, renderTable } from '../render/table.ts'
+import { renderTable } from '../render/table.ts'
 
 const FILE = { describe: 'the backup', required: true } as const
 /** Where an existing backup is read from. */

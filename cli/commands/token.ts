@@ -17,13 +17,13 @@ import {
   type TokenLetter,
 } from '../../shared/callers/token-text.ts'
 import { namesOfToken } from '../../shared/callers/token-uses.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../client-options.ts'
+import { CONTROL_OPTION, withClient } from '../client-options.ts'
 import type { ControlClient } from '../client.ts'
-import { defineCommand, type Terminal } from '../command.ts'
-import { EXIT, type ExitCode } from '../exit-codes.ts'
-import { ApiProblem, CommandFailure, UsageError } from '../failures.ts'
+import { defineCommand, type Terminal } from '../../shared/command/command.ts'
+import { EXIT, type ExitCode } from '../../shared/command/exit-codes.ts'
+import { ApiProblem, CommandFailure, UsageError } from '../../shared/command/failures.ts'
 import { readKind } from '../parse/kind-argument.ts'
-import { printJson } from '../output.ts'
+import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 import { renderTable } from '../render/table.ts'
 import { listAll } from './definitions.ts'
 

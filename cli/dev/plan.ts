@@ -2,8 +2,8 @@ import { makeDirectory } from '../../shared/process/own-directory.ts'
 import { readdir, readFile, rename, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { z } from 'zod'
-import { CommandFailure, UsageError } from '../failures.ts'
-import { EXIT } from '../exit-codes.ts'
+import { CommandFailure, UsageError } from '../../shared/command/failures.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
 import { createServer, type AddressInfo } from 'node:net'
 
 const DEV_NODES_MAX = 7

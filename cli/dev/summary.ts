@@ -1,6 +1,6 @@
 import { join } from 'node:path'
-import type { Terminal } from '../command.ts'
-import { colours } from '../render/colour.ts'
+import type { Terminal } from '../../shared/command/command.ts'
+import { colours } from '../../shared/command/colour.ts'
 import { renderTable } from '../render/table.ts'
 import type { DevChild } from './child.ts'
 import type { DevPlan } from './plan.ts'

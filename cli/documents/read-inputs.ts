@@ -6,7 +6,7 @@ import {
   UnreadableInput,
   type InputText,
 } from '../../shared/documents/read-files.ts'
-import { UsageError } from '../failures.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import { AllowedFiles } from './allowed-files.ts'
 
 /**

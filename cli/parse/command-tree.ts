@@ -1,5 +1,5 @@
 import * as extensions from '../../extensions/list.ts'
-import type { Command } from '../command.ts'
+import type { Command } from '../../shared/command/command.ts'
 
 type Family = () => Promise<readonly Command[]>
 
@@ -21,7 +21,6 @@ const FAMILIES: Readonly<Record<string, Family>> = {
   get: async () => (await import('../commands/definitions.ts')).GET_COMMANDS,
   delete: async () => (await import('../commands/definitions.ts')).DELETE_COMMANDS,
   export: async () => (await import('../commands/definitions.ts')).EXPORT_COMMANDS,
-  script: async () => (await import('../commands/script.ts')).SCRIPT_COMMANDS,
   validate: async () => (await import('../commands/validate.ts')).VALIDATE_COMMANDS,
   schema: async () => (await import('../commands/schema.ts')).SCHEMA_COMMANDS,
   diff: async () => (await import('../commands/diff.ts')).DIFF_COMMANDS,
@@ -48,7 +47,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 }
 
 /** Descriptions of the words that only group subcommands. */
-export const GROUPS: Readonly<Record<string, string>> = {
+const GROUPS: Readonly<Record<string, string>> = {
   server: 'Run a control-plane node',
   gateway: 'Run a gateway',
   consumer: 'Manage who may call Apis',
@@ -56,7 +55,6 @@ export const GROUPS: Readonly<Record<string, string>> = {
   password: 'Set and revoke passwords of consumers',
   hmac: 'Create and revoke secrets for signing requests',
   plan: 'Manage what consumers may do',
-  script: 'Try scripts for the plugin `script`',
   cluster: 'Show and change the control plane',
   token: 'Manage who may call the API',
   secret: 'Manage the encryption of secrets',
@@ -64,12 +62,27 @@ export const GROUPS: Readonly<Record<string, string>> = {
   snapshot: 'Back up, check and restore',
 }
 
+/** Returns the descriptions of the words that only group some of these commands. */
+export function groupsOf(commands: readonly Command[]): Readonly<Record<string, string>> {
+  const own = commands.flatMap(({ group, path }) =>
+    group === undefined ? [] : [[path.split(' ')[0], group]],
+  )
+  return { ...GROUPS, ...Object.fromEntries(own) }
+}
+
 /** Loads the commands that `firstWord` may belong to: one group, or all groups if the word is unknown. */
 export async function loadCommands(firstWord: string | undefined): Promise<readonly Command[]> {
   const family = Object.hasOwn(FAMILIES, firstWord ?? '') ? FAMILIES[firstWord ?? ''] : undefined
   if (family !== undefined) return await family()
-  const families = await Promise.all(Object.values(FAMILIES).map((load) => load()))
-  return families.flat()
+  // The list reads `--plugins` when it loads, so it cannot be imported earlier.
+  const { LINES } = await import('../../plugins/list.ts')
+  const ofPlugin = LINES.get(firstWord ?? '')?.commands
+  if (ofPlugin !== undefined) return await ofPlugin()
+  const all = [
+    ...Object.values(FAMILIES),
+    ...[...LINES.values()].flatMap(({ commands }) => commands ?? []),
+  ]
+  return (await Promise.all(all.map((load) => load()))).flat()
 }
 
 /** Every command, and the descriptions of words that only group subcommands (`cluster`). */

@@ -1,5 +1,5 @@
 import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
-import type { Command } from '../command.ts'
+import type { Command } from '../../shared/command/command.ts'
 
 /**
  * Completes the last of `words`, which follow `raftway` on the command line: commands, options, option values, kinds.

@@ -1,7 +1,7 @@
 import yargs, { type Argv, type Options } from 'yargs'
 import { suggest } from '../../shared/text/suggest.ts'
-import type { Command, OptionSpec, Terminal } from '../command.ts'
-import { UsageError } from '../failures.ts'
+import type { Command, OptionSpec, Terminal } from '../../shared/command/command.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import { findCommand, type CommandTree } from './command-tree.ts'
 import { parseBoolean } from './plain-line.ts'
 

@@ -1,5 +1,5 @@
 import type { Comparable } from '../../shared/text/comparable.ts'
-import { UsageError } from '../failures.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import { readHostPort } from '../start/option-values.ts'
 import type { HostPort } from '../../shared/process/options.ts'
 

@@ -2,7 +2,7 @@ import type { Regained } from '../../shared/api/config.ts'
 import type { ConsumerSpec } from '../../shared/definitions/consumers/consumer.ts'
 import { getsInAgain, getsInNoMore } from '../../shared/definitions/consumers/consumer-access.ts'
 import type { PlannedChange } from '../plan.ts'
-import { printable } from './table.ts'
+import { printable } from '../../shared/command/output.ts'
 
 /** Names what grants access: `key phone of Consumer/alice`, `Consumer/alice` itself, or `Secret/payroll`. */
 export function regainedText({ consumer = '', secret, ...credential }: Regained): string {

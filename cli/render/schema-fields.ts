@@ -1,4 +1,4 @@
-import { UsageError } from '../failures.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import { suggest } from '../../shared/text/suggest.ts'
 import { renderTable } from './table.ts'
 

@@ -1,3 +1,5 @@
+import { printable } from '../../shared/command/output.ts'
+
 import stringWidth from 'string-width'
 
 const GAP = '  '
@@ -73,15 +75,6 @@ function cut(cell: string, width: number): string {
 /** Nearly all cells are ASCII, where testing the characters is a hundred times as fast. */
 function widthOf(text: string): number {
   return /^[ -~]*$/.test(text) ? text.length : stringWidth(text)
-}
-
-/** Prepares text for one cell or line. Control characters become `?`, except for our own colours. */
-export function printable(text: string): string {
-  // Only the colour sequences of this program may pass.
-  // oxlint-disable-next-line no-control-regex -- escape sequences begin with a control character
-  return text.replace(/\u001b\[\d{1,2}m|([\u0000-\u001f\u007f-\u009f])/g, (found, control) =>
-    control === undefined ? found : '?',
-  )
 }
 
 function isNumeric(rows: readonly (readonly (string | number)[])[], at: number): boolean {

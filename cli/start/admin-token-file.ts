@@ -1,7 +1,7 @@
 import { writeFileSync } from 'node:fs'
 import { describeError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { OptionSpecs, Terminal } from '../command.ts'
+import type { OptionSpecs, Terminal } from '../../shared/command/command.ts'
 
 /** The option for where the first admin token goes. */
 export const ADMIN_TOKEN_OPTION = {

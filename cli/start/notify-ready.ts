@@ -1,7 +1,7 @@
 import { execFile } from 'node:child_process'
 import { describeError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { Terminal } from '../command.ts'
+import type { Terminal } from '../../shared/command/command.ts'
 
 /**
  * Notifies the service manager that this process is ready, if it expects that (systemd's `Type=notify`). Node has no Unix datagram

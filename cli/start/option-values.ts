@@ -9,8 +9,8 @@ import {
   type OptionsOf,
   type OptionTable,
 } from '../../shared/process/options.ts'
-import type { OptionSpec, OptionSpecs } from '../command.ts'
-import { UsageError } from '../failures.ts'
+import type { OptionSpec, OptionSpecs } from '../../shared/command/command.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 
 /** Returns the command-line options for the table of a process. */
 export function flagsOf(table: OptionTable): OptionSpecs {

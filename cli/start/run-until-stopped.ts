@@ -1,8 +1,8 @@
 import { flushCompileCache } from 'node:module'
 import { describeError, ERROR_CODES, isRaftwayError } from '../../shared/errors.ts'
 import type { Logger } from '../../shared/logger.ts'
-import type { Terminal } from '../command.ts'
-import { EXIT, exitCodeOf, type ExitCode } from '../exit-codes.ts'
+import type { Terminal } from '../../shared/command/command.ts'
+import { EXIT, exitCodeOf, type ExitCode } from '../../shared/command/exit-codes.ts'
 import { notifyReady } from './notify-ready.ts'
 
 /** A server that runs until it is stopped, or exits on its own with a reason. */

@@ -5,8 +5,8 @@ import { parseToken } from '../../shared/callers/token-text.ts'
 import type { Logger } from '../../shared/logger.ts'
 import { readSealKeys, type SealKeys } from '../../shared/definitions/secrets/seal.ts'
 import { describeError } from '../../shared/errors.ts'
-import type { OptionSpecs, Terminal } from '../command.ts'
-import { UsageError } from '../failures.ts'
+import type { OptionSpecs, Terminal } from '../../shared/command/command.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 
 const READ_BY_ALL = 0o004
 const ENTER_BY_ALL = 0o001

@@ -2,7 +2,7 @@ import { cp, mkdir, readdir, readFile, symlink, writeFile } from 'node:fs/promis
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { gzip } from 'node:zlib'
-import { GROUPS, loadCommands } from '../../cli/parse/command-tree.ts'
+import { groupsOf, loadCommands } from '../../cli/parse/command-tree.ts'
 import { manPages } from './man-pages.ts'
 import { DOC_DIR, ROOT } from './program.ts'
 import { run } from './run.ts'
@@ -29,7 +29,11 @@ export async function writeMachineFiles(
   }
   const pages = await folder('usr/share/man/man1')
   const commands = await loadCommands(undefined)
-  for (const [name, text] of manPages({ commands, groups: GROUPS, version: given.version })) {
+  for (const [name, text] of manPages({
+    commands,
+    groups: groupsOf(commands),
+    version: given.version,
+  })) {
     await writeFile(join(pages, `${name}.gz`), await promisify(gzip)(text, { level: 9 }))
   }
   const bash = await folder('usr/share/bash-completion/completions')

@@ -1,7 +1,8 @@
-import { CONTROL_OPTION, OUTPUT_OPTION } from '../../cli/client-options.ts'
-import type { Command, OptionSpec, OptionSpecs } from '../../cli/command.ts'
-import { GROUPS, loadCommands } from '../../cli/parse/command-tree.ts'
+import { CONTROL_OPTION } from '../../cli/client-options.ts'
+import type { Command, OptionSpec, OptionSpecs } from '../../shared/command/command.ts'
+import { groupsOf, loadCommands } from '../../cli/parse/command-tree.ts'
 import { block, code, page, table } from './markdown.ts'
+import { OUTPUT_OPTION } from '../../shared/command/output.ts'
 
 /** Options that nearly every command accepts are documented once. */
 const COMMON: OptionSpecs = { ...CONTROL_OPTION, ...OUTPUT_OPTION }
@@ -44,7 +45,7 @@ function wordPage(word: string): string {
   const commands = COMMANDS.filter(({ path }) => wordOf(path) === word)
   const [first] = commands
   const isAlone = commands.length === 1 && first?.path === word
-  const about = GROUPS[word]
+  const about = groupsOf(COMMANDS)[word]
   return page(
     `# raftway ${word}`,
     isAlone || about === undefined ? '' : `${about}.`,

@@ -1,21 +1,16 @@
 import { definitionContracts } from '../../shared/api/definitions.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import { replaceFile } from '../../shared/process/files.ts'
-import {
-  CONTROL_OPTION,
-  OUTPUT_OPTION,
-  callOnce,
-  type ClientArguments,
-} from '../../cli/client-options.ts'
-import { defineCommand, type Terminal } from '../../cli/command.ts'
-import { EXIT } from '../../cli/exit-codes.ts'
+import { CONTROL_OPTION, callOnce, type ClientArguments } from '../../cli/client-options.ts'
+import { defineCommand, type Terminal } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
 import {
   ApiProblem,
   CommandFailure,
   InvalidInput,
   offline,
   UsageError,
-} from '../../cli/failures.ts'
+} from '../../shared/command/failures.ts'
 import { ALLOW_FILES_OPTION } from '../../cli/documents/allowed-files.ts'
 import type { FileArguments } from '../../cli/documents/load-definitions.ts'
 import { listedVariables } from '../../cli/documents/variables.ts'
@@ -32,7 +27,7 @@ import { validate } from './validate.ts'
 import { importWithDocuments } from './with-documents.ts'
 import { importedYaml } from './yaml.ts'
 import { checkAgainst, oldGateway } from './check/report.ts'
-import { counted, printJson } from '../../cli/output.ts'
+import { counted, printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 
 /** `raftway import`: turns the configuration of another gateway into definitions. */
 export const IMPORT_COMMANDS = [

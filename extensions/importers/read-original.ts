@@ -9,7 +9,7 @@ import {
 } from '../../shared/documents/read-files.ts'
 import { describeError } from '../../shared/errors.ts'
 import { AllowedFiles } from '../../cli/documents/allowed-files.ts'
-import { UsageError } from '../../cli/failures.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import type { ImportInput } from './source.ts'
 import { fetchBounded } from './with-documents.ts'
 

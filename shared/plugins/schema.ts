@@ -18,7 +18,7 @@ type OrOff<T extends Readonly<Record<string, z.ZodType>>> = {
 }
 
 /** The plugins of Defaults, by name. */
-export const pluginsSchema = z.strictObject(OPTIONS).partial()
+export const pluginsSchema = open(z.strictObject(OPTIONS).partial())
 
 const OPTIONS_OR_OFF = Object.fromEntries(
   Object.entries(OPTIONS).map(([name, schema]) => [
@@ -28,10 +28,17 @@ const OPTIONS_OR_OFF = Object.fromEntries(
 ) as OrOff<Options> // Has the same keys.
 
 /** The plugins of an API or a route, by name. `false` disables a plugin of Defaults or of the API. */
-export const pluginsOrOffSchema = z.strictObject(OPTIONS_OR_OFF).partial()
+export const pluginsOrOffSchema = open(z.strictObject(OPTIONS_OR_OFF).partial())
 
 /** The plugins that apply to a route: its own, and those of its API and of Defaults that it does not replace. */
 export type PluginSet = z.infer<typeof pluginsSchema>
 
 /** The plugin settings of an API or a route. */
 export type PluginsOrOff = z.infer<typeof pluginsOrOffSchema>
+
+/** Lets the type accept the names of operators' plugins, which the schema knows only at run time. */
+function open<Shape extends z.ZodRawShape>(
+  schema: z.ZodObject<Shape>,
+): z.ZodObject<Shape, z.core.$loose> {
+  return schema as z.ZodObject<Shape, z.core.$loose>
+}

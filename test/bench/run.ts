@@ -5,9 +5,9 @@ import { globSync } from 'node:fs'
 
 const NOT_BENCHES = new Set(['run.ts', 'figures.ts'])
 
-/** Files by name. The benchmark of an extension has the extension's name. */
+/** Files by name. The benchmark of an extension or a plugin has its name. */
 const FILES = new Map(
-  globSync(['*.ts', '../extensions/*/bench/bench.ts'], { cwd: import.meta.dirname })
+  globSync(['*.ts', '../{extensions,plugins}/*/bench/bench.ts'], { cwd: import.meta.dirname })
     .filter((file) => !NOT_BENCHES.has(file) && !file.includes('-child'))
     .map((file) => [file.split('/')[2] ?? file.slice(0, -'.ts'.length), file]),
 )

@@ -5,7 +5,7 @@ import { afterAll, describe, expect, test } from 'vitest'
 import { z } from 'zod'
 import { CONFIG } from '../../shared/api/config.ts'
 import { ControlClient } from '../../cli/client.ts'
-import { ApiProblem, CommandFailure } from '../../cli/failures.ts'
+import { ApiProblem, CommandFailure } from '../../shared/command/failures.ts'
 import { anAuthority, aPair } from '../control-plane/tls/certificates.ts'
 import { freePort } from '../free-port.ts'
 

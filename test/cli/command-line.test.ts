@@ -1,13 +1,13 @@
 import { describe, expect, test } from 'vitest'
-import { GROUPS, loadCommands, type CommandTree } from '../../cli/parse/command-tree.ts'
+import { groupsOf, loadCommands, type CommandTree } from '../../cli/parse/command-tree.ts'
 import { completeWords } from '../../cli/parse/complete.ts'
-import { UsageError } from '../../cli/failures.ts'
+import { UsageError } from '../../shared/command/failures.ts'
 import { parseArguments } from '../../cli/parse/parser.ts'
 import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'
 
 const commands = await loadCommands(undefined)
-const tree: CommandTree = { commands, groups: GROUPS, version: '9.9.9' }
+const tree: CommandTree = { commands, groups: groupsOf(commands), version: '9.9.9' }
 
 async function parse(
   line: string,
@@ -33,7 +33,7 @@ describe('help', () => {
     },
   )
 
-  test.for(Object.keys(GROUPS))(
+  test.for(Object.keys(tree.groups))(
     'for the group "%s" lists its commands and an example',
     async (group) => {
       const { exit, out } = await raftway([group, '--help'])

@@ -7,7 +7,7 @@ import { AllowedFiles } from '../../cli/documents/allowed-files.ts'
 import { loadDefinitions } from '../../cli/documents/load-definitions.ts'
 import { readInputs } from '../../cli/documents/read-inputs.ts'
 import { splitText } from '../../shared/documents/split-text.ts'
-import { InvalidInput, UsageError } from '../../cli/failures.ts'
+import { InvalidInput, UsageError } from '../../shared/command/failures.ts'
 
 const NOTHING = Readable.from([])
 const FILE = (file: string): { readonly file: string } => ({ file })

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { exitCodeOf } from '../../cli/exit-codes.ts'
+import { exitCodeOf } from '../../shared/command/exit-codes.ts'
 import { ERROR_CODES, type ErrorCode } from '../../shared/errors.ts'
 
 test.for([

@@ -1,5 +1,5 @@
 import { Readable } from 'node:stream'
-import type { Terminal } from '../../cli/command.ts'
+import type { Terminal } from '../../shared/command/command.ts'
 import { Progress } from '../../cli/progress.ts'
 import { runCommandLine } from '../../cli/run.ts'
 

@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse } from 'yaml'
-import { GROUPS, loadCommands } from '../../cli/parse/command-tree.ts'
+import { groupsOf, loadCommands } from '../../cli/parse/command-tree.ts'
 import { parseArguments } from '../../cli/parse/parser.ts'
 
 type Job = { readonly steps: readonly { readonly run?: string }[] }
@@ -16,7 +16,8 @@ test('the example pipeline validates, compares and applies with options that raf
     .flatMap(({ run = '' }) => /^raftway ([^>]+)/.exec(run)?.[1] ?? [])
     .map((line) => line.trim().split(' '))
   expect(lines.map(([command]) => command)).toEqual(['validate', 'diff', 'apply', 'apply'])
-  const tree = { commands: await loadCommands(undefined), groups: GROUPS, version: '' }
+  const commands = await loadCommands(undefined)
+  const tree = { commands, groups: groupsOf(commands), version: '' }
   for (const argv of lines)
     expect(await parseArguments({ argv, env: {} }, tree)).toMatchObject({ type: 'run' })
 })

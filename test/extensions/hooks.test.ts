@@ -43,8 +43,8 @@ const FILES = {
     }`,
   'command.ts': `
     import { CONTROL_OPTION, withClient } from '../../cli/client-options.ts'
-    import { defineCommand } from '../../cli/command.ts'
-    import { EXIT } from '../../cli/exit-codes.ts'
+    import { defineCommand } from '../../shared/command/command.ts'
+    import { EXIT } from '../../shared/command/exit-codes.ts'
     import { NOTES } from './contracts.ts'
     export const COMMANDS = [
       defineCommand({

@@ -62,7 +62,9 @@ beforeEach(async () => {
     () => gateway.stop(),
     () => agent.close(),
   )
-  const limits = (by: 'ip' | 'consumer' | { readonly header: string }): object => ({
+  const limits = (
+    by: 'ip' | 'consumer' | { readonly header: string },
+  ): Record<string, unknown> => ({
     'rate-limit': { limits: [{ name: 'few', limit: 3, windowMs: HOUR, by }] },
   })
   const upstream = targets(target.url)

@@ -3,7 +3,7 @@
  * claims to be bob in every way that needs no valid credential of bob.
  */
 import { expect, test } from 'vitest'
-import { AUTHENTICATORS, type PluginName } from '../../plugins/list.ts'
+import { AUTHENTICATORS } from '../../plugins/list.ts'
 import { inputOf, sharedToken } from '../gateway/support/tokens.ts'
 import { startPairs, type TestRequest } from './pairs.ts'
 import { HEADERS, ISSUER, tokenOf, type Samples } from './samples.ts'
@@ -20,10 +20,12 @@ const OTHER_PURPOSES = [
 const header = (name: string, value: string): TestRequest => ({ headers: { [name]: value } })
 
 /** Credentials with the name of bob that each plugin must refuse. Some are valid for another plugin. */
-const FORGERIES: Partial<Record<PluginName, (samples: Samples) => readonly TestRequest[]>> = {
+const FORGERIES: Partial<Record<string, (samples: Samples) => readonly TestRequest[]>> = {
   'key-auth': () => ['KEY-OF-BOB', 'token-of-bob'].map((key) => header('x-api-key', key)),
   'basic-auth': () => [header('authorization', `Basic ${btoa('bob:key-of-bob')}`)],
-  hmac: () => [{ headers: HEADERS.hmac?.({ caller: 'bob', method: 'GET', path: '/other' }) ?? {} }],
+  hmac: () => [
+    { headers: HEADERS['hmac']?.({ caller: 'bob', method: 'GET', path: '/other' }) ?? {} },
+  ],
   mtls: ({ foreignCertificate }) => [{ certificate: foreignCertificate }],
   jwt: () =>
     [

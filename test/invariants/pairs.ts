@@ -27,7 +27,7 @@ import {
 export type Pair = {
   /** Name of the API, and first label of its host. */
   readonly name: string
-  readonly plugins: readonly PluginName[]
+  readonly plugins: readonly string[]
   /** False: one of the plugins responds instead of the target. */
   readonly isForwarded: boolean
   readonly hasCaller: boolean
@@ -138,9 +138,8 @@ export async function startPairs(given: PairsOptions = {}): Promise<Pairs> {
 const LOGIN: Pair = { name: 'login', plugins: ['oidc'], isForwarded: true, hasCaller: true }
 
 function pairOf(own: readonly PluginName[], always: readonly PluginName[]): Pair {
-  const plugins = [...new Set([...own, ...always])]
-  const has = (names: readonly PluginName[]): boolean =>
-    names.some((name) => plugins.includes(name))
+  const plugins: string[] = [...new Set([...own, ...always])]
+  const has = (names: readonly string[]): boolean => names.some((name) => plugins.includes(name))
   if (has(NEED_CALLER) && !has(AUTHENTICATORS)) plugins.push('key-auth')
   return {
     name: own.join('--'),

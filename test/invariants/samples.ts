@@ -2,7 +2,6 @@
 import { argon2Sync, createHmac, X509Certificate } from 'node:crypto'
 import { text } from 'node:stream/consumers'
 import { onTestFinished } from 'vitest'
-import type { PluginName } from '../../plugins/list.ts'
 import type { PluginSet } from '../../shared/plugins/schema.ts'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'
@@ -38,7 +37,7 @@ export type Samples = {
 }
 
 /** These plugins refuse a request without a caller. */
-export const NEED_CALLER: readonly PluginName[] = [
+export const NEED_CALLER: readonly string[] = [
   'acl',
   'authentication',
   'oauth-resource',
@@ -48,10 +47,10 @@ export const NEED_CALLER: readonly PluginName[] = [
 ]
 
 /** These plugins respond instead of the target. */
-export const RESPOND: readonly PluginName[] = ['reply', 'usage']
+export const RESPOND: readonly string[] = ['reply', 'usage']
 
 /** Request headers that a plugin requires. `mtls` and `oidc` get theirs from the connection and from a login. */
-export const HEADERS: Partial<Record<PluginName, (request: Signed) => Record<string, string>>> = {
+export const HEADERS: Partial<Record<string, (request: Signed) => Record<string, string>>> = {
   'referer-allow': () => ({ referer: 'https://www.example.com/' }),
   'bot-deny': () => ({ 'user-agent': 'test' }),
   'key-auth': ({ caller }) => ({ 'x-api-key': `key-of-${caller}` }),

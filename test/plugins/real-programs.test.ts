@@ -7,7 +7,7 @@ import { api, targets } from '../gateway/support/definitions.ts'
 import { openRaw, readUntil } from '../gateway/support/raw-client.ts'
 import { startTarget } from '../gateway/support/target.ts'
 import { bodyBench, PROTOCOLS } from './body-bench.ts'
-import { clockBench } from './cache/support.ts'
+import { clockBench } from './cache-support.ts'
 import { benchOf, consumer, pluginBench, withKey } from './support.ts'
 
 const TEXT = 'All work and no play makes Jack a dull boy.\n'.repeat(100)

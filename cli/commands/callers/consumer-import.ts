@@ -1,10 +1,10 @@
 import * as extensions from '../../../extensions/list.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION, withClient } from '../../client-options.ts'
+import { CONTROL_OPTION, withClient } from '../../client-options.ts'
 import type { ControlClient } from '../../client.ts'
-import { defineCommand, type Terminal } from '../../command.ts'
+import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
 import { readInputs } from '../../documents/read-inputs.ts'
-import { EXIT, type ExitCode } from '../../exit-codes.ts'
-import { InvalidInput, UsageError } from '../../failures.ts'
+import { EXIT, type ExitCode } from '../../../shared/command/exit-codes.ts'
+import { InvalidInput, UsageError } from '../../../shared/command/failures.ts'
 import { importBar } from '../../consumers/import/bar.ts'
 import { planImport } from '../../consumers/import/import.ts'
 import { KeyFile } from '../../consumers/import/key-file.ts'
@@ -15,7 +15,7 @@ import {
   type RowIssue,
 } from '../../consumers/import/rows.ts'
 import { sendRows, type Write } from '../../consumers/import/send.ts'
-import { counted, printJson } from '../../output.ts'
+import { counted, printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
 import { reportRollout, WAIT_OPTIONS, type WaitArguments } from '../../rollout.ts'
 
 /** Rows of one Consumer import. @limit Command line */

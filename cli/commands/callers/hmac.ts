@@ -1,8 +1,8 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION } from '../../client-options.ts'
-import { defineCommand } from '../../command.ts'
+import { CONTROL_OPTION } from '../../client-options.ts'
+import { defineCommand } from '../../../shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'
-import { printJson } from '../../output.ts'
+import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
 import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'the consumer that signs', required: true } } as const

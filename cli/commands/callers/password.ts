@@ -1,10 +1,10 @@
 import { CONSUMERS } from '../../../shared/api/consumers.ts'
 import { PASSWORD_CHARS_MAX } from '../../../shared/limits.ts'
-import { CONTROL_OPTION, OUTPUT_OPTION } from '../../client-options.ts'
-import { defineCommand, type Terminal } from '../../command.ts'
+import { CONTROL_OPTION } from '../../client-options.ts'
+import { defineCommand, type Terminal } from '../../../shared/command/command.ts'
 import { tellSecret } from '../../consumers/options.ts'
-import { UsageError } from '../../failures.ts'
-import { printJson } from '../../output.ts'
+import { UsageError } from '../../../shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION } from '../../../shared/command/output.ts'
 import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
 
 const CONSUMER = { consumer: { describe: 'whose password', required: true } } as const

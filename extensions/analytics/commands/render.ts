@@ -1,4 +1,4 @@
-import { colours } from '../../../cli/render/colour.ts'
+import { colours } from '../../../shared/command/colour.ts'
 import { renderTable } from '../../../cli/render/table.ts'
 import type { RecordFields, Totals } from '../contracts.ts'
 

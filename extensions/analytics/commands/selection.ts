@@ -1,4 +1,4 @@
-import type { ArgumentsOf, OptionSpecs } from '../../../cli/command.ts'
+import type { ArgumentsOf, OptionSpecs } from '../../../shared/command/command.ts'
 
 /** Options that say which requests a command is about. */
 export const SELECTION_OPTIONS = {

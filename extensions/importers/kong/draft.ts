@@ -103,7 +103,9 @@ export function queryEdits(edits: Edits): QueryEdits | undefined {
 }
 
 /** Returns the script for the computed values of a route. Like Kong, it computes all of them before it changes any. */
-export function scriptFor({ blank, computed }: RouteDraft): Pick<PluginSet, 'script'> {
+export function scriptFor({ blank, computed }: RouteDraft): {
+  readonly script?: { readonly source: string }
+} {
   if (computed.length + blank.length === 0) return {}
   const edits = computed.map(({ field, name, ifPresent, ifAbsent }, at) => {
     const [owner, quoted] = [

@@ -136,7 +136,7 @@ function mostCommon<T>(list: readonly T[]): T | undefined {
 /** Plugins common to all routes. A route that the gateway responds to itself may lack those that have no effect on it. */
 function sharedPlugins(routes: readonly DraftRoute[]): PluginSet {
   const [first] = routes.flatMap(({ plugins }) =>
-    plugins?.reply === undefined ? (plugins ?? {}) : [],
+    plugins?.reply === undefined ? [plugins ?? {}] : [],
   )
   if (first === undefined || routes.length < 2)
     return routes.length === 1 ? (routes[0]?.plugins ?? {}) : {}

@@ -1,5 +1,4 @@
 import { STATUS_CODES } from 'node:http'
-import type { CacheOptions } from '../../../plugins/cache/options.ts'
 import type { HeadersOptions } from '../../../plugins/headers/options.ts'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'
 import { isEditable } from '../parts/editable.ts'
@@ -256,7 +255,7 @@ const ANY_STATUS = Object.keys(STATUS_CODES)
 function validityOf(
   scope: Scope,
   remarks: Remarks,
-): Pick<CacheOptions, 'defaultSeconds' | 'statuses'> {
+): { readonly defaultSeconds?: number; readonly statuses?: number[] } {
   const times = new Map<number, { readonly seconds: number; readonly place: string }>()
   for (const { args, place } of closest(scope, 'proxy_cache_valid')) {
     const seconds = Math.floor((milliseconds(args.at(-1) ?? '') ?? 0) / 1_000)

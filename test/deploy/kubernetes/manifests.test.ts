@@ -6,7 +6,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { expect, test } from 'vitest'
 import { parse, parseAllDocuments } from 'yaml'
-import { GROUPS, loadCommands } from '../../../cli/parse/command-tree.ts'
+import { groupsOf, loadCommands } from '../../../cli/parse/command-tree.ts'
 import { parseArguments } from '../../../cli/parse/parser.ts'
 import { parseDefinition } from '../../../shared/definitions/parse.ts'
 import { pathOf } from '../../programs.ts'
@@ -32,7 +32,8 @@ test.each(FILES)('%s starts raftway with options that it has', async (file) => {
     )
     .filter((words) => words.length > 0)
   expect(lines.length).toBeGreaterThan(0)
-  const tree = { commands: await loadCommands(undefined), groups: GROUPS, version: '' }
+  const commands = await loadCommands(undefined)
+  const tree = { commands, groups: groupsOf(commands), version: '' }
   for (const argv of lines)
     expect(await parseArguments({ argv, env: {} }, tree)).toMatchObject({ type: 'run' })
 })

@@ -9,7 +9,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { until } from '../../gateway/support/until.ts'
 import { SmallDisk } from '../../processes/chaos/small-disk.ts'
 import { needs } from '../../skips/needs.ts'
-import { cacheBench, readAll } from './support.ts'
+import { cacheBench, readAll } from '../cache-support.ts'
 
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 const MIB = 1_048_576

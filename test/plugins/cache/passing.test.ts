@@ -3,7 +3,7 @@ import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import { until } from '../../gateway/support/until.ts'
-import { cacheBench, clockBench, readAll } from './support.ts'
+import { cacheBench, clockBench, readAll } from '../cache-support.ts'
 
 const SECOND = 1_000
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }

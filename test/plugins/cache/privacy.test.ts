@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { Random } from '../../../shared/random.ts'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { consumer, withKey } from '../support.ts'
-import { cacheBench } from './support.ts'
+import { cacheBench } from '../cache-support.ts'
 
 const SEED = 20_260_101
 const ROUNDS = 20

@@ -8,7 +8,7 @@ import { expect, test } from 'vitest'
 import { api, targets } from '../../gateway/support/definitions.ts'
 import { until } from '../../gateway/support/until.ts'
 import { consumer, withKey } from '../support.ts'
-import { cacheBench, readAll, type CacheBench, type Received } from './support.ts'
+import { cacheBench, readAll, type CacheBench, type Received } from '../cache-support.ts'
 
 const ALICE = { 'X-Api-Key': 'K1' }
 const BOB = { 'X-Api-Key': 'K2' }

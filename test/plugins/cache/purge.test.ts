@@ -4,7 +4,7 @@ import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { PurgeSpec } from '../../../shared/definitions/purge.ts'
 import { until } from '../../gateway/support/until.ts'
-import { cacheBench, type CacheBench } from './support.ts'
+import { cacheBench, type CacheBench } from '../cache-support.ts'
 
 const STORED = { 'Cache-Control': 'max-age=60', 'Cache-Tag': 'home, product-7' }
 

@@ -1,8 +1,11 @@
 import type { AccessRecord } from '../../../shared/records/access-record.ts'
 
+/** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
+export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
+
 /** Returns the record of a usual request, with the given fields. */
-export function accessRecord(fields: Partial<AccessRecord>): AccessRecord {
-  return {
+export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
+  const usual = {
     time: Date.UTC(2026, 0, 31, 12),
     gateway: 'gw1',
     requestId: '0123456789abcdef01-1',
@@ -40,6 +43,6 @@ export function accessRecord(fields: Partial<AccessRecord>): AccessRecord {
     firstTokenMs: null,
     cost: 0,
     stream: null,
-    ...fields,
   }
+  return { ...usual, ...fields }
 }

@@ -152,7 +152,7 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
   config.ignore('strategy', 'memory', 'storage_ttl')
   config.ignore('ignore_uri_case', 'response_headers')
   if (statuses.length === 0 || types.length === 0 || methods.length === 0) return
-  draft.plugins.cache = {
+  draft.plugins['cache'] = {
     statuses,
     types: [...new Set(types)],
     ...(methods.length === 1 && { methods }),

@@ -10,7 +10,7 @@ import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { call, type Reply } from '../../../conformance/api-client.ts'
 import { ANALYTICS } from '../store/store-options.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
+import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { addToken, callAs } from '../../../nodes/tokens.ts'
 
@@ -24,12 +24,12 @@ beforeAll(async () => {
 })
 afterAll(() => running.close())
 
-function batch(records: readonly Partial<AccessRecord>[]): Buffer {
+function batch(records: readonly WithFields<AccessRecord>[]): Buffer {
   const now = Date.now()
   return Buffer.from(encodeRecords(records.map((each) => accessRecord({ time: now, ...each }))))
 }
 
-function send(url: string, records: readonly Partial<AccessRecord>[]): Promise<Reply> {
+function send(url: string, records: readonly WithFields<AccessRecord>[]): Promise<Reply> {
   return call(url, 'POST /v1/gateways/gw1/records', {
     text: batch(records),
     headers: { 'raftway-batch': `batch-${++ids}`, 'content-type': 'application/octet-stream' },

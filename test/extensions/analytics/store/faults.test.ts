@@ -11,7 +11,7 @@ import { RecordStore } from '../../../../extensions/analytics/store/record-store
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { SmallDisk } from '../../../processes/chaos/small-disk.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
+import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { needs } from '../../../skips/needs.ts'
 import { storeOptions } from './store-options.ts'
 
@@ -56,7 +56,7 @@ async function alter(sql: string): Promise<void> {
   await open()
 }
 
-function add(...records: readonly Partial<AccessRecord>[]): Promise<null> {
+function add(...records: readonly WithFields<AccessRecord>[]): Promise<null> {
   const bytes = encodeRecords(records.map((each) => accessRecord({ time: Date.now(), ...each })))
   return store.add({ id: `b${++ids}`, gateway: 'gw1', isRepeat: false, doubt: null, bytes })
 }
@@ -67,7 +67,7 @@ function maintain(elapsedMs: number, aheadMs = 0): Promise<void> {
 }
 
 /** Adds records, and closes their hour. */
-async function addFile(...records: readonly Partial<AccessRecord>[]): Promise<void> {
+async function addFile(...records: readonly WithFields<AccessRecord>[]): Promise<void> {
   await add(...records)
   await maintain(0, HOUR)
 }

@@ -12,7 +12,7 @@ import { runInSlices } from '../../../../shared/process/slices.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { countryDatabase } from './country-database.ts'
 import { storeOptions } from './store-options.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
+import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 
 const NOON = Date.UTC(2026, 0, 31, 12)
 const ALL: TotalsQuery = {
@@ -38,7 +38,7 @@ afterEach(async () => {
   await rm(dir, { recursive: true })
 })
 
-function add(records: readonly Partial<AccessRecord>[], id = `b${++ids}`, isRepeat = false) {
+function add(records: readonly WithFields<AccessRecord>[], id = `b${++ids}`, isRepeat = false) {
   const bytes = encodeRecords(records.map(accessRecord))
   return store.add({ id, gateway: 'gw1', isRepeat, doubt: null, bytes })
 }

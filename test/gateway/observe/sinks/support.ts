@@ -4,14 +4,14 @@ import type { Batch, Batches } from '../../../../gateway/observe/delivery/batch.
 import type { SinkSpec } from '../../../../shared/definitions/sinks/sink.ts'
 import type { AccessRecord } from '../../../../shared/records/access-record.ts'
 import { encodeRecords } from '../../../../shared/records/codec.ts'
-import { accessRecord } from '../../../shared/records/access-record.ts'
+import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
 
 /** A record as JSON lines have it. */
 export type LineRecord = Omit<AccessRecord, 'time'> & { readonly time: string }
 
 /** A batch with these records, each of which has its own request id. */
-export function batchOf(...records: readonly Partial<LineRecord>[]): Batch {
+export function batchOf(...records: readonly WithFields<LineRecord>[]): Batch {
   const whole = records.map(({ time = '2026-12-23T07:01:02.345Z', ...record }, at) =>
     accessRecord({ requestId: `r${at}`, ...record, time: Date.parse(time) }),
   )

@@ -12,7 +12,7 @@ export function referenceJson(
   { startedAtMs, durationMs }: Timing,
 ): string {
   const { exchange, route } = context
-  const { fields } = context.internal
+  const fields = context.internal.fields as PluginFields | null
   const shown = context.access.presented
   const referer = exchange.header('referer')
   const firstTokenMs = fields?.firstTokenMs ?? null
@@ -80,3 +80,11 @@ function escaped(char: string): string {
 function value(text: string | null): string {
   return JSON.stringify(text === null ? null : text.slice(0, RECORD_TEXT_CHARS_MAX))
 }
+
+type PluginFields = Partial<
+  Record<
+    'cache' | 'notStored' | 'operation' | 'model' | 'providerModel' | 'team' | 'upstream',
+    string | null
+  > &
+    Record<'inputTokens' | 'outputTokens' | 'firstTokenMs' | 'cost', number>
+>

@@ -1,5 +1,5 @@
-import type { PlacedIssue } from '../shared/documents/placed-definitions.ts'
-import { type Issue, describeFileError, ERROR_CODES, isRaftwayError } from '../shared/errors.ts'
+import type { PlacedIssue } from '../documents/placed-definitions.ts'
+import { type Issue, describeFileError, ERROR_CODES, isRaftwayError } from '../errors.ts'
 import { type ExitCode, EXIT, exitCodeOf } from './exit-codes.ts'
 
 /** A command was used wrongly. Exit code 2, with one line and a pointer to the help. */
@@ -84,4 +84,13 @@ export async function offline<T>(work: () => Promise<T>): Promise<T> {
 
 function isSystemError(error: unknown): error is Error & { code: string; path: string } {
   return error instanceof Error && 'code' in error && 'path' in error
+}
+
+/** Reads a header as users type it: `name: value`. Throws UsageError. */
+export function readHeader(text: string): readonly [name: string, value: string] {
+  const [, name, value = ''] = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):\s*(.*?)\s*$/.exec(text) ?? []
+  if (name === undefined) {
+    throw new UsageError(`"${text}" is not a header: 'name: value' is wanted`)
+  }
+  return [name, value]
 }

@@ -1,17 +1,14 @@
 import { readFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { headerPairs, httpRequest } from '../../shared/net/http-client.ts'
-import { runOnDesk, type DeskResult, type DeskStep } from '../../plugins/script/sandbox/desk.ts'
+import { dryRun, type DryRunResult, type DryRunStep } from './sandbox/dry-run.ts'
 import { describeError } from '../../shared/errors.ts'
-import { secretsInScript } from '../../plugins/script/names.ts'
-import { OUTPUT_OPTION } from '../client-options.ts'
-import { defineCommand } from '../command.ts'
-import { EXIT } from '../exit-codes.ts'
-import { UsageError } from '../failures.ts'
-import { printJson } from '../output.ts'
-import { readHeader } from '../parse/header.ts'
-import { colours, type Colours } from '../render/colour.ts'
-import { printable } from '../render/table.ts'
+import { secretsInScript } from './names.ts'
+import { defineCommand } from '../../shared/command/command.ts'
+import { EXIT } from '../../shared/command/exit-codes.ts'
+import { readHeader, UsageError } from '../../shared/command/failures.ts'
+import { printJson, OUTPUT_OPTION, printable } from '../../shared/command/output.ts'
+import { colours, type Colours } from '../../shared/command/colour.ts'
 
 /** Limits for a request that a script sends during a dry run. */
 const FETCH_MS_MAX = 300_000
@@ -21,6 +18,7 @@ const FETCH_BYTES_MAX = 64 * 1024 * 1024
 export const SCRIPT_COMMANDS = [
   defineCommand({
     usage: 'script test <file>',
+    group: 'Test scripts for the plugin `script`',
     summary:
       'Run a script for the plugin `script` on one request, and show what it changes; exit 8 if it fails',
     examples: [
@@ -53,7 +51,7 @@ export const SCRIPT_COMMANDS = [
       const secrets = secretsFor(source, pairsOf(args.secret, 'secret'))
       const upstreams = pairsOf(args.upstream, 'upstream')
       const responseBody = args['response-body'] ?? null
-      const result = await runOnDesk({
+      const result = await dryRun({
         source,
         request: { ...readRequest(args.request), ...caller(args.consumer), headers },
         requestBody: args.body ?? null,
@@ -66,7 +64,7 @@ export const SCRIPT_COMMANDS = [
               },
         responseBody,
         secrets,
-        fetch: (request) => fetchOnDesk(request, upstreams),
+        fetch: (request) => fetchDirectly(request, upstreams),
       })
       if (args.output === 'json') printJson(terminal, result)
       else terminal.out(render(result, colours(terminal)))
@@ -99,7 +97,7 @@ function readRequest(text: string): {
 /** The caller's identity, as the gateway would provide it. */
 function caller(name: string | undefined): Readonly<Record<string, unknown>> {
   return {
-    id: 'on-the-desk',
+    id: 'dry-run',
     host: 'example.com',
     clientAddress: '127.0.0.1',
     isTls: false,
@@ -131,14 +129,14 @@ function secretsFor(
   )
 }
 
-type DeskFetch = Parameters<typeof runOnDesk>[0]['fetch']
+type DryRunFetch = Parameters<typeof dryRun>[0]['fetch']
 
-async function fetchOnDesk(
-  { id, upstream: name, path, method, headers, body }: Parameters<DeskFetch>[0],
+async function fetchDirectly(
+  { id, upstream: name, path, method, headers, body }: Parameters<DryRunFetch>[0],
   upstreams: ReadonlyMap<string, string>,
-): ReturnType<DeskFetch> {
+): ReturnType<DryRunFetch> {
   const base = upstreams.get(name)
-  const refused = (error: string): Awaited<ReturnType<DeskFetch>> => ({
+  const refused = (error: string): Awaited<ReturnType<DryRunFetch>> => ({
     answer: JSON.stringify({ id, error: `fetch: ${error}` }),
     body: null,
   })
@@ -164,7 +162,7 @@ async function fetchOnDesk(
   }
 }
 
-function render({ steps, logged }: DeskResult, colour: Colours): string {
+function render({ steps, logged }: DryRunResult, colour: Colours): string {
   const lines = steps.flatMap((step) => [colour.bold(title(step)), ...linesOf(step, colour)])
   if (steps.length === 0) lines.push('the script has no function for this')
   if (logged.length > 0) lines.push(colour.bold('log'), ...logged.map((line) => `  ${line}`))
@@ -174,13 +172,13 @@ function render({ steps, logged }: DeskResult, colour: Colours): string {
     .join('\n')
 }
 
-function title({ functions, cpuMs }: DeskStep): string {
+function title({ functions, cpuMs }: DryRunStep): string {
   const names = functions.length === 0 ? 'the script' : functions.join(', ')
   return `${names} (${cpuMs.toFixed(1)} ms)`
 }
 
 function linesOf(
-  { fault, reply, changes, body }: DeskStep,
+  { fault, reply, changes, body }: DryRunStep,
   { green, red }: Colours,
 ): readonly string[] {
   if (fault !== null) return [red(`  failed: ${fault}`)]

@@ -1,10 +1,10 @@
 // Goal: tokens count for all gateways together, and analytics show what each team costs. Method: a real node, two gateways, and a
 // stand-in for the provider whose calls use 42 tokens.
 import { expect, onTestFinished, test } from 'vitest'
-import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
-import { longWindowMs } from '../gateway/support/redis-server.ts'
-import { startStandIn } from '../plugins/model/stand-in.ts'
-import { call, Fleet, until, type Json } from './processes.ts'
+import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
+import { longWindowMs } from '../../gateway/support/redis-server.ts'
+import { startStandIn } from './stand-in.ts'
+import { call, Fleet, until, type Json } from '../../processes/processes.ts'
 
 const LIMIT = 1_000_000
 

@@ -1,5 +1,4 @@
 import type { ExitCode } from './exit-codes.ts'
-import type { Progress } from './progress.ts'
 
 /**
  * One option of a command. `list` may be repeated. A `number` is whole, and a `share` is 0 to 1. Options with a value
@@ -60,7 +59,16 @@ export type Terminal = {
   /** Writes a message for humans, such as a warning or error. One line per call, without the newline. */
   say(message: string): void
   /** Shows what the command is waiting for. */
-  readonly progress: Progress
+  readonly progress: {
+    /** Shows the text that `describe` returns while `work` runs. With `soon`, a short wait is not shown. */
+    during<T>(
+      describe: () => string | Promise<string>,
+      work: () => Promise<T>,
+      when?: 'soon' | 'now',
+    ): Promise<T>
+    /** Like `during`, but only on a terminal, and only if nothing else is shown. */
+    aside<T>(describe: () => string | Promise<string>, work: () => Promise<T>): Promise<T>
+  }
   readonly stdin: AsyncIterable<Uint8Array | string>
   /** Asks for a line without showing what is typed. Returns null if no person can type; then read `stdin`. */
   askSecret(question: string): Promise<string | null>
@@ -86,6 +94,8 @@ export type Terminal = {
 export type CommandSpec<O extends OptionSpecs, P extends PositionalSpecs> = {
   readonly usage: string
   readonly summary: string
+  /** For a subcommand of a plugin or an extension: the description of its first word. */
+  readonly group?: string
   /** Command lines, each with what it does. At least one. */
   readonly examples: readonly [Example, ...Example[]]
   readonly positionals: P

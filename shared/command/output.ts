@@ -1,5 +1,5 @@
-import type { Terminal } from './command.ts'
-import type { Comparable } from '../shared/text/comparable.ts'
+import type { Terminal, OptionSpecs } from './command.ts'
+import type { Comparable } from '../text/comparable.ts'
 
 /** Prints one JSON value on stdout, indented, with a final newline. */
 export function printJson(terminal: Pick<Terminal, 'out'>, value: unknown): void {
@@ -12,7 +12,7 @@ export async function printYaml(
   definitions: readonly Comparable[],
 ): Promise<void> {
   // Loaded only on demand, because the YAML library has 72 files.
-  const { definitionYaml } = await import('../shared/text/definition-yaml.ts')
+  const { definitionYaml } = await import('../text/definition-yaml.ts')
   terminal.out(definitions.map((definition) => definitionYaml(definition)).join('---\n'))
 }
 
@@ -26,4 +26,24 @@ export function countWords(words: readonly string[]): string {
 /** Formats a count: `1 node`, `2 nodes`. */
 export function counted(count: number, noun: string): string {
   return `${count} ${noun}${count === 1 ? '' : 's'}`
+}
+
+/** Text for people, or JSON for programs. */
+export const OUTPUT_OPTION = {
+  output: {
+    type: 'string',
+    alias: 'o',
+    choices: ['text', 'json'],
+    default: 'text',
+    describe: 'text for people; json prints machine-readable output on stdout and nothing else',
+  },
+} as const satisfies OptionSpecs
+
+/** Prepares text for one cell or line. Control characters become `?`, except for our own colours. */
+export function printable(text: string): string {
+  // Only the colour sequences of this program may pass.
+  // oxlint-disable-next-line no-control-regex -- escape sequences begin with a control character
+  return text.replace(/\u001b\[\d{1,2}m|([\u0000-\u001f\u007f-\u009f])/g, (found, control) =>
+    control === undefined ? found : '?',
+  )
 }

@@ -4,9 +4,9 @@
 // BENCH_ROUNDS (default 9) changes the size.
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
-import { chatEvents, messageEvents } from '../plugins/model/stand-in.ts'
-import { percentile, printFigure } from './figures.ts'
-import { BenchGateway } from './gateway/load.ts'
+import { chatEvents, messageEvents } from '../stand-in.ts'
+import { percentile, printFigure } from '../../../bench/figures.ts'
+import { BenchGateway } from '../../../bench/gateway/load.ts'
 
 const ROUNDS = Number(process.env['BENCH_ROUNDS'] ?? 9)
 const WORDS = Array.from({ length: 500 }, (_, at) => [' the', ' gateway', ' counts'][at % 3] ?? '')

@@ -9,7 +9,7 @@ import { ScriptRunner, type CallResult, type Fetched } from './script-runner.ts'
 type Pairs = readonly (readonly [string, string])[]
 
 /** The input of a dry run. */
-export type DeskInput = {
+export type DryRunInput = {
   readonly source: string
   /** The request as scripts see it. */
   readonly request: { readonly path: string; readonly query: string } & Readonly<
@@ -24,7 +24,7 @@ export type DeskInput = {
 }
 
 /** The result of one step of a dry run: the functions that ran, and their changes. */
-export type DeskStep = {
+export type DryRunStep = {
   readonly functions: readonly ScriptFunction[]
   /** Why the script failed. Null: it did not. */
   readonly fault: string | null
@@ -36,8 +36,8 @@ export type DeskStep = {
   readonly cpuMs: number
 }
 
-export type DeskResult = {
-  readonly steps: readonly DeskStep[]
+export type DryRunResult = {
+  readonly steps: readonly DryRunStep[]
   readonly logged: readonly string[]
 }
 
@@ -48,7 +48,7 @@ type Step = {
 }
 
 /** A dry run: runs a script without a gateway, in the same sandbox and with the same limits. */
-export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
+export async function dryRun(input: DryRunInput): Promise<DryRunResult> {
   const logged: string[] = []
   const runner = new ScriptRunner({
     fetch: (request) => input.fetch(withValues(request)),
@@ -58,7 +58,7 @@ export async function runOnDesk(input: DeskInput): Promise<DeskResult> {
   try {
     const compiled = await runner.compile(1, input.source)
     if (compiled.type === 'unusable') return { steps: [failed([], compiled.reason)], logged }
-    const steps: DeskStep[] = []
+    const steps: DryRunStep[] = []
     let state: unknown = {}
     for (const step of stepsOf(input)) {
       const names = step.wanted.filter((name) => compiled.functions.includes(name))
@@ -94,7 +94,7 @@ function withValues(request: ScriptRequest): ScriptRequest {
   }
 }
 
-function stepsOf({ requestBody, response, responseBody }: DeskInput): readonly Step[] {
+function stepsOf({ requestBody, response, responseBody }: DryRunInput): readonly Step[] {
   const steps: Step[] = [{ wanted: ['request', 'requestHead'], isResponse: false, body: null }]
   if (requestBody !== null) {
     steps.push({ wanted: ['requestBody'], isResponse: false, body: requestBody })
@@ -108,7 +108,7 @@ function stepsOf({ requestBody, response, responseBody }: DeskInput): readonly S
 }
 
 function callOf(
-  { source, request, response, secrets }: DeskInput,
+  { source, request, response, secrets }: DryRunInput,
   { isResponse, body }: Step,
   { names, state }: { readonly names: readonly ScriptFunction[]; readonly state: unknown },
 ): Parameters<ScriptRunner['call']>[0] {
@@ -129,7 +129,7 @@ function stepOf(
   functions: readonly ScriptFunction[],
   result: CallResult,
   output: ReturnType<typeof readOutput>,
-): DeskStep {
+): DryRunStep {
   if (result.type === 'failed') return failed(functions, result.reason, result.cpuMs)
   if (output === null) return failed(functions, 'it returned what cannot be sent', result.cpuMs)
   const { body } = result
@@ -143,6 +143,6 @@ function stepOf(
   }
 }
 
-function failed(functions: readonly ScriptFunction[], fault: string, cpuMs = 0): DeskStep {
+function failed(functions: readonly ScriptFunction[], fault: string, cpuMs = 0): DryRunStep {
   return { functions, fault, reply: null, changes: null, body: null, cpuMs }
 }

@@ -12,7 +12,7 @@ function textsIn(language: string): readonly string[] {
   return blocks.filter((block) => block.language === language).map(({ text }) => text)
 }
 
-test('every definition in the pages is valid, and so is every fragment of an Api', () => {
+test('every definition in the pages is valid, and so is every fragment of an API', () => {
   const documents = textsIn('yaml').flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)
   // Definitions may name OpenAPI documents as files.
@@ -41,7 +41,7 @@ const ROOT = join(import.meta.dirname, '..')
  */
 const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine)$/
 
-test('every shell block in the pages is typed by a test, or says why not', () => {
+test('every shell block in the pages is run by a test, or says why not', () => {
   const blocks = PAGES.flatMap((page) => blocksOf(page)).filter(({ language }) => language === 'sh')
   const unclear = blocks.filter(({ mark }) => !TYPED.test(mark) && !/^skip( \S+){3}/.test(mark))
   expect(blocks.length).toBeGreaterThan(60)
@@ -76,7 +76,7 @@ function linksOf(page: string): readonly Link[] {
 const REFERENCE = globSync('docs/reference/**/*.md', { cwd: ROOT })
 const LINKED = [...PAGES, ...REFERENCE, ...globSync('*.md', { cwd: ROOT })]
 
-test('every link leads to an existing file and heading', () => {
+test('every link points to an existing file and heading', () => {
   const broken = LINKED.flatMap(linksOf).filter(({ to, anchor }) => {
     if (!existsSync(join(ROOT, to))) return true
     const headings = [...readPage(to).matchAll(/^#+ (.*)$/gm)].map(([, text = '']) =>
@@ -101,7 +101,7 @@ test('the package has every page that its pages link to', () => {
 const MAPS = PAGES.filter((page) => page.startsWith('docs/decisions/'))
 
 test.each(['ARCHITECTURE.md', 'CONTRIBUTING.md', ...MAPS])(
-  '%s names only existing files',
+  '%s references only existing files',
   (page) => {
     const named = [...readPage(page).matchAll(/`([a-z][\w./-]*(?:\.ts|\/))`/g)].map(
       ([, path = '']) => path,

@@ -258,7 +258,7 @@ function importsOf({
   }))
 }
 
-test('every source file belongs to a room', () => {
+test('every source file belongs to a known folder', () => {
   expect(sources.length).toBeGreaterThan(50)
   expect(sources.filter(({ path }) => roomOf(path) === null).map(({ path }) => path)).toEqual([])
 })
@@ -373,7 +373,7 @@ test('no file imports itself through others, types included', () => {
   expect(circlesIn(sources)).toEqual([])
 })
 
-test('the control plane and the gateway never import each other, and the command line only their doors', () => {
+test('the control plane and the gateway never import each other, and the command line only their entry points', () => {
   const broken: string[] = []
   for (const source of sources) {
     for (const { target } of importsOf(source)) {
@@ -390,7 +390,7 @@ test('the control plane and the gateway never import each other, and the command
   expect(broken).toEqual([])
 })
 
-test('inner rooms of the control plane import only ports from its top folder', () => {
+test('inner folders of the control plane import only ports from its top folder', () => {
   const broken = sources.flatMap((source) =>
     importsOf(source)
       .filter(
@@ -403,7 +403,7 @@ test('inner rooms of the control plane import only ports from its top folder', (
   expect(broken).toEqual([])
 })
 
-test('pure rooms have no clock, no randomness and no I/O', () => {
+test('pure folders have no clock, no randomness and no I/O', () => {
   const broken: string[] = []
   for (const { path, text } of sources) {
     const isIn = (room: string): boolean => path.startsWith(room)
@@ -562,7 +562,7 @@ function circlesIn(files: readonly Source[]): readonly string[] {
 }
 
 describe('the rules themselves', () => {
-  test('see a circle of imports, of types and exports too, but not of import()', () => {
+  test('detect an import cycle, including types and exports, but not import()', () => {
     const files = [
       { path: 'shared/a.ts', text: "import type { B } from './b.ts'\n" },
       { path: 'shared/b.ts', text: "export * from './c.ts'\nimport './d.ts'\n" },
@@ -573,7 +573,7 @@ describe('the rules themselves', () => {
     expect(importsOf(files[1]!).map(({ target }) => target)).toEqual(['shared/c.ts', 'shared/d.ts'])
   })
 
-  test('see an import that is spread over lines', () => {
+  test('detect a multi-line import', () => {
     const text =
       "import {\n  a,\n  b,\n} from '../gateway/main.ts'\nimport type { C } from './c.ts'\n"
     expect(importsOf({ path: 'control-plane/x.ts', text })).toEqual([

@@ -33,13 +33,13 @@ const played = playRegister({
   unknownIn: 10,
 })
 
-test('a good history passes, with its size', async () => {
+test('a valid history passes, and its size is reported', async () => {
   const { code, output } = await judge(textOf(played))
   expect(output).toMatch(/^200 calls on 2 keys \(\d+ of unknown outcome\): nothing is wrong\n$/)
   expect(code).toBe(0)
 })
 
-test('a bad history fails and says where', async () => {
+test('an invalid history fails with the location of the violation', async () => {
   const reads = played.flatMap(({ op, type, value }, at) =>
     op === 'get' && type === 'ok' && value !== null ? [at] : [],
   )
@@ -51,7 +51,7 @@ test('a bad history fails and says where', async () => {
   expect(code).toBe(1)
 })
 
-test('a file that is no history is told from a bad history', async () => {
+test('a file that is not a history is distinguished from an invalid history', async () => {
   const { code, output } = await judge('{"process":1}\n')
   expect(output).toMatch(/line 1 of the history/)
   expect(code).toBe(2)

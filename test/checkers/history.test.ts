@@ -6,7 +6,7 @@ function record(): HistoryRecorder {
   return new HistoryRecorder(() => time++)
 }
 
-test('what a recorder wrote line by line is read back as it was', () => {
+test('a history recorded line by line is read back unchanged', () => {
   const lines: string[] = []
   const recorder = new HistoryRecorder(
     () => 12.5,
@@ -27,7 +27,7 @@ test('what a recorder wrote line by line is read back as it was', () => {
   )
 })
 
-test('calls are put together from their events', () => {
+test('calls are reassembled from their events', () => {
   const recorder = record()
   const put = recorder.invoke({ process: 1, op: 'put', key: 'a', value: 'x' })
   const get = recorder.invoke({ process: 2, op: 'get', key: 'a' })
@@ -41,7 +41,7 @@ test('calls are put together from their events', () => {
   ])
 })
 
-describe('refused with the number of the line', () => {
+describe('rejected with the line number', () => {
   const good = formatOperation({
     process: 1,
     type: 'invoke',
@@ -62,7 +62,7 @@ describe('refused with the number of the line', () => {
   })
 })
 
-describe('no recorder can have seen', () => {
+describe('event sequences that no recorder could have observed', () => {
   const get = { op: 'get', key: 'a', value: null, revision: null, time: 1 } as const
   const put = { ...get, op: 'put', value: 'x' } as const
   test.each([
@@ -116,7 +116,7 @@ describe('no recorder can have seen', () => {
   })
 })
 
-test('values are equal whatever the order of their members, and only then', () => {
+test('values are equal if and only if they have the same members, in any order', () => {
   expect(valueText({ a: 1, b: { c: [1, 2], d: 2 } })).toBe(
     valueText({ b: { d: 2, c: [1, 2] }, a: 1 }),
   )

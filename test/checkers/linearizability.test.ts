@@ -175,7 +175,7 @@ const BAD: Readonly<Record<string, readonly Line[]>> = {
   ],
 }
 
-describe('by hand', () => {
+describe('hand-written histories', () => {
   test.each(Object.entries(GOOD))('%s is linearizable', (_, lines) => {
     const history = historyOf(...lines)
     expect(checkLinearizability(history)).toEqual({ verdict: 'linearizable' })
@@ -199,7 +199,7 @@ describe('by hand', () => {
     expect(checkLinearizability([...good, ...bad])).toMatchObject({ key: 'bad' })
   })
 
-  test('a search that is given up is no pass', () => {
+  test('an abandoned search does not count as a pass', () => {
     // Twelve unknown writes of a value that nobody reads, and a guard that could have seen any of them.
     const lines: Line[] = Array.from({ length: 12 }, (_, i) => [i, 'invoke', 'put', `v${i}`])
     lines.push([50, 'invoke', 'cas', 'x', null, 3], [50, 'ok', 'cas', 'x', 4, 3])
@@ -220,7 +220,7 @@ const small = record({
   length: integer({ min: 1, max: 4 }),
 })
 
-test('random small histories are judged as by trying everything', () => {
+test('random small histories get the same verdict as from a brute-force search', () => {
   const seen = { linearizable: 0, violation: 0 }
   assert(
     property(array(small, { minLength: 2, maxLength: 6 }), (calls) => {
@@ -234,7 +234,7 @@ test('random small histories are judged as by trying everything', () => {
   expect(Math.min(seen.linearizable, seen.violation)).toBeGreaterThan(100)
 })
 
-test('short histories of a register with a broken answer are judged as by trying everything', () => {
+test('short register histories with a corrupted response get the same verdict as from a brute-force search', () => {
   const seen = { linearizable: 0, violation: 0 }
   for (let seed = 1; seed <= 1_500; seed++) {
     const random = new Random(seed)

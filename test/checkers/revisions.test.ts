@@ -23,7 +23,7 @@ const RIGHT: readonly CommittedRevision[] = [
   { revision: 3, changes: [{ key: 'a', value: null }] },
 ]
 
-test('what is right has no problem, also with unknown writes on either side', () => {
+test('a correct history has no violations, even with writes of unknown outcome on either side', () => {
   const calls = (recorder: HistoryRecorder) => {
     recorder.invoke({ process: 1, op: 'put', key: 'a', value: 'never' }).info()
     recorder.invoke({ process: 1, op: 'put', key: 'b', value: 'late' }).info()
@@ -35,7 +35,7 @@ test('what is right has no problem, also with unknown writes on either side', ()
   expect(checkRevisions(history(calls), null)).toEqual([])
 })
 
-test('a transaction gives its calls one revision', () => {
+test('all calls of a transaction share one revision', () => {
   const calls = (recorder: HistoryRecorder) => {
     const both = [1, 2].map((process) =>
       recorder.invoke({ process, op: 'put', key: `t${process}`, value: process }),
@@ -52,21 +52,21 @@ test('a transaction gives its calls one revision', () => {
   expect(checkRevisions(history(calls), [...RIGHT, together], { isComplete: true })).toEqual([])
 })
 
-describe('found', () => {
-  test('an acknowledged write that is not there', () => {
+describe('detected violations', () => {
+  test('an acknowledged write that is missing', () => {
     expect(checkRevisions(history(), RIGHT.slice(0, 2))).toEqual([
       expect.stringMatching(/delete of a .* is not there in the end/),
     ])
   })
 
-  test('another value at its revision', () => {
+  test('a different value at the revision of a write', () => {
     const other = RIGHT.with(1, { revision: 2, changes: [{ key: 'b', value: 'z' }] })
     expect(checkRevisions(history(), other)).toEqual([
       expect.stringMatching(/put of b .* revision 2 holds "z"/),
     ])
   })
 
-  test('a revision that is missing, and one that is twice', () => {
+  test('a missing revision and a duplicate revision', () => {
     const gap = [...RIGHT, { revision: 5, changes: [] }]
     expect(checkRevisions(history(), gap)).toEqual(['revision 5 follows revision 3'])
     const twice = [...RIGHT, { revision: 3, changes: [] }]
@@ -85,7 +85,7 @@ describe('found', () => {
     ])
   })
 
-  test('revisions against real time, also of different keys', () => {
+  test('revisions that contradict real-time order, even across keys', () => {
     const calls = (recorder: HistoryRecorder) => {
       recorder.invoke({ process: 1, op: 'put', key: 'c', value: 1 }).ok({ revision: 9 })
       recorder.invoke({ process: 2, op: 'put', key: 'd', value: 1 }).ok({ revision: 8 })
@@ -95,7 +95,7 @@ describe('found', () => {
     ])
   })
 
-  test('a failed write that is there', () => {
+  test('a failed write that took effect', () => {
     const calls = (recorder: HistoryRecorder) =>
       recorder.invoke({ process: 1, op: 'cas', key: 'b', value: 'no', ifRevision: 1 }).fail(2)
     const there = { revision: 4, changes: [{ key: 'b', value: 'no' }] }
@@ -104,7 +104,7 @@ describe('found', () => {
     ])
   })
 
-  test('a change that nobody asked for', () => {
+  test('a change that no client requested', () => {
     const alien = { revision: 4, changes: [{ key: 'b', value: 'alien' }] }
     expect(checkRevisions(history(), [...RIGHT, alien])).toEqual([])
     expect(checkRevisions(history(), [...RIGHT, alien], { isComplete: true })).toEqual([
@@ -112,7 +112,7 @@ describe('found', () => {
     ])
   })
 
-  test('a read of what was written later, of another value, and of what no revision holds', () => {
+  test('a read of a later write, of a different value, or of a value that no revision contains', () => {
     const early = (recorder: HistoryRecorder) => {
       recorder.invoke({ process: 1, op: 'get', key: 'c' }).ok({ value: 'w', revision: 4 })
       recorder.invoke({ process: 1, op: 'put', key: 'c', value: 'w' }).ok({ revision: 4 })
@@ -133,7 +133,7 @@ describe('found', () => {
   })
 })
 
-test('random histories, whole and spoilt, are judged as pair by pair', () => {
+test('random histories, intact and corrupted, get the same verdict as from a pairwise check', () => {
   const seen = { good: 0, bad: 0 }
   for (let seed = 1; seed <= 1_000; seed++) {
     const random = new Random(seed)

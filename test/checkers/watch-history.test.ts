@@ -201,8 +201,8 @@ const BAD: readonly (readonly [string, RegExp, readonly WatchEvent[]])[] = [
   ],
 ]
 
-describe('by hand', () => {
-  test.each(Object.entries(GOOD))('%s is right', (_, events) => {
+describe('hand-written histories', () => {
+  test.each(Object.entries(GOOD))('%s is valid', (_, events) => {
     expect(checkWatch(events, truth)).toEqual([])
     expect(isRightByForce(events)).toBe(true)
   })
@@ -211,7 +211,7 @@ describe('by hand', () => {
     expect(checkWatch(events, truth).join('\n')).toMatch(problem)
   })
 
-  test('a truth may begin in the middle', () => {
+  test('the reference history may start at any revision', () => {
     const base = { revision: 2, definitions: configAt(2) }
     const later = { base, changes: truth.changes.slice(2) }
     expect(checkWatch([open(null), ...snapshot(2), change(3)], later)).toEqual([])
@@ -219,7 +219,7 @@ describe('by hand', () => {
   })
 })
 
-test('random streams, whole and spoilt, are judged as by writing down what must come next', () => {
+test('random streams, intact and corrupted, get the same verdict as from a reference model', () => {
   const seen = { right: 0, wrong: 0 }
   for (let seed = 1; seed <= 3_000; seed++) {
     const random = new Random(seed)

@@ -18,7 +18,7 @@ beforeAll(async () => {
 
 afterAll(() => rm(root, { recursive: true }))
 
-test('a definition names files only below the folder of -f, or of --allow-files', async () => {
+test('a definition can reference files only under the folder of -f or --allow-files', async () => {
   const validate = async (file: string, ...more: readonly string[]) => {
     const spec = { routes: [{ path: '/' }], plugins: { reply: { body: { file } } } }
     await writeFile(inRoot('in/api.json'), JSON.stringify({ kind: 'Api', name: 'a', spec }))

@@ -18,7 +18,7 @@ test('operations that do not fit are sent in small transactions, so that a busy 
   expect(Math.max(...batches.map(({ length }) => length))).toBe(2_000)
 })
 
-test('changed Defaults go with all Apis, because protection may move between them', () => {
+test('changed Defaults are sent together with all APIs, because protection may move between them', () => {
   const put = (kind: string, name: string) => ({ op: 'put', kind, name, spec: {} }) as const
   const consumers = Array.from({ length: OPERATIONS_PER_TRANSACTION_MAX }, (_, at) =>
     put('Consumer', `c${at}`),

@@ -108,7 +108,7 @@ describe.concurrent('several nodes', () => {
     await expect(tried.call(READ)).rejects.toThrow(/does not speak TLS: .*http:/)
   })
 
-  test('errors for an unreachable node and an untrusted certificate name the cure', async () => {
+  test('errors for an unreachable node and an untrusted certificate suggest a fix', async () => {
     const away = client(await deadUrl()).client
     await expect(away.call(READ)).rejects.toThrow(
       /: no node listens there\. Start one, or name another with --control$/,
@@ -242,7 +242,7 @@ describe.concurrent('several nodes', () => {
     expect(said).toEqual([`${muteUrl}: UNREACHABLE; trying ${node.url}`])
   })
 
-  test('without a leader, the error names that and not the node that is down', async () => {
+  test('without a leader, the error reports the missing leader rather than the node that is down', async () => {
     const node = await serve((_, response) => problem(response, 503, 'NO_LEADER'))
     const { client: tried } = client(node.url, await deadUrl())
     await expect(tried.call(WRITE, INPUT)).rejects.toMatchObject({
@@ -315,7 +315,7 @@ test('queries are encoded, lists repeat, and missing values are omitted', async 
   )
 })
 
-test('a watch in a newer format is refused, with the cure', async () => {
+test('a watch in a newer format is refused, with a suggested fix', async () => {
   const { url } = await serve((_, response) => {
     response.writeHead(200, { 'Raftway-Watch-Format': '2' })
     response.end('{"kind":"of a new shape"}\n')

@@ -3,7 +3,7 @@ import { createServer, type AddressInfo } from 'node:net'
 import { expect, test } from 'vitest'
 import { closedPort } from '../../cli/closed-port.ts'
 
-test('a port in use is reported with the cure', async () => {
+test('a port in use is reported with a suggested fix', async () => {
   const first = createServer().listen(0, '127.0.0.1')
   await once(first, 'listening')
   const { port } = first.address() as AddressInfo
@@ -17,7 +17,7 @@ test('a port in use is reported with the cure', async () => {
   expect(closedPort(new Error('no'))).toBeNull()
 })
 
-test('an address of another machine is reported with the cure', async () => {
+test('an address of another machine is reported with a suggested fix', async () => {
   // RFC 5737: no machine has an address of 192.0.2.0/24.
   const server = createServer().listen(0, '192.0.2.1')
   const [error] = await once(server, 'error', {}).catch((thrown: unknown) => [thrown])

@@ -25,7 +25,7 @@ async function leader(): Promise<string> {
   return (await cluster('leader')).out.split(' ')[0] ?? ''
 }
 
-test('leadership is transferred; a node that is down is shown so, and can be removed', async () => {
+test('leadership is transferred; a node that is down is shown as down, and can be removed', async () => {
   await expect
     .poll(async () => (await cluster('status')).out)
     .toContain('voters: 3 of 3 up; one more may fail')

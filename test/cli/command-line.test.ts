@@ -146,7 +146,7 @@ describe('wrong command lines', () => {
     expect(out).toBe('')
   })
 
-  test('help and schemas accept the syntax of other programs', async () => {
+  test('help and schemas accept the syntax of other CLIs', async () => {
     expect((await raftway(['help', 'cluster', 'status'])).out).toContain('raftway cluster status')
     expect((await raftway(['-v'])).out).toMatch(/^\d+\.\d+\.\d+\n$/)
     const whole = await raftway(['schema', 'api', 'spec.routes'])

@@ -157,7 +157,7 @@ describe('waiting for gateways', () => {
     }
   }
 
-  test('ends when all have applied the change; otherwise names the others and exits 6', async () => {
+  test('ends when all have applied the change; otherwise lists the others and exits 6', async () => {
     const gateway = await connectGateway('gw1')
     try {
       await gateway.report(await revision())
@@ -475,7 +475,7 @@ describe('diff, history and rollback', () => {
 })
 
 describe('explain', () => {
-  test('says that an Api wants https', async () => {
+  test('reports that an API requires https', async () => {
     const stdin =
       'kind: Api\nname: safe\nspec:\n  hosts: [safe.example]\n  https: redirect\n  routes: [{ path: / }]\n  upstream: http://127.0.0.1:1\n'
     await raftway('apply -f -', { stdin })
@@ -592,7 +592,7 @@ describe('watch', () => {
     return watching
   }
 
-  test('prints changes for people, and distinguishes created from deleted', async () => {
+  test('prints changes in human-readable form, and distinguishes created from deleted', async () => {
     const from = await revision()
     const { exit, out } = await watched(`watch --from ${from}`, /- Upstream\/pets/, async () => {
       await raftway('apply -f -', { stdin: UPSTREAM })
@@ -604,7 +604,7 @@ describe('watch', () => {
     )
   })
 
-  test('prints every line of the stream for programs', async () => {
+  test('prints every line of the stream in machine-readable form', async () => {
     await raftway('apply -f -', { stdin: UPSTREAM })
     const { out } = await watched('watch -o json', /snapshot-end/, async () => {})
     const lines = out

@@ -36,7 +36,7 @@ async function specOf(name: string): Promise<ConsumerSpec> {
 }
 
 describe('consumer', () => {
-  test('create accepts every field of a consumer, and prints its first key alone', async () => {
+  test('create accepts every field of a consumer, and prints only its first key', async () => {
     const line =
       'consumer create alice --plan gold --plan silver --role deploy --label team=core --metadata tier=1 --expires 2040-01-01T00:00:00Z --with-key --wait'
     const { exit, out, said } = await raftway(line)
@@ -145,7 +145,7 @@ describe('key', () => {
 })
 
 describe('plan and usage', () => {
-  test('create accepts limits, Apis and roles', async () => {
+  test('create accepts limits, APIs and roles', async () => {
     const line =
       'plan create gold --limit minute=600/1m --limit day=5/1d --quota calls=1000/month --quota burst=50/90s --api petstore=get,head --api cart --role r --priority 5'
     expect((await raftway(line)).out).toBe('Plan/gold created\n')

@@ -30,7 +30,7 @@ async function file(name: string, text: string): Promise<string> {
   return path
 }
 
-test('Defaults are applied with Apis, compared, exported and pruned', async () => {
+test('Defaults are applied with APIs, compared, exported and pruned', async () => {
   const both = await file('both.yaml', DEFAULTS)
   expect((await node.run(`apply -f ${both}`)).exit).toBe(0)
   expect((await node.run('get defaults')).out).toContain('default')
@@ -44,7 +44,7 @@ test('Defaults are applied with Apis, compared, exported and pruned', async () =
   expect((await node.run('explain GET /')).out).not.toContain('Defaults')
 })
 
-test('explain says that a route has no target', async () => {
+test('explain reports that a route has no target', async () => {
   const text = API.replace(/upstream: .*(?= })/, 'plugins: { reply: { status: 204 } }')
   const alone = await file('reply.yaml', text)
   expect((await node.run(`apply -f ${alone}`)).exit).toBe(0)
@@ -54,7 +54,7 @@ test('explain says that a route has no target', async () => {
   )
 })
 
-test('there is one Defaults, and a wrong name says which', async () => {
+test('there is only one Defaults, and the error for a wrong name gives the right one', async () => {
   const wrong = await file('wrong.yaml', DEFAULTS.replace('name: default', 'name: defaults'))
   const { exit, said } = await node.run(`apply -f ${wrong}`)
   expect(exit).toBe(8)

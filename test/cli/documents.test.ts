@@ -43,7 +43,7 @@ async function issuesOf(paths: readonly string[], stdin = ''): Promise<readonly 
   throw new Error('the input is valid')
 }
 
-describe('places', () => {
+describe('source locations', () => {
   test('a YAML issue has its line and column', async () => {
     const text = `# a comment\n---\n${upstream('a')}---\nkind: Api\nname: b\nspec:\n  routes:\n    - path: /x\n      pth: /y\n  upstream: a\n`
     const path = await put('two.yaml', text)
@@ -91,7 +91,7 @@ describe('places', () => {
     ['{"a": 1,\n  "b": tru}', 2, 11],
     ['[1, 2,]', 1, 7],
     ['{"a": {"b": 1},\n "c": 2, "a": 3}', 2, 10],
-  ] as const)('malformed JSON %j is placed at %i:%i', async ([text, line, column]) => {
+  ] as const)('malformed JSON %j is reported at %i:%i', async ([text, line, column]) => {
     const path = await put('x.json', text)
     const [issue] = await issuesOf([path])
     expect(issue).toMatch(new RegExp(`^x\\.json:${line}:${column} `))
@@ -190,7 +190,7 @@ describe('files', () => {
     expect(await loadDefinitions([path], { stdin: NOTHING })).toHaveLength(1)
   })
 
-  test('a duplicate definition is refused with both places', async () => {
+  test('a duplicate definition is refused with both locations', async () => {
     const one = await put('one.yaml', `${upstream('a')}---\n${upstream('b')}`)
     const two = await put('two.yaml', `# again\n${upstream('b')}`)
     await expect(loadDefinitions([one, two], { stdin: NOTHING })).rejects.toThrow(
@@ -199,7 +199,7 @@ describe('files', () => {
   })
 })
 
-describe('typical first attempts', () => {
+describe('typical beginner mistakes', () => {
   test('an upstream may be a single URL everywhere', async () => {
     const spec = {
       upstream: 'http://127.0.0.1:1',
@@ -225,7 +225,7 @@ describe('typical first attempts', () => {
     })
   })
 
-  test('a path with braces in flow style is one issue, with the cure', async () => {
+  test('a path with braces in flow style is one issue, with a suggested fix', async () => {
     const text = 'kind: Api\nname: a\nspec:\n  routes: [{ path: /pets/{id} }]\n  upstream: x\n'
     expect(await issuesOf(['-'], text)).toEqual([
       '<stdin>:4:26 | a text with "{" must stand in quotation marks within braces: { path: "/pets/{id}" }',
@@ -254,7 +254,7 @@ describe('typical first attempts', () => {
   })
 })
 
-describe('texts in files', () => {
+describe('values loaded from files', () => {
   const SECRET = 'kind: Secret\nname: a\nspec: { value: { file: texts/a.txt } }\n'
 
   async function specsOf(path: string): Promise<readonly unknown[]> {
@@ -262,7 +262,7 @@ describe('texts in files', () => {
     return loaded.map(({ definition }) => definition.spec)
   }
 
-  test('a file stands for a text, relative to its definition, wherever a definition has a text', async () => {
+  test('a file reference, relative to its definition, is accepted wherever a string is', async () => {
     await put('texts/a.txt', 'hush\n')
     await put('page.html', '<p>{{message}}</p>')
     const api = {
@@ -285,21 +285,21 @@ describe('texts in files', () => {
     ])
   })
 
-  test('a folder may hold the texts of its definitions', async () => {
+  test('a folder may contain the files that its definitions reference', async () => {
     await put('texts/a.txt', 'hush')
     await put('all/secret.yaml', 'kind: Secret\nname: a\nspec: { value: { file: ./text.yaml } }\n')
     await put('all/text.yaml', 'openapi: 3.1.0\n')
     expect(await specsOf(join(folder, 'all'))).toEqual([{ value: 'openapi: 3.1.0' }])
   })
 
-  test('a file that is missing is an issue at its place', async () => {
+  test('a missing file is reported where it is referenced', async () => {
     const path = await put('secret.yaml', SECRET)
     expect(await issuesOf([path])).toEqual([
       expect.stringMatching(/^secret\.yaml:3:\d+ \| spec\.value \| cannot read .*a\.txt: /),
     ])
   })
 
-  test('an object where no text belongs stays an object', async () => {
+  test('an object stays an object where no string is expected', async () => {
     const text = 'kind: Upstream\nname: a\nspec: { targets: { file: texts/a.txt } }\n'
     await put('texts/a.txt', 'hush')
     expect(await issuesOf([await put('upstream.yaml', text)])).toEqual([

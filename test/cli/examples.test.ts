@@ -94,7 +94,7 @@ describe('explain without a cluster', () => {
 })
 
 describe('validate', () => {
-  test('finds conflicts between definitions, with their places, and exits 8', async () => {
+  test('finds conflicts between definitions, with their locations, and exits 8', async () => {
     const stdin =
       'kind: Api\nname: x\nspec:\n  routes:\n    - path: /b\n    - path: /b\n  upstream: nope\n'
     const { exit, out, said } = await raftway(['validate', '-f', '-'], { stdin })

@@ -50,7 +50,7 @@ test.each([
   expect({ exit, out, said }).toEqual({ exit: 6, out: '', said: `http://${place}: ${reason}` })
 })
 
-test('a closed port, silence and the wrong scheme are told apart: exit 6', async () => {
+test('a closed port, a timeout and the wrong scheme get different errors: exit 6', async () => {
   const closed = await raftway(['health', '127.0.0.1:1'])
   expect(closed).toMatchObject({ exit: 6, said: expect.stringContaining('ECONNREFUSED') })
   const silent = await listening(createTcpServer())
@@ -61,7 +61,7 @@ test('a closed port, silence and the wrong scheme are told apart: exit 6', async
 })
 
 test.each([[['a:1,b:2']], [['127.0.0.1:1', '--timeout-ms', '0']], [['ftp://x']]])(
-  'raftway health %j is wrong usage',
+  'raftway health %j is a usage error',
   async (args) => {
     const { exit, said } = await raftway(['health', ...args])
     expect(exit).toBe(2)

@@ -221,7 +221,7 @@ describe('definitions', () => {
     expect(await said(text)).toEqual([issue])
   })
 
-  test('Kubernetes syntax gets a cure', async () => {
+  test('Kubernetes syntax gets a suggested fix', async () => {
     const spec = `spec: { upstream: "${URL}", routes: [{ path: / }] }`
     const text = flat('apiVersion: v1', 'kind: Api', 'metadata: { name: pets }', spec)
     expect(await said(text)).toEqual([

@@ -54,7 +54,7 @@ async function put(openapi: string): Promise<{ readonly status: number; readonly
   return { status: response.statusCode, text: await response.body.text() }
 }
 
-test('a document in YAML is stored as JSON, whoever sends it, and there is no difference afterwards', async () => {
+test('a YAML document is stored as JSON by every client, and shows no diff afterwards', async () => {
   const { status, text } = await put(DOCUMENT)
   expect(status).toBe(201)
   const stored = JSON.parse(text) as { spec: { plugins: { validate: { openapi: string } } } }

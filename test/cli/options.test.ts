@@ -9,7 +9,7 @@ test.for([
   ['127.0.0.1:7400', { host: '127.0.0.1', port: 7400 }],
   ['localhost:0', { host: 'localhost', port: 0 }],
   ['[::1]:65535', { host: '::1', port: 65_535 }],
-] as const)('%s is an address, there and back', ([text, expected]) => {
+] as const)('%s round-trips as an address', ([text, expected]) => {
   const address = readHostPort('--api', text)
   expect(address).toEqual(expected)
   expect(hostPortText(address)).toBe(text)
@@ -31,7 +31,7 @@ test('control URLs are split, trimmed, completed and reduced to their origin', (
 })
 
 test.for(['', ' , ', 'ftp://a', 'http://a/path', 'http://a?x=1', 'http://'])(
-  '%j names no control plane',
+  '%j does not specify a control plane',
   (bad) => {
     expect(() => readControlUrls(bad)).toThrow(/--control/)
   },
@@ -41,7 +41,7 @@ test('the host name is a valid node name', () => {
   expect(nameSchema.safeParse(nameOfHost()).success).toBe(true)
 })
 
-test('words for a shell are quoted where necessary', () => {
+test('shell arguments are quoted where necessary', () => {
   expect(shellWords(['curl', '-H', 'Host: a', "it's", 'a=b,c:1/@'])).toBe(
     `curl -H 'Host: a' 'it'\\''s' a=b,c:1/@`,
   )

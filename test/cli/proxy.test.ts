@@ -34,7 +34,7 @@ async function proxied(argv: readonly string[], use: (url: string) => Promise<vo
   return ran
 }
 
-test('serves a target on loopback, and shows how to go on', async () => {
+test('serves a target on loopback, and shows the next steps', async () => {
   const ran = await proxied(['0', `http://localhost:${port}`], async (url) => {
     expect(url).toMatch(/^http:\/\/127\.0\.0\.1:\d+\/$/)
     const response = await fetch(`${url}a/b?c=1`)
@@ -46,7 +46,7 @@ test('serves a target on loopback, and shows how to go on', async () => {
   expect(ran.out).toMatch(/gateway start --definitions api\.yaml --http 127\.0\.0\.1:\d+\n$/)
 })
 
-test('a target may be a port alone, or have a path', async () => {
+test('a target may be just a port, or have a path', async () => {
   await proxied(['0', `${port}`], async (url) => {
     expect(await (await fetch(`${url}a`)).text()).toMatch(/^\/a for/)
   })
@@ -55,7 +55,7 @@ test('a target may be a port alone, or have a path', async () => {
   })
 })
 
-test('says that the target is down, and serves it once it is up', async () => {
+test('reports that the target is down, and serves it once it is up', async () => {
   const later = createServer((_request, response) => void response.end('up'))
   const free = await freePort()
   const ran = await proxied(['0', `localhost:${free}`], async (url) => {
@@ -70,7 +70,7 @@ test('says that the target is down, and serves it once it is up', async () => {
   )
 })
 
-test('prints JSON for programs', async () => {
+test('prints machine-readable JSON', async () => {
   const { out } = await proxied(['-o', 'json', '0', `http://localhost:${port}`], async () => {})
   expect(JSON.parse(out)).toEqual({
     url: expect.stringMatching(/^http:\/\/127\.0\.0\.1:\d+\/$/),
@@ -78,7 +78,7 @@ test('prints JSON for programs', async () => {
   })
 })
 
-test('a port that is taken is named, with what to do', async () => {
+test('a port in use is reported with a suggested fix', async () => {
   const { exit, said } = await raftway(['proxy', `${port}`, 'http://localhost:1'])
   expect(exit).toBe(1)
   expect(said).toMatch(`127.0.0.1:${port}`)

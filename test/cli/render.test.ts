@@ -63,7 +63,7 @@ describe('tables', () => {
   })
 })
 
-test('the difference of a definition is YAML with signs', () => {
+test('the diff of a definition is YAML with + and - markers', () => {
   const before = { kind: 'Upstream', name: 'a', spec: { targets: [{ url: 'http://h:1' }] } }
   const after = { ...before, spec: { targets: [{ url: 'http://h:2' }] } }
   const difference = { op: 'changed', kind: 'Upstream', name: 'a', before, after } as const

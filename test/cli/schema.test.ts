@@ -38,7 +38,7 @@ test.each([
   expect(out).toContain(field)
 })
 
-test('a name that nothing has gets a suggestion', async () => {
+test('an unknown name gets a suggestion', async () => {
   expect((await schema('upstraem')).said).toContain('did you mean "upstream"?')
 })
 

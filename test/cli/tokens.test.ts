@@ -30,7 +30,7 @@ test('a gateway token admits the gateways it names, or the first one that joins'
   expect(await list()).toMatch(/first +gateway +good .* gw1/)
 })
 
-test('the token list shows how each secret ends', async () => {
+test('the token list shows the last characters of each secret', async () => {
   const secret = (await made('--name tail'))['authorization']?.split('.')[1] ?? 'none'
   const [head = '', ...rows] = (await node.run('token list')).out.split('\n')
   const at = head.indexOf('LAST FOUR')

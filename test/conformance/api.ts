@@ -69,7 +69,7 @@ function expectProblem(reply: Reply, status: number, code: string): void {
 }
 
 function definitionTests(subject: Subject): void {
-  test('a put creates with 201, replaces with 200, and answers the definition with its numbers', async () => {
+  test('a PUT creates with 201, replaces with 200, and returns the definition with its revisions', async () => {
     const created = await put(subject().leader, 'created', { labels: { team: 'pets' } })
     expect(created.status).toBe(201)
     const revision = revisionOf(created)
@@ -93,7 +93,7 @@ function definitionTests(subject: Subject): void {
     expect(replaced.body.labels).toBeUndefined()
   })
 
-  test('a definition is read back as it was answered, and not sent again to who has it', async () => {
+  test('a GET returns the same definition as the write, and does not resend it to a client that has it', async () => {
     const created = await put(subject().leader, 'read')
     const read = await call(subject().leader, 'GET /v1/apis/read')
     expect(read.status).toBe(200)
@@ -107,7 +107,7 @@ function definitionTests(subject: Subject): void {
     expect(stale.body).toEqual(created.body)
   })
 
-  test('a delete responds with its revision, and then the definition is missing', async () => {
+  test('a delete returns its revision, and removes the definition', async () => {
     await put(subject().leader, 'gone')
     const deleted = await call(subject().leader, 'DELETE /v1/apis/gone')
     expect(deleted.status).toBe(200)
@@ -116,7 +116,7 @@ function definitionTests(subject: Subject): void {
     expectProblem(await call(subject().leader, 'DELETE /v1/apis/gone'), 404, 'DEFINITION_NOT_FOUND')
   })
 
-  test('a dry run answers as if it were done and changes nothing', async () => {
+  test('a dry run returns the real result and changes nothing', async () => {
     const before = revisionOf(await call(subject().leader, 'GET /v1/config'))
     const dry = await call(subject().leader, 'PUT /v1/apis/dry?dryRun=true', {
       json: { spec: apiSpec('dry') },
@@ -131,7 +131,7 @@ function definitionTests(subject: Subject): void {
     expectProblem(bad, 422, 'INVALID_DEFINITION')
   })
 
-  test('YAML is taken like JSON', async () => {
+  test('YAML is accepted as well as JSON', async () => {
     const text =
       'spec:\n  hosts: [yaml.example.com]\n  routes: [{ path: /pets }]\n  upstream:\n    targets: [{ url: "http://127.0.0.1:9001" }]\n'
     for (const type of ['application/yaml', 'text/yaml; charset=utf-8', 'application/x-yaml']) {
@@ -144,7 +144,7 @@ function definitionTests(subject: Subject): void {
 }
 
 function guardTests(subject: Subject): void {
-  test('If-Match lets a write pass at its revision only, and says which one stands', async () => {
+  test('If-Match allows a write only at the given revision, and reports the current one', async () => {
     const created = await put(subject().leader, 'guarded')
     const tag = String(created.headers['etag'])
     const first = await put(subject().leader, 'guarded', {}, { 'if-match': tag })
@@ -180,7 +180,7 @@ function guardTests(subject: Subject): void {
     expect((await put(subject().leader, 'star', {}, { 'if-match': '*' })).status).toBe(200)
   })
 
-  test('a guard that no definition could carry is refused', async () => {
+  test('a guard that no definition could satisfy is rejected', async () => {
     for (const [headers, path] of [
       [{ 'if-match': 'W/"1"' }, 'If-Match'],
       [{ 'if-match': '"a"' }, 'If-Match'],
@@ -193,7 +193,7 @@ function guardTests(subject: Subject): void {
     }
   })
 
-  test('an idempotency key makes a repeat harmless, on any node and in spite of its guard', async () => {
+  test('an idempotency key makes a retry safe, on any node and despite its guard', async () => {
     const headers = { 'idempotency-key': 'once-and-only-once', 'if-none-match': '*' }
     const first = await put(subject().leader, 'once', {}, headers)
     expect(first.status).toBe(201)
@@ -206,7 +206,7 @@ function guardTests(subject: Subject): void {
     expect(history.body.items).toHaveLength(1)
   })
 
-  test('a repeat is answered as the first time, whatever happened to the definition since', async () => {
+  test('a retry returns the original response, even if the definition has changed since', async () => {
     const headers = { 'idempotency-key': 'long-ago' }
     await put(subject().leader, 'long-ago')
     const first = await put(subject().leader, 'long-ago', { labels: { a: 'b' } }, headers)
@@ -220,7 +220,7 @@ function guardTests(subject: Subject): void {
 }
 
 function badInputTests(subject: Subject): void {
-  test('every issue of a definition is told with its path, and nothing changes', async () => {
+  test('every issue of a definition is reported with its path, and nothing changes', async () => {
     const spec = {
       routes: [{ pth: '/pets', path: 7 }],
       upstream: { targets: [{ url: 'ftp://x', wieght: 1 }] },
@@ -247,7 +247,7 @@ function badInputTests(subject: Subject): void {
     expectProblem(await call(subject().leader, 'GET /v1/apis/bad'), 404, 'DEFINITION_NOT_FOUND')
   })
 
-  test('what does not compile is refused with the path as the client knows it', async () => {
+  test('a definition that does not compile is rejected with the path from the request', async () => {
     const regex = {
       hosts: ['re.example.com'],
       routes: [{ path: '(', match: 'regex' }],
@@ -272,7 +272,7 @@ function badInputTests(subject: Subject): void {
     )
   })
 
-  test('kind and name of a body must be those of the path, and the name must be one', async () => {
+  test('kind and name in the body must match the path, and the name must be valid', async () => {
     const other = await put(subject().leader, 'mine', { kind: 'Upstream', name: 'yours' })
     expectProblem(other, 422, 'INVALID_DEFINITION')
     expect(other.body.issues.map(({ path }: { path: string }) => path)).toEqual(['kind', 'name'])
@@ -284,7 +284,7 @@ function badInputTests(subject: Subject): void {
     expectProblem(await call(subject().leader, 'PUT /v1/apis/empty'), 422, 'INVALID_DEFINITION')
   })
 
-  test('malformed JSON and YAML are told with line and column', async () => {
+  test('malformed JSON and YAML are reported with line and column', async () => {
     const headers = { 'content-type': 'application/json' }
     for (const [text, line, column] of [
       ['{\n  "spec": {\n    "routes": [}\n', 3, 16],
@@ -313,7 +313,7 @@ function badInputTests(subject: Subject): void {
     )
   })
 
-  test('a body over the limit is refused before it is read, and while it comes', async () => {
+  test('a body over the limit is rejected, either before or while it is read', async () => {
     const size = 16 * 1024 * 1024 + 1
     const reply = await call(subject().leader, 'POST /v1/transactions', {
       text: Buffer.alloc(size, 0x20),
@@ -333,7 +333,7 @@ function badInputTests(subject: Subject): void {
     }
   })
 
-  test('unknown calls, methods and parameters are refused, with a guess', async () => {
+  test('unknown calls, methods and parameters are refused, with a suggestion', async () => {
     const unknown = await call(subject().leader, 'GET /v1/confg')
     expectProblem(unknown, 404, 'UNKNOWN_CALL')
     expect(unknown.body.detail).toContain('did you mean /v1/config?')
@@ -392,7 +392,7 @@ function listTests(subject: Subject): void {
 }
 
 function transactionTests(subject: Subject): void {
-  test('a transaction is one revision, all of it', async () => {
+  test('a whole transaction is one revision', async () => {
     await put(subject().leader, 'tx-old')
     const reply = await call(subject().leader, 'POST /v1/transactions', {
       json: {
@@ -444,7 +444,7 @@ function transactionTests(subject: Subject): void {
     expect(history.body.cursor).toBe(revision)
   })
 
-  test('a transaction with bad operations changes nothing and tells of each', async () => {
+  test('a transaction with invalid operations changes nothing and reports each one', async () => {
     const before = revisionOf(await call(subject().leader, 'GET /v1/config'))
     const operations = [
       { op: 'put', kind: 'Api', name: 'tx-good', spec: apiSpec('tx-good') },
@@ -472,7 +472,7 @@ function transactionTests(subject: Subject): void {
     expect(revisionOf(await call(subject().leader, 'GET /v1/config'))).toBe(before)
   })
 
-  test('guards of a transaction hold for the definition and for the config', async () => {
+  test('guards of a transaction apply to the definition and to the config', async () => {
     const created = await put(subject().leader, 'tx-guard')
     const operation = { op: 'put', kind: 'Api', name: 'tx-guard', spec: apiSpec('tx-guard') }
     const stale = { operations: [{ ...operation, ifRevision: created.body.revision - 1 }] }
@@ -493,7 +493,7 @@ function transactionTests(subject: Subject): void {
     )
   })
 
-  test('the whole config is replaced at once, and what it named no more is gone', async () => {
+  test('the whole config is replaced atomically, and omitted definitions are deleted', async () => {
     await put(subject().leader, 'config-a')
     await put(subject().leader, 'config-b')
     const before = await call(subject().leader, 'GET /v1/config')
@@ -531,7 +531,7 @@ function transactionTests(subject: Subject): void {
 }
 
 function historyTests(subject: Subject): void {
-  test('history, differences and the way back', async () => {
+  test('history, diffs and rollback', async () => {
     const created = await put(subject().leader, 'past', { labels: { form: 'first' } })
     const changed = await put(subject().leader, 'past', { labels: { form: 'second' } })
     const deleted = await call(subject().leader, 'DELETE /v1/apis/past')
@@ -572,7 +572,7 @@ function historyTests(subject: Subject): void {
     expect(gone.body.changes).toMatchObject([{ op: 'added', name: 'past', after: created.body }])
   })
 
-  test('revisions that cannot be and parameters that are missing are refused', async () => {
+  test('impossible revisions and missing parameters are rejected', async () => {
     const far = { json: { revision: 999_999_999 } }
     expectProblem(await call(subject().leader, 'POST /v1/rollback', far), 404, 'REVISION_NOT_FOUND')
     const none = await call(subject().leader, 'POST /v1/rollback', { json: {} })
@@ -585,7 +585,7 @@ function historyTests(subject: Subject): void {
     expectProblem(await call(subject().leader, 'GET /v1/history?name=x'), 400, 'INVALID_REQUEST')
   })
 
-  test('explain tells the matched route and the candidates that lost', async () => {
+  test('explain reports the matched route and the candidates that lost', async () => {
     await put(subject().leader, 'explained')
     const hit = await call(
       subject().follower,
@@ -637,7 +637,7 @@ function followerTests(subject: Subject): void {
     }
   })
 
-  test('what the leader refuses is refused by a follower in the same words', async () => {
+  test('a follower returns the same error as the leader', async () => {
     const json = { spec: { routes: [{ pth: '/' }] } }
     const here = await call(subject().leader, 'PUT /v1/apis/refused', { json })
     const there = await call(subject().follower, 'PUT /v1/apis/refused', { json })
@@ -652,7 +652,7 @@ function followerTests(subject: Subject): void {
 }
 
 function watchTests(subject: Subject): void {
-  test('a watch begins with a snapshot and goes on with every change', async () => {
+  test('a watch begins with a snapshot and continues with every change', async () => {
     await put(subject().follower, 'watched')
     const watch = await TestWatch.open(subject().follower)
     const snapshot = await watch.next()
@@ -745,7 +745,7 @@ async function reach(watch: TestWatch, revision: number): Promise<Line> {
 }
 
 function gatewayTests(subject: Subject): void {
-  test('without gateways, waiting for them ends at once', async () => {
+  test('without gateways, waiting for them returns immediately', async () => {
     const reply = await put(subject().leader, 'lonely?wait=applied')
     expect(reply.status, reply.text).toBe(201)
     expect(reply.body.rollout).toEqual({
@@ -847,7 +847,7 @@ function gatewayTests(subject: Subject): void {
 }
 
 function clusterTests(subject: Subject): void {
-  test('the cluster is told by every node', async () => {
+  test('every node reports the cluster status', async () => {
     const { body, headers } = await call(subject().follower, 'GET /v1/cluster')
     expect(body).toMatchObject({
       clusterId: expect.any(String),
@@ -874,7 +874,7 @@ function clusterTests(subject: Subject): void {
     expect(states.map((each: { name: string }) => each.name)).toEqual([body.leader])
   })
 
-  test('membership calls through a follower reach the leader, and refuse what cannot be', async () => {
+  test('membership calls through a follower reach the leader, and impossible changes are rejected', async () => {
     const bad = await call(subject().follower, 'POST /v1/cluster/members', {
       json: { peer: 'nowhere', per: 1 },
     })
@@ -924,7 +924,7 @@ function clusterTests(subject: Subject): void {
     )
   })
 
-  test('leadership moves on demand, and writes through every node go on', async () => {
+  test('leadership moves on demand, and writes through every node continue', async () => {
     const before = await call(subject().leader, 'GET /v1/cluster')
     const moved = await call(subject().follower, 'POST /v1/cluster/leader')
     expect(moved.status, moved.text).toBe(200)

@@ -41,7 +41,7 @@ async function specOf(name: string): Promise<unknown> {
 }
 
 describe('a newcomer', needs('chromium'), () => {
-  test('adds an Api, calls it with the line that the page shows, and protects it', async () => {
+  test('adds an API, calls it with the command that the page shows, and protects it', async () => {
     const page = await open('apis')
     const errors = errorsOf(page)
     await page.getByRole('link', { name: 'Add an Api' }).click()
@@ -105,7 +105,7 @@ describe('the editor', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
-  test('adds a plugin from a list that explains them, by keyboard alone', async () => {
+  test('adds a plugin from a list with descriptions, using only the keyboard', async () => {
     const spec = specFor('plugged')
     await put('plugged', spec)
     const page = await open('apis/plugged/edit')
@@ -121,7 +121,7 @@ describe('the editor', needs('chromium'), () => {
     expect(await specOf('plugged')).toMatchObject({ plugins: { 'concurrency-limit': {} } })
   })
 
-  test('shows the same as YAML, with mistakes in place and suggestions', async () => {
+  test('shows the same definition as YAML, with inline errors and suggestions', async () => {
     const spec = specFor('written')
     await put('written', spec)
     const page = await open('apis/written/edit')
@@ -161,7 +161,7 @@ describe('the editor', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
-  test('keeps every letter as YAML, also of somebody who types faster than the page is drawn', async () => {
+  test('loses no keystroke in YAML mode, even if the user types faster than the page renders', async () => {
     await put('fast', specFor('fast'))
     const page = await open('apis/fast/edit?as=yaml')
     const text = page.getByRole('textbox', { name: 'Definition as YAML' })
@@ -175,7 +175,7 @@ describe('the editor', needs('chromium'), () => {
     expect(await text.innerText()).toContain('# typed in no time\n')
   })
 
-  test('joins the changes of two people, and asks where both changed the same', async () => {
+  test('merges the changes of two users, and prompts where they conflict', async () => {
     const spec = specFor('shared')
     await put('shared', spec)
     const page = await open('apis/shared/edit')
@@ -202,7 +202,7 @@ describe('the editor', needs('chromium'), () => {
     })
   })
 
-  test('keeps what was typed while somebody looks at another page', async () => {
+  test('keeps unsaved input while the user visits another page', async () => {
     const spec = specFor('kept')
     await put('kept', spec)
     const page = await open('apis/kept/edit')
@@ -218,7 +218,7 @@ describe('the editor', needs('chromium'), () => {
 
 describe('a definition that is missing', needs('chromium'), () => {
   test.each(['apis', 'consumers', 'definitions/upstreams'])(
-    'is said to be missing in %s, and has no buttons',
+    'is reported as missing in %s, and has no buttons',
     async (path) => {
       const page = await open(`${path}/gone`)
       await page.getByText(/^There is no \w+ “gone”/).waitFor()
@@ -228,7 +228,7 @@ describe('a definition that is missing', needs('chromium'), () => {
   )
 })
 
-describe('the page of an Api', needs('chromium'), () => {
+describe('the page of an API', needs('chromium'), () => {
   test('warns of a target that fails its health check', async () => {
     const upstream = {
       targets: [{ url: 'http://127.0.0.1:1' }],
@@ -243,7 +243,7 @@ describe('the page of an Api', needs('chromium'), () => {
 })
 
 describe('a request', needs('chromium'), () => {
-  test('is explained as a person would: what matches, what applies, where it goes, who lost', async () => {
+  test('is explained in plain language: the matching route, the plugins, the target and the losing routes', async () => {
     const upstream = { targets: [{ url: target }] }
     const plugins = { 'key-auth': {} }
     await put('wide', { routes: [{ path: '/why/' }], upstream })

@@ -31,7 +31,7 @@ afterAll(async () => {
 })
 
 describe('Consumers', needs('chromium'), () => {
-  test('a new one has a key at once, which works until it is revoked', async () => {
+  test('a new Consumer gets a key immediately, which works until it is revoked', async () => {
     const page = await browser.open(`${node}/console/#/consumers`)
     const errors = errorsOf(page)
     await page.getByText('Add one to make its first API key').waitFor()
@@ -67,7 +67,7 @@ describe('Consumers', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
-  test('a name that is taken is named, and the search finds labels and keys', async () => {
+  test('a duplicate name is reported, and the search finds labels and keys', async () => {
     await put('consumers/acme', { roles: ['buyer'] }, { team: 'sales' })
     const page = await browser.open(`${node}/console/#/consumers/+new`)
     await page.getByLabel('Name').fill('acme')

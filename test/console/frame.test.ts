@@ -22,7 +22,7 @@ afterAll(async () => {
 })
 
 describe('a node', () => {
-  test('leads browsers from its address to the console, and programs to its 404', async () => {
+  test('redirects browsers from its root to the console, and returns 404 to other clients', async () => {
     const page = await request(url, { headers: { accept: 'text/html,*/*' } })
     expect([page.statusCode, page.headers['location']]).toEqual([303, 'console/'])
     await page.body.dump()
@@ -31,7 +31,7 @@ describe('a node', () => {
     await other.body.dump()
   })
 
-  test('sends the page with a strict policy, and files that browsers keep', async () => {
+  test('serves the page with a strict policy, and assets with cache headers', async () => {
     const page = await request(`${url}/console/`)
     const policy = String(page.headers['content-security-policy'])
     expect(policy).toContain("default-src 'none'")
@@ -47,7 +47,7 @@ describe('a node', () => {
     await file.body.dump()
   })
 
-  test('serves nothing beside the console', async () => {
+  test('serves no files outside the console', async () => {
     for (const path of ['..%2fpackage.json', 'index.html.br', 'nothing.js']) {
       const { statusCode, body } = await request(`${url}/console/${path}`)
       expect([path, statusCode]).toEqual([path, 404])
@@ -57,7 +57,7 @@ describe('a node', () => {
 })
 
 describe('the frame', needs('chromium'), () => {
-  test('shows every page of the menu, by keyboard alone', async () => {
+  test('shows every page of the menu, using only the keyboard', async () => {
     const page = await browser.open(`${url}/console/`)
     const errors = errorsOf(page)
     for (const title of await page

@@ -40,8 +40,8 @@ afterAll(async () => {
   await fleet.close()
 })
 
-describe('5,000 Apis', needs('chromium'), () => {
-  test('scroll without a stutter, and are found as fast as somebody types', async () => {
+describe('5,000 APIs', needs('chromium'), () => {
+  test('scroll smoothly, and search keeps up with typing', async () => {
     const page = await browser.open(`${api}/console/#/apis`)
     const errors = errorsOf(page)
     await page.getByText('5,000 Apis').waitFor()
@@ -93,7 +93,7 @@ describe('5,000 Apis', needs('chromium'), () => {
     }
   })
 
-  test('show a new one at once', async () => {
+  test('show a new API immediately', async () => {
     const page = await browser.open(`${api}/console/#/apis?q=brand-new`)
     await page.getByText('0 of 5,000').waitFor()
     const spec = { routes: [{ path: '/brand-new/' }], upstream: 'http://10.0.0.1:9000' }

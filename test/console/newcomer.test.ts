@@ -40,7 +40,7 @@ afterAll(async () => {
 })
 
 test(
-  'a newcomer adds an Api, protects it, makes a key, sees the calls, finds an error, and goes back',
+  'a newcomer adds an API, protects it, creates a key, sees the requests, finds an error, and rolls back',
   needs('chromium'),
   async () => {
     const page = await browser.open(/http:\S+\/console\//.exec(dev.out)?.[0] ?? '')

@@ -75,7 +75,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
-  test('History shows what a change did, and takes it back after a look', async () => {
+  test('History shows the effect of a change, and reverts it after a preview', async () => {
     const page = await open('history', 'History')
     const errors = errorsOf(page)
     await checkAndShoot(page, 'history')
@@ -95,7 +95,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
-  test('Cluster hands leadership over', async () => {
+  test('Cluster transfers leadership', async () => {
     const page = await open('cluster', 'Cluster')
     await checkAndShoot(page, 'nodes')
     await page.getByRole('button', { name: 'Let it lead' }).first().click()
@@ -106,7 +106,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     expect((await fleet.leader()).name).toBe(name)
   })
 
-  test('Cluster makes a token, shows it once, and revokes it', async () => {
+  test('Cluster creates a token, shows it once, and revokes it', async () => {
     const page = await open('cluster/tokens', 'Cluster')
     await page.getByRole('button', { name: 'New token' }).click()
     await page.getByLabel('Name').fill('ci')

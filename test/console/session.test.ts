@@ -39,7 +39,7 @@ describe('with tokens', needs('chromium'), () => {
     await provider.target.close()
   })
 
-  test('signs in at an OpenID provider, and comes back to the view', async () => {
+  test('signs in at an OpenID provider, and returns to the original view', async () => {
     const page = await browser.open(`${url}/console/#/cluster/tokens`)
     await page.getByRole('link', { name: /^Sign in at 127/ }).click()
     await page.getByRole('link', { name: 'Tokens' }).waitFor()
@@ -50,7 +50,7 @@ describe('with tokens', needs('chromium'), () => {
     expect(await page.getByRole('button', { name: 'New token' }).count()).toBe(0)
   })
 
-  test('signs in and out, and names what was wrong with a token', async () => {
+  test('signs in and out, and reports why a token was rejected', async () => {
     const page = await browser.open(`${url}/console/#/cluster`)
     await page.getByRole('heading', { name: 'Sign in to Raftway' }).waitFor()
     await expectAccessible(page)
@@ -115,7 +115,7 @@ describe('with tokens', needs('chromium'), () => {
     expect(await page.getByRole('link', { name: 'Add a Consumer' }).count()).toBe(0)
   })
 
-  test('asks again when the token is revoked', async () => {
+  test('prompts for a new sign-in when the token is revoked', async () => {
     const headers = { authorization: `Bearer ${admin}` }
     const secret = randomBytes(32).toString('base64url')
     const spec = { role: 'viewer', hash: hashOfSecret(secret) }
@@ -144,7 +144,7 @@ describe('three nodes', needs('chromium'), () => {
     await fleet.close()
   })
 
-  test('tabs share one connection for changes, and show those of others at once', async () => {
+  test('tabs share one connection for changes, and immediately show the changes of other users', async () => {
     const [node] = fleet.nodes
     const proxy = await startProxy(node!.url)
     const page = await browser.open(`${proxy.url}/console/`)
@@ -172,7 +172,7 @@ describe('three nodes', needs('chromium'), () => {
     proxy.close()
   })
 
-  test('goes on with another node when its own is lost, and says so', async () => {
+  test('fails over to another node when its own is lost, and notifies the user', async () => {
     const [node] = fleet.nodes
     const page = await browser.open(`${node!.url}/console/#/history`)
     await page.getByRole('heading', { level: 1, name: 'History' }).waitFor()

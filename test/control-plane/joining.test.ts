@@ -153,7 +153,7 @@ describe('a cluster whose callers need tokens', () => {
     expect(await cluster.members()).toHaveLength(1)
   })
 
-  test.concurrent('takes back a member that lost its data, but not a node that only claims to be it', async (context) => {
+  test.concurrent('readmits a member that lost its data, but not a node that only claims to be it', async (context) => {
     const cluster = await Guarded.found(context)
     const lost = await cluster.newcomer('n2', { auth: 'on', joinToken: await cluster.token() })
     await lost.server.formed
@@ -175,7 +175,7 @@ describe('a cluster whose callers need tokens', () => {
     await expect(asked).rejects.toMatchObject({ code: 'PEER_REFUSED' })
   })
 
-  test.concurrent('does not believe a node without a certificate that claims to be a member', async (context) => {
+  test.concurrent('does not trust a node without a certificate that claims to be a member', async (context) => {
     const { cluster } = await Guarded.foundWithSecond(context)
     const { clusterId } = (await cluster.call('GET /v1/cluster')).body
     const stranger = await strangers.open((await cluster.member('n2')).id, { clusterId })
@@ -188,7 +188,7 @@ describe('a cluster whose callers need tokens', () => {
     await expect(asked).rejects.toThrow('TLS')
   })
 
-  test.concurrent('does not let the secret in a backup make an admin', async (context) => {
+  test.concurrent('does not grant admin rights for the secret in a backup', async (context) => {
     const { first } = await Guarded.found(context)
     const admin = { via: 'token', name: 'root', role: 'admin', kinds: null, address: '' }
     const text = Buffer.from(JSON.stringify(admin)).toString('base64url')
@@ -307,7 +307,7 @@ describe('founders', () => {
     })
   })
 
-  test.concurrent('found nothing while one of them has an open API, and say why', async (context) => {
+  test.concurrent('do not found a cluster while one of them has an open API, and report why', async (context) => {
     const nodes = clusterForTest(context)
     const joinToken = await makeFoundingToken()
     const founders = await Promise.all(['n1', 'n2'].map((name) => nodes.prepare(name)))

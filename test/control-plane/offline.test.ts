@@ -143,7 +143,7 @@ test.concurrent('three founders restore the same backup, elect a leader, and acc
   expect((await configOf(extra.apiUrl)).names).toEqual(['kept', 'later'])
 })
 
-test.concurrent('damage anywhere in a backup is found, with its place, and nothing is restored', async (context) => {
+test.concurrent('damage anywhere in a backup is found, with its location, and nothing is restored', async (context) => {
   const cluster = clusterForTest(context)
   const servers = await cluster.found(1)
   const [server] = servers

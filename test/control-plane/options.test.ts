@@ -72,7 +72,7 @@ test('requests need tokens, unless only this machine can reach the node or the o
   }
 })
 
-test('an open API on other than loopback addresses is refused without --insecure', () => {
+test('an open API on non-loopback addresses is refused without --insecure', () => {
   for (const given of [
     { api: '10.0.0.1', auth: 'off' },
     { peer: '10.0.0.1', auth: 'off' },

@@ -129,7 +129,7 @@ test.each(CALLS)('%s', async (_, makeCall) => {
   expect(await holdOf(makeCall)).toBeLessThan(HOLD_MS_MAX)
 })
 
-test('many Apis that name an Upstream with a thousand targets', async () => {
+test('many APIs that reference an Upstream with a thousand targets', async () => {
   const upstream = { line: 'PUT /v1/upstreams/all', json: largeUpstream(), statuses: [200, 201] }
   await holdOf(() => upstream)
   const hold = await holdOf(() => ({

@@ -8,7 +8,7 @@ import { parseArguments } from '../../cli/parse/parser.ts'
 
 type Job = { readonly steps: readonly { readonly run?: string }[] }
 
-test('the example pipeline validates, compares and applies with options that raftway has', async () => {
+test('the example pipeline validates, compares and applies with valid options', async () => {
   const path = join(import.meta.dirname, '../../deploy/pipeline/github-actions.yaml')
   const { jobs } = parse(await readFile(path, 'utf8')) as { jobs: Record<string, Job> }
   const lines = Object.values(jobs)

@@ -121,14 +121,14 @@ test('the variables of dashboards find their values', () => {
   expect(empty).toEqual([])
 })
 
-test('deploy/grafana has the dashboards that the sources make', () => {
+test('deploy/grafana matches the dashboards generated from the sources', () => {
   for (const [name, text] of dashboards()) {
     const kept = readFileSync(join(ROOT, 'deploy/grafana', name), 'utf8')
     expect(kept === text, `${name}: run npm run docs, and commit deploy/grafana`).toBe(true)
   }
 })
 
-test('each alert has a section that says what to do', () => {
+test('each alert has a runbook section', () => {
   const headings = [...PAGE.matchAll(/^### (\w+)$/gm)].map(([, heading = '']) => heading)
   expect(headings.toSorted()).toEqual(rules.map(({ alert }) => alert).toSorted())
   for (const { alert, annotations } of rules) {
@@ -151,12 +151,12 @@ describe('promtool', needs('promtool'), () => {
     return status === 0 ? '' : `${stdout}${stderr}`
   }
 
-  test('finds the alerts valid, and they do what their tests say', () => {
+  test('accepts the alerts, and their unit tests pass', () => {
     expect(run('check', 'config', join(ROOT, 'deploy/prometheus/prometheus.yml'))).toBe('')
     expect(run('test', 'rules', join(ROOT, 'deploy/prometheus/rules.test.yml'))).toBe('')
   })
 
-  test('understands every query of the dashboards', () => {
+  test('parses every query of the dashboards', () => {
     const dir = mkdtempSync(join(tmpdir(), 'raftway-rules-'))
     const asRules = queries.map(({ expr }, at) => ({
       record: `query:${at}`,

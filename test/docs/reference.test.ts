@@ -7,7 +7,7 @@ import { parseDefinition } from '../../shared/definitions/parse.ts'
 
 const FOLDER = join(import.meta.dirname, '../../docs/reference')
 
-test('docs/reference says what the sources say', async () => {
+test('docs/reference matches the sources', async () => {
   const made = await referencePages()
   const stale = [...new Set([...globSync('**/*.md', { cwd: FOLDER }), ...made.keys()])].filter(
     (path) => {

@@ -42,7 +42,7 @@ async function several(
 }
 
 describe('sticky sessions', () => {
-  test('a cookie keeps a client on its target, and moves it only when that target takes no requests', async () => {
+  test('a cookie keeps a client on its target, and moves it only when that target accepts no requests', async () => {
     const [a, b] = [await named('a'), await named('b')]
     const sticky = { cookie: { name: 'route', seconds: 3_600 } }
     const upstream = { ...targets(a.url, b.url), sticky }

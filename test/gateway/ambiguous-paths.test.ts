@@ -62,7 +62,7 @@ test('a protected path is protected in every spelling, and other paths reach the
   expect(behind.requests.map(({ url }) => url)).toEqual(['//files/a%2Fb/C/', '//files/a%2Fb/C/'])
 })
 
-test('an Api may count ambiguous requests, or let them pass', async () => {
+test('an API may count ambiguous requests, or let them pass', async () => {
   await serve({ ambiguousPaths: 'count' })
   expect(await ask('//admin/x')).toBe('200')
   expect(gateway.slots[SLOT.ambiguousPaths]).toBe(1)

@@ -99,25 +99,22 @@ async function askHttp2(url: string, onEvent: () => void): Promise<Ending> {
 }
 
 describe.each(Object.entries(TARGETS))('a stream of events that dies (%s)', (_what, start) => {
-  test.each(['1.0', '1.1', '2'] as const)(
-    'is broken off for a client of HTTP/%s',
-    async (version) => {
-      const target = await start()
-      const gateway = await startOneWorker(
-        api('a', '/', { ...targets(target.url), protocol: target.protocol }),
-      )
-      closing.push(() => gateway.stop())
-      const ending =
-        version === '2'
-          ? askHttp2(gateway.url, () => target.die())
-          : askHttp1(gateway.port, version, () => target.die())
-      expect(await ending).toBe('broken')
-    },
-  )
+  test.each(['1.0', '1.1', '2'] as const)('is aborted for a client of HTTP/%s', async (version) => {
+    const target = await start()
+    const gateway = await startOneWorker(
+      api('a', '/', { ...targets(target.url), protocol: target.protocol }),
+    )
+    closing.push(() => gateway.stop())
+    const ending =
+      version === '2'
+        ? askHttp2(gateway.url, () => target.die())
+        : askHttp1(gateway.port, version, () => target.die())
+    expect(await ending).toBe('broken')
+  })
 })
 
 test.each(['http1', 'http2'] as const)(
-  'nor does half an upload look whole that its client resets without an error (%s)',
+  'a partial upload that its client resets without an error does not look complete either (%s)',
   async (protocol) => {
     const ends: string[] = []
     let began = 0

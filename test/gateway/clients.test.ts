@@ -105,7 +105,7 @@ test('curl: HTTP/2 by prior knowledge, with a body and without', needs('curl-htt
   expect(await curl(...http2, '-I', `${url}/a`)).toMatch(/^HTTP\/2 200 \r\n/)
 })
 
-test('curl: HTTP/2 as the handshake of TLS has it', needs('curl-http2'), async () => {
+test('curl: HTTP/2 negotiated in the TLS handshake', needs('curl-http2'), async () => {
   const authority = await TestAuthority.make('servers')
   const dir = await temporaryDirectory()
   await writeFile(join(dir, 'ca.pem'), authority.pem)
@@ -123,7 +123,7 @@ test('curl: HTTP/2 as the handshake of TLS has it', needs('curl-http2'), async (
   expect(await curl(...args, ...version, '--http1.1', `https://${at}/a`)).toBe('1.1')
 })
 
-test('curl: a change to WebSocket, and what comes behind it', needs('curl'), async () => {
+test('curl: an upgrade to WebSocket, and the data after it', needs('curl'), async () => {
   const server = new WebSocketServer({ host: '127.0.0.1', port: 0 })
   await once(server, 'listening')
   onTestFinished(() => server.close())
@@ -224,7 +224,7 @@ async function nginx(server: string, port: number): Promise<void> {
 }
 
 test(
-  'nginx as a client: kept connections, bodies streamed and buffered',
+  'nginx as a client: keep-alive connections, bodies streamed and buffered',
   needs('nginx'),
   async () => {
     const port = await freePort()

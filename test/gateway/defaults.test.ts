@@ -23,7 +23,7 @@ const PROTECTED = defaults({
   errors: { codes: { NOT_FOUND: 'NO_SUCH_API' }, statuses: { API_KEY_MISSING: 403 } },
 })
 
-test('an Api without settings has those of Defaults from the next request on', async () => {
+test('an API without settings has those of Defaults from the next request on', async () => {
   const bench = await benchOf({}, {}, [consumer('ada', withKey(KEY))])
   expect((await bench.get()).status).toBe(200)
   bench.worker.adopt(PROTECTED)
@@ -45,12 +45,12 @@ test('a request that matches no route is 404 with the errors and response header
   expect(head).toContain('Access-Control-Allow-Origin: https://page.example')
 })
 
-test('an Api with errors of its own has none of Defaults', async () => {
+test('an API with errors of its own has none of Defaults', async () => {
   const bench = await benchOf({ errors: { data: { a: 'b' } } }, {}, [PROTECTED])
   expect((await bench.get()).status).toBe(401)
 })
 
-test('a limit of Defaults counts for each Api by itself', async () => {
+test('a limit in Defaults is counted separately for each API', async () => {
   const limits = [{ name: 'few', limit: 1, windowMs: 60_000 }]
   const bench = await benchOf({}, {}, [
     defaults({ plugins: { 'rate-limit': { limits } } }),

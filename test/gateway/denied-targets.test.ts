@@ -74,7 +74,7 @@ async function upstreams(gateway: RunningGateway): Promise<readonly UpstreamRepo
   return ((await answer.json()) as { readonly upstreams: readonly UpstreamReport[] }).upstreams
 }
 
-test('an Api cannot expose the status port, however its address is written', async () => {
+test('an API cannot expose the status port, however its address is written', async () => {
   const gateway = await start()
   for (const host of ['127.0.0.1', 'localhost', '0.0.0.0', '[::ffff:127.0.0.1]', '2130706433']) {
     for (const scheme of ['http', 'https']) {
@@ -116,7 +116,7 @@ test('link-local addresses are denied by default', async () => {
   expect(await ask(other, linkLocal)).not.toContain('UPSTREAM_DENIED')
 })
 
-test('another target takes the request instead of a denied one', async () => {
+test('another target receives the request instead of a denied one', async () => {
   const gateway = await start()
   const mine = await target()
   const both = targets(`http://127.0.0.1:${gateway.statusPort}`, mine.url)

@@ -75,7 +75,7 @@ const REFUSALS = {
 }
 
 test.each(Object.entries(REFUSALS))(
-  'a target that refuses an upload early and closes is heard, each time (%s)',
+  'the response of a target that rejects an upload early and closes always reaches the client (%s)',
   async (_what, refusal) => {
     const gateway = await gatewayTo(await hasty(refusal))
     for (let i = 0; i < 20; i++) {
@@ -85,7 +85,7 @@ test.each(Object.entries(REFUSALS))(
   },
 )
 
-test('a target behind TLS is heard too', async () => {
+test('the early response of a TLS target reaches the client too', async () => {
   const { certificate: cert, key } = await (await TestAuthority.make('a')).issue(['a.test'])
   const target = createServer({ cert, key }, (socket) => {
     socket.on('error', () => {})
@@ -107,18 +107,21 @@ const HASTY_STREAMS: Readonly<Record<string, (stream: ServerHttp2Stream) => void
   'cuts the connection': (stream) => stream.session?.destroy(),
 }
 
-test.each(Object.entries(HASTY_STREAMS))('so is one of HTTP/2 that %s', async (_what, leave) => {
-  const target = await startHttp2Target((stream) => {
-    stream.respond({ ':status': 413 })
-    stream.end('too large', () => leave(stream))
-  })
-  closing.push(() => target.close())
-  const gateway = await gatewayTo(target.url, { protocol: 'http2' })
-  for (let i = 0; i < 20; i++) {
-    expect(await upload(gateway.port, 30 * MIB)).toMatch(/^HTTP\/1.1 413 [^]*too large/)
-  }
-  expect(failuresOf(gateway)).toBe(0)
-})
+test.each(Object.entries(HASTY_STREAMS))(
+  'the early response of an HTTP/2 target that %s reaches the client too',
+  async (_what, leave) => {
+    const target = await startHttp2Target((stream) => {
+      stream.respond({ ':status': 413 })
+      stream.end('too large', () => leave(stream))
+    })
+    closing.push(() => target.close())
+    const gateway = await gatewayTo(target.url, { protocol: 'http2' })
+    for (let i = 0; i < 20; i++) {
+      expect(await upload(gateway.port, 30 * MIB)).toMatch(/^HTTP\/1.1 413 [^]*too large/)
+    }
+    expect(failuresOf(gateway)).toBe(0)
+  },
+)
 
 test('HTTP/2 clients get the response too', async () => {
   const gateway = await gatewayTo(await hasty(REFUSALS['with a length']))
@@ -169,7 +172,7 @@ const CLIENTS = {
 }
 
 describe.each(['http1', 'http2'] as const)(
-  'a target that responds at once and reads on (%s)',
+  'a target that responds immediately and keeps reading (%s)',
   (protocol) => {
     test.each(Object.entries(CLIENTS))(
       'gets all of an upload from a client of %s',
@@ -289,7 +292,7 @@ describe.each(['http1', 'http2'] as const)(
   },
 )
 
-test('a target that responds at once, reads on and then closes does not harm the client', async () => {
+test('a target that responds immediately, keeps reading and then closes does not affect the client', async () => {
   let requests = 0
   const target = await startRawTarget((socket, data) => {
     const text = data.toString('latin1')

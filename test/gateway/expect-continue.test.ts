@@ -64,7 +64,7 @@ async function obedient(port: number): Promise<string> {
 }
 
 test.each(['1.0', '1.1', '2'] as const)(
-  'the gateway gives the go-ahead for a silent target of HTTP/%s',
+  'the gateway sends 100 Continue on behalf of a silent HTTP/%s target',
   async (version) => {
     const { url, protocol, heads } = await silent(version)
     const gateway = await gatewayTo(url, protocol)

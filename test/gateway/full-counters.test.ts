@@ -109,7 +109,7 @@ async function metric(name: string): Promise<number> {
   return Number(line?.split(' ').at(-1))
 }
 
-test('a client that keeps making up new keys is limited, and others are not affected', async () => {
+test('a client that keeps inventing new keys is limited, and others are not affected', async () => {
   const values = await times(500, (i) => ask('/tenants', { 'x-tenant': `t${i}` }))
   // One per key while there was room, then three for all together.
   expect(passed(values)).toBeLessThanOrEqual(32 + 3)

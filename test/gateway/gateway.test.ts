@@ -395,7 +395,7 @@ test('a definition that does not compile is quarantined, until its missing part 
   expect(await (await ask(again, '/x')).text()).toBe('b')
 })
 
-test('without its control plane it keeps serving, says since when, and restarts from its file', async () => {
+test('without its control plane it keeps serving, reports since when, and restarts from its file', async () => {
   const startedMs = Date.now()
   const a = await target('a')
   await node.put(api('a', '/a', targets(a.url)))
@@ -629,7 +629,7 @@ test('a directory of definitions is enough', async () => {
   await until('the second', async () => (await ask(gateway, '/b')).status === 200)
 })
 
-test('a taken port is reported, and nothing keeps running', async () => {
+test('a port in use is reported, and nothing keeps running', async () => {
   const other = createServer()
   await new Promise<void>((resolve) => other.listen(0, '127.0.0.1', () => resolve()))
   closing.push(() => new Promise((resolve) => other.close(() => resolve())))
@@ -658,7 +658,7 @@ test('connections are limited over all workers', async () => {
   for (const socket of sockets) socket.destroy()
 })
 
-test('every invalid option is named at once', async () => {
+test('all invalid options are reported together', async () => {
   const failure = await start({
     name: 'gw 1',
     controlUrls: [],

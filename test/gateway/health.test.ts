@@ -48,7 +48,7 @@ const CHECKED = {
   health: { active: { path: '/healthz', intervalMs: 50, unhealthyAfter: 2, healthyAfter: 2 } },
 } satisfies Partial<UpstreamSpec>
 
-test('checks start with the config, take out an unhealthy target, and bring it back', async () => {
+test('checks start with the config, remove an unhealthy target, and restore it', async () => {
   const [a, b] = [await patient('a'), await patient('b')]
   a.status = 503
   const gateway = await worker(api('x', '/', { ...targets(a.url, b.url), ...CHECKED }))

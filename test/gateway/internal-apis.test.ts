@@ -47,7 +47,7 @@ function consumer(quotas: QuotaSpec[] = []): DefinitionInput {
   return { kind: 'Consumer', name: 'ada', spec: { credentials, quotas, roles: ['reader'] } }
 }
 
-test('a request goes on in the internal Api, with the path of the first route and one set of proxy headers', async () => {
+test('a request continues in the internal API, with the path of the first route and one set of proxy headers', async () => {
   const { worker, target } = await bench({
     front: {
       routes: [{ path: '/shop/', rewrite: { prefix: '/v2/' } }],
@@ -78,7 +78,7 @@ test('a request goes on in the internal Api, with the path of the first route an
   })
 })
 
-test('no client reaches an internal Api, whatever host it names', async () => {
+test('no client reaches an internal API, whatever host it names', async () => {
   const { worker, target } = await bench({ front: { hosts: ['front.example'] } })
   for (const host of ['Api/orders', 'api/orders', 'orders', 'Api%2Forders', '']) {
     const response = await sendRaw(
@@ -95,14 +95,14 @@ test('no client reaches an internal Api, whatever host it names', async () => {
   expect(target.requests).toHaveLength(0)
 })
 
-test('a path that the internal Api does not have is 404, also if another Api would take it', async () => {
+test('a path that the internal API does not have is 404, even if another API would match it', async () => {
   const { worker, target } = await bench({ orders: { routes: [{ path: '/only' }] } })
   expect((await fetch(`${worker.url}/else`)).status).toBe(404)
   expect((await fetch(`${worker.url}/only`)).status).toBe(200)
   expect(target.requests).toHaveLength(1)
 })
 
-test('the internal Api knows the caller that the first one found, and can refuse it', async () => {
+test('the internal API receives the caller that the first API authenticated, and can reject it', async () => {
   const { worker, target } = await bench(
     {
       front: { plugins: { 'key-auth': {} } },
@@ -126,7 +126,7 @@ test('the internal Api knows the caller that the first one found, and can refuse
   expect(target.requests[0]?.headers['x-api-key']).toBeUndefined()
 })
 
-test('a credential counts once for Apis that ask for callers in the same way', async () => {
+test('a credential counts once for APIs that authenticate in the same way', async () => {
   const plugins = { 'key-auth': { query: 'key' } }
   const { worker, target } = await bench({ front: { plugins }, orders: { plugins } }, echo, [
     consumer(),
@@ -137,7 +137,7 @@ test('a credential counts once for Apis that ask for callers in the same way', a
   expect((await fetch(worker.url)).status).toBe(401)
 })
 
-test("a request uses the Consumer's quota once, and that of the internal Api beside it", async () => {
+test("a request uses the Consumer's quota once, and also the quota of the internal API", async () => {
   const plugins = { 'key-auth': {} }
   const own: QuotaSpec = { name: 'orders', limit: 2, period: 'forever' }
   const { worker } = await bench(
@@ -155,7 +155,7 @@ test("a request uses the Consumer's quota once, and that of the internal Api bes
   ])
 })
 
-test('the caller is known to the internal Api behind a cache too', async () => {
+test('the caller is known to the internal API behind a cache too', async () => {
   const plugins = { 'key-auth': {}, cache: { defaultSeconds: 60 } }
   const { worker, target } = await bench(
     { front: { plugins }, orders: { plugins: { roles: { all: ['reader'] } } } },
@@ -167,7 +167,7 @@ test('the caller is known to the internal Api behind a cache too', async () => {
   expect(target.requests).toHaveLength(1)
 })
 
-test('each Api has its access record, and both have the id of the request', async () => {
+test('each API has its access record, and both have the id of the request', async () => {
   const target = await startTarget(echo)
   closing.push(() => target.close())
   const records = { gateway: 'g', format: 'json', query: 'all', sample: 1 } as const
@@ -185,7 +185,7 @@ test('each Api has its access record, and both have the id of the request', asyn
   expect(inner?.['requestId']).toBe(outer?.['requestId'])
 })
 
-test('what Defaults say holds once, for the Api that clients call', async () => {
+test('Defaults apply once, to the API that clients call', async () => {
   const { worker, target } = await bench(
     {
       front: {
@@ -215,7 +215,7 @@ test('what Defaults say holds once, for the Api that clients call', async () => 
   expect(target.requests.map(({ headers }) => headers['x-edge'])).toEqual(['a', undefined])
 })
 
-test('an internal Api with authentication of its own asks for the credential of the client', async () => {
+test('an internal API with authentication of its own requires the credential of the client', async () => {
   const own = { 'key-auth': {}, authentication: { attempts: false as const } }
   const { worker, target } = await bench(
     { front: { plugins: { 'key-auth': {} } }, orders: { plugins: own } },
@@ -229,13 +229,13 @@ test('an internal Api with authentication of its own asks for the credential of 
   expect((await fetch(worker.url, { headers: { 'X-Consumer-Name': 'ada' } })).status).toBe(401)
 })
 
-test('a forged caller does not pass an open Api', async () => {
+test('a forged caller does not pass an open API', async () => {
   const { worker, target } = await bench()
   await fetch(worker.url, { headers: { 'X-Consumer-Name': 'ada' } })
   expect(target.requests[0]?.headers['x-consumer-name']).toBeUndefined()
 })
 
-test('an unusual path is refused if the internal Api protects what it could mean', async () => {
+test('an unusual path is refused if the internal API protects what it could mean', async () => {
   const { worker } = await bench({
     orders: { routes: [{ path: '/' }, { path: '/admin/', plugins: { 'key-auth': {} } }] },
   })
@@ -262,7 +262,7 @@ test('bodies of any length stream both ways, over HTTP/1.1 and HTTP/2', async ()
   expect(second).toMatchObject({ status: 200, body: 'over HTTP/2' })
 })
 
-test('a body that the internal Api refuses ends the request, and the gateway serves on', async () => {
+test('a body that the internal API refuses ends the request, and the gateway keeps serving', async () => {
   const { worker } = await bench({ orders: { routes: [{ path: '/', bodyBytesMax: 10 }] } })
   const body = Buffer.alloc(100_000)
   expect((await fetch(worker.url, { method: 'POST', body })).status).toBe(413)
@@ -273,7 +273,7 @@ test('a body that the internal Api refuses ends the request, and the gateway ser
   expect((await fetch(worker.url, { method: 'POST', body: 'short' })).status).toBe(200)
 })
 
-test('addresses of the target come back as what the client called, through both Apis', async () => {
+test('addresses of the target are translated back to the address that the client called, through both APIs', async () => {
   const { worker } = await bench(
     {
       front: { routes: [{ path: '/shop/', rewrite: { prefix: '/v2/' } }] },
@@ -290,7 +290,7 @@ test('addresses of the target come back as what the client called, through both 
   expect(response.headers.get('set-cookie')).toBe('a=1; Domain=127.0.0.1; Path=/shop/')
 })
 
-test('trailers and interim responses pass both Apis', async () => {
+test('trailers and interim responses pass both APIs', async () => {
   const { worker } = await bench({}, (request, response) => {
     response.writeEarlyHints({ link: '</a.css>; rel=preload' })
     response.writeHead(200, { Trailer: 'X-Sum' })
@@ -306,7 +306,7 @@ test('trailers and interim responses pass both Apis', async () => {
   expect(response.informed).toMatchObject([{ ':status': 103, link: '</a.css>; rel=preload' }])
 })
 
-test('a branch of a split and a mirror can be internal Apis', async () => {
+test('a branch of a split and a mirror can be internal APIs', async () => {
   const { worker, target } = await bench({
     front: {
       routes: [
@@ -323,7 +323,7 @@ test('a branch of a split and a mirror can be internal Apis', async () => {
   await expect.poll(() => target.requests).toHaveLength(2)
 })
 
-test('a target that cannot be reached is an error of the internal Api', async () => {
+test('a target that cannot be reached is an error of the internal API', async () => {
   const { worker, target } = await bench()
   await target.close()
   const response = await fetch(worker.url)
@@ -331,7 +331,7 @@ test('a target that cannot be reached is an error of the internal Api', async ()
   expect(await response.text()).toContain('UPSTREAM_UNREACHABLE')
 })
 
-test('a response that breaks off is never taken for a whole one', async () => {
+test('a truncated response is never mistaken for a complete one', async () => {
   const { worker } = await bench({}, (_request, response) => {
     response.writeHead(200, { 'Content-Length': 100 })
     response.write('half', () => response.destroy())
@@ -339,7 +339,7 @@ test('a response that breaks off is never taken for a whole one', async () => {
   await expect(fetch(worker.url).then((response) => response.text())).rejects.toThrow('terminated')
 })
 
-test('a WebSocket passes both Apis, and each side learns that the other one has closed', async () => {
+test('a WebSocket passes both APIs, and each side learns that the other one has closed', async () => {
   const heads: string[] = []
   const target = await startRawTarget((socket, data) => {
     const text = data.toString()
@@ -373,7 +373,7 @@ test('a WebSocket passes both Apis, and each side learns that the other one has 
   await closed
 })
 
-test('an internal Api that is gone is 404, and never another Api', async () => {
+test('an internal API that is gone is 404, and never another API', async () => {
   const { worker, target } = await bench()
   worker.remove('Api', 'orders')
   expect((await fetch(worker.url)).status).toBe(404)

@@ -130,7 +130,7 @@ describe('retries', () => {
     expect(ill.requests).toHaveLength(20)
   })
 
-  test('a client that leaves ends the delay, and nothing more is sent', async () => {
+  test('a client that disconnects ends the delay, and nothing more is sent', async () => {
     const ill = await target(says(503))
     const retries = { attempts: 1, statuses: [503], backoff: { baseMs: 60_000, maxMs: 60_000 } }
     const gateway = await worker(api('x', '/', { ...targets(ill.url), retries }))
@@ -184,7 +184,7 @@ describe('time limits of a route', () => {
   })
 })
 
-describe('a second attempt beside a slow one', () => {
+describe('a second attempt in parallel with a slow one', () => {
   test('is made only if configured, and the first response counts', async () => {
     const [slow, fast] = [await target(never), await target(says(200, 'fast'))]
     const both = { targets: [{ url: slow.url, weight: 1_000 }, { url: fast.url }] }

@@ -59,7 +59,7 @@ async function pause(ms: number): Promise<void> {
   await until('a pause', () => performance.now() - startedAt > ms)
 }
 
-test.each(PROTOCOLS)('a pause in an upload is not one of the target (%s)', async (protocol) => {
+test.each(PROTOCOLS)('a pause in an upload is not blamed on the target (%s)', async (protocol) => {
   const timeouts = { firstByteMs: TARGET_MS }
   const { gateway, failures } = await gatewayTo(await counting(protocol), { protocol, timeouts })
   const socket = await openRaw(gateway.port)
@@ -74,40 +74,46 @@ test.each(PROTOCOLS)('a pause in an upload is not one of the target (%s)', async
   socket.destroy()
 })
 
-test.each(PROTOCOLS)('nor is one behind a go-ahead (%s)', async (protocol) => {
-  const timeouts = { firstByteMs: TARGET_MS }
-  const { gateway } = await gatewayTo(await counting(protocol), { protocol, timeouts })
-  const socket = await openRaw(gateway.port)
-  socket.write('POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n')
-  expect(await readUntil(socket, (text) => text.endsWith('\r\n\r\n'))).toMatch(/^HTTP\/1.1 100 /)
-  const answer = readUntil(socket, (text) => text.includes('bytes'))
-  for (const piece of ['a', 'b', 'c']) {
-    await pause(TARGET_MS)
-    socket.write(piece)
-  }
-  expect(await answer).toMatch(/^HTTP\/1.1 200 [^]*3 bytes/)
-  socket.destroy()
-})
-
-test.each(PROTOCOLS)('a target that has it all must respond in time (%s)', async (protocol) => {
-  const silent =
-    protocol === 'http1'
-      ? await startTarget((request) => void request.resume())
-      : await startHttp2Target((stream) => void stream.resume())
-  const timeouts = { firstByteMs: TARGET_MS }
-  const { gateway, failures } = await gatewayTo(silent, { protocol, timeouts })
-  const socket = await openRaw(gateway.port)
-  const answer = readUntil(socket, (text) => text.includes('UPSTREAM_TIMEOUT'))
-  socket.write('POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\na')
-  await pause(2 * TARGET_MS)
-  socket.write('b')
-  expect(await answer).toMatch(/^HTTP\/1.1 504 /)
-  expect(failures()).toBe(1)
-  socket.destroy()
-})
+test.each(PROTOCOLS)(
+  'a pause after 100 Continue is not blamed on the target either (%s)',
+  async (protocol) => {
+    const timeouts = { firstByteMs: TARGET_MS }
+    const { gateway } = await gatewayTo(await counting(protocol), { protocol, timeouts })
+    const socket = await openRaw(gateway.port)
+    socket.write('POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\nExpect: 100-continue\r\n\r\n')
+    expect(await readUntil(socket, (text) => text.endsWith('\r\n\r\n'))).toMatch(/^HTTP\/1.1 100 /)
+    const answer = readUntil(socket, (text) => text.includes('bytes'))
+    for (const piece of ['a', 'b', 'c']) {
+      await pause(TARGET_MS)
+      socket.write(piece)
+    }
+    expect(await answer).toMatch(/^HTTP\/1.1 200 [^]*3 bytes/)
+    socket.destroy()
+  },
+)
 
 test.each(PROTOCOLS)(
-  'a response that has begun may wait for the rest of the request, as long as that comes (%s)',
+  'a target that has received the whole request must respond in time (%s)',
+  async (protocol) => {
+    const silent =
+      protocol === 'http1'
+        ? await startTarget((request) => void request.resume())
+        : await startHttp2Target((stream) => void stream.resume())
+    const timeouts = { firstByteMs: TARGET_MS }
+    const { gateway, failures } = await gatewayTo(silent, { protocol, timeouts })
+    const socket = await openRaw(gateway.port)
+    const answer = readUntil(socket, (text) => text.includes('UPSTREAM_TIMEOUT'))
+    socket.write('POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 2\r\n\r\na')
+    await pause(2 * TARGET_MS)
+    socket.write('b')
+    expect(await answer).toMatch(/^HTTP\/1.1 504 /)
+    expect(failures()).toBe(1)
+    socket.destroy()
+  },
+)
+
+test.each(PROTOCOLS)(
+  'a response that has begun may wait for the rest of the request, as long as it keeps arriving (%s)',
   async (protocol) => {
     const early =
       protocol === 'http1'

@@ -400,7 +400,7 @@ test('a malformed request does not affect the valid one before it', async () => 
   socket.destroy()
 })
 
-test('if a client leaves, its request to the target is aborted', async () => {
+test('if a client disconnects, its request to the target is aborted', async () => {
   let isGone = false
   const behind = await target((request, response) => {
     response.on('close', () => {
@@ -418,7 +418,7 @@ test('if a client leaves, its request to the target is aborted', async () => {
   expect(gateway.slots[SLOT.statusClass]).toBe(1)
 })
 
-test('if a client leaves during its upload, the target gets no complete request', async () => {
+test('if a client disconnects during its upload, the target gets no complete request', async () => {
   let hasEnded = false
   let isAborted = false
   const behind = await target((request) => {
@@ -440,7 +440,7 @@ test('if a client leaves during its upload, the target gets no complete request'
   expect(hasEnded).toBe(false)
 })
 
-test('a client that leaves during the connect causes no request', async () => {
+test('a client that disconnects during the connect causes no request', async () => {
   // A handshake without a response, so the connection never opens.
   const behind = await rawTarget(() => {})
   const gateway = await worker(api('a', '/', targets(behind.url.replace('http:', 'https:'))))

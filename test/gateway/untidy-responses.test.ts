@@ -48,7 +48,7 @@ async function ask(gateway: OneWorker, fields = ''): Promise<string> {
 
 const OK = 'HTTP/1.1 200 OK\r\n'
 
-describe('a response passes, put right', () => {
+describe('a response is normalized and forwarded', () => {
   test.each([
     [
       'a name like one of ours',
@@ -98,7 +98,7 @@ async function viaHttp2(gateway: OneWorker, headers = {}): Promise<Http2Response
   return fetchHttp2(session, { ':path': '/', ':authority': 'x', ...headers })
 }
 
-describe('what cannot be understood', () => {
+describe('an unparsable response', () => {
   const BAD = `${OK}Fine: 1\r\nSet-Cookie: session=secret\x01\r\n\r\n`
 
   test('gets 502, and the log names its line without the value', async () => {
@@ -213,26 +213,23 @@ test.each([
   [404, 12],
   [429, 14],
   [418, 2],
-])(
-  'a call of gRPC that a page with status %d answers ends with status %d',
-  async (status, grpc) => {
-    const target = await startHttp2Target((stream) => {
-      stream.respond({ ':status': status, 'content-type': 'text/html' })
-      stream.end('<h1>Hello</h1>')
-    })
-    closing.push(() => target.close())
-    const gateway = await behind(target.url, { protocol: 'http2' })
-    const head = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' }
-    expect(await viaHttp2(gateway, head)).toMatchObject({
-      status: 200,
-      headers: {
-        'grpc-status': String(grpc),
-        'grpc-message': `UPSTREAM_BAD_RESPONSE: the target answered ${status}, and not as gRPC does`,
-      },
-      body: '',
-    })
-  },
-)
+])('a gRPC call answered by a page with status %d ends with status %d', async (status, grpc) => {
+  const target = await startHttp2Target((stream) => {
+    stream.respond({ ':status': status, 'content-type': 'text/html' })
+    stream.end('<h1>Hello</h1>')
+  })
+  closing.push(() => target.close())
+  const gateway = await behind(target.url, { protocol: 'http2' })
+  const head = { ':method': 'POST', 'content-type': 'application/grpc', te: 'trailers' }
+  expect(await viaHttp2(gateway, head)).toMatchObject({
+    status: 200,
+    headers: {
+      'grpc-status': String(grpc),
+      'grpc-message': `UPSTREAM_BAD_RESPONSE: the target answered ${status}, and not as gRPC does`,
+    },
+    body: '',
+  })
+})
 
 describe('a request', () => {
   test('keeps an empty query, and has no Via if the upstream disables it', async () => {

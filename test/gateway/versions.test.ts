@@ -4,7 +4,7 @@ import { api } from './support/definitions.ts'
 import { startImpatientWorker } from './support/one-worker.ts'
 import { startTarget } from './support/target.ts'
 
-test('responses of versions say by which header clients choose them, beside what the target says', async () => {
+test('responses of versioned APIs add the version header to the Vary of the target', async () => {
   const target = await startTarget((_request, response) => {
     response.setHeader('Vary', 'Accept').end()
   })

@@ -72,7 +72,7 @@ function echoHeader(bench: ClockBench, name: string, cacheControl = 'max-age=60'
 }
 
 test.each(['outer', 'inner'])(
-  'a cache in the %s API keeps apart the users that the other API names',
+  'a cache in the %s API separates the users that the other API identifies',
   async (cached) => {
     const target = await startTarget(({ headers }, response) =>
       response.writeHead(200, { 'Cache-Control': 'max-age=60' }).end(headers['x-added']),

@@ -52,7 +52,7 @@ const TELLERS = {
   },
 }
 
-test('neither plugins nor targets take a claim or a credential for another purpose as an identity', async () => {
+test('neither plugins nor targets accept a claim or a credential meant for another purpose as an identity', async () => {
   expect(Object.keys(FORGERIES)).toEqual(AUTHENTICATORS)
   const pairs = await startPairs({
     options: TELLERS,

@@ -150,7 +150,7 @@ function send({ port }: OneWorker, line: string, body = ''): Promise<string> {
   return sendRaw(port, `${line} HTTP/1.1\r\n${head}\r\nConnection: close\r\n\r\n${body}`)
 }
 
-test('no option of an upstream or a route leads a Secret to another destination', async () => {
+test('no option of an upstream or a route sends a Secret to another destination', async () => {
   const [allowed, other, failing] = [await recorder(), await recorder(), await recorder(503)]
   const dead = await deadUrl()
   const silent = await startTarget(() => {})
@@ -201,7 +201,7 @@ test('no option of an upstream or a route leads a Secret to another destination'
   expect(allowed.seen.join()).toContain(`\nHost\n${allowed.authority}\n`)
 })
 
-test('an internal Api sees no value, and its target and mirror get it', async () => {
+test('an internal API sees no value, and its target and mirror get it', async () => {
   const [target, mirror] = [await recorder(), await recorder()]
   const source = 'function request(request) { console.log(request.path, [...request.headers]) }'
   const routes = [

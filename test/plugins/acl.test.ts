@@ -21,7 +21,7 @@ test.each<[AclOptions, Record<string, string>, number]>([
   [{ allow: team('pets'), deny: [{ label: 'suspended' }] }, { team: 'pets', suspended: '' }, 403],
   [{ allow: [...team('pets'), { label: 'vip' }] }, { vip: 'yes' }, 200],
   [{ allow: [{ label: 'constructor' }] }, {}, 403],
-])('%j lets %j in: %i', async (acl, labels, status) => {
+])('%j with %j gets %i', async (acl, labels, status) => {
   const bench = await pluginBench({ 'key-auth': {}, acl }, labelled('ada', 'k', labels))
   const answer = await bench.get('X-Api-Key: k')
   expect([answer.status, answer.code]).toEqual([status, status === 200 ? null : 'ACCESS_DENIED'])
@@ -36,7 +36,7 @@ test('a client without a Consumer has no labels', async () => {
   expect(golden(others.reached[0])).not.toContain('X-Consumer')
 })
 
-test('changed labels apply at once', async () => {
+test('changed labels apply immediately', async () => {
   const bench = await pluginBench(
     { 'key-auth': {}, acl: { allow: team('pets') } },
     labelled('ada', 'k', { team: 'pets' }),

@@ -71,13 +71,13 @@ test('a value becomes XML elements, with attributes and safe names', () => {
   )
 })
 
-test('an element of XML that comes once is a list of one', () => {
+test('an XML element that occurs once is a list of one', () => {
   const template = '{{range .a}}[{{.b}}]{{end}}{{len .a}}{{index .a 0 "b"}}'
   expect(fill(template, { a: { b: 'x' } }, 'text', true)).toBe('[x]1x')
   expect(fill(template, { a: [{ b: 'x' }, { b: 'y' }] }, 'text', true)).toBe('[x][y]2x')
 })
 
-test('no template reaches what a value inherits', () => {
+test('templates cannot access inherited properties', () => {
   const names = [
     'constructor',
     '__proto__',
@@ -130,7 +130,7 @@ test.each([
   ['objects as names', '{{range .a}}{{$x := index $.a $.names}}{{end}}'],
   ['lists of nothing', '{{range .a}}{{$x := join "" $.empty}}{{end}}'],
   ['elements of XML', '{{range .a}}{{$x := xml $.names}}{{end}}'],
-])('%s end soon', async (_what, template) => {
+])('%s terminate quickly', async (_what, template) => {
   const a = Array.from({ length: 5_000 }, (_, at) => at)
   const names = Object.fromEntries(a.map((at) => [`name${at}`, at]))
   const body = { a, names, empty: a.map(() => ''), text: 'a'.repeat(500_000) }

@@ -15,7 +15,7 @@ test.each([
   ['curl/7.0', 200],
   ['a curl/6.9', 200],
   ['', 200],
-])('%j gives %i, also when it comes again', async (agent, status) => {
+])('%j gets %i, also when repeated', async (agent, status) => {
   const bench = await pluginBench({ 'bot-deny': DENY })
   for (let time = 0; time < 2; time++) {
     const answer = await bench.get(`User-Agent: ${agent}`)

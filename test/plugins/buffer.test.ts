@@ -10,7 +10,7 @@ test('a chunked body reaches the target with its length', async () => {
   expect(bench.reached.join('')).not.toMatch(/transfer-encoding/i)
 })
 
-test('a body that is too large is refused before the target hears of it', async () => {
+test('a body that is too large is refused before the target is called', async () => {
   const bench = await pluginBench({ buffer: { bytesMax: 4 } })
   expect((await bench.ask(CHUNKED, '5\r\nhello\r\n0\r\n\r\n')).code).toBe('BODY_TOO_LARGE')
   expect(bench.reached).toEqual([])

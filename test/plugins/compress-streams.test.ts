@@ -41,7 +41,7 @@ const CODECS = {
 }
 
 test.each(['gzip', 'br', 'zstd'] as const)(
-  '%s: each piece can be read when it was sent',
+  '%s: each chunk can be read as soon as it is sent',
   async (coding) => {
     const texts = ['data: one\n\n', 'data: two\n\n', `data: ${'three'.repeat(5_000)}\n\n`]
     let write = (_text: string): void => {}
@@ -67,7 +67,7 @@ test.each(['gzip', 'br', 'zstd'] as const)(
   },
 )
 
-test('HTTP/2 clients can read each event when it was sent', async () => {
+test('HTTP/2 clients can read each event as soon as it is sent', async () => {
   let write = (_text: string): void => {}
   const bench = await bodyBench({ compress: {} }, (response) => {
     response.writeHead(200, EVENTS).flushHeaders()
@@ -132,7 +132,7 @@ async function rawBench(...answer: readonly (string | Buffer)[]): Promise<OneWor
 const ASK = 'GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n'
 const GZIP = `${ASK}Accept-Encoding: gzip\r\n\r\n`
 
-test('a body that breaks off is never a whole one for the client', async () => {
+test('a truncated body never looks complete to the client', async () => {
   const worker = await rawBench(
     'HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Length: 90000\r\n\r\n',
     LARGE.subarray(0, 40_000),
@@ -144,7 +144,7 @@ test('a body that breaks off is never a whole one for the client', async () => {
 test.each([
   ['is not in its coding', Buffer.from('this is no gzip at all')],
   ['ends too early', gzipSync(LARGE).subarray(0, 20_000)],
-])('a response that %s breaks off', async (_what, body) => {
+])('a response that %s is aborted', async (_what, body) => {
   const worker = await rawBench(
     `HTTP/1.1 200 OK\r\nContent-Type: text/plain\r\nContent-Encoding: gzip\r\nContent-Length: ${body.length}\r\n\r\n`,
     body,
@@ -173,7 +173,7 @@ test('a small compressed body that grows without end is cut off', async () => {
   expect(bytes).toBeLessThan(UNPACKED_BYTES_FREE + 1_000_000)
 })
 
-test('a slow client holds the target back, also while a body is decompressed', async () => {
+test('a slow client applies back-pressure to the target, even while a body is decompressed', async () => {
   const packed = gzipSync(Buffer.alloc(15_000_000, 'abcdefgh\n'))
   const bench = await bodyBench({ compress: {} }, (response) => {
     response.writeHead(200, { ...TYPE, 'Content-Encoding': 'gzip' }).end(packed)
@@ -189,7 +189,7 @@ test('a slow client holds the target back, also while a body is decompressed', a
   expect((await readToEnd(socket)).endsWith('0\r\n\r\n')).toBe(true)
 })
 
-test('a client that goes away ends the response of the target', async () => {
+test('a client that disconnects ends the response of the target', async () => {
   let isClosed = false
   const bench = await bodyBench({ compress: {} }, (response) => {
     response.writeHead(200, TYPE)
@@ -252,7 +252,7 @@ test('an old client reads a compressed body up to the end of the connection', as
   expect(gunzipSync(body).equals(LARGE)).toBe(true)
 })
 
-test('trailers stay, without those that a changed body belies', async () => {
+test('trailers are kept, except those that a changed body invalidates', async () => {
   const bench = await bodyBench({ compress: {} }, (response) => {
     response.writeHead(200, TYPE)
     response.write(LARGE)
@@ -269,7 +269,7 @@ test('trailers stay, without those that a changed body belies', async () => {
   expect(plain.slice(-100)).toContain('Content-Digest')
 })
 
-test('WebSocket frames and extensions pass as they are', async () => {
+test('WebSocket frames and extensions pass unchanged', async () => {
   const head =
     'HTTP/1.1 101 Switching Protocols\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n' +
     'Sec-WebSocket-Extensions: permessage-deflate\r\n\r\n'
@@ -299,7 +299,7 @@ test('WebSocket frames and extensions pass as they are', async () => {
   socket.destroy()
 })
 
-test('gRPC messages and trailers pass as they came', async () => {
+test('gRPC messages and trailers pass unchanged', async () => {
   const message = Buffer.concat([Buffer.from([0, 0, 0, 7, 208]), Buffer.alloc(2_000, 'a')])
   const target = await startHttp2Target((stream) => {
     stream.respond({ 'content-type': 'application/grpc' }, { waitForTrailers: true })

@@ -154,7 +154,7 @@ test.each(PROTOCOLS)('a weak entity tag stays (%s)', async (protocol) => {
 })
 
 test.each(PROTOCOLS)(
-  'a body that the target compressed unasked is decompressed (%s)',
+  'a body that the target compressed without being asked is decompressed (%s)',
   async (protocol) => {
     const packed = { gzip: gzipSync(TEXT), br: brotliCompressSync(TEXT) }
     const bench = await bodyBench({ compress: {} }, (response, { url }) => {

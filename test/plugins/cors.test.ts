@@ -137,7 +137,7 @@ describe('errors of the gateway', () => {
     expect(corsLines(large.head)).toContain(`Access-Control-Allow-Origin: ${APP}`)
   })
 
-  test('an unknown path belongs to no Api, so its 404 has no CORS headers', async () => {
+  test('an unknown path belongs to no API, so its 404 has no CORS headers', async () => {
     const bench = await pluginBench({})
     bench.worker.remove('Api', 'shop')
     bench.worker.adopt({
@@ -258,6 +258,6 @@ test.each([
   [{ origins: ['app.example.com'] }, false],
   [{ origins: [] }, false],
   [{ origins: ['https://a\r\nX: y'] }, false],
-])('options %j are good: %s', (options, isGood) => {
+])('options %j are valid: %s', (options, isGood) => {
   expect(declaration.options.safeParse(options).success).toBe(isGood)
 })

@@ -10,11 +10,11 @@ import { ERROR_CODES } from '../../shared/errors.ts'
 const ROOT = join(import.meta.dirname, '../..')
 const ALL: readonly (readonly [string, PluginDeclaration])[] = Object.entries(DECLARATIONS)
 
-test.each(ALL)('the example of %s is good', (_name, { example, options }) => {
+test.each(ALL)('the example of %s is valid', (_name, { example, options }) => {
   expect(options.safeParse(example).error?.issues).toBeUndefined()
 })
 
-test.each(ALL)('%s declares the codes that its code refuses with', (name, { codes = [] }) => {
+test.each(ALL)('%s declares every error code that it uses', (name, { codes = [] }) => {
   expect(codes).toEqual([...codesIn(codeFileOf(name))].toSorted())
 })
 

@@ -4,7 +4,7 @@ import { pluginBench } from './support.ts'
 const PAST = '2020-01-01T00:00:00Z'
 const FUTURE = '2999-01-01T00:00:00Z'
 
-test('responses say since when the Api is deprecated, and when it ends', async () => {
+test('responses report when the API was deprecated, and its sunset date', async () => {
   const link = 'https://example.com/v2'
   const bench = await pluginBench({ deprecation: { since: PAST, sunset: FUTURE, link } })
   const { status, head } = await bench.get()
@@ -14,7 +14,7 @@ test('responses say since when the Api is deprecated, and when it ends', async (
   expect(head).toContain('\r\nLink: <https://example.com/v2>; rel="deprecation"\r\n')
 })
 
-test('after its end an Api is served, or refused if the definition says so', async () => {
+test('after its sunset date an API is served, or refused if the definition says so', async () => {
   const served = await pluginBench({ deprecation: { sunset: PAST } })
   expect((await served.get()).status).toBe(200)
   const refused = await pluginBench({ deprecation: { sunset: PAST, refuse: true } })

@@ -13,14 +13,14 @@ function lines(head: string | undefined, name: string): readonly string[] {
   return (head ?? '').split('\r\n').filter((line) => line.toLowerCase().startsWith(wanted))
 }
 
-test('the target gets what is set, once, however the client spells its own', async () => {
+test('the target gets a configured header once, however the client spells its own', async () => {
   const bench = await pluginBench({ headers: { request: { set: { 'X-Secret': 'a' } } } })
   await bench.get('X-Secret: 1', 'x-secret: 2', 'X_Secret: 3')
   expect(lines(bench.reached[0], 'x-secret')).toEqual(['X-Secret: a'])
   expect(lines(bench.reached[0], 'x_secret')).toEqual([])
 })
 
-test('headers are added beside others, only where there are none, or removed', async () => {
+test('headers can be appended, added only if absent, or removed', async () => {
   const request = { add: { 'X-A': '2' }, default: { 'X-B': '2', 'X-C': '2' }, remove: ['X-D'] }
   const bench = await pluginBench({ headers: { request } })
   await bench.get('X-A: 1', 'X-B: 1', 'X-D: 1')
@@ -31,7 +31,7 @@ test('headers are added beside others, only where there are none, or removed', a
   expect(lines(head, 'x-d')).toEqual([])
 })
 
-test('a header is replaced only where there is one', async () => {
+test('a header is replaced only if it is present', async () => {
   const replace = { 'X-A': '2', 'X-B': '2', 'X-C': '{{header.x-missing}}' }
   const bench = await pluginBench({ headers: { request: { replace } } })
   await bench.get('X-A: 1', 'x-a: 3', 'X-C: 1')
@@ -41,7 +41,7 @@ test('a header is replaced only where there is one', async () => {
   expect(lines(head, 'x-c')).toEqual([])
 })
 
-test('a default stands in for an empty value, and for what was removed', async () => {
+test('a default replaces an empty or removed value', async () => {
   const edits = {
     remove: ['X-Old'],
     set: { 'X-New': '{{header.x-given}}' },
@@ -59,7 +59,7 @@ test('a default stands in for an empty value, and for what was removed', async (
   }
 })
 
-test('a header that the gateway adds may be set, also if the client names it in Connection', async () => {
+test('a header that the gateway adds may be set, even if the client names it in Connection', async () => {
   const bench = await pluginBench({ headers: { request: { set: { 'X-Real-IP': '1.2.3.4' } } } })
   await bench.get('Connection: X-Real-IP')
   expect(lines(bench.reached[0], 'x-real-ip')).toEqual(['X-Real-IP: 1.2.3.4'])
@@ -186,7 +186,7 @@ test('an added cookie and those of the target have a line each', async () => {
   ])
 })
 
-test('what a route says of a header replaces what its Api says of it, and nothing else', async () => {
+test('a header rule of a route overrides the rule of its API for that header only', async () => {
   const bench = await benchOf(
     {
       plugins: { headers: { request: { set: { 'X-A': 'api', 'X-B': 'api' } } } },
@@ -213,7 +213,7 @@ test.each([
   expect(declaration.options.safeParse(options).success).toBe(false)
 })
 
-test('headers for successes are not in errors, neither those of the target nor of the gateway', async () => {
+test('success-only headers are not added to errors of the target or the gateway', async () => {
   const success = { set: { 'X-Good': '1' }, remove: ['X-Powered-By'] }
   const response = { set: { 'X-Always': '1' } }
   const bench = await pluginBench({ headers: { response, success }, 'size-limit': { bytes: 1 } })

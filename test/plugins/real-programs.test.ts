@@ -18,7 +18,7 @@ test.each([
   ['/a?X-Amz-Algorithm=AWS4-HMAC-SHA256&X-Amz-Signature=b', {}],
   ['/a', { 'signature-input': 'sig1=("range")', signature: 'sig1=:YQ==:' }],
 ])(
-  'cache and compress leave a signed request and its response alone, and other plugins run: %s %j',
+  'cache and compress leave a signed request and its response unchanged, and other plugins run: %s %j',
   async (path, signature) => {
     const plugins = {
       cache: { defaultSeconds: 60 },
@@ -155,7 +155,7 @@ test('a preflight goes to a version that allows its origin, method and headers',
   expect((await preflight('content-type')).status).toBe(404)
 })
 
-test('key-auth challenges for Basic, and takes the key as the user or as the password', async () => {
+test('key-auth challenges for Basic, and accepts the key as the user or as the password', async () => {
   const bench = await pluginBench({ 'key-auth': { basic: true } }, consumer('ada', withKey('K1')))
   const status = async (pair: string) =>
     (await bench.get(`Authorization: Basic ${btoa(pair)}`)).status

@@ -42,12 +42,12 @@ describe('a fixed response', () => {
     expect(bench.reached).toEqual([])
   })
 
-  test('takes a request body, and the connection stays', async () => {
+  test('accepts a request body, and the connection stays open', async () => {
     const bench = await alone({ plugins: { reply: { status: 201 } } })
     expect((await bench.ask('POST / HTTP/1.1\r\nContent-Length: 3\r\n', 'abc')).status).toBe(201)
   })
 
-  test('goes over HTTP/2 as well, also while the request body is still sent', async () => {
+  test('works over HTTP/2, even while the request body is still being sent', async () => {
     const reply = { status: 503, headers: { 'Retry-After': '60' }, body: 'down' }
     const bench = await alone({ plugins: { reply } })
     const session = await connectHttp2(bench.worker.url)
@@ -107,7 +107,7 @@ describe('a redirect', () => {
     expect((await fixed.ask('POST / HTTP/1.1\r\nContent-Length: 0\r\n')).status).toBe(308)
   })
 
-  test('for a whole host keeps path and query as they came', async () => {
+  test('for a whole host keeps path and query unchanged', async () => {
     const bench = await redirecting('https://new.example{{request.uri}}')
     const { head } = await bench.ask('GET /a%2Fb//c?x=%20&y=a+b HTTP/1.1\r\n')
     expect(locationIn(head)).toBe('https://new.example/a%2Fb//c?x=%20&y=a+b')
@@ -216,7 +216,7 @@ describe('a mock', () => {
     expect((await get('Prefer: example=ada')).body).toBe('{"id":2}\n')
   })
 
-  test('makes an example from a schema that contains itself', async () => {
+  test('generates an example from a schema that contains itself', async () => {
     const bench = await mocked()
     const { body } = await bench.ask('PUT /pets/7 HTTP/1.1\r\nContent-Length: 0\r\n')
     expect(JSON.parse(body)).toMatchObject({ id: 5, tags: ['old'], parent: { id: 5 } })

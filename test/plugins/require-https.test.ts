@@ -28,13 +28,13 @@ test('requests with TLS pass, even if a trusted proxy terminates it', async () =
   expect(golden(bench.reached[0])).toContain('X-Forwarded-Proto: https\n')
 })
 
-test('nobody but a trusted proxy can say that a request came over TLS', async () => {
+test('only a trusted proxy can assert that a request came over TLS', async () => {
   const bench = await pluginBench({ 'require-https': {} })
   expect((await bench.get(SECURE)).code).toBe('HTTPS_REQUIRED')
   expect(bench.reached).toEqual([])
 })
 
-test('a redirect drops the port of http, and keeps path and query as they came', async () => {
+test('a redirect drops the port of http, and keeps path and query unchanged', async () => {
   const { worker } = await pluginBench({ 'require-https': { action: 'redirect' } })
   const answer = await sendRaw(
     worker.port,

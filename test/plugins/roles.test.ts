@@ -22,7 +22,7 @@ test.each<[RolesOptions, string[], number]>([
   [{ any: [['a', 'b'], ['c']] }, ['a', 'b'], 403],
   [{ all: ['x'], any: ['a', 'b'] }, ['a'], 403],
   [{ all: ['x'], any: ['a', 'b'] }, ['a', 'x'], 200],
-])('%j asked of %j gives %i', async (options, roles, status) => {
+])('requiring %j of %j gives %i', async (options, roles, status) => {
   expect(await statusOf(options, roles)).toBe(status)
 })
 
@@ -61,7 +61,7 @@ test('an unauthenticated client has no roles', async () => {
   expect([answer.status, answer.code]).toEqual([403, 'ACCESS_DENIED'])
 })
 
-test('a route can add to the roles of its Api, or replace them', async () => {
+test('a route can add to the roles of its API, or replace them', async () => {
   const bench = await pluginBench(
     { 'key-auth': {} },
     consumer('ada', { ...withKey('k'), roles: ['a', 'b'] }),

@@ -77,7 +77,7 @@ test('both credentials must belong to the same Consumer, even if that changes in
   expect((await asked).code).toBeNull()
 })
 
-describe('of people without Consumers, all of them', () => {
+describe('users without Consumers, when all credentials are required', () => {
   const one = newSigner('ES256', 'one')
   const ISSUER = { one: 'https://one.example', two: 'https://two.example' }
 
@@ -188,7 +188,7 @@ describe('of people without Consumers, all of them', () => {
     expect(answer.body).not.toMatch(/ada|bob/)
   })
 
-  test('a key says which program calls, a token who uses it: the target is told both', async () => {
+  test('a key identifies the application and a token its user: the target receives both', async () => {
     const pem = one.publicKey.export({ type: 'spki', format: 'pem' })
     const bench = await pluginBench(
       {
@@ -211,7 +211,7 @@ describe('of people without Consumers, all of them', () => {
     expect(bench.reached[0]).not.toContain('forged')
   })
 
-  test('a Consumer and a client without one are two people, in either order', async () => {
+  test('a Consumer and a client without one are two identities, in either order', async () => {
     const bench = await benchOfTokens(
       null,
       consumer('ada', { credentials: { subjects: [{ issuer: ISSUER.one, subject: 'ada' }] } }),

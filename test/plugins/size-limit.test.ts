@@ -30,7 +30,7 @@ function chunked(bench: PluginBench, ...sizes: readonly number[]): ReturnType<Pl
   )
 }
 
-describe('a body of a told length', () => {
+describe('a body with a declared length', () => {
   test.each([
     [10, 'X-None: 1', 200],
     [11, 'X-None: 1', 413],
@@ -47,7 +47,7 @@ describe('a body of a told length', () => {
   })
 })
 
-describe('a body that only its end tells', () => {
+describe('a body of unknown length', () => {
   test('passes up to the limit', async () => {
     const bench = await bounded()
     expect((await chunked(bench, 4, 6)).status).toBe(200)

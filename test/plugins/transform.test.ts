@@ -9,7 +9,7 @@ const ORDERS =
   '<?xml version="1.0"?><s:orders xmlns:s="urn:x"><order id="7">Zoë &amp; Co</order></s:orders>'
 
 test.each(PROTOCOLS)(
-  'an XML response becomes JSON, with headers that fit (%s)',
+  'an XML response becomes JSON, with matching headers (%s)',
   async (protocol) => {
     const template =
       '{"orders": [{{range $i, $o := .orders.order}}{{if $i}}, {{end}}{"id": {{index $o "-id"}}, "for": "{{$o}}"}{{end}}]}'
@@ -72,7 +72,7 @@ test.each(PROTOCOLS)('a JSON request becomes XML or a form (%s)', async (protoco
   }
 })
 
-test('a form becomes JSON; a field that comes once is a list of one', async () => {
+test('a form becomes JSON; a field that occurs once is a list of one', async () => {
   const template = '{"a": "{{.a}}", "b": [{{range $i, $b := .b}}{{if $i}},{{end}}{{$b}}{{end}}]}'
   const bench = await bodyBench({ transform: { request: { template } } }, (response) =>
     response.end(),
@@ -95,7 +95,7 @@ test.each([
   ['another type', 200, { 'Content-Type': 'text/plain' }, 'plain'],
   ['no type', 200, {}, 'plain'],
   ['a coding that is not known', 200, { ...JSON_TYPE, 'Content-Encoding': 'lzma' }, 'packed'],
-])('a response with %s passes as it was', async (_what, status, headers, text) => {
+])('a response with %s passes unchanged', async (_what, status, headers, text) => {
   const bench = await bodyBench({ transform: CONSTANT }, (response) => {
     response.writeHead(status, { ...headers, ETag: '"a"' }).end(text)
   })
@@ -119,7 +119,7 @@ test.each([
   expect((await bench.ask('HTTP/1.1')).body.toString()).toBe(text)
 })
 
-test('a request with another type passes as it was, and one without a body has none', async () => {
+test('a request with another type passes unchanged, and one without a body has none', async () => {
   const bench = await bodyBench({ transform: CONSTANT }, (response) => response.end())
   const headers = { 'content-type': 'text/plain' }
   await bench.ask('HTTP/1.1', { method: 'POST', headers, body: 'plain' })
@@ -161,7 +161,7 @@ test.each([
   expect(bench.bodies).toEqual([])
 })
 
-test('packed requests are read, within the same bound', async () => {
+test('compressed requests are read, within the same limit', async () => {
   const bench = await bodyBench({ transform: { request: { template: '{{.a}}' } } }, (response) =>
     response.end(),
   )
@@ -173,7 +173,7 @@ test('packed requests are read, within the same bound', async () => {
   expect((await bench.ask('HTTP/1.1', { method: 'POST', headers, body: bomb })).status).toBe(400)
 })
 
-test('a response that cannot be read is 502, and the operator hears why', async () => {
+test('an unreadable response is 502, and the reason is logged', async () => {
   const bench = await bodyBench({ transform: CONSTANT }, (response) => {
     response.writeHead(200, JSON_TYPE).end('{"a"')
   })
@@ -207,7 +207,7 @@ test('texts in other charsets are read', async () => {
   expect((await bench.ask('HTTP/1.1')).body.toString()).toBe('Zoë')
 })
 
-test('parts of a body are not asked for, and the new body is compressed', async () => {
+test('ranges are not requested, and the new body is compressed', async () => {
   const template = `"${'long '.repeat(500)}"`
   const bench = await bodyBench(
     { transform: { response: { template } }, compress: {} },

@@ -34,7 +34,7 @@ function firstOnly(value: Tree): Tree {
   return { pairs: [...first].map(([name, part]) => [name, firstOnly(part)]) }
 }
 
-test('a text is read as parsers do that take the last value of a name, and as those that take the first', () => {
+test('a repeated member is read both as last-value-wins and first-value-wins parsers read it', () => {
   const property = fc.property(tree, fc.constantFrom('', ' ', '\r\n\t'), (value, space) => {
     const text = textOf(value, space)
     const body = parseJsonBody(Buffer.from(text))

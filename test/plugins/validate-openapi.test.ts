@@ -271,7 +271,7 @@ const JSON_BODY = {
   },
 }
 
-test('over HTTP/2 the same counts, and the target gets the bytes as they came', async () => {
+test('the same checks apply over HTTP/2, and the target gets the bytes unchanged', async () => {
   const bench = await pluginBench({ validate: { openapi: documentOf('3.1.0', '/a', JSON_BODY) } })
   const session = await connectHttp2(`http://127.0.0.1:${bench.worker.port}`)
   closing.push(() => session.close())
@@ -289,7 +289,7 @@ test('over HTTP/2 the same counts, and the target gets the bytes as they came', 
   expect(bench.reached).toHaveLength(1)
 })
 
-test('a chunked body is checked at its end, and the target hears nothing before', async () => {
+test('a chunked body is checked at its end, and the target receives nothing until then', async () => {
   const bench = await pluginBench({ validate: { openapi: documentOf('3.1.0', '/a', JSON_BODY) } })
   const socket = await openRaw(bench.worker.port)
   closing.push(() => socket.destroy())
@@ -303,7 +303,7 @@ test('a chunked body is checked at its end, and the target hears nothing before'
   expect(bench.reached).toEqual([])
 })
 
-test('errors have the form that the Api gives them', async () => {
+test('errors have the form that the API gives them', async () => {
   const validate = { openapi: documentOf('3.1.0', '/a', JSON_BODY) }
   const errors = { codes: { REQUEST_INVALID: 'BAD' }, statuses: { REQUEST_INVALID: 422 } }
   const bench = await benchOf({ plugins: { validate }, errors }, {}, [])

@@ -46,7 +46,7 @@ test('a valid body passes, an invalid one is 400 with every issue', async () => 
   expect(bench.reached).toHaveLength(1)
 })
 
-test('a packed body is unpacked and checked; one that cannot be unpacked is 415', async () => {
+test('a compressed body is decompressed and checked; one that cannot be decompressed is 415', async () => {
   const bench = await pluginBench({ validate: PERSON })
   const good = Buffer.from('{"name":"Ada"}')
   expect((await post(bench, gzipSync(good), JSON_TYPE, 'Content-Encoding: gzip')).status).toBe(200)
@@ -60,7 +60,7 @@ test('a packed body is unpacked and checked; one that cannot be unpacked is 415'
   expect(bench.reached).toHaveLength(1)
 })
 
-test('the target gets the bytes as they came', async () => {
+test('the target gets the bytes unchanged', async () => {
   const bench = await pluginBench({ validate: PERSON })
   const body = '{ "name" :\t"Ada","n":9007199254740993,\r\n"name":"Ad\\u0061" }'
   expect((await post(bench, body, JSON_TYPE)).status).toBe(200)
@@ -72,7 +72,7 @@ test.each([
   ['the first value', '{"name":1,"name":"Ada"}'],
   ['the last value', '{"name":"Ada","name":1}'],
   ['one within another', '{"a":{"b":1},"a":{"b":2},"name":"Ada","name":[]}'],
-])('of a name that comes twice, %s must be good too', async (_, body) => {
+])('if a name occurs twice, %s must be valid too', async (_, body) => {
   const bench = await pluginBench({ validate: PERSON })
   expect((await post(bench, body, JSON_TYPE)).code).toBe('REQUEST_INVALID')
   expect(bench.reached).toEqual([])

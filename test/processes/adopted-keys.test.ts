@@ -64,7 +64,7 @@ async function consumers(node: string): Promise<readonly Json[]> {
   return body['items'] as Json[]
 }
 
-test('the old gateway is asked once, and then every gateway knows the key', async () => {
+test('the old gateway is queried once, and then every gateway knows the key', async () => {
   const { node, gateways } = await setUp(2)
   const [one = '', two = ''] = gateways
   const [first = '', second = ''] = GOOD
@@ -95,7 +95,7 @@ test('the old gateway is asked once, and then every gateway knows the key', asyn
   expect(await consumers(node)).toHaveLength(2)
 })
 
-test('a refusal is remembered, and a doubt is no refusal', async () => {
+test('a rejection is cached, and an inconclusive response is not a rejection', async () => {
   const { node, gateways } = await setUp(1)
   const [traffic = ''] = gateways
   const wrong = 'wrong-key-0123456789'
@@ -137,7 +137,7 @@ test('a refusal is remembered, and a doubt is no refusal', async () => {
   )
 })
 
-test('after its time, the old gateway is not asked', async () => {
+test('after the adoption period, the old gateway is not queried', async () => {
   const { node, gateways } = await setUp(1, '2020-01-01T00:00:00Z')
   expect((await get(gateways[0] ?? '', GOOD[0] ?? '')).status).toBe(401)
   expect(asked).toEqual([])

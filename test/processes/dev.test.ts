@@ -67,7 +67,7 @@ describe('a cluster of three with a gateway', () => {
     expect(rows.filter(({ pid }) => isGone(pid))).toEqual([])
   })
 
-  test('protects an Api with the commands of README', async () => {
+  test('protects an API with the commands of README', async () => {
     const here = join(folder, 'here')
     await mkdir(join(here, 'node_modules/.bin'), { recursive: true })
     await symlink(LAUNCHER, join(here, 'node_modules/.bin/raftway'))
@@ -174,7 +174,7 @@ describe('a cluster of three with a gateway', () => {
     )
   })
 
-  test('names a port in use, with its purpose and a cure', async () => {
+  test('names a port in use, with its purpose and a suggested fix', async () => {
     const plan = JSON.parse(await readFile(join(folder, 'dev.json'), 'utf8')) as {
       gateways: { http: number }[]
     }

@@ -22,7 +22,7 @@ const TYPED = [
 /** Matches commands that run until they are stopped. */
 const FOREGROUND = /^raftway (?:server|gateway) start /m
 
-describe('operating a cluster by the pages', needs('root', 'ip'), () => {
+describe('operating a cluster as the documentation describes', needs('root', 'ip'), () => {
   let boxes: Boxes
   let blocks: Block[]
   /** The newest node or gateway of each box. */
@@ -106,7 +106,7 @@ describe('operating a cluster by the pages', needs('root', 'ip'), () => {
     return command
   }
 
-  test('three boxes form a cluster with TLS, and tokens admit callers', async () => {
+  test('three machines form a cluster with TLS, and tokens admit callers', async () => {
     await type('admin', 'token create --role node --founding')
     for (const name of ['n1', 'n2', 'n3']) await type(name, 'server start')
     await until(
@@ -151,7 +151,7 @@ describe('operating a cluster by the pages', needs('root', 'ip'), () => {
     expect(await type('admin', "--names 'edge-*'")).toContain('token edge would be revoked')
   })
 
-  test('a box joins, votes, and is removed again', async () => {
+  test('a machine joins, votes, and is removed again', async () => {
     await type('admin', '--role node --ttl 1h > n4.token')
     await type('n4', 'server start')
     await votersUp(['n1', 'n2', 'n3', 'n4'])
@@ -162,7 +162,7 @@ describe('operating a cluster by the pages', needs('root', 'ip'), () => {
     await votersUp(['n1', 'n2', 'n3'])
   })
 
-  test('a box is upgraded while the others serve', async () => {
+  test('a machine is upgraded while the others serve', async () => {
     await type('n1', 'pkill')
     expect((await node('n1').ended).code).toBe(0)
     await type('n1', 'server start')
@@ -225,7 +225,7 @@ describe('operating a cluster by the pages', needs('root', 'ip'), () => {
     expect(await onAdmin(`raftway get apis --token ${token}`)).toContain('hello')
   })
 
-  test('every block of every page was typed', () => {
+  test('every block of every page was run', () => {
     expect(blocks).toEqual([])
     expect(PAGES.filter((page) => blocksOnBoxes(page).length > 0)).toEqual(TYPED.toSorted())
     expect(done.length).toBeGreaterThan(15)

@@ -12,7 +12,7 @@ afterEach(async () => {
   fleet = null
 })
 
-test('founders elect a leader at once, and so do the survivors of a killed leader', async () => {
+test('founders elect a leader immediately, and so do the survivors of a killed leader', async () => {
   fleet = await Fleet.open()
   await fleet.form(3, ['--election-ms', String(ELECTION_MS)])
   for (const left of [2, 1]) {

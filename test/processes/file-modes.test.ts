@@ -85,7 +85,7 @@ test('a node makes its data directory private, including existing files', async 
   expect(node.output).toContain('other users could enter this directory')
 })
 
-test('so does a gateway, but log shippers may read its access log', async () => {
+test('a gateway makes its data directory private, but log shippers may read its access log', async () => {
   const token = await raftway('token', 'create', '--role', 'gateway', '--ttl', '1h')
   const log = join(fleet.dir, 'access.log')
   const options = ['--control', node.url, '--token', token.trim(), '--access-log', log]

@@ -62,7 +62,7 @@ async function form(): Promise<{
   return { admin, ask }
 }
 
-test('two hundred hostile connections cost neither the leader its office nor others a write', async () => {
+test('two hundred hostile connections neither unseat the leader nor fail the writes of others', async () => {
   const { admin, ask } = await form()
   const [first] = nodes
   if (first === undefined) throw new Error('there are nodes')

@@ -108,7 +108,7 @@ test.each([
   ['an upload of known length', 'POST', '/sized'],
   ['an upload in chunks', 'POST', '/chunked'],
 ] as const)(
-  '%s leaves a gateway as small as it was',
+  '%s does not increase the memory use of a gateway',
   async (what, method, path) => {
     const { port, pid } = await startGateway(await startTarget())
     for (let i = 0; i < 200; i++) await ask(port, 'GET', '/small', false)

@@ -24,7 +24,7 @@ async function usage(url: string): Promise<string> {
   return out
 }
 
-test('the rest of each limit is shown by gateway, or for all together, whichever node is asked', async () => {
+test('the remaining count of each limit is shown per gateway or in total, whichever node is queried', async () => {
   await fleet.form(3)
   const [url = '', other = ''] = fleet.nodes.map((node) => node.url)
   const put = async (path: string, spec: object): Promise<void> => {

@@ -65,7 +65,7 @@ async function names(role: string): Promise<string[]> {
   return members.filter((one) => one.role === role).map(({ name }) => name)
 }
 
-describe('three boxes with TLS', () => {
+describe('three machines with TLS', () => {
   test('form a cluster with one founding token', async () => {
     const made = await raftway('token', 'create', '--role', 'node', '--founding')
     expect(made.code).toBe(0)

@@ -72,7 +72,7 @@ test('every message is used by gateways, and none is duplicated', () => {
   expect(texts.filter((text, at) => texts.indexOf(text) !== at)).toEqual([])
 })
 
-test('every message of a gateway can be replaced by an Api', () => {
+test('every message of a gateway can be replaced by an API', () => {
   const codes = Object.keys(TRAFFIC_MESSAGES).map((name) => name.split('.', 1)[0] ?? '')
   const refused = codes.filter((code) => {
     const errors = { messages: { [code]: 'no' }, statuses: { [code]: 400 } }

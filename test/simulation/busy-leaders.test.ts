@@ -36,7 +36,7 @@ async function electionsIn(work: (world: World) => Promise<void>): Promise<numbe
   return termOf(world) - before
 }
 
-test('a leader whose turns take 250 ms each stays in office', async () => {
+test('a leader whose turns take 250 ms each remains leader', async () => {
   const elections = await electionsIn(async (world) => {
     const leader = leaderOf(world)
     for (let turn = 0; turn < 20; turn++) await pause(world, [leader], 250)
@@ -103,7 +103,7 @@ test('the bytes of a slow frame keep the followers and their leader together', a
   expect(elections).toBe(0)
 })
 
-test('a leader that falls silent after its announcement is given up within 2 s', async () => {
+test('a leader that falls silent after its announcement is abandoned within 2 s', async () => {
   const world = await calmWorld(3)
   const [leader, followers] = [leaderOf(world), followersOf(world)]
   leader.node?.announcePause()

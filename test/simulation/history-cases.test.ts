@@ -17,7 +17,7 @@ import { DISK_STEPS } from './virtual-disk.ts'
 const KEPT = { ...SHORT, historyCheckMs: 1_000_000 }
 
 test.each(DISK_STEPS.flatMap((step) => [1, 2, 3, 4].map((left) => [step, left] as const)))(
-  'a power failure during compaction never takes a revision back: %s, write %i',
+  'a power failure during compaction never rolls back a revision: %s, write %i',
   async (step, left) => {
     const world = await calmWorld(1, { retention: KEPT })
     const lone = leaderOf(world)

@@ -32,7 +32,7 @@ test('a leader that cannot commit an entry of its term yet does not report a wri
   expect(code).toBe('NO_LEADER')
 })
 
-test('a write that waits for a new leader fails at once when that leader steps down', async () => {
+test('a write that waits for a new leader fails immediately when that leader steps down', async () => {
   const world = await calmWorld(3)
   leaderOf(world).crash('process')
   await until(world, 'another one leads', () => world.leader !== null)

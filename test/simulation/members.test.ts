@@ -44,7 +44,7 @@ test('a member that crashed after it had applied its own removal ends when it re
   expect(world.recordOf(leaving).isGone).toBe(true)
 })
 
-test('a learner that has heard a leader does not wait for it at an old address', async () => {
+test('a learner that has heard from a leader does not wait for it at an old address', async () => {
   const world = await calmWorld(3)
   const moving = await learner(world)
   const leader = leaderOf(world)

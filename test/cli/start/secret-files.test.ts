@@ -28,7 +28,7 @@ async function warnings(...files: readonly (string | undefined)[]): Promise<read
   return logger.lines
 }
 
-test('a file that every user can read is reported, with the cure', async () => {
+test('a file that every user can read is reported, with a suggested fix', async () => {
   const path = await file('seal.key', 0o644)
   expect(await warnings(path)).toEqual([expect.stringContaining(`"cure":"chmod 600 ${path}"`)])
   expect(await warnings(`@${path}`)).toHaveLength(1)

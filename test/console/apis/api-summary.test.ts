@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest'
 import { accessOf, addressText, targetText } from '../../../console/apis/api-summary.ts'
 
-test('an Api without a target does not claim a split', () => {
+test('an API without a target does not claim a split', () => {
   expect(targetText({ routes: [{ path: '/' }], plugins: { reply: { status: 200 } } })).toBe(
     'answered by the gateway',
   )
 })
 
-test('an internal Api has no address, and is not open to everybody', () => {
+test('an internal API has no address, and is not public', () => {
   const spec = { internal: true, routes: [{ path: '/' }], upstream: 'pets' }
   expect(addressText(spec)).toBe('from other Apis')
   expect(accessOf(spec)).toEqual({ type: 'internal' })

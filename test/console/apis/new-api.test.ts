@@ -6,7 +6,7 @@ import { parseDefinition } from '../../../shared/definitions/parse.ts'
 
 const API: NewApi = { name: 'shop', address: '', target: 'http://10.0.0.7:9000', access: 'open' }
 
-describe('a new Api', () => {
+describe('a new API', () => {
   test.each([
     ['its name as the path without an address', {}, { path: '/shop/' }, undefined],
     ['a path alone for any host', { address: '/v1/' }, { path: '/v1/' }, undefined],
@@ -54,14 +54,14 @@ test.each([
     },
     "curl -i -X POST http://gw:80/a/1 -H 'Host: www.example.com' -H 'X-Key: YOUR-KEY'",
   ],
-])('the command for an Api has %s', (_what, spec, line) => {
+])('the command for an API has %s', (_what, spec, line) => {
   expect(curlText(spec, 'gw:80')).toBe(line)
 })
 
-describe('the summary of an Api', () => {
+describe('the summary of an API', () => {
   const open = { routes: [{ path: '/a' }, { path: '/b', plugins: { jwt: false as const } }] }
 
-  test('says who may call, with Defaults, and with routes that differ', () => {
+  test('shows who has access, taking Defaults and route overrides into account', () => {
     expect(accessOf(open)).toEqual({ type: 'open' })
     expect(accessOf(open, { jwt: {} })).toEqual({ type: 'partly', by: ['jwt'] })
     expect(accessOf({ ...open, plugins: { 'key-auth': {} } })).toEqual({

@@ -36,7 +36,7 @@ describe('an edit of one value', () => {
     expect(route).toBe(TEXT.replace('/pets/', '/p/'))
   })
 
-  test('puts a new field where the schema has it, and makes its parents', () => {
+  test('inserts a new field in schema order, and creates its parents', () => {
     const order = ['path', 'match', 'methods']
     const path = ['spec', 'routes', 0, 'methods']
     expect(editText('spec:\n  routes:\n    - path: /\n', { path, value: ['GET'], order })).toBe(
@@ -53,7 +53,7 @@ describe('an edit of one value', () => {
     )
   })
 
-  test('removes a field or an element alone', () => {
+  test('removes only the given field or element', () => {
     const path = ['spec', 'plugins', 'script']
     expect(parse(editText(TEXT, { path, value: undefined })).spec.plugins).toEqual({
       'unknown-plugin': { x: 1 },
@@ -64,13 +64,13 @@ describe('an edit of one value', () => {
     ])
   })
 
-  test('writes texts that look like other types in quotation marks', () => {
+  test('quotes strings that look like other types', () => {
     for (const value of ['true', '12', 'null', '', '*', '{{path.id}}', '- a', 'a: b', 'a #b', '~'])
       expect(parse(editText('a: x\n', { path: ['a'], value }))).toEqual({ a: value })
     expect(editText('a: 1e3\n', { path: ['a'], value: 1000 })).toBe('a: 1000\n')
   })
 
-  test('changes no other place that shares the value by an alias', () => {
+  test('does not change other fields that share the value through an alias', () => {
     const shared = 'a: &x { url: one }\nb: *x\nc: *x\n'
     expect(parse(editText(shared, { path: ['b', 'url'], value: 'two' }))).toEqual({
       a: { url: 'one' },
@@ -97,7 +97,7 @@ describe('a text that is rewritten for a new value', () => {
     ),
   })).value
 
-  test('says exactly the new value, whatever it was', () => {
+  test('parses to exactly the new value, for any value', () => {
     fc.assert(
       fc.property(json, json, (before, after) => {
         const text = rewriteText(stringify({ spec: before }), { spec: after })
@@ -119,7 +119,7 @@ describe('a text that is rewritten for a new value', () => {
 })
 
 describe('a draft', () => {
-  test('with a mistake in the YAML keeps the value of before, and says where the mistake is', () => {
+  test('with a YAML syntax error keeps the previous value, and reports the location of the error', () => {
     const text = 'spec:\n  a: 1\n  a: 2\n'
     const draft = readDraft(text, { spec: {} })
     expect(draft.value).toEqual({ spec: {} })

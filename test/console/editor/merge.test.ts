@@ -16,8 +16,8 @@ function changed(change: (api: Api) => void): Api {
   return api
 }
 
-describe('changes of two people', () => {
-  test('at different places are both kept', () => {
+describe('changes of two users', () => {
+  test('to different fields are both kept', () => {
     const mine = changed((api) => {
       api.spec.plugins = { 'key-auth': {} }
       api.spec.routes[2] = { path: '/c/', methods: ['GET'] }
@@ -38,7 +38,7 @@ describe('changes of two people', () => {
     })
   })
 
-  test('who both add a route have both routes', () => {
+  test('who each add a route keep both routes', () => {
     const mine = changed(({ spec }) => spec.routes.push({ path: '/mine/' }))
     const theirs = changed(({ spec }) => spec.routes.push({ path: '/theirs/' }))
     const { value, clashes } = mergeChanges({ before: BEFORE, mine, theirs })
@@ -46,7 +46,7 @@ describe('changes of two people', () => {
     expect((value as Api).spec.routes.slice(3)).toEqual([{ path: '/theirs/' }, { path: '/mine/' }])
   })
 
-  test('at the same place are a clash that shows both', () => {
+  test('to the same field are a conflict that shows both values', () => {
     const mine = changed(({ spec }) => (spec.upstream = 'mine'))
     const theirs = changed(({ spec }) => (spec.upstream = 'theirs'))
     const path = ['spec', 'upstream']
@@ -55,7 +55,7 @@ describe('changes of two people', () => {
     expect((value as Api).spec.upstream).toBe('mine')
   })
 
-  test('of whom one deletes what the other changes are a clash', () => {
+  test('conflict if one deletes what the other changes', () => {
     const mine = changed(({ spec }) => spec.routes.splice(1, 1))
     const theirs = changed(({ spec }) => (spec.routes[1] = { path: '/b2/' }))
     expect(mergeChanges({ before: BEFORE, mine, theirs }).clashes).toHaveLength(1)
@@ -71,7 +71,7 @@ const json = fc.letrec<{ value: unknown }>((tie) => ({
   ),
 })).value
 
-test('where only one person changed anything, the merge is that change', () => {
+test('if only one user changed anything, the merge equals that change', () => {
   fc.assert(
     fc.property(json, json, (before, after) => {
       expect(mergeChanges({ before, mine: after, theirs: before })).toEqual({

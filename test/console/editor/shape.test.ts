@@ -38,7 +38,7 @@ test('only values without a schema are edited as YAML, and all forms of a value 
   expect([...raw].toSorted()).toEqual(['body', 'headers', 'jwk', 'query'])
 })
 
-test('a plugin that is added from the list is valid at once', () => {
+test('a plugin that is added from the list is valid immediately', () => {
   const { plugins } = SCHEMAS['DefaultsSpec']?.properties ?? {}
   const fields = Object.entries(formsOf(SCHEMAS, plugins ?? {})[0]?.properties ?? {})
   expect(fields.length).toBeGreaterThan(20)

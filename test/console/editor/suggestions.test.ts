@@ -39,12 +39,12 @@ test.each([
   expect(labels(text)).toEqual(expect.arrayContaining(wanted))
 })
 
-test('what stands there already is not suggested again', () => {
+test('an existing field is not suggested again', () => {
   expect(labels('spec:\n  routes:\n    - path: /\n      |\n')).not.toContain('path')
   expect(labels('spec:\n  routes:\n    - path: /\n      |\n')).not.toContain('hosts')
 })
 
-test('a new field brings what follows it', () => {
+test('a new field is inserted with the syntax that follows its name', () => {
   const inserts = new Map(
     at('spec:\n  |\n')?.items.map(({ label, insert }) => [label, insert] as const),
   )
@@ -53,12 +53,12 @@ test('a new field brings what follows it', () => {
   expect(inserts.get('routes')).toBe('routes:\n    - ')
 })
 
-test('a field that names another definition gets the names of its kind', () => {
+test('a field that references another definition gets the names of its kind', () => {
   expect(at('spec:\n  upstream: pe|')).toMatchObject({ names: 'Upstream', from: 18 })
   expect(at('spec:\n  routes:\n    - path: /|')?.names).toBeNull()
 })
 
-test('a comment and a text in several lines get nothing', () => {
+test('comments and multi-line strings get no suggestions', () => {
   expect(at('spec: # a|')).toBeNull()
   expect(
     labels('spec:\n  plugins:\n    script:\n      source: |-\n        le|'.replace('|-', '>-')),

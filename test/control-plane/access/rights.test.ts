@@ -52,7 +52,7 @@ test('only an admin writes tokens and revocations', () => {
   }
 })
 
-test('nobody writes a Purge as a definition', () => {
+test('no role can write a Purge as a definition', () => {
   const need = { right: 'write', kind: 'Purge' } as const
   expect(missingRight({ role: 'admin', kinds: null }, need)).toBe(
     'only POST /v1/cache/purge writes a Purge',

@@ -121,7 +121,7 @@ describe('a refusal', () => {
     ['basic', 'Basic YTpi'],
     ['empty', 'Bearer'],
     ['two', 'Bearer a, Bearer b'],
-  ])('takes nothing but one bearer token: %s', async (_, authorization) => {
+  ])('accepts only a single bearer token: %s', async (_, authorization) => {
     const reply = await call(running.url(0), 'GET /v1/apis', { headers: { authorization } })
     expect([401, 429]).toContain(reply.status)
   })
@@ -164,13 +164,13 @@ describe('a token', () => {
     expectRefusal(await callAs(token, running.url(1), 'GET /v1/apis'), 401, 'UNAUTHENTICATED')
   })
 
-  test('a deleted token is unknown at once', async () => {
+  test('a deleted token is unknown immediately', async () => {
     const token = await addToken(running, 'deleted', { role: 'viewer' })
     await callAs(running.adminToken, running.url(0), 'DELETE /v1/tokens/deleted')
     expect([401, 429]).toContain((await callAs(token, running.url(0), 'GET /v1/apis')).status)
   })
 
-  test('a new token works at once on every node, even on one that lags', async () => {
+  test('a new token works immediately on every node, even on one that lags', async () => {
     await running.network.hold(1)
     using barriers = vi.spyOn(running.node(1).plane, 'readBarrier')
     const token = await addToken(running, 'fresh', { role: 'viewer' })
@@ -244,7 +244,7 @@ describe('a token', () => {
     expect(await status('HEAD /v1/history??kind=Token')).toBe(400)
   })
 
-  test('an Api that adopts keys is for those who may write Consumers', async () => {
+  test('an API that adopts keys requires the right to write Consumers', async () => {
     const base = running.url(0)
     const token = await addToken(running, 'no-consumers', { role: 'editor', kinds: ['Api'] })
     const adopt = { url: 'http://old.example/', until: '2999-01-01T00:00:00Z', plans: ['gold'] }

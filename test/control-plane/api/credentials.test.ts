@@ -307,7 +307,7 @@ describe('a secret for signatures', () => {
     expectRefusal(await post('alice/hmac', { keyId: 'mine' }), 409, 'CREDENTIAL_EXISTS')
   })
 
-  test('after one secret is deleted, those behind it are sealed for their new places', async () => {
+  test('after one secret is deleted, the later ones are resealed for their new positions', async () => {
     for (const keyId of ['a', 'b', 'c'])
       await post('alice/hmac', { keyId, secret: `secret ${keyId}` })
     expect((await ask('DELETE /v1/consumers/alice/hmac/a')).status).toBe(200)

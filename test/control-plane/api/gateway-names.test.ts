@@ -177,7 +177,7 @@ describe.each([
     watch.close()
   })
 
-  test('stays taken while the gateway is away, and passes on when it is forgotten', async () => {
+  test('stays reserved while the gateway is offline, and is released when it is forgotten', async () => {
     const { name, own, other, watch, listed } = await held()
     watch.close()
     await expect.poll(listed).toMatchObject({ connected: false })

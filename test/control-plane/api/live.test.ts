@@ -40,7 +40,7 @@ const isNews = ({ type, changes = [], isAll = false }: Line): boolean =>
 const next = async (lines: AsyncGenerator<Line>): Promise<Line | undefined> =>
   (await lines.next()).value as Line | undefined
 
-test('names what has changed, but not to a token that may see only some definitions', async () => {
+test('lists the changed definitions, except to a scoped token', async () => {
   const scope = { labels: { team: 'a' } }
   const limited = await addToken(running, 'team-a', { role: 'viewer', scope })
   const [all, some] = [follow(running.adminToken), follow(limited)]

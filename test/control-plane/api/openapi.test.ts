@@ -14,7 +14,7 @@ beforeAll(async () => {
 })
 afterAll(() => running.close())
 
-test('a node describes its own API, before it belongs to a cluster as well', async () => {
+test('a node describes its own API, even before it belongs to a cluster', async () => {
   const { status, text } = await call(running.url(0), 'GET /openapi.json')
   expect(status).toBe(200)
   const contracts = apiCalls().map(({ contract }) => contract)
@@ -40,7 +40,7 @@ test('every call is described, and no other', () => {
   expect(new Set(found)).toEqual(new Set(CALLS))
 })
 
-test('every reference leads to a schema', () => {
+test('every reference resolves to a schema', () => {
   const { schemas } = described.components
   const referred = [...JSON.stringify(described).matchAll(/"\$ref":"([^"]+)"/g)]
   const names = new Set(referred.map(([, uri = '']) => uri.replace('#/components/schemas/', '')))
@@ -48,7 +48,7 @@ test('every reference leads to a schema', () => {
   expect([...names].filter((name) => !Object.hasOwn(schemas, name))).toEqual([])
 })
 
-test('operations have names of their own', () => {
+test('operations have unique names', () => {
   const ids = [...JSON.stringify(described.paths).matchAll(/"operationId":"(\w+)"/g)].map(
     ([, id]) => id,
   )

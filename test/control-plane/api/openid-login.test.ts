@@ -75,8 +75,8 @@ async function logIn(change: (back: URL) => void = () => {}): Promise<Step> {
   return get(back.href, { cookie: pairOf(started.cookies) })
 }
 
-describe('a login by OpenID', () => {
-  test('leads back to the view, with the role of the first rule that fits', async () => {
+describe('an OpenID login', () => {
+  test('returns to the original view, with the role of the first matching rule', async () => {
     const done = await logIn()
     expect(done.status).toBe(303)
     expect(done.location).toMatch(/^\.\.\/console\/#key=[\w-]{43}\/history\?kind=Api$/)
@@ -116,7 +116,7 @@ describe('a login by OpenID', () => {
     expect(await statusOf(1, sessionOf(await logIn()))).toBe(200)
   })
 
-  test('takes roles from nested claims, and refuses somebody without one', async () => {
+  test('reads roles from nested claims, and rejects a user without one', async () => {
     provider.habits.claims = { realm: { roles: ['reader'] } }
     const cookie = sessionOf(await logIn())
     const session = await get(`${running.url(0)}/v1/session`, cookie)
@@ -130,7 +130,7 @@ describe('a login by OpenID', () => {
   })
 
   test.each([true, false, 'true', undefined])(
-    'takes an address or number only if it is verified, given %o',
+    'accepts an address or number only if it is verified, given %o',
     async (isVerified) => {
       for (const [claim, value] of [
         ['email', 'boss@example.com'],

@@ -284,7 +284,7 @@ test('a frozen gateway counts as disconnected after three missed reports, and is
   expect(await wait(0, 5, 60_000)).toMatchObject({ applied: 1, behind: [] })
 })
 
-test('a gateway that stops in order is not named, and its applied revision counts', async () => {
+test('a gateway that stops gracefully is not named, and its applied revision counts', async () => {
   serve(0, 'late', 4)
   const leave = serve(0, 'early', 5)
   const rollout = wait(0, 5, 60_000)

@@ -106,25 +106,28 @@ test.each([
     api(introspection('shared', GOOD)),
     'spec.plugins.oauth2-introspection.clientSecret',
   ],
-])('who may not write Secrets cannot name one in %s', async (_, place, spec, path) => {
-  const refused = await put(limited, place, spec)
-  expectForbidden(refused, path, 'a token that may write Secrets', '`usableBy`')
-  expect(refused.body.detail).toMatch(/^(Api|Webhook) "thief" names the Secret "/)
-  const dry = await callAs(limited, running.url(1), `PUT /v1/${place}?dryRun=true`, {
-    json: { spec },
-  })
-  expectForbidden(dry, path)
-  const [plural = '', name] = place.split('/')
-  const kind = plural === 'apis' ? 'Api' : 'Webhook'
-  const operations = [
-    { op: 'put', kind: 'Api', name: 'innocent', spec: api() },
-    { op: 'put', kind, name, spec },
-  ]
-  const json = { operations }
-  const many = await callAs(limited, running.url(1), 'POST /v1/transactions', { json })
-  expectForbidden(many, `operations.1.${path}`)
-  expect(running.node(0).state.get('Api', 'innocent')).toBeUndefined()
-})
+])(
+  'a caller that may not write Secrets cannot reference one in %s',
+  async (_, place, spec, path) => {
+    const refused = await put(limited, place, spec)
+    expectForbidden(refused, path, 'a token that may write Secrets', '`usableBy`')
+    expect(refused.body.detail).toMatch(/^(Api|Webhook) "thief" names the Secret "/)
+    const dry = await callAs(limited, running.url(1), `PUT /v1/${place}?dryRun=true`, {
+      json: { spec },
+    })
+    expectForbidden(dry, path)
+    const [plural = '', name] = place.split('/')
+    const kind = plural === 'apis' ? 'Api' : 'Webhook'
+    const operations = [
+      { op: 'put', kind: 'Api', name: 'innocent', spec: api() },
+      { op: 'put', kind, name, spec },
+    ]
+    const json = { operations }
+    const many = await callAs(limited, running.url(1), 'POST /v1/transactions', { json })
+    expectForbidden(many, `operations.1.${path}`)
+    expect(running.node(0).state.get('Api', 'innocent')).toBeUndefined()
+  },
+)
 
 test('a Secret may be used only for its listed hosts', async () => {
   const labels = { team: 'shop' }
@@ -154,7 +157,7 @@ test('the hosts of a Secret apply to admins too, and the refusal says what to ad
   expect(login.body.issues).toHaveLength(1)
 })
 
-test('a Secret goes to the targets of a named Upstream only if it is for them', async () => {
+test('a Secret is sent to the targets of a named Upstream only if it allows their hosts', async () => {
   const targets = (host: string): object => ({ targets: [{ url: `https://${host}` }] })
   await put(running.adminToken, 'upstreams/good', targets('id.example.com'))
   await put(running.adminToken, 'upstreams/other', targets('other.example.com'))
@@ -213,7 +216,7 @@ test('a write is checked against the Secrets after it, also when the whole confi
   expectForbidden(changed, `definitions.${at}.spec.url`)
 })
 
-test('Defaults send no Secret to the targets of everybody', async () => {
+test('Defaults cannot send a Secret to the targets of all APIs', async () => {
   const naming = (secret: string) => ({
     plugins: { headers: { request: { set: { Authorization: `Bearer {{secret.${secret}}}` } } } },
   })
@@ -224,7 +227,7 @@ test('Defaults send no Secret to the targets of everybody', async () => {
   await callAs(running.adminToken, running.url(1), 'DELETE /v1/defaults/default')
 })
 
-test('a Sink names Secrets that exist, for their hosts only, with every type', async () => {
+test('a Sink of any type can reference only existing Secrets, and only for their hosts', async () => {
   const brokers = ['id.example.com:9093', 'other.test:9093']
   const kafka = (secret: string) => ({
     kafka: { brokers, topic: 't', username: 'u', password: { secret } },
@@ -256,7 +259,7 @@ test('a Sink names Secrets that exist, for their hosts only, with every type', a
   expect(both.status, both.text).toBe(200)
 })
 
-test('a Secret in use cannot be deleted, and no team can create one that another team names', async () => {
+test('a Secret in use cannot be deleted, and no team can create one that another team references', async () => {
   const tokenOf = (team: string): Promise<string> =>
     addToken(running, `team-${team}`, { role: 'editor', scope: { labels: { team } } })
   const [a, b] = [await tokenOf('a'), await tokenOf('b')]

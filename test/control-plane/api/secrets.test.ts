@@ -53,7 +53,7 @@ function operation(value: unknown, more: object = {}): object {
 }
 
 describe('a secret', () => {
-  test('an Api whose target may not get the Secret of its headers is refused, with the entry for `hosts`', async () => {
+  test('an API whose target may not get the Secret of its headers is refused, with the entry for `hosts`', async () => {
     const hosts = ['10.0.0.7']
     const secret = { json: { spec: { value: SECRET, hosts } } }
     expect((await call(running.url(0), 'PUT /v1/secrets/db', secret)).status).toBe(201)
@@ -105,7 +105,7 @@ describe('a secret', () => {
     for (const each of [watch, fresh, replayed]) each.close()
   })
 
-  test('gateways receive the sealed secret, and a hash that fits it', async () => {
+  test('gateways receive the sealed secret, and a matching hash', async () => {
     await put(SECRET)
     for (const query of ['?gateway=gw1', '?gateway=gw1&from=0']) {
       const watch = await TestWatch.open(running.url(1), query)
@@ -129,7 +129,7 @@ describe('a secret', () => {
     expect(two.body).toEqual(one.body)
   })
 
-  test('an unchanged secret with `ifChanged` is skipped, and a repeat is no conflict', async () => {
+  test('an unchanged secret with `ifChanged` is skipped, and a retry is not a conflict', async () => {
     await put(SECRET)
     const { revision } = running.node(0).state
     const json = { operations: [operation(SECRET, { ifChanged: true })] }
@@ -172,7 +172,7 @@ describe('a secret', () => {
     expect(elsewhere.body.code).toBe('INVALID_DEFINITION')
   })
 
-  test('a sealed secret is accepted only at its own place', async () => {
+  test('a sealed secret is accepted only at its original path', async () => {
     const own = sealSecret(OLD_KEY, place(), SECRET)
     expect((await put({ sealed: own })).status).toBe(201)
     expect(sealedOf()).toBe(own)

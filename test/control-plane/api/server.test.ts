@@ -49,7 +49,7 @@ test('a body with a Content-Length above the limit is refused before it is sent'
   await once(socket, 'close')
 })
 
-test('a client that sends Expect: 100-continue is answered at once', async () => {
+test('a client that sends Expect: 100-continue is answered immediately', async () => {
   const { socket, text } = dial()
   const head = 'PUT /v1/apis/a HTTP/1.1\r\nHost: localhost\r\nExpect: 100-continue\r\n'
   socket.write(`${head}Content-Length: 1001\r\n\r\n`)

@@ -43,7 +43,7 @@ describe('a session', () => {
     expect(plain.cookies.map((cookie) => cookie.endsWith('; Secure'))).toEqual([false, true])
   })
 
-  test('counts on every node, until the token is revoked', async () => {
+  test('is valid on every node, until the token is revoked', async () => {
     const token = await addToken(running, 'eve', { role: 'viewer' })
     const { session } = await signIn(token)
     await running.settled()

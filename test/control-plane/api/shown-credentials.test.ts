@@ -96,7 +96,7 @@ describe('hashes of credentials are', () => {
     for (const hash of HASHES) expect(seen).toContain(hash)
   })
 
-  test('sent to gateways, with a config hash that fits them', async () => {
+  test('sent to gateways, with a matching config hash', async () => {
     const headers = { authorization: `Bearer ${tokens.gateway}` }
     const watch = await TestWatch.open(running.url(1), '?gateway=gw1', headers)
     const { hash } = await watch.nextOf('snapshot-end')
@@ -148,7 +148,7 @@ describe('the replacement of a hash', () => {
     expect(await stored()).toEqual(before)
   })
 
-  test('may move to another place of the same list', async () => {
+  test('may move to another position in the same list', async () => {
     const spec = await shown()
     const before = await stored()
     for (const list of ['keys', 'hmac']) spec.credentials[list].shift()

@@ -175,7 +175,7 @@ describe('a token for some labels sees', () => {
     expect(nothing.body).not.toHaveProperty('hidden')
   })
 
-  test('that a request goes on in an internal Api of others, but not in which route', async () => {
+  test('that a request continues in an internal API of others, but not in which route', async () => {
     const routes = [{ path: '/' }]
     const stock = { internal: true, routes, upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } }
     const lobby = { hosts: ['lobby.example'], routes, upstream: { api: 'stock' } }
@@ -264,7 +264,7 @@ describe('a token for some labels writes', () => {
     expect(there?.text.replaceAll('payroll-clerk', 'nobody')).toBe(nowhere?.text)
   })
 
-  test('no Defaults, whatever their labels, because they change the Apis of all', async () => {
+  test('no Defaults, whatever their labels, because they change the APIs of all', async () => {
     const plugins = { 'ip-deny': { networks: ['0.0.0.0/0'] } }
     const mine = { labels: A, spec: { plugins } }
     expectForbidden(await as('a', 'PUT /v1/defaults/default', mine), '', 'Apis of all teams')
@@ -408,7 +408,7 @@ describe('a token for some hosts', () => {
     await expect(made).rejects.toThrow(/TOKEN_SCOPE_BYTES_MAX/)
   })
 
-  test('does not learn which Api has a route on a host outside its scope', async () => {
+  test('does not learn which API has a route on a host outside its scope', async () => {
     const reply = await put(api('payroll.example'))
     expect(reply.text).not.toContain('"payroll"')
   })

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { ConfirmedTime } from '../../../control-plane/base/confirmed-time.ts'
 import { ManualClock } from '../manual-clock.ts'
 
-test('a clock is trusted after the start, and after a jump forwards, only when it has lasted', () => {
+test('after startup or a forward jump, a clock is trusted only once it has been stable for a while', () => {
   const clock = new ManualClock()
   const time = new ConfirmedTime(clock, 20)
   const seen = [500, 500, 0, 0, 0, 900, 900, 0, 900, 900, 900].map((aheadMs) => {

@@ -48,7 +48,7 @@ test('three nodes found one cluster over TCP, although each lists itself too', a
   }
 })
 
-test('an aborted search ends at once', async () => {
+test('an aborted search ends immediately', async () => {
   const end = new AbortController()
   const node = await nodes.open(1, { clusterId: null })
   let asked = 0

@@ -160,21 +160,24 @@ test.each([
     'lists of the three others',
     (name: string) => ['n1', 'n2', 'n3', 'n4'].filter((n) => n !== name),
   ],
-] as const)('two of %s are too few to found: two others could as well', async (_, listOf) => {
-  const world = new World(9)
-  const nodes = ['n1', 'n2', 'n3', 'n4'].map((name) =>
-    world.add(
-      name,
-      listOf(name).map((other) => `${other}:7401`),
-      2,
-    ),
-  )
-  const side = new Set(['n1:7401', 'n2:7401'])
-  world.weather.isCut = (a, b) => side.has(a) !== side.has(b)
-  for (const node of nodes) node.start()
-  await world.clock.run(20_000, () => false)
-  expect(nodes.filter(({ formation }) => formation !== null)).toEqual([])
-})
+] as const)(
+  'two of %s cannot found a cluster, because two others could do the same',
+  async (_, listOf) => {
+    const world = new World(9)
+    const nodes = ['n1', 'n2', 'n3', 'n4'].map((name) =>
+      world.add(
+        name,
+        listOf(name).map((other) => `${other}:7401`),
+        2,
+      ),
+    )
+    const side = new Set(['n1:7401', 'n2:7401'])
+    world.weather.isCut = (a, b) => side.has(a) !== side.has(b)
+    for (const node of nodes) node.start()
+    await world.clock.run(20_000, () => false)
+    expect(nodes.filter(({ formation }) => formation !== null)).toEqual([])
+  },
+)
 
 test('with --expect 1, the listed node founds the cluster, and the others wait for it', async () => {
   const world = new World(10)

@@ -66,7 +66,7 @@ test('an ended session is sent to all gateways, also to those that connect later
   expect(about(await tell(1, 'later'))).toEqual([])
 })
 
-test('all gateways get the same hash seed once the cluster has a secret', async () => {
+test('all gateways receive the same hash seed once the cluster has a secret', async () => {
   await running.close()
   // Until the first leader can commit, the cluster has no secret.
   const network = new Network()
@@ -84,7 +84,7 @@ test('all gateways get the same hash seed once the cluster has a secret', async 
 test.each([
   [{ counts: [[1, 2, 3]] }, 'counts.0'],
   [{ counts: [], more: 1 }, 'more'],
-])('%j is refused with the place', async (json, path) => {
+])('%j is rejected with its path', async (json, path) => {
   const answer = await call(running.url(0), 'POST /v1/gateways/one/counters', { json })
   expect(answer.status).toBe(400)
   expect(answer.body.issues[0].path).toContain(path)

@@ -61,7 +61,7 @@ test('a poll costs the same few additions, however many gateways poll', () => {
   expect(add.mock.calls.length).toBeLessThanOrEqual(4 * 3 * 300)
 })
 
-test('gateways that poll at different rates each hear all that the others counted', () => {
+test('gateways that poll at different rates each receive all counts of the others', () => {
   const heard = [0, 0, 0]
   const poll = (at: number, ...counts: Counted[]): void => {
     for (const each of exchange.exchange(`gw-${at}`, counts).counts)
@@ -78,7 +78,7 @@ test('gateways that poll at different rates each hear all that the others counte
   expect(heard).toEqual([2_100 + 60_000, 42 + 60_000, 42 + 2_100])
 })
 
-test('nothing is sent without counts, or to a gateway that has stopped asking', async () => {
+test('nothing is sent without counts, or to a gateway that has stopped polling', async () => {
   const [silent, busy] = [subscribe(), subscribe()]
   silent.add([])
   await pass(COUNTS_FORGOTTEN_MS + COUNTS_MS)

@@ -87,7 +87,7 @@ test.concurrent('an event that the last leader could not deliver comes from the 
   expect(new Set(ids).size).toBe(ids.length)
 })
 
-test.concurrent('a gateway that disappears is reported, one that stops in order is not, and failed backups are', async (context) => {
+test.concurrent('a gateway that disappears and a failed backup are reported, but a graceful stop is not', async (context) => {
   const cluster = clusterForTest(context)
   const servers = await cluster.found(1, { backupTo: '/dev/null/backups', backupEveryMs: 1_000 })
   const [server] = servers

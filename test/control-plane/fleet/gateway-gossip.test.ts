@@ -52,7 +52,7 @@ test('after a change, a node sends the revision once and the names, and no list'
   expect(reportsOf(far)).toEqual(NAMES.map(() => reportOf(2)))
 })
 
-test('regular reports without a change share one note a second', async () => {
+test('regular reports without a change share one message per second', async () => {
   let notes = 0
   nodes[1].gateways.onNews(() => notes++)
   for (const name of NAMES) {
@@ -68,14 +68,14 @@ test.each<Partial<GatewayReport>>([
   { status: 'stopped' },
   { labels: { zone: 'a' } },
   { routes: undefined },
-])('other nodes hear %j together with the revision', async (more) => {
+])('other nodes receive %j together with the revision', async (more) => {
   near.report('gw-7', reportOf(2, more))
   await settle()
   expect(far.status('gw-7')?.report).toEqual(reportOf(2, more))
   expect(far.status('gw-7')?.connected).toBe(more.status !== 'stopped')
 })
 
-test('a node that has missed news asks for the list', async () => {
+test('a node that missed a delta requests the full list', async () => {
   nodes[0].isMute = true
   near.report('gw-1', reportOf(2))
   await settle()
@@ -85,7 +85,7 @@ test('a node that has missed news asks for the list', async () => {
   expect(reportsOf(far)).toEqual(reportsOf(near))
 })
 
-test('a restarted node gets the list with the first news', async () => {
+test('a restarted node receives the full list with the first delta', async () => {
   far.close()
   far = registryOf(1)
   near.report('gw-1', reportOf(2))

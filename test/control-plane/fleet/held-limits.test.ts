@@ -36,7 +36,7 @@ const limited = (...limits: NonNullable<PlanSpec['limits']>): Partial<ApiSpec> =
   plugins: { ...KNOWN, 'rate-limit': { limits } },
 })
 
-test('limits of the Consumer and its Plans count across all Apis, even without any Api', () => {
+test('limits of the Consumer and its Plans count across all APIs, even without any API', () => {
   const plan = { limits: [MINUTE, { ...MINUTE, name: 'day', limit: 9 }] }
   const own = { limits: [{ ...MINUTE, limit: 5 }] }
   const all = ['minute=5 * consumer ada', 'day=9 * gold ada']
@@ -103,7 +103,7 @@ test('limits that exempt the Consumer are omitted', () => {
   ])
 })
 
-test('keys, Apis, routes and labels are counted apart, and counters that depend on a request are unknown', () => {
+test('keys, APIs, routes and labels are counted separately, and counters that depend on a request are unknown', () => {
   const keys = ['a', 'b'].map((name) => ({ name, hash: `hash-${name}` }))
   const by = (name: string, parts: RateLimitSpec['by']): RateLimitSpec => ({
     ...MINUTE,

@@ -29,7 +29,7 @@ function eventsOf({ waiting }: FleetMemory) {
   return waiting.map(({ event }) => event)
 }
 
-test('a new memory reports nothing about a healthy fleet, and knows changes from the Webhook on', () => {
+test('a new event state reports nothing about a healthy fleet, and tracks changes from the creation of the Webhook', () => {
   expect(BASE).toEqual({
     version: 1,
     leader: 'n1',
@@ -41,7 +41,7 @@ test('a new memory reports nothing about a healthy fleet, and knows changes from
   })
 })
 
-test('another leader is reported once', () => {
+test('a leader change is reported once', () => {
   const view = { ...QUIET, leader: 'n2', term: 3 }
   const memory = nextMemory(BASE, view, NOTHING)
   expect(eventsOf(memory)).toEqual([
@@ -57,7 +57,7 @@ test('another leader is reported once', () => {
   expect(eventsOf(nextMemory(memory, view, NOTHING))).toHaveLength(1)
 })
 
-test('a member is lost once, whatever a later look says about the time, and comes back', () => {
+test('a lost member is reported once, whatever time later checks show, and so is its return', () => {
   const seen = (state: 'lost' | null | undefined, sinceMs: number): FleetView => ({
     ...QUIET,
     members: [{ name: 'n3', state, sinceMs }],
@@ -75,7 +75,7 @@ test('a member is lost once, whatever a later look says about the time, and come
   expect(eventsOf(nextMemory(lost, QUIET, NOTHING))).toHaveLength(1)
 })
 
-test('a gateway that is gone, then behind, is back when it serves the config again', () => {
+test('a gateway that is lost, then behind, recovers when it serves the current config again', () => {
   let memory = BASE
   for (const state of ['gone', undefined, 'behind', 'behind', null] as const) {
     const gateways = [{ name: 'gw1', state, sinceMs: AT }]
@@ -105,7 +105,7 @@ test('a series of failed backups is one event', () => {
   ])
 })
 
-test('an event waits for each Webhook that asks for it, until that one has it or is deleted', () => {
+test('an event is kept for each subscribed Webhook until it is delivered or the Webhook is deleted', () => {
   const webhooks = [
     { name: 'a', revision: 1, events: ['leader-changed'] },
     { name: 'b', revision: 1, events: ['leader-changed'] },
@@ -122,7 +122,7 @@ test('an event waits for each Webhook that asks for it, until that one has it or
   expect(nextMemory(left, { ...view, webhooks: webhooks.slice(2) }, NOTHING).waiting).toEqual([])
 })
 
-test('the oldest events beyond the limit are dropped, counted, and the count is told once', () => {
+test('the oldest events beyond the limit are dropped, counted, and the count is reported once', () => {
   let memory = BASE
   const changes = FLEET_EVENTS_WAITING_MAX + 3
   for (let term = 3; term < changes + 3; term++) {
@@ -135,7 +135,7 @@ test('the oldest events beyond the limit are dropped, counted, and the count is 
   expect(told.webhooks['on-call']?.dropped).toBe(0)
 })
 
-test('a Webhook that asks for changes later does not get the earlier ones', () => {
+test('a Webhook that subscribes to changes later does not receive earlier ones', () => {
   const ask = (revision: number, events: readonly string[]): FleetView => ({
     ...QUIET,
     webhooks: [{ name: 'on-call', revision, events }],

@@ -113,7 +113,7 @@ test('an alert is repeated until the receiver accepts it', async () => {
   expect(failures).toBe(0)
 })
 
-test('Webhooks for quota events get alerts in batches, with their Secret, also if the quota has no url', async () => {
+test('Webhooks for quota events get alerts in batches, with their Secret, even if the quota has no url', async () => {
   const authorization = { secret: 'hook' }
   await put('secrets/hook', { value: 'Bearer s3cret' })
   await put('webhooks/billing', { url: hookUrl('/all'), events: ['quota'], authorization })

@@ -76,7 +76,7 @@ test('entries that are already applied are not applied again', async () => {
   expect(batch.records.filter(({ type }) => type === 'revision')).toHaveLength(1)
 })
 
-test('after a snapshot, applying continues with the first entry behind it', async () => {
+test('after a snapshot, applying continues with the first entry after it', async () => {
   const { applier, revisions } = setUp(restoredAt(1, 0))
   await applier.apply([write(2)])
   applier.reset(restoredAt(10, 9))

@@ -140,7 +140,7 @@ test('a member that was removed while it was down learns that at its next start,
   expect(await writes('after')).toBe(2)
 })
 
-test('a node without a majority does not take silence for its removal', async () => {
+test('a node without a majority does not mistake silence for its removal', async () => {
   await found(3)
   const [last, ...others] = running
   await Promise.all(others.map((one) => one.stop(0)))

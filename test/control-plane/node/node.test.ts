@@ -136,7 +136,7 @@ test('leadership is transferred on request, and the next leader accepts writes',
   expect((await successor.node.write(putApi('b'))).revision).toBe(2)
 })
 
-test('a leader that stops transfers leadership first, and the others continue at once', async () => {
+test('a leader that stops transfers leadership first, and the others continue immediately', async () => {
   const cluster = await foundCluster(3)
   const leader = await leaderOf(cluster.nodes)
   await leader.node.write(putApi('a'))

@@ -17,6 +17,6 @@ test('a change that removes reachable voters and keeps unreachable ones is refus
   expect(issue([1], [1], [1, 2])).toMatch(/only n1 of 2 voters.*bring n2 back/)
 })
 
-test('without a reachable majority every change is refused, and the error names the way out', () => {
+test('without a reachable majority every change is refused, and the error explains how to recover', () => {
   expect(issue([1, 2], [1], [1])).toMatch(/only n1 of 2 voters.*n2.*--force-new-cluster/)
 })

@@ -8,7 +8,7 @@ function setUp(): { clock: ManualClock; asked: string[]; reads: Reads } {
   return { clock, asked, reads: new Reads(clock, 'n1', (context) => asked.push(context)) }
 }
 
-test('a read starts a round at once and gets its index', async () => {
+test('a read starts a round immediately and gets its index', async () => {
   const { asked, reads } = setUp()
   const point = reads.point(100)
   expect(asked).toEqual(['n1-1'])

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { Waiters } from '../../../control-plane/node/waiters.ts'
 import { ManualClock } from '../manual-clock.ts'
 
-test('a wait for a number that is already reached resolves at once and sets no timer', async () => {
+test('a wait for a number that is already reached resolves immediately and sets no timer', async () => {
   const clock = new ManualClock()
   await new Waiters(clock, 5).wait(5, 100, 'revision 5')
   expect(clock.pending).toBe(0)

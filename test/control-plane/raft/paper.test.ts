@@ -82,7 +82,7 @@ describe('3.4 elections', () => {
     return { replica, raw: replica.raw, log: replica.log }
   }
 
-  test('3.4: a node votes for at most one candidate a term, and again for the same one', () => {
+  test('3.4: a node votes for at most one candidate per term, and again for the same one', () => {
     const replica = three().get(1)
     const last = { term: 1, index: 1 }
     replica.raw.step(voteRequest(2, 1, 1, last))
@@ -618,7 +618,7 @@ describe('4 membership changes', () => {
     expect(leader.raw.propose([Buffer.from('a')])).toBe('dropped')
   })
 
-  test('4.2.3: a partitioned node cannot disrupt nodes that hear the leader', () => {
+  test('4.2.3: a partitioned node cannot disrupt nodes that hear from the leader', () => {
     const cluster = three({ checkQuorum: true })
     cluster.elect(1)
     cluster.tick(1)
@@ -779,7 +779,7 @@ describe('5 log compaction', () => {
 })
 
 describe('6 clients', () => {
-  test('6.2: a leader that hears no quorum for an election timeout steps down', () => {
+  test('6.2: a leader that does not hear from a quorum for an election timeout steps down', () => {
     const cluster = three({ checkQuorum: true })
     const leader = cluster.elect(1)
     cluster.tick(30)
@@ -789,7 +789,7 @@ describe('6 clients', () => {
     expect([leader.raw.role, leader.raw.term]).toEqual(['follower', 1])
   })
 
-  test('6.4: a new leader commits an empty entry of its own term at once', () => {
+  test('6.4: a new leader commits an empty entry of its own term immediately', () => {
     const cluster = three()
     const leader = cluster.elect(1)
     const [entry] = leader.appliedEntries
@@ -874,7 +874,7 @@ describe('6 clients', () => {
     expect(cluster.get(3).readStates).toEqual([{ index: leader.raw.commit, context: 'r' }])
   })
 
-  test('6.4.1: with leases a leader responds at once, and followers refuse votes during a lease', () => {
+  test('6.4.1: with leases a leader responds immediately, and followers refuse votes during a lease', () => {
     const cluster = three({ readOnly: 'lease', checkQuorum: true })
     const leader = cluster.elect(1)
     cluster.cut(1)

@@ -76,7 +76,7 @@ describe('snapshot', () => {
     expect(() => one.sentEntries(1, 1)).toThrow('snapshot')
   })
 
-  test('after a snapshot, probing continues behind it, or behind match if that is higher', () => {
+  test('after a snapshot, probing resumes after its index, or after match if that is higher', () => {
     const one = progress(3, 4)
     one.becomeSnapshot(10)
     one.becomeProbe()

@@ -157,7 +157,7 @@ test.each([
     encodeCommand({ ...COMMAND, level: OWN_RELEASE.featureLevel + 1 }),
     /feature level \d+.*upgrade this node/,
   ],
-])('%s is told from damage', (_, data, message) => {
+])('%s is distinguished from corruption', (_, data, message) => {
   expect(() => decodeCommand(data)).toThrow(
     expect.objectContaining({ code: 'VERSION_TOO_OLD', message: expect.stringMatching(message) }),
   )

@@ -40,7 +40,7 @@ test('a text is the last one that was written, and views do not change, under ra
   )
 })
 
-test('texts that change repeatedly take at most a third more room than their content', () => {
+test('texts that change repeatedly take at most a third more space than their content', () => {
   const store = new TextStore()
   const text = Buffer.alloc(120, 1)
   for (let id = 1; id <= 10_000; id++) store.set(id, text)

@@ -124,7 +124,7 @@ test('an issue of a definition outside the write names that definition', () => {
   expect(refused(ops(del('Upstream', 'u'))).issues).toMatchObject([{ path: 'Api/a.spec.upstream' }])
 })
 
-test('a definition that is written twice is refused, with both places', () => {
+test('a definition that is written twice is refused, with both locations', () => {
   expect(refused(ops(put(api('a')), put(api('b')), del('Api', 'a')))).toMatchObject({
     code: 'INVALID_REQUEST',
     issues: [{ path: 'operations.2', message: expect.stringContaining('operations.0') }],
@@ -260,7 +260,7 @@ function toEnd(steps: ReturnType<WritePlanner['planInSteps']>): ReturnType<Write
   }
 }
 
-test('a plan in steps gives the same result, also if pending writes are applied meanwhile', () => {
+test('a plan in steps gives the same result, even if pending writes are applied meanwhile', () => {
   const earlier = propose(ops(put(api('a'))))
   const steps = planner.planInSteps(ops(put(api('b')), put(api('c'))), context())
   oneStep(steps)

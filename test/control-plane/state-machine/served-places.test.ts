@@ -113,7 +113,7 @@ describe('a Certificate', () => {
   })
 })
 
-test('an accepted route never matches requests for other places, nor makes them ambiguous', () => {
+test('an accepted route never matches requests for other hosts or paths, nor makes them ambiguous', () => {
   const piece = fc.constantFrom(
     '/',
     'shop',

@@ -48,7 +48,7 @@ function unusedAt(
   return new UnusedCounts(state, nowMs).of({ consumer: holder, quotas }).map(({ quota }) => quota)
 }
 
-test('a count is dropped when its key, quota or Consumer is gone and its period is over', () => {
+test('a count is dropped when its key, quota or Consumer is gone and its period has ended', () => {
   const used = ['calls/main', `calls/${hash.slice(0, 16)}`, 'calls/', 'own', 'gold', 'calls@shop']
   const gone = ['calls/revoked', 'calls', 'own/main', 'renamed', 'gold/main', 'calls@gone']
   expect(unusedAt(END_MS - 1, [...used, ...gone])).toEqual([])
@@ -63,7 +63,7 @@ test('a shared count is dropped after a whole period without use', () => {
   expect(unusedAt(END_MS + HOUR_MS, [name], { holder: name })).toEqual([name])
 })
 
-test('endless counts are reported once no caller can use them', () => {
+test('non-expiring counts are reported once no caller can use them', () => {
   const endless = { ...HOURLY, startMs: 0, endMs: Number.MAX_SAFE_INTEGER }
   expect(unusedAt(END_MS, ['own', 'calls/revoked'], { usage: endless })).toEqual(['calls/revoked'])
   const name = 'calls:org=acme'

@@ -239,7 +239,7 @@ test('a report writes only the counts that it changed', () => {
   ])
 })
 
-test('an unused count is dropped when its period is over, not before', () => {
+test('an unused count is dropped when its period has ended, not before', () => {
   const usage = new Usage({})
   const kept = new Kept()
   kept.write(usage.apply(command(report(1, count(3), count(1, { quota: 'other' })))).records)
@@ -255,7 +255,7 @@ test('an unused count is dropped when its period is over, not before', () => {
   expect(Object.keys(kept.restore().of('ada')?.quotas ?? {})).toEqual(['other'])
 })
 
-test('an endless count is dropped after a year without use', () => {
+test('a non-expiring count is dropped after a year without use', () => {
   const usage = new Usage({})
   const endless = { startMs: 0, periodMs: Number.MAX_SAFE_INTEGER }
   const drop = (atMs: number): void => {
@@ -347,7 +347,7 @@ describe('with a wrong clock', () => {
     expect(use(0, 1, ROLLING).totals).toMatchObject([{ used: 1_001 }])
   })
 
-  test('a used-up period from the future refuses nobody', () => {
+  test('an exhausted period from the future rejects no request', () => {
     const { use } = cluster()
     use(2, 100, ROLLING)
     expect(use(0, 0, ROLLING).totals).toMatchObject([{ used: 0 }])

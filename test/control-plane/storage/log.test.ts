@@ -143,7 +143,7 @@ test('the log is compacted at most up to the index that is applied on disk', asy
 test.each([
   ['the last batch', 'last-entry'],
   ['a batch in the middle', 'entry 3'],
-])('a bit flip in %s of the log is found, and where', async (_, text) => {
+])('a bit flip in %s of the log is detected and located', async (_, text) => {
   const dir = await temporaryDirectory()
   const store = await bootstrapped(dir)
   await store.persist({ entries: [entry(2), entry(3)], hardState: null })

@@ -226,7 +226,7 @@ test.each([
   },
 )
 
-test('two snapshots may be staged at once, and the newer one is installed', async () => {
+test('two snapshots may be staged at the same time, and the newer one is installed', async () => {
   const { applying, meta, chunks } = await source()
   const store = await openStore(await temporaryDirectory())
   const older = await stage(store, meta, chunks)

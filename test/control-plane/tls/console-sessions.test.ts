@@ -55,7 +55,7 @@ async function isSignedIn(apiUrl: string, ca: string, headers: SessionHeaders): 
   return body['caller'] !== null
 }
 
-test('a login counts on every node', async () => {
+test('a login is valid on every node', async () => {
   const cluster = await lone(nodes, withOpenId())
   const { node, ca } = cluster
   const { second } = await two(nodes, cluster, withOpenId())
@@ -66,7 +66,7 @@ test('a login counts on every node', async () => {
   )
 })
 
-test('a node without a login by OpenID takes no signed session', async () => {
+test('a node without OpenID login accepts no signed session', async () => {
   const cluster = await lone(nodes, withOpenId())
   const cookie = await logIn(cluster)
   await cluster.node.stop()
@@ -81,7 +81,7 @@ test('a node without a login by OpenID takes no signed session', async () => {
   expect(await isSignedIn(server.apiUrl, ca, cookie)).toBe(false)
 })
 
-test('a client without Ed25519 gets an ECDSA certificate that outlasts a restart, and others that of the cluster', async () => {
+test('a client without Ed25519 gets an ECDSA certificate that survives a restart, and other clients get the cluster certificate', async () => {
   const { node } = await lone(nodes)
   const certificateFor = async (options: {
     readonly sigalgs?: string

@@ -30,7 +30,7 @@ async function openClient(url: string) {
   return { carrier, secure }
 }
 
-test('a connection is closed at once after a record that cannot be decrypted', async () => {
+test('a connection is closed immediately after a record that cannot be decrypted', async () => {
   const { server } = await nodes.start('n1')
   await server.formed
   const [refused, damaged] = [await openClient(server.apiUrl), await openClient(server.apiUrl)]

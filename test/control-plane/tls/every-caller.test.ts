@@ -166,7 +166,7 @@ test.each(['admin', 'editor', 'viewer', 'gateway', 'node'] as const)(
 )
 
 test.each(['editor', 'viewer'] as const)(
-  'token of role %s for Apis: no calls for other kinds',
+  'token of role %s for APIs: no calls for other kinds',
   async (role) => {
     const token = await tokenOf({ role, kinds: ['Api'] })
     expect(await callsOf({ token })).toEqual(callsForApis(role))

@@ -202,7 +202,7 @@ describe('a node that cannot join', () => {
     })
   })
 
-  test('does not start without TLS on other than loopback addresses, and names the three ways out', async () => {
+  test('does not start without TLS on non-loopback addresses, and lists the three alternatives', async () => {
     const start = nodes.start('n1', {
       tls: 'off',
       api: { host: '0.0.0.0', port: 0 },

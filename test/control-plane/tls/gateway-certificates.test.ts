@@ -141,7 +141,7 @@ test.each(GATEWAY_CALLS)('%s: a certificate is valid only for its own name', asy
   expect(other.body['detail']).toContain('is for the gateway gw-own, which may not act as gw-other')
 })
 
-test('only the certificate of a gateway takes its name to another token', async () => {
+test('only the certificate of a gateway can transfer its name to another token', async () => {
   const [first, second, third] = [await gatewayToken(), await gatewayToken(), await gatewayToken()]
   const old = await enrol('gw-moving', { token: first.text })
   const neighbour = await enrol('gw-neighbour', { token: third.text })

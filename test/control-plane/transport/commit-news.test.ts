@@ -47,7 +47,7 @@ test('later messages to the member do not overtake it, unless they contain the s
   expect(sent).toEqual([append(2, 5)])
 })
 
-test('while a client waits at a member it is sent at once, together with held ones', () => {
+test('while a client waits at a member it is sent immediately, together with held ones', () => {
   news.holds(append(2, 5))
   news.expediteCommits()
   expect(sent).toEqual([append(2, 5)])

@@ -9,7 +9,7 @@ import { TestNodes, until } from './nodes.ts'
 const nodes = new TestNodes()
 afterAll(() => nodes.closeAll())
 
-test.concurrent('an idle link stays open, and a link that went silent without closing is given up', async () => {
+test.concurrent('an idle link stays open, and a link that went silent without closing is dropped', async () => {
   const a = await nodes.open(1)
   const b = await nodes.open(2)
   const relay = await nodes.relay(b.address.peer)
@@ -30,7 +30,7 @@ test.concurrent('an idle link stays open, and a link that went silent without cl
   await until('healed', () => heardMs() < PEER_PING_MS)
 })
 
-test.concurrent('a stranger that connects and sends nothing is disconnected', async () => {
+test.concurrent('an unknown peer that connects and sends nothing is disconnected', async () => {
   const a = await nodes.open(1)
   const startMs = performance.now()
   const socket = connect(a.transport.port, '127.0.0.1')

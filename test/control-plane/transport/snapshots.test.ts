@@ -234,7 +234,7 @@ test('a source that fails in the middle fails the receiver too', async () => {
   await until('the receiver knows', () => failure !== null)
 })
 
-test('a snapshot to an unknown or offline node fails at once', async () => {
+test('a snapshot to an unknown or offline node fails immediately', async () => {
   const [a, b] = await pair()
   await expect(a.transport.sendSnapshot({ ...snap, to: 9 }, new Source())).rejects.toMatchObject({
     code: 'PEER_UNREACHABLE',

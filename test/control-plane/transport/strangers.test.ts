@@ -35,7 +35,7 @@ async function linksFor(kind: string): Promise<(id: number) => Promise<LinkPort>
 }
 
 test.each(['plain', 'TLS'])(
-  'a node connects despite the strangers, and stays connected: %s',
+  'a node connects despite unknown peers, and stays connected: %s',
   async (kind) => {
     const links = await linksFor(kind)
     const a = await nodes.open(1, { links: await links(1) })

@@ -192,7 +192,7 @@ describe('a link', () => {
     await until('its end is told', () => a.handler.gone.includes(2))
   })
 
-  test('is dialled at once when the peer dials this node', async () => {
+  test('is dialled immediately when the peer dials this node', async () => {
     const a = await nodes.open(1)
     const b = await nodes.open(2)
     await b.transport.close()
@@ -494,7 +494,7 @@ describe('calls', () => {
   })
 })
 
-describe('strangers', () => {
+describe('unknown peers', () => {
   /** Everything that is received until the connection closes. */
   function talk(peer: string, bytes: Uint8Array): Promise<Buffer> {
     const [host, port] = peer.split(':')

@@ -216,7 +216,7 @@ describe('is refused, and both sides log the reason', () => {
 })
 
 describe('while links are open', () => {
-  test('a node with a revoked certificate loses its links at once, and cannot open new ones', async () => {
+  test('a node with a revoked certificate loses its links immediately, and cannot open new ones', async () => {
     const authority = await anAuthority()
     const [a, b] = [await open(authority, 1), await open(authority, 2)]
     a.transport.setPeers([a.address, b.address])

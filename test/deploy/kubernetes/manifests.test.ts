@@ -15,17 +15,21 @@ import { argumentsOf, FILES, FOLDER, resourcesOf, type Resource } from './manife
 
 const VERSIONS = ['1.33', '1.35', '1.37']
 
-test.each(VERSIONS)('Kubernetes %s knows every field', needs('kubernetes-validate'), (version) => {
-  const files = FILES.map((file) => join(FOLDER, file))
-  const { status, stdout, stderr } = spawnSync(
-    pathOf('kubernetes-validate'),
-    ['--strict', '-k', version, ...files],
-    { encoding: 'utf8' },
-  )
-  expect({ status, stdout, stderr }).toMatchObject({ status: 0 })
-})
+test.each(VERSIONS)(
+  'Kubernetes %s recognizes every field',
+  needs('kubernetes-validate'),
+  (version) => {
+    const files = FILES.map((file) => join(FOLDER, file))
+    const { status, stdout, stderr } = spawnSync(
+      pathOf('kubernetes-validate'),
+      ['--strict', '-k', version, ...files],
+      { encoding: 'utf8' },
+    )
+    expect({ status, stdout, stderr }).toMatchObject({ status: 0 })
+  },
+)
 
-test.each(FILES)('%s starts raftway with options that it has', async (file) => {
+test.each(FILES)('%s starts raftway with valid options', async (file) => {
   const lines = resourcesOf(file)
     .map((resource) =>
       argumentsOf(resource, { POD_NAME: 'raftway-0', NAMESPACE: 'raftway', FOUNDERS: '3' }),
@@ -54,7 +58,7 @@ test('nodes and gateways get the same seal key, if there is one', () => {
     expect(env).toContainEqual({ name: 'RAFTWAY_SEAL_KEY', valueFrom })
 })
 
-test('pods get more time to stop than their gateway takes', () => {
+test('the termination grace period of pods is longer than the shutdown of their gateway', () => {
   const gateway = resourcesOf('raftway.yaml').find(({ kind }) => kind === 'Deployment')
   const option = (name: string): number =>
     Number.parseInt(
@@ -69,7 +73,7 @@ test('pods get more time to stop than their gateway takes', () => {
 })
 
 test(
-  'the plain YAML is what the chart gives (deploy/kubernetes/render.sh)',
+  'the plain YAML matches the rendered chart (deploy/kubernetes/render.sh)',
   needs('helm'),
   async () => {
     const folder = await mkdtemp(join(tmpdir(), 'raftway-chart-'))
@@ -100,7 +104,7 @@ test('scaling deletes no volume', () => {
   })
 })
 
-test('the chart has no faults, with every value changed', needs('helm'), () => {
+test('the chart is valid with every value overridden', needs('helm'), () => {
   const values = [
     'nodes.replicas=5,nodes.storageClass=fast,nodes.options={--analytics=on}',
     'gateways.service=LoadBalancer,gateways.options={--workers=2}',

@@ -68,7 +68,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     await copyFile(packageFile('*.deb'), join(root, 'root/raftway_1.deb'))
   }
 
-  test('a newcomer gets from a Debian machine to a protected API behind TLS by the page "Install"', async () => {
+  test('a newcomer gets from a Debian machine to a protected API behind TLS by following the page "Install"', async () => {
     const machine = await boot('newcomer', bringDeb)
     const context: string[] = []
     let printed = ''
@@ -93,7 +93,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     await machine.type('systemd-run --quiet /usr/lib/raftway/bin/node /root/service.cjs')
   }
 
-  test('the services are hardened, and options and data outlive an upgrade and a removal', async () => {
+  test('the services are hardened, and options and data survive an upgrade and a removal', async () => {
     const machine = await boot('deb', bringDeb)
     const installed = await machine.type('apt-get install -y ./raftway_1.deb')
     expect(installed).toContain('/var/lib/raftway/admin.token')
@@ -136,7 +136,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     expect(await machine.type('ls /var/lib/raftway/admin.token')).toContain('admin.token')
   })
 
-  test('data outlives a purge, unless somebody says no', async () => {
+  test('data survives a purge, unless the operator opts out', async () => {
     const machine = await boot('purge', bringDeb)
     await machine.type('apt-get install -y ./raftway_1.deb')
     await machine.type('echo RAFTWAY_ANALYTICS=on >> /etc/raftway/server.env')
@@ -180,7 +180,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     return `${tree}.deb`
   }
 
-  test('the rpm has the same services, and starts them when somebody says so', async () => {
+  test('the rpm has the same services, and starts them on request', async () => {
     const machine = await boot('rpm', async (root) => {
       execFileSync('rpm', ['--root', root, '--nodeps', '--install', packageFile('*.rpm')], {
         stdio: 'pipe',

@@ -47,13 +47,13 @@ test('stats counts by any field', async () => {
   expect(wrong.said).toContain('did you mean credential?')
 })
 
-test('single requests are listed, newest first', async () => {
+test('individual requests are listed, newest first', async () => {
   const { out } = await run('requests --filter status:>=500 -o json')
   expect(JSON.parse(out).items).toMatchObject([{ status: 502, path: '/pets/7' }])
   expect((await run('requests')).out.split('\n')[1]).toContain('404')
 })
 
-test('requests are saved in the format that the file name says', async () => {
+test('requests are saved in the format that the file name implies', async () => {
   const file = join(dir, 'out.jsonl')
   expect(await run(`requests save ${file} --filter api:petstore`)).toMatchObject({ exit: 0 })
   const lines = (await readFile(file, 'utf8')).trim().split('\n')

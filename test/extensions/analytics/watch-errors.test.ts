@@ -77,7 +77,7 @@ describe.concurrent('apply --watch-errors', () => {
     expect(history.out).toMatch(/undo revision 2: .* got 5xx/)
   })
 
-  test('keeps a change that somebody has built on', async (context) => {
+  test('keeps a change that a later change builds on', async (context) => {
     const { run, watched } = await startShop(context)
     const ran = await watched(
       5,
@@ -95,7 +95,7 @@ describe.concurrent('apply --watch-errors', () => {
     expect(ran.said).toContain('no more errors than before')
   })
 
-  test('says that there were too few requests', async (context) => {
+  test('reports that there were too few requests', async (context) => {
     const { watched } = await startShop(context)
     const ran = await watched(null)
     expect(ran).toMatchObject({ exit: 0, path: '/new' })
@@ -104,7 +104,7 @@ describe.concurrent('apply --watch-errors', () => {
     )
   })
 
-  test('tells programs the outcome', async (context) => {
+  test('prints the outcome in machine-readable form', async (context) => {
     const { run } = await startShop(context)
     const argv = ['apply', '-f', '-', '--watch-errors', '1ms', '-o', 'json']
     const { out } = await run(argv, { stdin: api('/new') })
@@ -139,7 +139,7 @@ test.for([
   expect(findFault(new Set(['a']), counts(before), counts(now)) !== null).toBe(isFault)
 })
 
-test('Apis with few requests count together, and others do not count', () => {
+test('APIs with few requests count together, and others do not count', () => {
   const now = new Map(['a', 'b', 'c'].map((name) => [name, { requests: 60, errors: 30 }]))
   expect(findFault(new Set(['a']), new Map(), now)).toBeNull()
   expect(findFault(new Set(['a', 'b']), new Map(), now)).toMatchObject({
@@ -148,7 +148,7 @@ test('Apis with few requests count together, and others do not count', () => {
   })
 })
 
-test('a change affects the Apis that use what was changed', () => {
+test('a change affects the APIs that use what was changed', () => {
   const one = (name: string, spec: object): { kind: string; name: string; spec: object } => ({
     kind: 'Api',
     name,

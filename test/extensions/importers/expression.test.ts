@@ -41,7 +41,7 @@ const expression = fc
   .map((parts) => parts.join(''))
 const text = fc.string({ unit: fc.constantFrom('a', 'b', '/', '.', '1'), maxLength: 6 })
 
-test('an expression below a prefix takes what the expression takes', () => {
+test('an expression under a prefix matches the same paths as the original', () => {
   fc.assert(
     fc.property(
       expression,
@@ -68,7 +68,7 @@ test.each([
 })
 
 test.each(['(a)\\1', '(?<=a)b', 'a(?=b)c', 'a++', '\\bfoo', '(a'])(
-  '%s cannot be said, and then takes more, never less',
+  '%s cannot be expressed, so the result matches more, never less',
   (source) => {
     const read = parseExpression(source, false)
     expect(read.isExact).toBe(false)

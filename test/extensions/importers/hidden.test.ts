@@ -56,7 +56,7 @@ function tykApi(paths: object): object {
   }
 }
 
-test('checks and filters of Tyk hold within the paths of rights and of other endpoints', async () => {
+test('checks and filters of Tyk apply within the paths of rights and of other endpoints', async () => {
   const right = { allowed_urls: [{ url: '/lines/', methods: ['POST'] }] }
   const definitions = importFiles({
     'apps/shop.json': tykApi({
@@ -134,7 +134,7 @@ test('a rewrite of a host of API Umbrella that is lost closes its paths', async 
 test.each([
   ['[0-9]+/people', 1],
   ['/[0-9]+/people', 0],
-])('a check of Tyk at %s beside another expression has %i losses', (path, count) => {
+])('a check of Tyk at %s next to another expression has %i losses', (path, count) => {
   const api = tykApi({
     validate_json: [{ path, method: 'POST', schema }],
     hard_timeouts: [{ path: '/slow/{id}', method: 'POST', timeout: 5 }],

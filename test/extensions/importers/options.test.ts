@@ -93,7 +93,7 @@ test('nginx: clients get its pages whatever they accept', async () => {
   expect(differences).toEqual([])
 })
 
-test('nginx: a reply stays in its Api, because in Defaults it would close all others', () => {
+test('nginx: a reply stays in its API, because in Defaults it would close all others', () => {
   expect(defaultPlugins(imported(importNginx, 'server { root /var/www; }'))).toEqual([])
 })
 

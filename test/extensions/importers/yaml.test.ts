@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { parseDocument } from 'yaml'
 import { importedYaml } from '../../../extensions/importers/yaml.ts'
 
-test('comments stand above the place that they are about', () => {
+test('comments appear above the field that they describe', () => {
   const spec = { hosts: ['a.example'], routes: [{ path: '/a' }, { path: '/b', methods: ['GET'] }] }
   const text = importedYaml([
     {

@@ -62,7 +62,7 @@ test('reads files written by nodes, with their revision', async () => {
   expect(JSON.parse(configs[0]?.texts[0] ?? '')).toMatchObject(numbers)
 })
 
-test('reads files written by people: YAML, several definitions in one file, any subdirectory', async () => {
+test('reads hand-written files: YAML, several definitions in one file, any subdirectory', async () => {
   await write(
     'team/pets.yaml',
     'kind: Api\nname: a\nspec:\n  routes: [{ path: /a }]\n  upstream: u\n',
@@ -122,7 +122,7 @@ test.for([
   ['a path that is not there', 'later', /cannot read .*later: no such file/],
   ['a folder without a file of definitions', '.', /holds no \*\.yaml/],
   ['a file that is no definition', 'notes.txt', /notes\.txt:1:1: must be an object/],
-] as const)('%s ends the start', async ([, path, reason]) => {
+] as const)('%s fails startup', async ([, path, reason]) => {
   await write('notes.txt', 'no definition')
   await expect(start(join(directory, path))).rejects.toThrow(reason)
 })

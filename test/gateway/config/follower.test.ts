@@ -85,7 +85,7 @@ test('receives a snapshot first, then each change', async () => {
   expect(node.watches[0]?.has('from')).toBe(false)
 })
 
-test('says that the node may speak TLS if it closes a plain connection', async () => {
+test('suggests that the node may use TLS if it closes a plain connection', async () => {
   const server = createServer((socket) => socket.once('data', () => socket.destroy()))
   await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve))
   closing.push(() => void server.close())
@@ -115,7 +115,7 @@ test('continues where it was after the connection was cut', async () => {
   expect(deltas.map(({ delta }) => delta.revision)).toEqual([1, 2])
 })
 
-test('returns to a node that was away, and reports since when it had none', async () => {
+test('reconnects to a node that was down, and reports since when it was disconnected', async () => {
   const startedMs = Date.now()
   await node.put(A)
   const { replica, follower } = follow()
@@ -180,7 +180,7 @@ test('lines of a newer protocol are ignored', async () => {
   expect(node.watches).toHaveLength(1)
 })
 
-test('switches to the next node at once', async () => {
+test('switches to the next node immediately', async () => {
   const other = await another()
   await node.put(A)
   await other.put(A)
@@ -212,7 +212,7 @@ test('does not follow an older node, unless the node says that it was restored',
   expect(replica.revision).toBe(1)
 })
 
-test('reports to the watched node at once, and merges reports that wait', async () => {
+test('reports to the watched node immediately, and merges reports that wait', async () => {
   await node.put(A)
   const { replica, follower } = follow()
   await caughtUp(replica)
@@ -324,7 +324,7 @@ test('stays with a node that follows the cluster again', async () => {
   expect(other.readinessChecks).toBe(readinessChecks)
 })
 
-test('leaves a crowded node for one with room, and stays if there is none', async () => {
+test('leaves a crowded node for one with capacity, and stays if there is none', async () => {
   const other = await another()
   other.headers.set(GATEWAY_ROOM_HEADER, null)
   for (const each of [node, other]) await each.put(A)
@@ -373,7 +373,7 @@ test('leaves a crowded node that falls behind for one that follows the cluster',
   expect(other.watches).toHaveLength(1)
 })
 
-test('says why no config arrives', async () => {
+test('reports why no config arrives', async () => {
   const mute = await another()
   mute.hold()
   await node.restart(FULL)

@@ -109,7 +109,7 @@ describe('Defaults that the schemas refuse', () => {
   const reasons = new Map([['Defaults/default', 'too new']])
   const standIn = expect.stringContaining('"kind":"Defaults"')
 
-  test('are told to workers, so that they do not serve Apis without them', () => {
+  test('are reported to workers, so that they do not serve APIs without them', () => {
     const served = new ServedConfig([])
     expect(step(served, [defaults(2), A1], reasons)).toEqual({ puts: [standIn, A1], deletes: [] })
     served.acknowledged([{ kind: 'Defaults', name: 'default', reason: 'a stand-in' }])

@@ -147,7 +147,7 @@ describe('with a token to enrol', () => {
     expect(gateway.log.has('issues no certificate')).toBe(false)
   })
 
-  test('loses its watch at once when revoked, gets no new certificate, and is told why', async () => {
+  test('loses its watch immediately when revoked, gets no new certificate, and is told why', async () => {
     const cluster = await aCluster()
     const gateway = await aGateway(cluster, { token: await aGatewayToken(cluster, 'j') })
     await until('it watches', () => isWatching(gateway))

@@ -163,7 +163,7 @@ test.each<[string, Parameters<typeof startProxy>[0]]>([
   },
 )
 
-test('gateways with and without a link hear the counts of each other, and not their own', async () => {
+test("gateways with and without a link receive each other's counts, and not their own", async () => {
   const one = await startGateway('one', running.url(0))
   const two = await startGateway('two', running.url(0))
   const polling = await startGateway('polling', await startProxy(null))

@@ -32,7 +32,7 @@ test.each([
   { totals: [TOTAL, { ...TOTAL, used: '3' }] },
   { totals: [{ ...TOTAL, startMs: null }] },
   { totals: [{ ...TOTAL, quota: undefined }] },
-])('%j is no response to usage', (answer) => {
+])('%j is not a valid usage response', (answer) => {
   expect(readUsageResponse(answer)).toBeNull()
 })
 
@@ -47,14 +47,14 @@ test.each([
   { seed: [1, 2], counts: [COUNTED.with(2, 3)] },
   { seed: [1, 2], counts: [COUNTED.with(4, 0)] },
   { seed: [1, 2], counts: [COUNTED, COUNTED.with(6, 0.5)] },
-])('%j is no response to counts', (answer) => {
+])('%j is not a valid counts response', (answer) => {
   expect(readCountsResponse(answer)).toBeNull()
 })
 
 const COUNTER = { limit: { name: 'calls', limit: 5, windowMs: 1_000 }, bucket: '*', key: ['ada'] }
 const QUESTION = { type: 'read-counters', ask: 'a', counters: [COUNTER] }
 
-test('a question about counters is accepted, unless this release does not know them', () => {
+test('a counter query is accepted, unless this release does not support its counters', () => {
   expect(readReadingRequest(QUESTION)).toEqual(QUESTION)
   for (const limit of [
     { algorithm: 'later' },

@@ -6,7 +6,7 @@ const waits = (isRefused: boolean, failures: readonly number[]) =>
     reconnectMs({ failures: each, nodes: 3, isRefused, fleetSize: 0, chance: 1 }),
   )
 
-test('the other nodes are tried at once, then each wait is longer than the last', () => {
+test('the other nodes are tried immediately, then each wait is longer than the last', () => {
   expect(waits(false, [1, 2, 3, 6, 9, 99])).toEqual([0, 0, 50, 100, 200, 2_000])
 })
 

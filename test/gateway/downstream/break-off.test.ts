@@ -4,7 +4,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { breakOff } from '../../../gateway/http/break-off.ts'
 import { until } from '../support/until.ts'
 
-test('a socket that is just sending its end is closed, and does not leak', async () => {
+test('a socket that is in the middle of ending is closed, and does not leak', async () => {
   const server = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')

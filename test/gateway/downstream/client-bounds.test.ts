@@ -63,7 +63,7 @@ test('missing limits get their defaults, and each invalid one is named', () => {
   expect(issuesOf({ bodyRateMin: 0 })).toEqual([])
 })
 
-test('the limit for a target is below that for the head', () => {
+test('the limit for the request target is lower than the limit for the head', () => {
   expect(issuesOf({ headBytesMax: 4_096 })).toEqual(['clients.targetBytesMax'])
   expect(issuesOf({ headBytesMax: 4_096, targetBytesMax: 2_048 })).toEqual([])
 })
@@ -83,7 +83,7 @@ test.each([
   ['HTTP/1.1', GET],
   ['HTTP/1.0', 'GET / HTTP/1.0\r\nConnection: keep-alive\r\n\r\n'],
 ])(
-  'a client of %s is told for how long, and the connection is there until then',
+  'a client of %s is sent the keep-alive timeout, and the connection stays open that long',
   async (_, get) => {
     const gateway = await gatewayWith({ keepAliveMs: 1_200 })
     const socket = await openRaw(gateway.port)
@@ -96,7 +96,7 @@ test.each([
   },
 )
 
-test('a client is told no keep-alive time below a second, or when the connection closes', async () => {
+test('no keep-alive timeout is announced below one second, or when the connection closes', async () => {
   const gateway = await gatewayWith({ keepAliveMs: 999 })
   const last = GET.replace('\r\n\r\n', '\r\nConnection: close\r\n\r\n')
   expect(await sendRaw(gateway.port, GET, last)).not.toMatch(/^keep-alive:/im)
@@ -138,7 +138,7 @@ test('a connection serves a limited number of requests, and the last response sa
   await closed
 })
 
-test('connections beyond the total limit are closed at once, whatever their protocol', async () => {
+test('connections beyond the total limit are closed immediately, whatever their protocol', async () => {
   const gateway = await gatewayWith({ connectionsMax: 2 })
   const first = await openRaw(gateway.port)
   const second = connectHttp2Session(gateway.url)
@@ -206,7 +206,7 @@ test('limits may be higher than their defaults', async () => {
   expect((await fetchHttp2(session, { ':path': path })).status).toBe(200)
 })
 
-test('a slow head has a time limit in all, not per byte', async () => {
+test('a slow head has a total time limit, not per byte', async () => {
   const gateway = await gatewayWith({ headMs: 100 })
   const socket = await openRaw(gateway.port)
   const answer = readToEnd(socket)
@@ -222,7 +222,7 @@ test('a slow head has a time limit in all, not per byte', async () => {
 test.each([
   ['sized', `POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 100000\r\n\r\n`, 'a'],
   ['chunked', CHUNKED, '1\r\na\r\n'],
-])('a %s body that only drips is cut off', async (_how, head, drop) => {
+])('a %s body that trickles in is cut off', async (_how, head, drop) => {
   const gateway = await gatewayWith({ idleMs: 100, bodyRateMin: 1_000 })
   const socket = await openRaw(gateway.port)
   socket.write(head)
@@ -290,7 +290,7 @@ test('a slow HTTP/2 stream is cut off, and a gRPC stream is not', async () => {
   expect(statuses).toEqual([0, 200])
 })
 
-test('a gRPC client that only receives may stay as long as data comes', async () => {
+test('a gRPC client that only receives stays connected as long as data flows', async () => {
   const target = await startHttp2Target((stream) => {
     stream.respond({ ':status': 200, 'content-type': 'application/grpc' })
     stream.resume()

@@ -43,7 +43,7 @@ async function accept(kind: (typeof KINDS)[number]): Promise<Pair & { reads: Dir
   return { client, socket, reads }
 }
 
-test.each(KINDS)('%s: reads go to the taker, and writes to the client', async (kind) => {
+test.each(KINDS)('%s: reads go to the handler, and writes to the client', async (kind) => {
   const { client, socket, reads } = await accept(kind)
   const pieces: string[] = []
   reads.taker = {
@@ -75,7 +75,7 @@ test.each(KINDS)('%s: a paused socket reads nothing until it is resumed', async 
   await until('the rest', () => (size === 4 ? true : null))
 })
 
-test.each(KINDS)('%s: without a taker the socket emits its data and its end', async (kind) => {
+test.each(KINDS)('%s: without a handler the socket emits its data and its end', async (kind) => {
   const { client, socket, reads } = await accept(kind)
   const taken = new Promise<void>((resolve) => {
     reads.taker = {
@@ -97,7 +97,7 @@ test.each(KINDS)('%s: without a taker the socket emits its data and its end', as
   expect([all.length, all.toString('latin1', 0, 6)]).toEqual([1_000_005, 'held x'])
 })
 
-test('a socket that holds bytes keeps emitting them', async () => {
+test('a socket with buffered bytes keeps emitting them', async () => {
   const { client, socket } = await connected('plain')
   socket.unshift(Buffer.from('held '))
   expect(DirectReads.of(socket)).toBeNull()

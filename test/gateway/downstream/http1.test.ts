@@ -123,7 +123,7 @@ async function stopWhileResponding(quietMs: number): Promise<{
   return { socket, stopped, finish }
 }
 
-test('a stop closes no connection before its client was told', async () => {
+test('a stop closes no connection before its client has been notified', async () => {
   const { socket, stopped, finish } = await stopWhileResponding(1_000)
   let answer = await finish()
   while (!answer.includes('Connection: close')) {
@@ -134,7 +134,7 @@ test('a stop closes no connection before its client was told', async () => {
   await stopped
 })
 
-test('such a client does not delay the stop longer than other idle clients', async () => {
+test('an idle client that was not notified does not delay the stop longer than other idle clients', async () => {
   const { socket, stopped, finish } = await stopWhileResponding(100)
   await finish()
   expect(await readToEnd(socket)).toBe('')
@@ -149,7 +149,7 @@ test('a client that closed its side gets its response', async () => {
   expect(await readUntil(socket, (text) => text.endsWith('ok'))).toContain('Connection: close')
 })
 
-test('so does a client with several requests, or a body that waits for a connection', async () => {
+test('a half-closed client gets its responses, even with several requests or a body that waits for a connection', async () => {
   const { gateway } = await gatewayTo(OK)
   const socket = await openRaw(gateway.port)
   socket.end(`POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 3\r\n\r\nabc${GET}${GET}`)
@@ -191,7 +191,7 @@ test('100 pipelined requests get their responses in order, and reach the target 
   expect(mostUnderWay).toBe(1)
 })
 
-test('a head may come byte by byte', async () => {
+test('a head may arrive byte by byte', async () => {
   const { gateway } = await gatewayTo(OK)
   const socket = await openRaw(gateway.port)
   for (const byte of LAST) {
@@ -302,7 +302,7 @@ test('a client that sends its head too slowly gets an error', async () => {
   expect(gateway.slots[SLOT.refused]).toBe(0)
 })
 
-test('connections beyond the limits are closed at once, until others close', async () => {
+test('connections beyond the limits are closed immediately, until others close', async () => {
   const gateway = await startImpatientWorker({ connectionsPerAddressMax: 2 })
   closing.push(() => gateway.stop())
   const first = await openRaw(gateway.port)

@@ -81,7 +81,7 @@ async function sendUntilCut(
   return sent
 }
 
-test('streams that are reset at once end the connection, and few of them reach a target', async () => {
+test('streams that are reset immediately end the connection, and few of them reach a target', async () => {
   const { attacker, seen, after } = await stage()
   const block = literals(GET)
   await sendUntilCut(attacker, 50_000, (i) => {
@@ -218,7 +218,7 @@ function stuck(): Promise<boolean> {
 test.each([
   ['more', 5],
   ['less', 2],
-])('a body with %s bytes than were announced is never whole', async (_what, size) => {
+])('a body with %s bytes than announced never counts as complete', async (_what, size) => {
   const { attacker, seen, after } = await stage()
   const head = literals([[':method', 'POST'], ...GET.slice(1), ['content-length', '3']])
   await attacker.send(

@@ -71,7 +71,7 @@ test('a client that waits for a response but does not answer pings is cut off, a
   await until('the target is left alone', () => held.size === 0)
 })
 
-test('a client that answers pings may wait as long as it likes', async () => {
+test('a client that answers pings may wait indefinitely', async () => {
   const { port, held } = await stage()
   const session = connectHttp2(`http://127.0.0.1:${port}`)
   closing.push(() => session.destroy())

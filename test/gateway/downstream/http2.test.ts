@@ -297,7 +297,7 @@ test('a response before the end of the request is complete, and the rest of the 
 })
 
 test.each([{}, { 'Content-Length': 10 }])(
-  'a response with %o that breaks off is reset, so that it never looks whole',
+  'a truncated response with %o is reset, so that it never looks complete',
   async (headers) => {
     const { session } = await stage((_request, response) => {
       response.writeHead(200, headers)
@@ -322,7 +322,7 @@ test.each([
   ['another expectation', { ...GET, expect: 'miracles' }],
   ['CONNECT', { ':method': 'CONNECT', ':authority': 'a.test' }],
   ['another protocol', { ...GET, ':method': 'CONNECT', ':protocol': 'connect-udp' }],
-])('%s is refused with 400, and the connection stays', async (_what, headers) => {
+])('%s is refused with 400, and the connection stays open', async (_what, headers) => {
   const { session, target } = await stage((_request, response) => response.end('passed'))
   const answer = await fetchHttp2(session, headers)
   // nghttp2 resets streams that it finds malformed, without a response.
@@ -359,7 +359,7 @@ test('the preface may come byte by byte, and a similar request line is HTTP/1.1'
   expect(await answer).toContain('200 OK')
 })
 
-test('a stopping gateway finishes open requests, then says that it closes', async () => {
+test('a stopping gateway finishes open requests, then announces that it is closing', async () => {
   const held: ServerResponse[] = []
   const { gateway, session } = await stage((_request, response) => held.push(response))
   const answer = fetchHttp2(session, GET)

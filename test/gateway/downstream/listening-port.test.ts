@@ -32,7 +32,7 @@ test('a shared port accepts many connections in each turn', async () => {
 })
 
 test.each([true, false])(
-  'a port takes its backlog before it closes (shared: %s)',
+  'a port accepts its backlog before it closes (shared: %s)',
   async (isShared) => {
     const { port, number, seen } = await crowdedPort(2, isShared)
     await port.takeBacklog(60_000)
@@ -48,7 +48,7 @@ test('a port does not wait for its backlog beyond the given time', async () => {
   expect(seen.accepted).toBeLessThan(CLIENTS)
 })
 
-test('a port that is taken is reported', async () => {
+test('a port in use is reported', async () => {
   const number = await freePort()
   const other = createServer().listen(number, HOST)
   onTestFinished(() => void other.close())

@@ -48,7 +48,7 @@ test.each([
     'other.org:80',
     { authority: 'other.org', host: 'other.org', path: '/', query: 'q' },
   ],
-])('%s with Host %j is taken apart', (target, host, expected) => {
+])('%s with Host %j is parsed', (target, host, expected) => {
   const hasQuery = target.includes('?')
   expect(readFirst({ target, host }, 'http')).toEqual({ ...expected, hasQuery })
 })
@@ -96,7 +96,7 @@ test('HTTP/1.0 may name its host only in the target', () => {
   expect(read).toMatchObject({ host: 'x', path: '/a' })
 })
 
-test('what a connection named before is never taken for what it names now', () => {
+test('the host of an earlier request on a connection is never mistaken for the current one', () => {
   const cache = new HostCache(PEER)
   const hostOf = (host: string): string => {
     const read = readTarget({ target: '/', host }, 'http', cache)
@@ -114,7 +114,7 @@ test('what a connection named before is never taken for what it names now', () =
   ])
 })
 
-test('a target is told the host and the scheme of each request', () => {
+test('a target receives the host and the scheme of each request', () => {
   const cache = new HostCache(PEER)
   const linesOf = (host: string, isTls: boolean): string => {
     readTarget({ target: '/', host }, 'any', cache)
@@ -139,6 +139,6 @@ test.each([
   ['dots before an encoded slash', '/a/..%2Fb'],
   ['dots between backslashes', '/a\\..\\b'],
   ['dots before a parameter', '/a/..;x/b'],
-])('%s is found for the route to judge', (_what, path) => {
+])('%s is detected, and the decision is left to the route', (_what, path) => {
   expect(hasDotSegment(path)).toBe(true)
 })

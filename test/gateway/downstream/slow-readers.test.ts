@@ -130,7 +130,7 @@ test('a stop resets an unread HTTP/1.0 response, which would otherwise look comp
   expect(await failed).toMatchObject({ code: 'ECONNRESET' })
 })
 
-test('so does the idle timeout of a client that does not read', async () => {
+test('the idle timeout also resets an HTTP/1.0 response that the client does not read', async () => {
   const { port, clients, sizes } = await serve({ idleMs: 100 })
   const socket = await ask(port, 'HTTP/1.0')
   const failed = new Promise((resolve) => socket.once('error', resolve))
@@ -152,7 +152,7 @@ test('an HTTP/2 client may take time to read a response before its request is co
   expect([body.length, code]).toEqual([sizes[0], 0])
 })
 
-test('an HTTP/2 client that leaves large responses unread gets no more, until it gives them up', async () => {
+test('an HTTP/2 client that leaves large responses unread gets no more, until it cancels them', async () => {
   const { port, sizes } = await serve({}, (5 / 8) * HTTP2_UNSENT_BYTES_MAX)
   const client = await FrameClient.open(port)
   closing.push(() => void client.socket.destroy())

@@ -158,7 +158,7 @@ describe('PROXY headers', () => {
     expect(requiring.slots[SLOT.refused]).toBe(2)
   })
 
-  test("of a proxy that speaks for itself keep the connection's own address", async () => {
+  test("of a proxy that connects on its own behalf keep the connection's own address", async () => {
     const worker = await start({ trusted: ['127.0.0.1'], proxyProtocol: 'require' })
     const asked = ask(worker, 'PROXY UNKNOWN\r\n', get())
     expect(await asked).toEqual({ told: '127.0.0.1', client: '127.0.0.1' })
@@ -174,7 +174,7 @@ describe('PROXY headers', () => {
     expect(await closed).toBe('')
   })
 
-  test('curl speaks it', needs('curl'), async () => {
+  test('work with curl', needs('curl'), async () => {
     const worker = await start({ trusted: ['127.0.0.1'], proxyProtocol: 'require' })
     const { execFile } = await import('node:child_process')
     const seen = await new Promise<string>((resolve, reject) => {
@@ -203,7 +203,7 @@ test('a keep-alive connection works after its header', async () => {
   socket.destroy()
 })
 
-describe('what a target is told', () => {
+describe('what a target receives', () => {
   const FORGED = [
     'X-Real-IP: 6.6.6.6',
     'X_Real_IP: 6.6.6.6',
@@ -243,7 +243,7 @@ describe('what a target is told', () => {
     })
   })
 
-  test('is what a trusted proxy says about its client', async () => {
+  test('is what a trusted proxy reports about its client', async () => {
     const said = ['X-Forwarded-For: 203.0.113.5', 'X-Forwarded-Proto: https', 'X-Real-IP: 6.6.6.6']
     const more = ['X-Forwarded-Port: 8443', 'X-Forwarded-User: ada']
     expect(await toldTo({ trusted: ['127.0.0.1'] }, ...said, ...more)).toEqual({

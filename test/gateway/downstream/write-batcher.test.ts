@@ -90,7 +90,7 @@ test('with enough waiting sockets, all are written at once', async () => {
   expect(texts).toEqual(pairs.map((_, i) => `number ${i}`))
 })
 
-test('much output does not wait for the end of the turn', async () => {
+test('large output does not wait for the end of the turn', async () => {
   const pair = await openPair()
   const output = new WriteBatcher(pair.near, never)
   output.add('x'.repeat(GATHERED_CHARS_MAX + 1))
@@ -115,7 +115,7 @@ test('a peer that does not read is reported at the end of the turn, and a drain 
   expect(output.flush()).toBe(true)
 })
 
-test('a quiet thread sends whole messages at once, and batches them again when several come in a turn', async () => {
+test('a quiet thread sends whole messages immediately, and batches them again when several come in a turn', async () => {
   const pairs = await openPairs(2)
   const outputs = pairs.map(({ near }) => ({ near, output: new WriteBatcher(near, never) }))
   /** Returns how many messages of 64 turns left at once. */

@@ -8,7 +8,7 @@ function ownerOf(passed: number[]): { onDeadline(): void } {
   return { onDeadline: () => void passed.push(now()) }
 }
 
-test('a deadline passes once, never early and at most one step late', () => {
+test('a deadline fires once, never early and at most one step late', () => {
   vi.useFakeTimers()
   onTestFinished(() => void vi.useRealTimers())
   const deadlines = new Deadlines(now)
@@ -23,7 +23,7 @@ test('a deadline passes once, never early and at most one step late', () => {
   deadlines.close()
 })
 
-test('a deadline that is set again starts again; a cleared or removed one never passes', async () => {
+test('a deadline that is set again restarts; a cleared or removed one never fires', async () => {
   const deadlines = new Deadlines(now)
   const passed: number[] = []
   const later = deadlines.create(ownerOf(passed))
@@ -70,7 +70,7 @@ test('an owner can postpone another deadline that is due in the same turn', asyn
   deadlines.close()
 })
 
-test('a deadline further away than a timer reaches passes at its time', () => {
+test('a deadline beyond the maximum timer delay fires on time', () => {
   vi.useFakeTimers()
   const deadlines = new Deadlines(now)
   const passed: number[] = []

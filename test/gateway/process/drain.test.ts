@@ -84,7 +84,7 @@ test.each([
   ['HTTP/1.1', 'plain'],
   ['HTTP/1.1', 'TLS'],
 ] as const)(
-  'a response that still streams when the time is over is broken off: %s, %s',
+  'a response that is still streaming at the end of the drain time is aborted: %s, %s',
   async (version, by) => {
     const authority = await TestAuthority.make('servers')
     const spec = await authority.issue(['a.test'])
@@ -124,7 +124,7 @@ test('an HTTP/2 response is aborted too, by a reset of its stream', async () => 
   expect(await until('a record', () => gateway.records[0])).toBe('/a 200 GATEWAY_STOPPING')
 })
 
-test('so is a response that its client reads slowly', async () => {
+test('a response that its client reads slowly is aborted too', async () => {
   const { gateway, replies } = await stage()
   const socket = await openRaw(gateway.port)
   const ended = endOf(socket)
@@ -159,7 +159,7 @@ test('a request without a response is then refused, and the client is not told t
   expect(replies).toHaveLength(2)
 })
 
-test('so is a request that still waits for its authentication', async () => {
+test('a request that is still waiting for authentication is rejected too', async () => {
   const target = await startTarget((_request, response) => void replies.push(response))
   const replies: ServerResponse[] = []
   closing.push(() => target.close())
@@ -187,7 +187,7 @@ function whenTold(session: ClientHttp2Session): { readonly atMs: () => number | 
   return { atMs: () => at }
 }
 
-test('an HTTP/2 client is told to leave when it has no open request', async () => {
+test('an HTTP/2 client gets GOAWAY when it has no open request', async () => {
   const { gateway, replies } = await stage()
   const session = await openHttp2(gateway)
   const told = whenTold(session)
@@ -205,7 +205,7 @@ test('an HTTP/2 client is told to leave when it has no open request', async () =
   await stopped
 })
 
-test('an HTTP/2 client that always has an open request is told shortly before the end', async () => {
+test('an HTTP/2 client that always has an open request gets GOAWAY shortly before the end', async () => {
   const { gateway, replies } = await stage()
   const session = await openHttp2(gateway)
   const told = whenTold(session)
@@ -217,7 +217,7 @@ test('an HTTP/2 client that always has an open request is told shortly before th
   expect((told.atMs() ?? 0) - startedAt).toBeGreaterThan(450)
 })
 
-test('so is one after the last request that its connection may carry', async () => {
+test('an HTTP/2 client gets GOAWAY after the last request that its connection may carry', async () => {
   const { gateway, replies } = await stage({ requestsMax: 2 })
   const session = await openHttp2(gateway)
   const told = whenTold(session)

@@ -31,7 +31,7 @@ function ask(port: number, path: string, host: string): Promise<string> {
 }
 
 test.each(['/status', '/metrics', '/targets', '/else'])(
-  'a page whose own name leads to this machine reads nothing of %s',
+  'a page whose host name resolves to this machine cannot read %s',
   async (path) => {
     const port = await startStatus()
     const answer = await ask(port, path, `rebound.example:${port}`)

@@ -13,7 +13,7 @@ import { startTarget } from '../support/target.ts'
 const STOP_DELAY_MS = 3_000
 const GET = 'GET /a HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n'
 
-test('a gateway that stops serves on for a while, and says that it is not ready', async () => {
+test('a stopping gateway keeps serving for a while, and reports that it is not ready', async () => {
   const target = await startTarget((_request, response) => response.end('served'))
   const dataDir = await mkdtemp(join(tmpdir(), 'raftway-stop-delay-'))
   const file = join(dataDir, 'api.json')

@@ -45,7 +45,7 @@ async function gatewayWith(...definitions: readonly DefinitionInput[]): Promise<
 
 const EVENTS = 'GET /events HTTP/1.1\r\nHost: x\r\n\r\n'
 
-test('an event stream survives changes of other definitions and of its own Api', async () => {
+test('an event stream survives changes of other definitions and of its own API', async () => {
   const behind = await eventTarget()
   const other = await eventTarget()
   const own = { ...targets(behind.url), balance: 'round-robin' as const }

@@ -157,7 +157,7 @@ describe('values from the client', () => {
     ['Zoë 東', '/t/Zo%C3%AB%20%E6%9D%B1/x'],
     ['a HTTP/1.1', '/t/a%20HTTP%2F1.1/x'],
     ['%2e%2e', '/t/%252e%252e/x'],
-  ])('%s cannot leave its place in the address', async (value, to) => {
+  ])('%s cannot escape its position in the address', async (value, to) => {
     const { head } = await ask(route, 'GET /', `X-Tenant: ${value}`)
     expect(head?.split('\r\n', 1)[0]).toBe(`GET ${to} HTTP/1.1`)
   })
@@ -203,15 +203,18 @@ test('an address that becomes too long gets 414, however often it repeats a grou
 test.each([
   { path: '/', rewrite: { regex: '^((.*)(.*)){70}[^b]$', to: '/$1' } },
   { path: '^/((.*)(.*)){400}[^b]', match: 'regex', rewrite: { prefix: '/' } },
-] satisfies Route[])('a path that %j would take long for gets 414 at once', async (route) => {
-  await ask(route, 'GET /a')
-  const ms = await processorMs(async () => {
-    const { response } = await ask(route, `GET /${'a'.repeat(8_000)}`)
-    expect(response).toMatch(/^HTTP\/1.1 414 /)
-  })
-  expect(normalizedMs(ms)).toBeLessThan(300)
-  expect((await ask(route, `GET /${'a'.repeat(490)}`)).head).toBeDefined()
-})
+] satisfies Route[])(
+  'a path that would be slow to match with %j gets 414 immediately',
+  async (route) => {
+    await ask(route, 'GET /a')
+    const ms = await processorMs(async () => {
+      const { response } = await ask(route, `GET /${'a'.repeat(8_000)}`)
+      expect(response).toMatch(/^HTTP\/1.1 414 /)
+    })
+    expect(normalizedMs(ms)).toBeLessThan(300)
+    expect((await ask(route, `GET /${'a'.repeat(490)}`)).head).toBeDefined()
+  },
+)
 
 describe('another method', () => {
   const post: Route = { path: '/', rewrite: { method: 'POST' } }

@@ -33,7 +33,7 @@ async function listen(protocol: Protocol, name: string, port = 0): Promise<Serve
 }
 
 test.each(['http1', 'http2'] as const)(
-  'a connection in steady use is given up in time, and breaks nothing off (%s)',
+  'a connection in steady use is retired in time, without aborting a request (%s)',
   async (protocol) => {
     const before = await listen(protocol, 'before')
     const { port } = before.address() as AddressInfo

@@ -29,7 +29,7 @@ function upstream(targets: readonly TargetReport[]): UpstreamReport {
   }
 }
 
-test('a target that failed is told with its reason, and healthy ones are not', () => {
+test('a target that failed is reported with its reason, and healthy ones are not', () => {
   const lastCheck = { agoMs: 5, failure: 'status 503' }
   const targets: TargetReport[] = [
     TARGET,
@@ -45,7 +45,7 @@ test('a target that failed is told with its reason, and healthy ones are not', (
   ])
 })
 
-test('thousands of failing targets make no large report', () => {
+test('thousands of failing targets do not produce a large report', () => {
   const targets = Array.from({ length: 5_000 }, () => ({ ...TARGET, state: 'down' as const }))
   expect(failingTargets([upstream(targets), upstream(targets)])).toHaveLength(FAILING_TARGETS_MAX)
 })

@@ -122,7 +122,7 @@ test('a request on a connection that the target has closed is replayed on a new 
 })
 
 test.each(['small', 'in pieces'])(
-  'so is one with a small body, if its method can be repeated (%s)',
+  'a request with a small body is replayed too, if its method is idempotent (%s)',
   async (form) => {
     const bodies: string[] = []
     const behind = await startTarget((request, response) => {
@@ -189,7 +189,7 @@ test('a request is not replayed if the target may have acted on it, or if its bo
   }
 })
 
-test('nor on a first connection, nor after a part of the response', async () => {
+test('a request is not replayed on a new connection, or after a partial response', async () => {
   let requests = 0
   const behind = await numbered((connection, request, socket) => {
     requests += 1
@@ -214,7 +214,7 @@ test('unsolicited bytes of a target are never used as a response', async () => {
   expect(await ask(gateway)).toBe('200 2')
 })
 
-test('nor are bytes after a response', async () => {
+test('bytes after a response are never used as another response', async () => {
   const behind = await numbered((connection, _request, socket) => {
     socket.write(answer(`${connection}`) + (connection === 1 ? answer('poison') : ''))
   })

@@ -71,7 +71,7 @@ test.each<[string, (id: number) => Buffer[]]>([
   ['8.1: DATA before the head', (id) => [data(id, 'a'), last(id, OK)]],
   ['8.1: an interim response that ends the stream', (id) => [last(id, [':status', '103'])]],
 ])(
-  'a malformed response gives 502, and the connection serves on: RFC 9113 %s',
+  'a malformed response gives 502, and the connection stays usable: RFC 9113 %s',
   async (_, frames) => {
     const { gateway, sockets } = await stage(frames)
     const refused = await fetch(gateway.url)
@@ -89,7 +89,7 @@ test.each<[string, (id: number) => Buffer[]]>([
   ['is longer than its length', (id) => [head(id, OK, length('1')), data(id, 'abc', END_STREAM)]],
   ['is reset with NO_ERROR', (id) => [head(id, OK), data(id, 'a'), reset(id, ERROR.NO_ERROR)]],
   ['has malformed trailers', (id) => [head(id, OK), data(id, 'a'), last(id, ['A', 'b'])]],
-])('a body that %s is broken off for the client', async (_, frames) => {
+])('a body that %s is aborted for the client', async (_, frames) => {
   const { gateway } = await stage(frames)
   await expect(fetch(gateway.url).then((response) => response.text())).rejects.toThrow(TypeError)
 })

@@ -91,7 +91,7 @@ test('field names that are special in JavaScript or HTTP/2 are forwarded or omit
   expect(Object.entries(target.requests[0] ?? {})).toContainEqual(['constructor', 'b'])
 })
 
-test('the same holds for response fields and an HTTP/2 client', async () => {
+test('special response field names are just as harmless for an HTTP/2 client', async () => {
   const target = await startRawTarget((socket) => {
     const names = 'HTTP2-Settings: a\r\nconstructor: b\r\n__proto__: c\r\n'
     const coding = 'Transfer-Encoding: chunked\r\n'
@@ -123,7 +123,7 @@ test.each([
     /\r\nContent-Length: 4\r\n[^]*\r\n\r\ndata$/,
     { length: '4', sum: undefined },
   ],
-] as const)('trailers behind a known length %s', async (_how, announced, wanted, told) => {
+] as const)('trailers after a body of known length %s', async (_how, announced, wanted, told) => {
   const { gateway } = await stage((stream) => {
     stream.respond(
       { ':status': 200, 'content-length': '4', ...announced },
@@ -179,7 +179,7 @@ test("many calls share one connection, and another opens only at the target's li
 })
 
 test.each([constants.NGHTTP2_NO_ERROR, constants.NGHTTP2_ENHANCE_YOUR_CALM])(
-  'a target that goes away with GOAWAY %i is asked again on another connection for what it never looked at',
+  'after GOAWAY %i, requests that the target never processed are retried on another connection',
   async (code) => {
     let count = 0
     const { gateway, target } = await stage((stream) => {
@@ -236,7 +236,7 @@ test('a truncated response is refused', async () => {
 })
 
 test.each(['3', null])(
-  'an upload of length %s that breaks off is not whole for the target',
+  'an aborted upload of length %s does not look complete to the target',
   async (length) => {
     const { gateway, target } = await stage((stream) => stream.resume())
     const socket = await openRaw(gateway.port)
@@ -249,7 +249,7 @@ test.each(['3', null])(
   },
 )
 
-test('a client that leaves cancels only its own stream', async () => {
+test('a client that disconnects cancels only its own stream', async () => {
   const codes: number[] = []
   const { gateway, target } = await stage((stream, headers) => {
     if (headers[':path'] === '/quick') {
@@ -269,7 +269,7 @@ test('a client that leaves cancels only its own stream', async () => {
   expect(target.sessions).toHaveLength(1)
 })
 
-test('a client that leaves before it has read its response frees its slot', async () => {
+test('a client that disconnects before it has read its response frees its slot', async () => {
   const target = await startHttp2Target(
     (stream, headers) => {
       stream.respond({ ':status': 200 })

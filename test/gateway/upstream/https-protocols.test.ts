@@ -133,7 +133,7 @@ test('http2 refuses a target that speaks only HTTP/1.1', async () => {
 })
 
 test.each(['auto', 'http2'] as const)(
-  'over %s a target must prove who it is, and may ask the gateway the same',
+  'over %s a target must prove its identity, and may require the same of the gateway',
   async (protocol) => {
     const clients = await TestAuthority.make('gateways')
     const own = await clients.issue(['gateway'])

@@ -54,23 +54,26 @@ function ask({ port }: OneWorker, client: string): Promise<string> {
   return sendRaw(port, `${head}Connection: close\r\n\r\n`)
 }
 
-test.each(['v1', 'v2'] as const)('%s comes first, for each request by itself', async (version) => {
-  const { url, heard } = await target()
-  const gateway = await worker({ targets: [{ url }], proxyProtocol: version })
-  const clients = ['203.0.113.7', '2001:db8::7', '203.0.113.7']
-  for (const client of clients) expect(await ask(gateway, client)).toContain('\r\n\r\nok')
-  const told = Array.from(heard.values(), (bytes) => {
-    const read = readProxyHeader(bytes)
-    if (read.type !== 'header') throw new Error(`no header: ${bytes.toString('latin1')}`)
-    expect(bytes.toString('latin1', read.length)).toMatch(/^GET \/a HTTP\/1\.1\r\n/)
-    expect(bytes.toString('latin1').match(/GET /g)).toHaveLength(1)
-    expect(read.endpoints?.destination.port).toBe(gateway.port)
-    return read.endpoints?.source
-  })
-  expect(told).toEqual(clients.map((address) => ({ address, port: 0 })))
-})
+test.each(['v1', 'v2'] as const)(
+  '%s is sent first, separately for each request',
+  async (version) => {
+    const { url, heard } = await target()
+    const gateway = await worker({ targets: [{ url }], proxyProtocol: version })
+    const clients = ['203.0.113.7', '2001:db8::7', '203.0.113.7']
+    for (const client of clients) expect(await ask(gateway, client)).toContain('\r\n\r\nok')
+    const told = Array.from(heard.values(), (bytes) => {
+      const read = readProxyHeader(bytes)
+      if (read.type !== 'header') throw new Error(`no header: ${bytes.toString('latin1')}`)
+      expect(bytes.toString('latin1', read.length)).toMatch(/^GET \/a HTTP\/1\.1\r\n/)
+      expect(bytes.toString('latin1').match(/GET /g)).toHaveLength(1)
+      expect(read.endpoints?.destination.port).toBe(gateway.port)
+      return read.endpoints?.source
+    })
+    expect(told).toEqual(clients.map((address) => ({ address, port: 0 })))
+  },
+)
 
-test('no more connections than the upstream may have; the others wait', async () => {
+test('connections stay within the limit of the upstream, and other requests wait', async () => {
   const waiting: Socket[] = []
   const started = await startRawTarget((socket) => waiting.push(socket))
   closing.push(() => started.close())
@@ -86,13 +89,13 @@ test('no more connections than the upstream may have; the others wait', async ()
   for (const answer of answers) expect(await answer).toContain('\r\n\r\nok')
 })
 
-test('a protocol that nobody asked for is not changed to', async () => {
+test('an unrequested protocol switch is rejected', async () => {
   const { url } = await target('HTTP/1.1 101 Switching Protocols\r\nUpgrade: x\r\n\r\n')
   const gateway = await worker({ targets: [{ url }], proxyProtocol: 'v1' })
   expect(await ask(gateway, '203.0.113.7')).toContain('UPSTREAM_BAD_RESPONSE')
 })
 
-test('checks say that the connection is the gateway’s own', async () => {
+test('health checks declare the connection as the gateway’s own', async () => {
   const { url, heard } = await target()
   const health = { active: { path: '/healthz', intervalMs: 100 } }
   await worker({ targets: [{ url }], proxyProtocol: 'v1', health })
@@ -101,7 +104,7 @@ test('checks say that the connection is the gateway’s own', async () => {
 })
 
 test.each(['v1', 'v2'] as const)(
-  'nginx behind TLS takes %s before the handshake',
+  'nginx behind TLS accepts %s before the handshake',
   needs('nginx'),
   async (proxyProtocol) => {
     const authority = await TestAuthority.make('targets')
@@ -119,7 +122,7 @@ test.each(['v1', 'v2'] as const)(
   },
 )
 
-test('connections of HTTP/2 belong to many clients, and take none', () => {
+test('HTTP/2 connections are shared by many clients, so they carry no PROXY header', () => {
   const spec = { targets: [{ url: 'http://a' }], proxyProtocol: 'v1' }
   expect(upstreamSpecSchema.safeParse(spec).success).toBe(true)
   for (const protocol of ['http2', 'auto']) {

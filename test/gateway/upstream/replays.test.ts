@@ -95,15 +95,18 @@ test.each(PROTOCOLS)('an upload that is sent again arrives whole (%s)', async (p
   expect(await answer).toMatch(new RegExp(`^HTTP/1.1 200 [^]*${size + 1} bytes`))
 })
 
-test.each(PROTOCOLS)('so does a small one that was all there (%s)', async (protocol) => {
-  const relay = await relayTo(await cutting(protocol))
-  const gateway = await startOneWorker(
-    api('a', '/', { ...targets(relay.url), protocol, retries: { attempts: 0 } }),
-  )
-  closing.push(() => gateway.stop())
-  expect(await (await fetch(gateway.url)).text()).toBe('0 bytes')
-  const answer = fetch(gateway.url, { method: 'PUT', body: 'ab' })
-  const pass = await until('another connection', () => relay.held[0])
-  pass()
-  expect(await (await answer).text()).toBe('2 bytes')
-})
+test.each(PROTOCOLS)(
+  'a small, fully buffered upload that is sent again arrives complete (%s)',
+  async (protocol) => {
+    const relay = await relayTo(await cutting(protocol))
+    const gateway = await startOneWorker(
+      api('a', '/', { ...targets(relay.url), protocol, retries: { attempts: 0 } }),
+    )
+    closing.push(() => gateway.stop())
+    expect(await (await fetch(gateway.url)).text()).toBe('0 bytes')
+    const answer = fetch(gateway.url, { method: 'PUT', body: 'ab' })
+    const pass = await until('another connection', () => relay.held[0])
+    pass()
+    expect(await (await answer).text()).toBe('2 bytes')
+  },
+)

@@ -4,7 +4,7 @@ import { compileUpstream } from '../../../shared/routing/compile/compile-upstrea
 import { LiveUpstreams } from '../../../gateway/upstream/live-upstreams.ts'
 import { TARGETS_SHOWN_MAX, reportUpstreams } from '../../../gateway/upstream/report.ts'
 
-test('a worker with very many targets tells of as many as it may, and adds the rest up', () => {
+test('a worker with very many targets reports them up to the limit, and aggregates the rest', () => {
   const upstreams = new LiveUpstreams(
     {
       open: () => ({

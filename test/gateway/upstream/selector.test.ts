@@ -42,7 +42,7 @@ test('a target is not chosen while it is down', () => {
 })
 
 describe('panic', () => {
-  test('with all targets down, all take requests', () => {
+  test('with all targets down, all receive requests', () => {
     const targets = candidates(3)
     const it = selector(targets)
     for (const { state } of targets) state.isUp = false
@@ -88,7 +88,7 @@ describe('ejection', () => {
     expect(new Set(names(it, 4, 0))).toEqual(new Set(['b']))
   })
 
-  test('ends by itself, and each one lasts twice as long, up to a limit', () => {
+  test('ends automatically, and each one lasts twice as long, up to a limit', () => {
     const [a, b] = [candidate('a'), candidate('b')]
     const it = selector([a, b], { passive: PASSIVE })
     let nowMs = 0
@@ -158,7 +158,7 @@ describe('slow start', () => {
 
 describe('many targets', () => {
   test.for<Balance>(['round-robin', 'least-connections', 'ip-hash', 'random-two-choices'])(
-    '%s leaves out what is down, and takes nothing twice after a failure',
+    '%s skips targets that are down, and picks none twice after a failure',
     (balance) => {
       const targets = candidates(40)
       const it = selector(targets, {}, balance)

@@ -92,7 +92,7 @@ test('a client of HTTP/1.1 speaks WebSocket with a target of HTTP/2', async () =
   await until('the stream to be over', () => target.ends.length > 0)
 })
 
-test('a client of HTTP/2 does as well, and its end is the end of the stream', async () => {
+test('an HTTP/2 client speaks WebSocket with an HTTP/2 target, and closing ends the stream', async () => {
   const target = await echoTarget()
   const gateway = await gatewayTo({ targets: [{ url: target.url }] })
   const session = await connectHttp2(gateway.url)
@@ -120,13 +120,13 @@ test('a client of HTTP/2 does as well, and its end is the end of the stream', as
   await until('the stream to be over', () => target.ends.length === 1)
 })
 
-test('a target that refuses is answered for as it says', async () => {
+test('the rejection of a target is forwarded unchanged', async () => {
   const target = await echoTarget(403)
   const gateway = await gatewayTo({ targets: [{ url: target.url }] })
   await expect(openSocket(gateway)).rejects.toThrow(/403/)
 })
 
-test('a target that does not announce it is asked by Upgrade, over HTTP/1.1', async () => {
+test('a target that does not announce support gets an HTTP/1.1 Upgrade request', async () => {
   const authority = await TestAuthority.make('targets')
   const pair = await authority.issue(['pets.internal'])
   const behind = await startSecureTarget({ cert: pair.certificate, key: pair.key })
@@ -139,7 +139,7 @@ test('a target that does not announce it is asked by Upgrade, over HTTP/1.1', as
   expect(behind.versions).toEqual(['2.0', '1.1'])
 })
 
-test.each(['auto', 'http1'])('with %s and an http target it is Upgrade', async (protocol) => {
+test.each(['auto', 'http1'])('with %s and an http target, Upgrade is used', async (protocol) => {
   const http = createServer()
   const server = new WebSocketServer({ server: http })
   server.on('connection', (socket) => socket.on('message', (data) => socket.send(data)))

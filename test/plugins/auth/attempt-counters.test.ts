@@ -7,7 +7,7 @@ import {
 } from '../../../gateway/callers/limits/counter-memory.ts'
 import { Counters } from '../../../gateway/callers/limits/counters.ts'
 
-test('an attacker who fills the table blocks only his own network, and hardly any other client', () => {
+test('an attacker who fills the table blocks only their own network, and hardly any other client', () => {
   let full = 0
   let nowMs = 1_000_000_000
   const attempts = new Attempts(

@@ -56,7 +56,7 @@ test('a request without credentials is not an attempt', async () => {
   for (let i = 0; i < 3; i++) expect((await bench.get()).status).toBe(200)
 })
 
-test('the default is 20 a minute, and false means no limit', async () => {
+test('the default is 20 per minute, and false means no limit', async () => {
   expect(
     (await guess(await guarded(), 21)).filter((code) => code === 'TOO_MANY_ATTEMPTS'),
   ).toHaveLength(1)

@@ -148,7 +148,7 @@ test.each<[string, PluginSet, string]>([
   ['no plugin', {}, '/'],
   ['plugins that ask nobody', { 'bot-deny': { deny: ['badbot'] } }, '/'],
   ['a key that a route does without', { 'key-auth': {} }, '/open'],
-])('with %s a client cannot say who it is', async (_, plugins, path) => {
+])('with %s a client cannot assert its own identity', async (_, plugins, path) => {
   const routes = [{ path: '/' }, { path: '/open', plugins: { 'key-auth': false } }] as const
   const bench = await benchOf({ plugins, routes: [...routes] }, {}, [])
   const forged = ['X-Consumer-Name: root', 'x-consumer-roles: admin', 'X_Consumer_Name: root']
@@ -157,7 +157,7 @@ test.each<[string, PluginSet, string]>([
   expect(bench.reached[0]?.match(/^x.consumer.*$/gim)).toEqual(['X-Consumer-Names: 1'])
 })
 
-test('a route can disable and replace plugins of its Api', async () => {
+test('a route can disable and replace plugins of its API', async () => {
   const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
   const upstream = { targets: [{ url: 'http://127.0.0.1:1' }] }
   bench.worker.adopt({

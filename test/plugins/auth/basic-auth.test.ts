@@ -77,7 +77,7 @@ test.each([
   ['no user', 'Authorization: Basic', 'CREDENTIALS_INVALID'],
   ['another scheme', 'Authorization: Bearer x', 'CREDENTIALS_MISSING'],
   ['nothing', 'X-None: 1', 'CREDENTIALS_MISSING'],
-])('%s is refused, with what the route wants', async (_what, field, code) => {
+])('%s is rejected with the challenge of the route', async (_what, field, code) => {
   const bench = await pluginBench({ 'basic-auth': { realm: 'shop' } }, user('ada', 'ada', 'pass'))
   const answer = await bench.get(field)
   expect([answer.status, answer.code]).toEqual([401, code])
@@ -174,7 +174,7 @@ describe('passwords', () => {
     return hash
   }
 
-  test('requests beyond the queue are refused at once, and all others get a response', async () => {
+  test('requests beyond the queue are refused immediately, and all others get a response', async () => {
     const passwords = new Passwords()
     const hash = read(hashed('pass'))
     const asked = Array.from({ length: PASSWORDS_AT_ONCE_MAX + PASSWORDS_WAITING_MAX }, (_, at) =>
@@ -214,7 +214,7 @@ test.each([
   ['m=64,t=1,p=0', false],
   ['m=64,t=1,p=17', false],
   ['m=15,t=1,p=2', false],
-])('a hash that costs %s is good: %s', (costs, isGood) => {
+])('a hash with cost %s is valid: %s', (costs, isGood) => {
   const hash = `$argon2id$v=19$${costs}$MDEyMzQ1Njc4OWFiY2RlZg$${'A'.repeat(43)}`
   const spec = { credentials: { basic: [{ username: 'ada', hash }] } }
   expect(consumerSpecSchema.safeParse(spec).success).toBe(isGood)

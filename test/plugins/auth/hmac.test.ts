@@ -131,7 +131,7 @@ X-Consumer-Credential: ada-1
     [`;created=${NOW + 60};keyid="ada-1"`],
     [`;created=${NOW - 300};keyid="ada-1"`],
     [`;created=${NOW};expires=${NOW + 1};keyid="ada-1"`],
-  ])('the clocks may differ so far: %s', async (parameters) => {
+  ])('allowed clock skew: %s', async (parameters) => {
     expect((await (await start()).get(...signed(GET, parameters))).status).toBe(200)
   })
 
@@ -378,7 +378,7 @@ test('sealed secrets are decrypted; if that fails, no request passes', async () 
   expect((await without.get(...signed(GET))).code).toBe('PLUGIN_UNUSABLE')
 })
 
-test('a deleted key is refused at once', async () => {
+test('a deleted key is refused immediately', async () => {
   const bench = await start()
   expect((await bench.get(...signed(GET))).status).toBe(200)
   bench.worker.adopt(

@@ -180,7 +180,7 @@ test('the token of RFC 7515 A.1 is valid with its key until it expires', async (
   expect(await codeOf(bench, shown)).toBe('TOKEN_EXPIRED')
 })
 
-describe('what is no token of the issuer', () => {
+describe('tokens that are not from the issuer', () => {
   const good = token(rsa, CLAIMS)
   const [header = '', claims = '', signature = ''] = good.split('.')
   const spki = rsa.publicKey.export({ format: 'der', type: 'spki' }).toString('latin1')
@@ -252,14 +252,14 @@ test.each([
   ['other credentials', ['Authorization: Basic YTpi']],
   ['a scheme that only begins so', ['Authorization: Bearerx y']],
   ['a token where none is looked for', [`X-Token: ${token(rsa, CLAIMS)}`]],
-])('%s is no token', async (_what, fields) => {
+])('%s is not a token', async (_what, fields) => {
   const bench = await withKeys({})
   const answer = await bench.get(...fields)
   expect([answer.status, answer.code]).toEqual([401, 'TOKEN_MISSING'])
   expect(answer.head).toMatch(/WWW-Authenticate: Bearer\r?$/m)
 })
 
-describe('when a token is good', () => {
+describe('token validity period', () => {
   /** The refusal of a token after this many milliseconds. */
   type Step = readonly [afterMs: number, code: string | null]
 
@@ -299,7 +299,7 @@ describe('when a token is good', () => {
   })
 })
 
-describe('what a token says', () => {
+describe('token claims', () => {
   test.each<[string, Partial<JwtOptions>, object, string | null]>([
     ['the issuer', { issuers: ['a', ISSUER] }, {}, null],
     ['another issuer', { issuers: ['a'] }, {}, 'TOKEN_INVALID'],
@@ -355,7 +355,7 @@ describe('what a token says', () => {
     expect(error).toBe(code === null ? null : ERRORS[code as keyof typeof ERRORS])
   })
 
-  test('tokens of one issuer are not good for the audience of another', async () => {
+  test('tokens of one issuer are not valid for the audience of another', async () => {
     const keys = [
       { pem: PEM, issuer: 'https://one.example', audiences: ['shop'] },
       { pem: PEM, issuer: 'https://two.example', audiences: ['bank'] },
@@ -392,7 +392,7 @@ describe('what a token says', () => {
   })
 })
 
-describe('who bears it', () => {
+describe('the bearer of a token', () => {
   const bound = (name: string, issuer?: string): DefinitionInput =>
     consumer(name, {
       credentials: { subjects: [{ subject: 'ada', ...(issuer === undefined ? {} : { issuer }) }] },
@@ -442,7 +442,7 @@ describe('who bears it', () => {
   })
 })
 
-describe('where it stands', () => {
+describe('token location', () => {
   const shown = token(rsa, CLAIMS)
   const places = { header: 'X-Token', query: 'access_token', cookie: 'token' }
 
@@ -516,7 +516,7 @@ test('with `others: refuse`, only tokens without scopes get the default Plan', a
   expect(await codeOf(bench, token(rsa, { ...CLAIMS, scope: 'x' }))).toBe('SCOPE_INSUFFICIENT')
 })
 
-test('a revoked id is refused at once, even with a cached token', async () => {
+test('a revoked id is refused immediately, even with a cached token', async () => {
   const bench = await withKeys({})
   const [lost, kept] = ['7', '8'].map((jti) => token(rsa, { ...CLAIMS, jti }))
   for (const shown of [lost, kept, lost, kept]) expect(await codeOf(bench, shown ?? '')).toBeNull()
@@ -547,7 +547,7 @@ describe('a Secret as the key', () => {
   })
 
   test.each(['HS256', 'HS384', 'HS512'] as const)(
-    'a short one is good for %s, with a warning',
+    'a short Secret is accepted for %s, with a warning',
     async (algorithm) => {
       const bench = await withKeys({ keys }, secret('shared', 'short'))
       expect(await codeOf(bench, sharedToken(algorithm, 'short', CLAIMS))).toBeNull()
@@ -701,7 +701,7 @@ describe('keys at a URL', () => {
     expect(await codeOf(bench, token(ec, CLAIMS))).toBeNull()
   })
 
-  test('a failing issuer is asked less and less often, and its keys stay valid for a while', async () => {
+  test('a failing issuer is queried less and less often, and its keys stay valid for a while', async () => {
     let status = 200
     const issuer = await startIssuerOf(
       () => [rsa],
@@ -739,7 +739,7 @@ describe('keys at a URL', () => {
     ['no keys', (response) => response.end('{"keys":{}}')],
     ['a redirect', (response) => response.writeHead(302, { location: '/other' }).end()],
     ['too much', (response) => response.end(`{"keys":[],"x":"${'x'.repeat(600_000)}"}`)],
-  ])('%s in place of keys lets nobody pass', async (_what, answer) => {
+  ])('%s instead of keys rejects every request', async (_what, answer) => {
     const target = await startTarget((_request, response) => answer(response))
     closing.push(() => target.close())
     const bench = await withKeys({ keys: [{ jwks: `${target.url}/keys`, timeoutMs: 1_000 }] })
@@ -747,7 +747,7 @@ describe('keys at a URL', () => {
     expect(target.requests).toHaveLength(1)
   })
 
-  test('a certificate that nobody vouches for', async () => {
+  test('an untrusted certificate is rejected', async () => {
     const pair = await (await TestAuthority.make('Nobody')).issue(['localhost'])
     const server = createTlsServer(
       { cert: pair.certificate, key: pair.key },
@@ -838,7 +838,7 @@ describe('keys at a URL', () => {
   })
 })
 
-describe('what the leader takes', () => {
+describe('validation on the leader', () => {
   const privatePem = rsa.privateKey.export({ format: 'pem', type: 'pkcs8' })
   const shared = { kty: 'oct', k: Buffer.from(SHARED).toString('base64url') }
 

@@ -53,7 +53,7 @@ test.each([
   expect(bench.reached).toEqual([])
 })
 
-describe('the places of a key', () => {
+describe('key locations', () => {
   const everywhere = {
     header: 'X-Key',
     query: 'key',
@@ -129,7 +129,7 @@ describe('the places of a key', () => {
     ['no base64', '%%%'],
     ['bytes that are no text', Buffer.from([0xff, 0xfe, 0x3a]).toString('base64')],
     ['nothing', ''],
-  ])('basic authentication with %s is no key', async (_what, value) => {
+  ])('basic authentication with %s is not a key', async (_what, value) => {
     const bench = await pluginBench({ 'key-auth': everywhere }, consumer('ada', withKey(KEY)))
     expect((await bench.get(`Authorization: Basic ${value}`)).code).toBe('API_KEY_MISSING')
   })
@@ -161,7 +161,7 @@ describe('a verified e-mail address, by the levels of API Umbrella', () => {
     expect([answer.status, answer.code]).toEqual([code === null ? 200 : 403, code])
   })
 
-  test('a route may require more than its Api', async () => {
+  test('a route may require more than its API', async () => {
     const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
     const strict = { 'key-auth': { emailVerified: true } }
     bench.worker.adopt(
@@ -184,7 +184,7 @@ test('a key is valid until it expires', async () => {
   expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_EXPIRED')
 })
 
-test('a disabled or revoked key is refused at once', async () => {
+test('a disabled or revoked key is refused immediately', async () => {
   const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
   expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
   bench.worker.adopt(consumer('ada', withKey(KEY, { enabled: false })))
@@ -195,7 +195,7 @@ test('a disabled or revoked key is refused at once', async () => {
   expect((await bench.get(`X-Api-Key: ${KEY}`)).code).toBe('API_KEY_INVALID')
 })
 
-test('a key in constant use is refused at once too', async () => {
+test('a key in constant use is refused immediately too', async () => {
   const bench = await pluginBench({ 'key-auth': {} }, consumer('ada', withKey(KEY)))
   for (let at = 0; at < 4; at++) {
     expect((await bench.get(`X-Api-Key: ${KEY}`)).status).toBe(200)
@@ -241,7 +241,7 @@ describe('several headers', () => {
     expect((await bench.get(`Authorization: ${BASIC}`)).code).toBe('API_KEY_MISSING')
   })
 
-  test('so is basic authentication if the key is in a header', async () => {
+  test('basic authentication is forwarded if the key is in a header', async () => {
     const bench = await pluginBench({ 'key-auth': { basic: true } }, consumer('ada', withKey(KEY)))
     await bench.get(`X-Api-Key: ${KEY}`, `Authorization: ${BASIC}`)
     expect(bench.reached[0]).toContain(`Authorization: ${BASIC}`)

@@ -128,7 +128,7 @@ async function isOutAt(gateway: RunningGateway, cookie: string): Promise<boolean
   return (await statuses(gateway, cookie)).every((status) => status === 302)
 }
 
-test('a logout applies at once at every worker, and soon at other gateways, even at new ones', async () => {
+test('a logout applies immediately at every worker, and soon at other gateways, even at new ones', async () => {
   const [one, two] = [await start('one', 0), await start('two', 1)]
   const [copy, other] = [await logIn(one), await logIn(one)]
   for (const gateway of [one, two]) expect(await statuses(gateway, copy)).toEqual([200])

@@ -395,7 +395,7 @@ describe('behind a proxy', () => {
   })
 })
 
-describe('what is read of a certificate', () => {
+describe('certificate parsing', () => {
   test('a comma in a name does not split it', () => {
     const read = clientCertificateOf({
       subject: 'C=DE\nCN=ada\nCN=two',

@@ -34,7 +34,7 @@ async function gateway(plugins: PluginSet): Promise<OneWorker> {
   return worker
 }
 
-test('a client finds the login server, and comes in with a token', async () => {
+test('a client discovers the authorization server, and gains access with a token', async () => {
   const jwt = { keys: [{ pem: PEM }] }
   const { url } = await gateway({ 'oauth-resource': RESOURCE, jwt })
   const refused = await fetch(`${url}/mcp`, { method: 'POST', body: '{"method":"ping"}' })
@@ -59,7 +59,7 @@ test('a client finds the login server, and comes in with a token', async () => {
   await client.close()
 })
 
-test('other challenges of the gateway stay, behind that for a token', async () => {
+test('other challenges of the gateway are kept, after the token challenge', async () => {
   const { url } = await gateway({ 'oauth-resource': RESOURCE, 'key-auth': {} })
   const refused = await fetch(`${url}/mcp`)
   expect(refused.headers.get('www-authenticate')).toBe(

@@ -132,7 +132,7 @@ test.each([
   expect(await codeOf(await benchFor(server))).toBe(code)
 })
 
-test('the Secret is not sent to a host that it is not for', async () => {
+test('the Secret is not sent to a host that it does not allow', async () => {
   const server = await startServer({})
   const bench = await benchFor(server)
   const spec = { value: CLIENT_SECRET, hosts: ['id.example.com'] }
@@ -153,7 +153,7 @@ test('a missing or oversized token causes no call', async () => {
   expect(server.asked).toEqual([])
 })
 
-describe('for how long a response is believed', () => {
+describe('caching of responses', () => {
   test('requests with the same token share one call, whose result is cached for a minute', async () => {
     const server = await startServer({})
     const bench = await benchFor(server)
@@ -203,7 +203,7 @@ describe('for how long a response is believed', () => {
     expect(server.asked).toHaveLength(2)
   })
 
-  test('a disabled Consumer is refused at once', async () => {
+  test('a disabled Consumer is refused immediately', async () => {
     const server = await startServer({ sub: 'ada' })
     const bench = await benchFor(server, { consumer: { by: 'name' } }, consumer('ada'))
     expect(await codeOf(bench)).toBeNull()
@@ -214,13 +214,16 @@ describe('for how long a response is believed', () => {
 })
 
 describe('without a response', () => {
-  test.each([500, 401, 302])('status %i is none: nobody passes', async (status) => {
-    const server = await startServer({})
-    server.status = status
-    const answer = await (await benchFor(server)).get('Authorization: Bearer t')
-    expect([answer.status, answer.code]).toEqual([503, 'IDENTITY_UNAVAILABLE'])
-    expect(answer.head).toContain('Retry-After: 1')
-  })
+  test.each([500, 401, 302])(
+    'status %i counts as no response, and no request passes',
+    async (status) => {
+      const server = await startServer({})
+      server.status = status
+      const answer = await (await benchFor(server)).get('Authorization: Bearer t')
+      expect([answer.status, answer.code]).toEqual([503, 'IDENTITY_UNAVAILABLE'])
+      expect(answer.head).toContain('Retry-After: 1')
+    },
+  )
 
   test('a server that is slow or down', async () => {
     const silent = await startTarget(() => {})
@@ -266,7 +269,7 @@ describe('without a response', () => {
   })
 })
 
-test('wrong tokens of others block nobody behind the same address', async () => {
+test('wrong tokens of others block no client behind the same address', async () => {
   const server = await startServer({ active: false })
   const bench = await pluginBench({ 'oauth2-introspection': optionsFor(server) }, SECRET)
   for (let n = 0; n < 25; n++) expect(await codeOf(bench, `wrong-${n}`)).toBe('TOKEN_INVALID')

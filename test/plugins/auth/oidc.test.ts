@@ -146,7 +146,7 @@ test('a page redirects to the login, and the login back to the page', async () =
   )
 })
 
-describe('who has no session', () => {
+describe('a client without a session', () => {
   test.each<[string, readonly string[], number]>([
     ['a page', NAVIGATION, 302],
     ['a page of an old browser', ['Accept: text/html,*/*'], 302],
@@ -184,7 +184,7 @@ describe('who has no session', () => {
   test.each([
     ['of another issuer', { issuer: 'https://other.example' }],
     ['with a token endpoint that is no URL', { token_endpoint: 'javascript:x' }],
-  ])('a document %s is none', async (_what, document) => {
+  ])('a document %s is invalid', async (_what, document) => {
     const { browser, provider } = await shop()
     provider.habits.document = document
     expect((await browser.get('/a')).code).toBe('IDENTITY_UNAVAILABLE')
@@ -209,7 +209,7 @@ describe('who has no session', () => {
   })
 
   test.each(['//evil.example/x', '/\\evil.example', '/a//evil.example'])(
-    '%s leads back to this host',
+    '%s redirects back to this host',
     async (path) => {
       const { browser } = await shop()
       const back = await browser.get(await browser.toCallback(path))
@@ -245,7 +245,7 @@ describe('who has no session', () => {
   })
 })
 
-describe('what is no login', () => {
+describe('rejected logins', () => {
   test.each<[string, (back: string, browser: Browser) => string]>([
     ['another state', (back) => back.replace(/state=[^&]*/, `state=${'_'.repeat(43)}`)],
     ['no state', (back) => back.replace(/&state=[^&]*/, '')],
@@ -440,7 +440,7 @@ describe('a session', () => {
     expect(answer.body).toContain('the tokens differ in issuer or subject')
   })
 
-  test('of a disabled Consumer is refused at once', async () => {
+  test('of a disabled Consumer is refused immediately', async () => {
     const { bench, browser } = await shop({ consumer: { by: 'name' } }, consumer('ada'))
     expect((await browser.logIn('/a')).status).toBe(200)
     bench.worker.adopt(consumer('ada', { enabled: false }))
@@ -463,7 +463,7 @@ describe('a session', () => {
   })
 })
 
-describe('tokens that end', () => {
+describe('expiring tokens', () => {
   test('are refreshed 30 s before they expire, once for all requests', async () => {
     const { bench, browser, provider } = await shop()
     await browser.logIn('/a')
@@ -621,7 +621,7 @@ test.each<[string, object, boolean]>([
   ['an issuer that is no URL', { issuer: 'javascript:alert(1)' }, false],
   ['a scope that ends a text', { requestScopes: ['a"b'] }, false],
   ['a plain secret', { sessionSecret: SESSION_SECRET }, false],
-])('the leader looks at %s', (_what, options, isTaken) => {
+])('the leader validates %s', (_what, options, isTaken) => {
   const given = { ...optionsFor('https://id.example'), ...options }
   expect(declaration.options.safeParse(given).success).toBe(isTaken)
 })
@@ -641,7 +641,7 @@ test('returning too late does not count as a failed attempt, however often', asy
   expect([...codes]).toEqual(['LOGIN_FAILED'])
 })
 
-test('wrong codes of others block nobody behind the same address', async () => {
+test('wrong codes of others block no client behind the same address', async () => {
   const { browser } = await shop()
   const codes = new Set<string | null>()
   for (let times = 0; times < 22; times++) {

@@ -36,7 +36,7 @@ test('a nonce is accepted once by all workers, until its signature expires', () 
   expect(one.take('ada', 'n', at(NOW + 361_000))).toBe('used')
 })
 
-test('without room no nonce is accepted, and none is forgotten', () => {
+test('when the table is full, no nonce is accepted and none is forgotten', () => {
   const nonces = new Nonces(makeCounterMemory(64, 1, [1, 2]), 0)
   const at = { forMs: 1_000, nowMs: NOW }
   for (let i = 0; i < 64; i++) expect(nonces.take('ada', `n${i}`, at)).toBe('taken')

@@ -24,7 +24,7 @@ test('Location of a stored response', async () => {
   expect(all[1]?.headers['cache-status']).toContain('hit')
 })
 
-test('a cookie that only the validation brings', async () => {
+test('a cookie that only the revalidation response sets', async () => {
   const bench = await benchWithPrefix()
   bench.answer = ({ headers }, response) => {
     const fields = { ETag: '"a"', 'Cache-Control': 'public, max-age=0' }

@@ -18,7 +18,7 @@ const BODY = Buffer.from(
 )
 
 describe.each([1, 2])('with %d workers', (workers) => {
-  test('a large response is asked for once, and parts of it come from its file', async () => {
+  test('a large response is requested once, and ranges are served from its file', async () => {
     const bench = await cacheBench({ workers })
     bench.answer = (_request, response) => {
       response.writeHead(200, PUBLIC).write(BODY.subarray(0, 300_000))
@@ -38,7 +38,7 @@ describe.each([1, 2])('with %d workers', (workers) => {
   })
 })
 
-test('who comes late gets the beginning from the file, and the rest as it comes', async () => {
+test('a late client gets the beginning from the file, and the rest as it arrives', async () => {
   const bench = await cacheBench({ workers: 2 })
   let target: ServerResponse | null = null
   bench.answer = (_request, response) => {
@@ -60,7 +60,7 @@ test('who comes late gets the beginning from the file, and the rest as it comes'
   expect(bench.reached).toHaveLength(1)
 })
 
-test('a file that somebody removed is asked for again', async () => {
+test('a response whose file was removed is requested again', async () => {
   const bench = await cacheBench({ workers: 1 })
   bench.answer = (_request, response) => void response.writeHead(200, PUBLIC).end(BODY)
   await bench.get('/a')
@@ -77,7 +77,7 @@ test('a file that somebody removed is asked for again', async () => {
   expect(bench.reached).toHaveLength(3)
 })
 
-test.each([0, 1_000])('a file that was cut to %d bytes is not sent', async (bytes) => {
+test.each([0, 1_000])('a file that was truncated to %d bytes is not sent', async (bytes) => {
   const bench = await cacheBench({ workers: 1 })
   bench.answer = (_request, response) => void response.writeHead(200, PUBLIC).end(BODY)
   await expect.poll(async () => (await bench.get('/a')).headers['cache-status']).toContain('hit')
@@ -102,7 +102,7 @@ test('a response is not stored while the disk is full', needs('root'), async () 
   await expect.poll(async () => (await bench.get('/b')).headers['cache-status']).toContain('hit')
 })
 
-test('without room on disk large responses pass, and small ones are stored', async () => {
+test('without disk space, large responses pass through and small ones are stored', async () => {
   const bench = await cacheBench({ workers: 1, pluginOptions: { 'cache-disk-mib': 0 } })
   bench.answer = ({ url }, response) => {
     response.writeHead(200, PUBLIC).end(url === '/large' ? BODY : 'small')
@@ -111,7 +111,7 @@ test('without room on disk large responses pass, and small ones are stored', asy
   expect(bench.reached.map(({ url }) => url)).toEqual(['/large', '/large', '/small'])
 })
 
-test('without a place on disk large responses pass, and small ones are stored', async () => {
+test('without a cache directory, large responses pass through and small ones are stored', async () => {
   const bench = await cacheBench({ workers: 1 })
   await writeFile(join(bench.dataDir, 'cache'), 'in the way')
   bench.answer = ({ url }, response) => {

@@ -5,7 +5,7 @@ import { benchOf } from '../support.ts'
 
 const RECORDS = { gateway: 'gw1', format: 'json', query: 'mask', sample: 1 } as const
 
-test('access records and metrics say what the cache did, and why a response was not stored', async () => {
+test('access records and metrics report what the cache did, and why a response was not stored', async () => {
   const bench = await benchOf({ plugins: { cache: {} } }, { records: RECORDS }, [])
   const ask = async (path: string, lines: string, method = 'GET'): Promise<void> => {
     bench.responseLines = `${lines}\r\n`

@@ -8,7 +8,7 @@ import { cacheBench, clockBench, readAll } from '../cache-support.ts'
 const SECOND = 1_000
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 
-test('a hit has its age, and the limits and the id of who asks now', async () => {
+test('a hit has its age, and the limits and request id of the current client', async () => {
   const limits = [{ name: 'few', limit: 3, windowMs: 60_000, by: 'ip' as const }]
   const bench = await clockBench({ cache: {}, 'rate-limit': { limits } })
   bench.answer = (_request, response) => {
@@ -29,7 +29,7 @@ test('a hit has its age, and the limits and the id of who asks now', async () =>
   expect(bench.reached).toHaveLength(1)
 })
 
-test('a response that breaks off reaches the client as one, and is not stored', async () => {
+test('a truncated response reaches the client as truncated, and is not stored', async () => {
   const bench = await clockBench()
   bench.answer = (_request, response) => {
     response.writeHead(200, { ...PUBLIC, 'Content-Length': 1_000 }).write('x'.repeat(500))
@@ -82,7 +82,7 @@ test('a write while the target still answers a read: the late response is not st
   expect((await bench.get('/a')).body).toBe('new')
 })
 
-test('a stale response goes out at once, and the target is asked once beside', async () => {
+test('a stale response is served immediately, and revalidated once in the background', async () => {
   const bench = await clockBench()
   const stale = { 'Cache-Control': 'public, max-age=1, stale-while-revalidate=30', ETag: '"1"' }
   bench.answer = (_request, response) => void response.writeHead(200, stale).end('old')
@@ -100,7 +100,7 @@ test('a stale response goes out at once, and the target is asked once beside', a
   expect(bench.reached).toHaveLength(2)
 })
 
-test('a stored response answers while the target fails, if it may', async () => {
+test('a stored response is served while the target fails, if that is allowed', async () => {
   const bench = await clockBench({ cache: { staleIfErrorSeconds: 600 } })
   bench.answer = ({ url }, response) => {
     const strict = url === '/strict' ? ', must-revalidate' : ''
@@ -120,7 +120,7 @@ test('a stored response answers while the target fails, if it may', async () => 
   expect((await bench.get('/a')).status).toBe(404)
 })
 
-test('the target says that a stored response is still good: the client gets all of it', async () => {
+test('when the target confirms that a stored response is still valid, the client gets the full response', async () => {
   const bench = await clockBench()
   bench.answer = ({ headers }, response) => {
     const isKnown = headers['if-none-match'] === '"a"'
@@ -134,7 +134,7 @@ test('the target says that a stored response is still good: the client gets all 
   expect(bench.reached).toHaveLength(3)
 })
 
-test('parts and heads come from a stored response, never the other way round', async () => {
+test('range and HEAD requests are served from a stored response, but never create one', async () => {
   const bench = await clockBench()
   bench.answer = ({ headers }, response) => {
     const isPart = headers.range !== undefined
@@ -155,7 +155,7 @@ test('parts and heads come from a stored response, never the other way round', a
   expect(bench.reached).toHaveLength(3)
 })
 
-test('a slow client does not make the gateway take a large response whole', async () => {
+test('a slow client does not make the gateway buffer a large response', async () => {
   const bench = await clockBench()
   const piece = Buffer.alloc(65_536, 'x')
   const pieces = 2_000
@@ -189,7 +189,7 @@ test('a slow client does not make the gateway take a large response whole', asyn
   expect(bench.reached).toHaveLength(1)
 })
 
-test('a client that waits alone goes away, and the request to the target ends', async () => {
+test('when the only waiting client disconnects, the request to the target ends', async () => {
   const bench = await clockBench()
   let waiting: ServerResponse | null = null
   bench.answer = (_request, response) => {
@@ -203,7 +203,7 @@ test('a client that waits alone goes away, and the request to the target ends', 
   expect((await bench.get('/a')).body).toBe('two')
 })
 
-test('interim responses reach clients of HTTP/2 alone, and only the last one is stored', async () => {
+test('interim responses reach only HTTP/2 clients, and only the final response is stored', async () => {
   const bench = await clockBench()
   bench.answer = (_request, response) => {
     response.writeEarlyHints({ link: '</a.css>; rel=preload' })
@@ -216,7 +216,7 @@ test('interim responses reach clients of HTTP/2 alone, and only the last one is 
 })
 
 // The test times out before the drain time or the target's timeout would expire.
-test('a gateway stops at once, though a target never answers what only the store waits for', async () => {
+test('a gateway stops immediately, even if a target never answers a background request', async () => {
   const bench = await cacheBench({ workers: 1, drainMs: 60_000 })
   const stale = { 'Cache-Control': 'public, max-age=0, stale-while-revalidate=30' }
   bench.answer = (_request, response) => void response.writeHead(200, stale).end('old')

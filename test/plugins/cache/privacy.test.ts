@@ -37,7 +37,7 @@ const CALLERS: readonly Caller[] = [
   { name: 'bob+token', fields: { 'X-Api-Key': 'K2', Authorization: 'bob+token' } },
 ]
 
-test('each caller gets responses for this caller, or such as say that they are for all', async () => {
+test('each caller gets only its own responses or public ones', async () => {
   const random = new Random(SEED)
   const bench = await cacheBench(
     {},
@@ -82,7 +82,7 @@ test('each caller gets responses for this caller, or such as say that they are f
   expect(hits).toBeGreaterThan(ROUNDS)
 })
 
-test('an internal Api tells its target who has called the first Api, and keeps callers apart', async () => {
+test('an internal API passes the caller of the first API to its target, and caches per caller', async () => {
   const bench = await cacheBench(
     {},
     {},
@@ -102,7 +102,7 @@ test('an internal Api tells its target who has called the first Api, and keeps c
   expect(bench.reached).toHaveLength(2)
 })
 
-test('a response of an internal Api that checks keys itself is for one caller', async () => {
+test('a response of an internal API that checks keys itself is for one caller', async () => {
   const bench = await cacheBench(
     {},
     {},

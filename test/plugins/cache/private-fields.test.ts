@@ -61,7 +61,7 @@ test.each(['private', 'no-cache'])('%s="x-user" in a 304', async (directive) => 
   expect(all.map(({ body }) => body)).toEqual(['all', 'all', 'all'])
 })
 
-test.each(['private', 'no-cache'])('%s="x-user" for clients who wait', async (directive) => {
+test.each(['private', 'no-cache'])('%s="x-user" for waiting clients', async (directive) => {
   const bench = await benchOfTwo()
   const fields = { 'Cache-Control': `public, max-age=0, ${directive}="x-user"`, ETag: '"a"' }
   const whole = await askTogether(bench, (response) => {

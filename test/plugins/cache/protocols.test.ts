@@ -22,7 +22,7 @@ async function get(url: string, path: string): Promise<Http2Response> {
   return fetchHttp2(session, { ':path': path, ':authority': 'shop.example' })
 }
 
-test('a client of HTTP/2 gets the 103 and the 200, and the next one the stored 200 alone', async () => {
+test('an HTTP/2 client gets the 103 and the 200, and the next one only the stored 200', async () => {
   const bench = await clockBench()
   bench.answer = (_request, response) => {
     response.writeEarlyHints({ link: '</a.css>; rel=preload' })
@@ -38,7 +38,7 @@ test('a client of HTTP/2 gets the 103 and the 200, and the next one the stored 2
   expect(bench.reached).toHaveLength(1)
 })
 
-test('trailers reach the client that asked first, and the body is stored without them', async () => {
+test('trailers reach the first client, and the body is stored without them', async () => {
   const bench = await clockBench()
   bench.answer = (_request, response) => {
     response.writeHead(200, { ...PUBLIC, Trailer: 'X-Sum' }).write('hello')
@@ -50,7 +50,7 @@ test('trailers reach the client that asked first, and the body is stored without
   expect([hit.body, hit.trailers]).toEqual(['hello', {}])
 })
 
-test('a WebSocket passes with all that it says', async () => {
+test('a WebSocket passes through with all its messages', async () => {
   const extension = 'Sec-WebSocket-Extensions: permessage-deflate\r\n'
   const target = await startRawTarget((socket, data) => {
     const isHead = data.includes('HTTP/1.1')

@@ -48,7 +48,7 @@ test('a purge drops what it selects in all workers, and nothing else', async () 
   expect(await bodies(bench, '/a')).toEqual(new Set(['3']))
 })
 
-test('a response that was asked for before a purge is delivered, and not stored', async () => {
+test('a response that was requested before a purge is delivered, and not stored', async () => {
   const bench = await started()
   const late: ServerResponse[] = []
   bench.answer = (_request, response) => void late.push(response)
@@ -64,7 +64,7 @@ test('a response that was asked for before a purge is delivered, and not stored'
   expect(await bodies(bench)).toEqual(new Set(['new']))
 })
 
-test('a gateway that was away purges when it is back', async () => {
+test('a gateway that was offline purges when it reconnects', async () => {
   const bench = await started()
   await bodies(bench)
   bench.node.disconnect()

@@ -96,7 +96,7 @@ const K1 = { 'X-Api-Key': 'K1' }
 const K2 = { 'X-Api-Key': 'K2' }
 const MINUTE = 'max-age=60'
 
-describe('what is stored: the second request reaches the target or not', () => {
+describe('whether a response is stored, judged by whether the second request reaches the target', () => {
   test.each([
     ['max-age', '/plain/', cacheControl(MINUTE), {}, 1],
     ['s-maxage beside max-age=0', '/plain/', cacheControl('max-age=0, s-maxage=60'), {}, 1],
@@ -181,7 +181,7 @@ describe('who gets a stored response', () => {
     expect(count).toBe(1)
   })
 
-  test('absent fits absent only', async () => {
+  test('an absent header matches only an absent header', async () => {
     const at = path('/plain/', cacheControl(MINUTE, { Vary: 'Accept-Language' }))
     const german = { 'Accept-Language': 'de' }
     expect((await ask(at, german, {}, german, {})).count).toBe(2)
@@ -193,7 +193,7 @@ describe('who gets a stored response', () => {
     expect((await ask(at, a, b, {}, a, b, {})).count).toBe(3)
   })
 
-  test('each client gets the coding that it takes, of one stored response', async () => {
+  test('each client gets a coding that it accepts, from one stored response', async () => {
     const body = 'hello '.repeat(1_000)
     const fields = { 'Content-Type': 'text/plain', Vary: 'Accept-Encoding', ETag: '"a"' }
     const at = path('/packed/', { ...cacheControl(MINUTE, fields), body })
@@ -218,7 +218,7 @@ describe('who gets a stored response', () => {
     expect((await ask(at, {}, { Host: 'other.example' }, { Host: 'SHOP.example' })).count).toBe(2)
   })
 
-  test('a stored response has the CORS headers of who asks', async () => {
+  test('a stored response has the CORS headers for the current client', async () => {
     const at = path('/cors/', cacheControl(MINUTE))
     const pages = ['https://a.example', 'https://b.example']
     const { all, count } = await ask(at, ...pages.map((origin) => ({ Origin: origin })))
@@ -262,7 +262,7 @@ describe('one client cannot switch the cache off for others', () => {
   })
 })
 
-describe('what a stored response is found by', () => {
+describe('the cache key', () => {
   test('the method', async () => {
     const at = path('/posts/', cacheControl(MINUTE))
     const bodies: string[] = []
@@ -299,7 +299,7 @@ describe('what a stored response is found by', () => {
     expect(all.map(({ body }) => body)).toEqual(['v1', 'v2', 'v1', 'v2'])
   })
 
-  test('the credentials that reach the target: those of the gateway are for all', async () => {
+  test('the credentials that reach the target: those of the gateway are shared by all callers', async () => {
     const set = { Authorization: 'Bearer {{header.x-for}}' }
     await bench.put({
       kind: 'Api',
@@ -316,7 +316,7 @@ describe('what a stored response is found by', () => {
     expect(count).toBe(2)
   })
 
-  test('what plugins tell the target: routes may differ in that, too', async () => {
+  test('what plugins send to the target: routes may differ in that, too', async () => {
     const plugins = { headers: { request: { set: { 'X-Role': 'admin' } } } }
     await bench.put({
       kind: 'Api',
@@ -344,7 +344,7 @@ describe('what a stored response is found by', () => {
 describe('validation', () => {
   const stale = cacheControl('no-cache', { ETag: '"a"', 'X-Version': '1' })
 
-  test('the target says whether a stored response is still good, and clients get the whole', async () => {
+  test('the target revalidates a stored response, and clients get the full response', async () => {
     const at = path(
       '/plain/',
       { ...stale, body: 'whole' },
@@ -356,7 +356,7 @@ describe('validation', () => {
     expect(count).toBe(2)
   })
 
-  test('a 304 for the gateway is none for a client with another version', async () => {
+  test('a 304 to the gateway is not forwarded to a client with another version', async () => {
     const at = path(
       '/plain/',
       { ...stale, body: 'whole' },
@@ -367,7 +367,7 @@ describe('validation', () => {
     expect(last).toMatchObject({ status: 200, body: 'whole' })
   })
 
-  test('fields of a 304 stand in the next hits, but not its length', async () => {
+  test('fields of a 304 appear in later hits, except for its length', async () => {
     const fields = { 'Cache-Control': 'max-age=600', 'X-Version': '2' }
     const at = path('/plain/', { ...stale, body: 'whole' }, { status: 304, fields })
     const { all, count } = await ask(at, {}, {}, {})
@@ -428,16 +428,13 @@ describe('methods and ranges', () => {
     [200, 2],
     [404, 1],
     [500, 1],
-  ])(
-    'after a POST with %i, the stored response is asked for anew or not',
-    async (status, count) => {
-      const at = path('/plain/', cacheControl(MINUTE), { status }, cacheControl(MINUTE))
-      await bench.get(at)
-      await bench.get(at, {}, 'POST')
-      await bench.get(at)
-      expect(reached(at).filter(({ method }) => method === 'GET')).toHaveLength(count)
-    },
-  )
+  ])('after a POST with %i, the stored response is invalidated or kept', async (status, count) => {
+    const at = path('/plain/', cacheControl(MINUTE), { status }, cacheControl(MINUTE))
+    await bench.get(at)
+    await bench.get(at, {}, 'POST')
+    await bench.get(at)
+    expect(reached(at).filter(({ method }) => method === 'GET')).toHaveLength(count)
+  })
 
   test('a HEAD is answered from a stored GET, but not the other way round', async () => {
     const at = path('/plain/', { ...cacheControl(MINUTE), body: 'hello' })
@@ -449,7 +446,7 @@ describe('methods and ranges', () => {
     expect(body).toBe('')
   })
 
-  test('a part is never the whole', async () => {
+  test('a partial response is never served as a full one', async () => {
     const part = {
       status: 206,
       fields: { 'Cache-Control': MINUTE, 'Content-Range': 'bytes 0-1/5' },
@@ -461,7 +458,7 @@ describe('methods and ranges', () => {
     expect(all[1]).toMatchObject({ status: 200, body: 'hello' })
   })
 
-  test('parts are cut out of a stored response', async () => {
+  test('ranges are served from a stored response', async () => {
     const at = path('/plain/', { ...cacheControl(MINUTE), body: 'hello' })
     const { all, count } = await ask(at, {}, { Range: 'bytes=1-2' }, { Range: 'bytes=9-' })
     expect(all[1]).toMatchObject({ status: 206, body: 'el' })
@@ -471,7 +468,7 @@ describe('methods and ranges', () => {
     expect(count).toBe(1)
   })
 
-  test('the target judges If-Match, also if nothing is stored', async () => {
+  test('the target evaluates If-Match, even if nothing is stored', async () => {
     const at = path('/plain/', cacheControl(MINUTE, { ETag: '"a"' }))
     await ask(at, { 'If-Match': '"b"' }, {}, { 'If-Match': '"b"' }, { 'If-Match': '"a"' })
     expect(reached(at).map(({ headers }) => headers['if-match'])).toEqual(['"b"', undefined, '"b"'])
@@ -486,7 +483,7 @@ describe('methods and ranges', () => {
   })
 })
 
-test('a hit has the date of its response, its age, and says that it is one', async () => {
+test('a hit has the date and age of its response, and is marked as a hit', async () => {
   const date = 'Thu, 01 Jan 2026 12:00:00 GMT'
   const at = path(
     '/plain/',

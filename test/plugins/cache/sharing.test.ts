@@ -12,7 +12,7 @@ const CLIENTS = 50
 const PUBLIC = { 'Cache-Control': 'public, max-age=60' }
 
 describe.each([1, 2])('with %d workers', (workers) => {
-  test('equal requests at once reach the target once, and all get its response', async () => {
+  test('identical concurrent requests reach the target once, and all get its response', async () => {
     const bench = await cacheBench({ workers })
     bench.answer = (_request, response) => {
       setTimeout(() => response.writeHead(200, PUBLIC).end('hello'), 50)
@@ -24,7 +24,7 @@ describe.each([1, 2])('with %d workers', (workers) => {
     expect(bench.reached).toHaveLength(1)
   })
 
-  test('waiting clients see the pieces as they come', async () => {
+  test('waiting clients receive the chunks as they arrive', async () => {
     const bench = await cacheBench({ workers })
     let target: ServerResponse | null = null
     bench.answer = (_request, response) => {
@@ -43,7 +43,7 @@ describe.each([1, 2])('with %d workers', (workers) => {
     expect(bench.reached).toHaveLength(1)
   })
 
-  test('if a response is for one client, the others ask at once, all together', async () => {
+  test('if a response is private, the other clients send their own requests immediately and concurrently', async () => {
     const bench = await cacheBench({ workers })
     const waiting: ServerResponse[] = []
     bench.answer = (_request, response) => void waiting.push(response)
@@ -62,7 +62,7 @@ describe.each([1, 2])('with %d workers', (workers) => {
     }
   })
 
-  test('the first of many clients goes away, and the others get the response', async () => {
+  test('when the first of many clients disconnects, the others still get the response', async () => {
     const bench = await cacheBench({ workers })
     let target: ServerResponse | null = null
     bench.answer = (_request, response) => {

@@ -106,7 +106,7 @@ function byAjv(validate: (value: unknown) => unknown, each: unknown): boolean | 
   }
 }
 
-test('ajv comes to the same result', async () => {
+test('ajv returns the same result', async () => {
   const options = {
     strict: false,
     validateFormats: false,

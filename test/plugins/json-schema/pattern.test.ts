@@ -10,7 +10,7 @@ function matcherOf(source: string): (text: string) => boolean {
   return (text) => compiled.pattern.test(text, new Run([], 1, true))
 }
 
-test('a match that was cut off leaves its pattern right, and costs other patterns nothing', async () => {
+test('an aborted match leaves its pattern usable, and does not slow down other patterns', async () => {
   const slow = matcherOf('(a|b)*a(a|b){500}$')
   let others: readonly ((text: string) => boolean)[] = []
   const matchOthers = (): void => expect(others.some((matches) => matches('name'))).toBe(false)

@@ -28,7 +28,7 @@ async function issuesOf(
   return run.issues.map(({ path, message }) => `${path} ${message}`)
 }
 
-describe('issues are said in plain words', () => {
+describe('issues are reported in plain language', () => {
   test.each<[Schema, unknown, readonly string[]]>([
     [{ type: ['string', 'null'] }, 7, ['v must be text or null']],
     [{ enum: ['a', 'b'] }, 'c', ['v must be one of "a", "b"']],
@@ -69,7 +69,7 @@ describe('issues are said in plain words', () => {
   })
 })
 
-describe('keywords that need to know what others have seen', () => {
+describe('keywords that depend on what other keywords evaluated', () => {
   const open = {
     anyOf: [{ properties: { a: { type: 'integer' } }, required: ['a'] }, {}],
     unevaluatedProperties: false,
@@ -88,7 +88,7 @@ describe('keywords that need to know what others have seen', () => {
   })
 })
 
-test('references find schemas by place, anchor and $id, and the outermost for $dynamicRef', async () => {
+test('references find schemas by pointer, anchor and $id, and the outermost for $dynamicRef', async () => {
   const schema = {
     $id: 'https://shop.example/order',
     properties: {
@@ -158,7 +158,7 @@ test('a discriminator decides which form is meant', async () => {
   expect(await issuesOf(schema, { kind: 'dog', lives: 9 })).toEqual(['v.tricks is required'])
 })
 
-describe('patterns that RE2 does not know are taken apart', () => {
+describe('patterns that RE2 does not support are decomposed', () => {
   test.each([
     ['^(?=.*[0-9])(?=.*[A-Z]).{4,}$', 'abC1', 'abcd'],
     ['^(?!aws:)[a-z:]+$', 'a:b', 'aws:b'],

@@ -75,7 +75,7 @@ test('the limit applies over all routes to an upstream, and the next request is 
   expect(await again.status).toBe(200)
 })
 
-test('with `by: api` each Api has its own limit', async () => {
+test('with `by: api` each API has its own limit', async () => {
   const one = await bench({ limit: 1, by: 'api' })
   const asked = [await ask(one, '/one'), await ask(one, '/two')]
   await reached(one, 2)
@@ -103,7 +103,7 @@ test('waiting requests pass in order, and one beyond the queue is refused', asyn
   ])
 })
 
-test('a request that waits too long is refused, and a client that leaves frees its place', async () => {
+test('a request that waits too long is refused, and a client that disconnects frees its slot', async () => {
   const one = await bench({ limit: 1, queue: 1, waitMs: 100 })
   const first = await ask(one, '/one/1')
   await reached(one, 1)
@@ -113,7 +113,7 @@ test('a request that waits too long is refused, and a client that leaves frees i
   expect(await first.status).toBe(200)
 })
 
-test('a client that leaves makes room for another', async () => {
+test('a client that disconnects frees a slot for another', async () => {
   const one = await bench({ limit: 1, queue: 1, waitMs: 20_000 })
   const first = await ask(one, '/one/1')
   await reached(one, 1)

@@ -133,7 +133,7 @@ test("a client's quotas apply on every route with authentication, unless the req
   expect([await statusOf('/free'), await statusOf('/')]).toEqual([200, 429])
 })
 
-test('two Apis may use the same quota name, and count separately', async () => {
+test('two APIs may use the same quota name, and count separately', async () => {
   const spec = (quota: QuotaSpec): Partial<ApiSpec> => ({
     plugins: { 'key-auth': {}, quota: { quotas: [quota] } },
   })

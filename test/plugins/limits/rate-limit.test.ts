@@ -123,7 +123,7 @@ describe('several limits', () => {
     expect((await bench.get(KEY)).status).toBe(200)
   })
 
-  test('are all reported, each with its rest and reset time', async () => {
+  test('are all reported, each with its remaining count and reset time', async () => {
     const bench = await limited(LIMITS, 'both')
     const { head } = await bench.get(KEY)
     expect(fieldOf(head, 'RateLimit-Policy')).toBe('"seconds";q=3;w=10, "hour";q=10;w=3600')
@@ -143,7 +143,7 @@ describe('several limits', () => {
     expect(fieldOf((await nth(bench, 3)).head, 'X-RateLimit-Remaining')).toBe('0')
   })
 
-  test('X-RateLimit of the target does not stand beside that of the gateway', async () => {
+  test('X-RateLimit of the gateway replaces that of the target', async () => {
     const lines = 'X-RateLimit-Limit: 99\r\nx-ratelimit-remaining: 98\r\nX-RateLimit-Used: 1\r\n'
     const bench = await limited(LIMITS, 'x-ratelimit')
     bench.responseLines = lines
@@ -172,7 +172,7 @@ describe('several limits', () => {
   })
 })
 
-describe('whose requests count together', () => {
+describe('which requests share a counter', () => {
   const one = { name: 'a', limit: 1, windowMs: HOUR }
 
   test.each<[readonly Limit[], readonly number[]]>([
@@ -186,7 +186,7 @@ describe('whose requests count together', () => {
     [[{ ...one, by: 'ip', authenticated: 'skip' }], [200, 200, 200, 429, 200]],
     [[{ ...one, by: 'api' }], [200, 429, 429, 429, 429]],
     [[{ ...one, by: ['key', 'route'] }], [200, 429, 200, 429, 200]],
-  ])('%j: two of ada, two of nobody, one of bob: %j', async (limits, statuses) => {
+  ])('%j: two from ada, two anonymous, one from bob: %j', async (limits, statuses) => {
     const bench = await limited(limits)
     const got = [
       ...(await times(2, () => bench.get(KEY))),
@@ -344,7 +344,7 @@ describe('a limit of a caller for some requests only', () => {
       other,
       [200, 200, 200, 429],
     ],
-  ])('%s is held there', async (_, only, lines, statuses) => {
+  ])('%s is limited by it', async (_, only, lines, statuses) => {
     expect(await asked(only, ...lines)).toEqual(statuses)
   })
 
@@ -382,7 +382,7 @@ describe('where limits count', () => {
     return got
   }
 
-  test("per Api for its own limits, and per route for a route's limits", async () => {
+  test("per API for its own limits, and per route for a route's limits", async () => {
     expect(await statuses({})).toEqual({ '/one/': 429, '/search/': 502, '/other/': 502 })
   })
 
@@ -445,7 +445,7 @@ test('a fixed window resets at its end', async () => {
   expect(await times(2, () => bench.get(KEY))).toEqual([200, 429])
 })
 
-test('a concurrent request counts until its response ends or its client leaves', async () => {
+test('a concurrent request counts until its response ends or its client disconnects', async () => {
   const answers: (() => void)[] = []
   const target = await startRawTarget((socket) => {
     answers.push(() => void socket.write('HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok'))
@@ -516,7 +516,7 @@ test.each([
   ['a Consumer', { replaceLimits: true, limits: [{ name: 'own', limit: 2, windowMs: HOUR }] }],
   ['its Plan', { plans: ['two'] }],
 ])(
-  'limits of %s may replace all those of the Api, whatever they are called',
+  'limits of %s may replace all those of the API, whatever they are called',
   async (_whose, spec) => {
     const one = { name: 'hour', limit: 1, windowMs: HOUR }
     const bench = await pluginBench(

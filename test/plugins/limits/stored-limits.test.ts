@@ -42,7 +42,7 @@ describe('limits that a Redis counts', needs('redis-server'), () => {
 
   const everywhere = { scope: 'cluster', algorithm: 'fixed-window', windowMs: WINDOW_MS } as const
 
-  test('two gateways admit as many requests as one, and report the same rest', async () => {
+  test('two gateways admit as many requests as one, and report the same remaining count', async () => {
     const limits: Limits = [{ name: 'all', limit: 20, by: 'api', ...everywhere }]
     const [one, other] = [await gateway(limits), await gateway(limits)]
     const answers = await Promise.all(
@@ -109,7 +109,7 @@ describe('limits that a Redis counts', needs('redis-server'), () => {
     expect(bench.worker.slots[SLOT.limitsUncounted]).toBe(2)
   })
 
-  describe('a quota beside them', () => {
+  describe('a quota combined with them', () => {
     const ada = (quota: number): DefinitionInput => {
       const quotas = [{ name: 'calls', limit: quota, period: 'forever' as const }]
       return consumer('ada', { ...withKey('k'), quotas })

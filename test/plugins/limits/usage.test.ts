@@ -29,7 +29,7 @@ async function told(bench: PluginBench, key = 'k'): Promise<unknown> {
   return JSON.parse(body)
 }
 
-test('the limits of the client and the Api with what is left, however often it is called', async () => {
+test('the limits of the client and the API with their remaining counts, however often it is called', async () => {
   const bucket = {
     name: 'burst',
     limit: 1,

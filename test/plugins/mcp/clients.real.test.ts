@@ -126,7 +126,7 @@ describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
     },
   )
 
-  test('gets a response when a server drops a call, and goes on', async (context) => {
+  test('gets a response when a server drops a call, and continues', async (context) => {
     let calls = 0
     const { url } = await server(context, NEW, ({ headers }, response) => {
       if (headers['mcp-name'] !== 'delete_page') return false
@@ -155,7 +155,7 @@ describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
     expect(await ask('call', 'search')).toEqual(ERROR)
   })
 
-  test('gets 404 when the server of its session is gone, and begins anew', async (context) => {
+  test('gets 404 when the server of its session is gone, and starts a new session', async (context) => {
     const servers = [
       await server(context, OLD, undefined, 'a'),
       await server(context, OLD, undefined, 'b'),
@@ -212,7 +212,7 @@ describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
   )
 
   test.for(VERSIONS)(
-    'hears of new tools in version %s, and its stream ends with it',
+    'is notified of new tools in version %s, and its stream ends with it',
     async (version, context) => {
       const streams: ServerResponse[] = []
       const { announce, url } = await server(context, version, (request, response) => {
@@ -267,7 +267,7 @@ describe.for(SDKS)('a %s client', { tags: 'smoke' }, (sdk) => {
   })
 })
 
-test('all clients hear of new tools after 65 s of silence', async (context) => {
+test('all clients are notified of new tools after 65 s of silence', async (context) => {
   const pause = (): Promise<void> => new Promise((resolve) => void setTimeout(resolve, 65_000))
   for (const version of VERSIONS) {
     const { announce, requests, url } = await server(context, version)

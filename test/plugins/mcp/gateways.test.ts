@@ -19,7 +19,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-test('a session goes on at other gateways, and after restarts', async () => {
+test('a session continues at other gateways, and after restarts', async () => {
   const directory = await mkdtemp(join(tmpdir(), 'raftway-mcp-'))
   closing.push(() => rm(directory, { recursive: true }))
   const cluster = await startCluster(2)

@@ -206,18 +206,18 @@ describe('a response', () => {
       listOf(['search'], { cacheScope: 'public' }),
       listOf(['search'], { cacheScope: 'private' }),
     ],
-  ] as const)('is cut to its caller: %s', async ([, sent, received]) => {
+  ] as const)('is filtered for its caller: %s', async ([, sent, received]) => {
     const { url } = await gatewayTo(JSON_TYPE, sent)
     expect(await (await fetch(url, LIST)).text()).toBe(received)
   })
 
-  test('is cut to its caller in a resumed stream', async () => {
+  test('is filtered for its caller in a resumed stream', async () => {
     const { url } = await gatewayTo(EVENTS, `id: 8\r\nevent: message\r\ndata: ${ALL}\r\n\r\n`)
     const response = await fetch(url, { headers: { ...LIST.headers, 'Last-Event-ID': '7' } })
     expect(await response.text()).toBe(`id: 8\nevent: message\ndata: ${listOf(['search'])}\n\n`)
   })
 
-  test('is cut to its caller in the stream of another request of the session', async () => {
+  test('is filtered for its caller in the stream of another request of the session', async () => {
     const { url } = await gatewayTo({ ...EVENTS, 'Mcp-Session-Id': 's' }, `data: ${ALL}\n\n`)
     const session = (await fetch(url, LIST)).headers.get('mcp-session-id') ?? ''
     const response = await fetch(url, {
@@ -227,7 +227,7 @@ describe('a response', () => {
     expect(await response.text()).toBe(`data: ${listOf(['search'])}\n\n`)
   })
 
-  test('that is compressed against the request does not reach the client', async () => {
+  test('that is compressed although the request forbids it does not reach the client', async () => {
     const { url } = await gatewayTo({ ...JSON_TYPE, 'Content-Encoding': 'gzip' }, gzipSync(ALL))
     expect((await fetch(url, LIST)).status).toBe(502)
   })

@@ -117,7 +117,7 @@ describe('a session', () => {
     expect((await call(one, 'initialize')).status).toBe(200)
   })
 
-  test('cannot be moved to another server, nor made up', async () => {
+  test('cannot be moved to another server, or forged', async () => {
     const [a, b] = [await server('a'), await server('b')]
     const one = await gateway(api('x', '/', mcp(a, b)))
     const [first, second] = [await call(one, 'initialize'), await call(one, 'initialize')]
@@ -153,7 +153,7 @@ describe('a session', () => {
     ).toBe(404)
   })
 
-  test('goes on while its server is ejected, or has weight 0', async () => {
+  test('continues while its server is ejected, or has weight 0', async () => {
     const [a, b] = [await server('a'), await server('b')]
     const health = { passive: { failuresInRow: 1 } }
     const one = await gateway(api('x', '/', { ...mcp(a), health }))
@@ -229,7 +229,7 @@ describe('a call', () => {
     expect(a.methods).toEqual(Array.from({ length: tries }, () => method))
   })
 
-  test('to server/discover is not limited, if it is one', async () => {
+  test('to server/discover is not limited, if it really is that call', async () => {
     const a = await server('a')
     const limits = [{ name: 'all', limit: 1, windowMs: 60_000, by: 'api' as const }]
     const one = await gateway(api('x', '/', mcp(a), { plugins: { 'rate-limit': { limits } } }))
@@ -289,7 +289,7 @@ describe('a call', () => {
     expect(a.requests[0]?.headers).toMatchObject({ ...headers, host: a.authority })
   })
 
-  test('is counted by method and tool, unless a stranger is refused', async () => {
+  test('is counted by method and tool, unless an unknown caller is rejected', async () => {
     const a = await server('a')
     const locked = api('locked', '/', mcp(a), { plugins: { 'key-auth': {} } })
     const one = await gateway(api('x', '/', mcp(a)))

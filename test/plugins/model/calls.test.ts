@@ -33,7 +33,7 @@ const COUNTED = { inputTokens: USED.input, outputTokens: USED.output }
 const CHAT = '/v1/chat/completions'
 
 describe.each(ALL_CALLS)('%s', (name, ask) => {
-  test('the client gets its answer, and the record has model, team, tokens and cost', async () => {
+  test('the client gets its response, and the record has model, team, tokens and cost', async () => {
     const prices = { small: { input: 2, cacheRead: 0.2, output: 10 } }
     const bench = await modelBench({ model: { key: { secret: 'first' }, prices } })
     expect(await ask(bench.worker)).toBe(TEXT)
@@ -95,7 +95,7 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
 })
 
 describe.each(STREAMED)('%s', (_name, ask) => {
-  test('JSON in place of events is an error, not an empty answer', async () => {
+  test('JSON instead of events is an error, not an empty response', async () => {
     const bench = await modelBench({})
     bench.first.respond = (response) => respondWell(response, answerTo(CHAT, {}))
     await expect(ask({ ...bench.worker, maxRetries: 2 })).rejects.toThrow('sent no events')
@@ -130,7 +130,7 @@ describe.each(STREAMED)('%s', (_name, ask) => {
 })
 
 test.each(Object.entries(STREAMS))(
-  '%s: events arrive one by one; a client that leaves ends the call, and what it got is counted',
+  '%s: events arrive one by one; a client that disconnects ends the call, and what it got is counted',
   async (_name, stream) => {
     const bench = await modelBench({})
     bench.first.respond = thinksOn
@@ -142,7 +142,7 @@ test.each(Object.entries(STREAMS))(
   },
 )
 
-test('a client that leaves before the response is counted for its input, and an image counts little', async () => {
+test('a client that disconnects before the response is counted for its input, and an image counts little', async () => {
   const bench = await modelBench({})
   bench.first.respond = () => {}
   const leaving = new AbortController()
@@ -189,7 +189,7 @@ test('a Chat stream has a chunk with the usage only if the client asked for it',
   expect(await bench.records(2)).toMatchObject([COUNTED, COUNTED])
 })
 
-test('the helpers of both clients put a stream together', async () => {
+test('the helpers of both clients assemble a stream', async () => {
   const { worker } = await modelBench({})
   const body = { model: 'small', messages: MESSAGES, max_tokens: 20 }
   expect(await anthropic(worker).messages.stream(body).finalText()).toBe(TEXT)

@@ -78,7 +78,7 @@ describe.each<readonly [string, (fields: Fields) => PluginSet]>([
     expect(await of({ models: ['large', 'huge'] }, calls)).toBe('200 200 429 200')
   })
 
-  test('does not count a call that failed, and counts one that its client left', async () => {
+  test('does not count a call that failed, and counts one whose client disconnected', async () => {
     const bench = await modelBench(pluginsOf({ limit: 1 }))
     bench.first.respond = failWith(500)
     expect(await statuses(bench, ['ann', 'ann'])).toBe('500 500')
@@ -116,7 +116,7 @@ test.each(ALL_CALLS)('%s: a client does not repeat a call beyond its quota', asy
   expect(await bench.records(1)).toHaveLength(1)
 })
 
-test('the tokens of a Plan count behind an internal Api, and stop no other requests', async () => {
+test('the tokens of a Plan count behind an internal API, and stop no other requests', async () => {
   const keyAuth = { 'key-auth': { header: 'Authorization' } }
   const spec = { limits: [{ ...MINUTE, limit: 100 }], quotas: [{ ...MONTH, limit: 43 }] }
   const definitions = [

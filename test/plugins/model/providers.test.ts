@@ -73,7 +73,7 @@ test('the next provider takes over if the first is silent, or cannot be reached'
   expect(await ask(bench.worker)).toBe(TEXT)
 })
 
-test('no other provider gets a call that the first one found wrong, or has begun to answer', async () => {
+test('no other provider gets a call that the first one rejected as invalid, or has begun to answer', async () => {
   const bench = await modelBench({ model: MODEL })
   bench.first.respond = failWith(400)
   await expect(ask(bench.worker)).rejects.toThrow(BadRequestError)
@@ -87,7 +87,7 @@ test('no other provider gets a call that the first one found wrong, or has begun
   expect(bench.second.calls).toEqual([])
 })
 
-test('the client gets the error of the last provider, but not its words about our key', async () => {
+test('the client gets the error of the last provider, but not its message about our key', async () => {
   const bench = await modelBench({ model: MODEL })
   bench.first.respond = failWith(500)
   bench.second.respond = failWith(429)
@@ -162,7 +162,7 @@ test('a Secret in `headers` goes only to the providers that it is for', async ()
   expect(await ask(bench.worker)).toBe(TEXT)
 })
 
-test('an Api needs no upstream beside its providers, and a change of it cuts no stream', async () => {
+test('an API needs no upstream other than its providers, and changing it interrupts no stream', async () => {
   const own = (teamLabel: string): DefinitionInput => {
     const spec = { routes: [{ path: '/' }], plugins: { model: { ...MODEL, teamLabel } } }
     return { kind: 'Api', name: 'models', spec }

@@ -80,7 +80,7 @@ describe.each(STREAMS)('%s', (call) => {
     })
   })
 
-  test('a client that leaves ends the call', async () => {
+  test('a client that disconnects ends the call', async () => {
     const bench = await modelBench({})
     bench.first.respond = thinksOn
     expect(await ask(call, bench, { words: 3 })).toEqual({ text: WORDS.slice(0, 3).join('') })

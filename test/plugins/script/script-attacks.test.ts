@@ -34,7 +34,7 @@ const RESULTS = {
     'return { status: 200, headers: { "X-A": "1\\r\\n\\r\\nHTTP/1.1 200 OK" }, body: 5n }',
 }
 
-test('a result that the gateway cannot use fails, and the thread goes on', async () => {
+test('a result that the gateway cannot use fails, and the thread keeps running', async () => {
   const routes = Object.values(RESULTS).map((code, at) => ({
     path: `/${at}/`,
     plugins: { script: { source: `function request(request) { ${code} }` } },

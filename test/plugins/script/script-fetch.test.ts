@@ -35,7 +35,7 @@ function secret(value: string, hosts?: readonly string[]): DefinitionInput {
   return { kind: 'Secret', name: 'client', spec: { value, ...(hosts && { hosts: [...hosts] }) } }
 }
 
-test('a script asks an Upstream by name, with a Secret that it never sees', async () => {
+test('a script calls an Upstream by name, with a Secret that it never sees', async () => {
   const login = await loginServer()
   const source = `
     async function request(request) {
@@ -60,7 +60,7 @@ test('a script asks an Upstream by name, with a Secret that it never sees', asyn
   )
 })
 
-test('several requests at once, and one after the other', async () => {
+test('several requests, concurrently and sequentially', async () => {
   const login = await loginServer()
   const source = `
     async function request(request) {
@@ -74,7 +74,7 @@ test('several requests at once, and one after the other', async () => {
   expect(login.asked.map((line) => line.slice(5, 6)).toSorted()).toEqual(['a', 'b', 'c'])
 })
 
-test('what cannot be fetched is an error that the script can catch', async () => {
+test('a failed fetch is an error that the script can catch', async () => {
   const login = await loginServer('x'.repeat(2_000_000))
   const urls = {
     'http://elsewhere/': 'there is no Upstream "elsewhere"',
@@ -136,7 +136,7 @@ test('a call that waits for a response survives the end of its thread', async ()
   expect(login.asked).toHaveLength(1)
 })
 
-test('no error tells a script what a Secret is', async () => {
+test('no error reveals a Secret to a script', async () => {
   const login = await loginServer()
   const source = `
     async function request() {

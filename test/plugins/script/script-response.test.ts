@@ -20,7 +20,7 @@ test('a script changes the headers of a response', async () => {
   expect(head).toContain('Content-Length: 2')
 })
 
-test('a script changes the body of a response, and what told of the old one is gone', async () => {
+test('a script changes the body of a response, and headers that described the old body are removed', async () => {
   const source = `
     function responseBody(response) {
       response.body = response.body.toUpperCase() + ' Zoë'
@@ -83,7 +83,7 @@ test.each([
   expect(JSON.stringify(bench.worker.logged)).toContain(reason)
 })
 
-test('the log says why each request failed, also if the reason is the same', async () => {
+test('the log reports why each request failed, even if the reason is the same', async () => {
   const bench = await pluginBench({ script: { source: 'function request() { null.x }' } })
   const ids: (string | undefined)[] = []
   for (let at = 0; at < 2; at++)
@@ -102,7 +102,7 @@ test('a request has the same id in its script, at its target and in its response
   expect(bench.reached[0]).toContain(`X-Request-Id: ${id}\r\n`)
 })
 
-test('done hears how a request ended', async () => {
+test('done receives the outcome of a request', async () => {
   const source = `function done({ status }, { path }) { console.log('over', path, status) }`
   const bench = await pluginBench({ script: { source } })
   await bench.ask('GET /a HTTP/1.1\r\n')
@@ -127,7 +127,7 @@ describe.each(PROTOCOLS)('over %s', (protocol) => {
     expect(bench.bodies).toEqual(['Zoë!'])
   })
 
-  test('a response that breaks off is broken for the client', async () => {
+  test('a truncated response is truncated for the client too', async () => {
     const bench = await bodyBench({ script: { source: BOTH } }, (response) => {
       response.writeHead(200, { 'Content-Length': 1_000 })
       response.write('half', () => response.destroy())
@@ -162,7 +162,7 @@ describe.each(PROTOCOLS)('over %s', (protocol) => {
     ])
   })
 
-  test('HEAD does not tell the length of a body that the script would change', async () => {
+  test('HEAD does not report the length of a body that the script would change', async () => {
     const source = `function responseBody(response) { response.body += '!' }`
     const bench = await bodyBench({ script: { source } }, (response) => {
       response.writeHead(200, { 'Content-Length': 5, 'X-From': 'target' })
@@ -173,7 +173,7 @@ describe.each(PROTOCOLS)('over %s', (protocol) => {
     expect(headers['content-length']).toBeUndefined()
   })
 
-  test('compress packs what the script has written', async () => {
+  test('compress compresses the output of the script', async () => {
     const source = 'function responseBody(response) { response.body = response.body.repeat(1000) }'
     const plugins = { script: { source }, compress: {} }
     const bench = await bodyBench(plugins, (response) => {

@@ -12,12 +12,12 @@ const FAULTS = {
   '': '',
 }
 
-test.each(Object.entries(FAULTS))('says where %j is wrong', (source, fault) => {
+test.each(Object.entries(FAULTS))('reports the position of the error in %j', (source, fault) => {
   expect(syntaxFault(source) ?? '').toMatch(
     fault === '' ? /^$/ : new RegExp(`^${RegExp.escape(fault)}`),
   )
 })
 
-test('a script is read and not run', () => {
+test('a script is parsed but not run', () => {
   expect(syntaxFault('throw new Error("ran")\nwhile (true) {}')).toBeNull()
 })

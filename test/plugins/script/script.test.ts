@@ -71,7 +71,7 @@ test('a script reads each cookie that a target sets', async () => {
   ])
 })
 
-test('a script answers in place of the target', async () => {
+test('a script responds instead of the target', async () => {
   const source = `
     function request({ path }) {
       if (path === '/private') return { status: 403, headers: { 'X-Why': 'private' }, body: { path } }
@@ -127,7 +127,7 @@ const MISBEHAVING = {
   'a header that ends its line': 'request.headers.set("X-A\\r\\nX-B", "5")',
 }
 
-test('scripts that outgrow a bound get an error, and nobody else notices', async () => {
+test('scripts that exceed a limit get an error, and other requests are not affected', async () => {
   const routes = Object.values(MISBEHAVING).map((code, at) => ({
     path: `/bad/${at}/`,
     plugins: { script: { source: `function request(request) { ${code} }` } },
@@ -160,7 +160,7 @@ test('scripts that outgrow a bound get an error, and nobody else notices', async
   expect(bench.reached.every((head) => !head.includes(' /bad/'))).toBe(true)
 })
 
-test('many requests at once each get their own result', async () => {
+test('many concurrent requests each get their own result', async () => {
   const source = `
     let seen = 0
     function requestHead(request) {

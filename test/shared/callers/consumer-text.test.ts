@@ -16,7 +16,7 @@ function roundTrip(text: string): { readonly text: string; readonly packed: numb
   return { text: unpackText(into, 0, packed), packed }
 }
 
-test('a usual Consumer takes less than half the size of its text', () => {
+test('a typical Consumer takes less than half the size of its text', () => {
   const text = consumerText('c0000001', { keys: ['a'] })
   const { text: back, packed } = roundTrip(text)
   expect(back).toBe(text)

@@ -33,7 +33,7 @@ test('the limit of the Consumer comes first, then the Plan with the highest prio
   expect(access).toBeNull()
 })
 
-test('access rules add up; without Plans every Api is open, and with only missing Plans none is', () => {
+test('access rules add up; without Plans every API is open, and with only missing Plans none is', () => {
   const plans = new Map<string, PlanSpec>([
     ['a', { access: [{ api: 'one' }] }],
     ['b', { access: [{ api: 'two', methods: ['GET'] }] }],

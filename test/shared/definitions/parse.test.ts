@@ -71,7 +71,7 @@ test('the result is canonical, and canonical input is not copied', () => {
   expect(result.value.spec).toBe(input.spec)
 })
 
-test('revisions of an export are ignored and assigned anew', () => {
+test('revisions of an export are ignored and reassigned', () => {
   const result = parseDefinition(
     api({ routes: [{ path: '/' }] }, { revision: 9, createdRevision: 8 }),
   )

@@ -10,7 +10,7 @@ import {
 
 const NOTHING: PurgeSpec = { forgotten: 0, purges: [] }
 
-test('purges have growing numbers, also if the clock of the next leader is behind', () => {
+test('purge numbers increase, even if the clock of the next leader is behind', () => {
   const first = withPurge(NOTHING, { api: 'a' }, 1_000)
   const second = withPurge(first, { tag: 't' }, 1_000)
   const third = withPurge(second, {}, 10)

@@ -28,7 +28,7 @@ async function busyServer() {
   }
 }
 
-test('a handshake with a time of its own outlasts the time for the connection', async () => {
+test('a handshake with its own timeout may outlast the connect timeout', async () => {
   const server = await busyServer()
   const patient = server.call(500, 60_000)
   await expect(server.call(600)).rejects.toThrow('no connection in 600 ms')
@@ -36,7 +36,7 @@ test('a handshake with a time of its own outlasts the time for the connection', 
   expect(await patient).toMatchObject([{ statusCode: 200 }])
 })
 
-test('a handshake ends after its own time', async () => {
+test('a handshake ends after its own timeout', async () => {
   const server = await busyServer()
   await expect(server.call(60_000, 50)).rejects.toThrow('no TLS handshake in 50 ms')
 })

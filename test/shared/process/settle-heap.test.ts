@@ -20,7 +20,7 @@ settleHeap()
 setInterval(() => parentPort.postMessage({ added: full - empty, left: used() - empty }), 100)
 `
 
-test('resting threads free the garbage of their start, even if they rest at the same time', async () => {
+test('idle threads free their startup garbage, even if they are idle at the same time', async () => {
   const file = new URL('../../../shared/process/settle-heap.ts', import.meta.url).href
   const code = new URL(`data:text/javascript,${encodeURIComponent(RESTING)}`)
   const threads = Array.from({ length: THREADS }, () => new Worker(code, { workerData: file }))
@@ -57,7 +57,7 @@ parentPort.on('message', () => {
 setInterval(() => parentPort.postMessage({ rounds, full, now: resident() }), 100)
 `
 
-test('a resting thread also frees the garbage of later work', async () => {
+test('an idle thread also frees the garbage of later work', async () => {
   const file = new URL('../../../shared/process/settle-heap.ts', import.meta.url).href
   const code = new URL(`data:text/javascript,${encodeURIComponent(WORKING_AGAIN)}`)
   const thread = new Worker(code, { workerData: file })

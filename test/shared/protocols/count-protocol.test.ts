@@ -27,7 +27,7 @@ test('the number of keys is bounded, but counts of known keys still add up', () 
   expect(sum.take()[0]).toEqual(counted(0, 2))
 })
 
-test('keys that clients choose freely leave room for others', () => {
+test('keys that clients choose freely leave capacity for others', () => {
   const sum = new CountSum()
   const added = Array.from({ length: COUNTS_MAX }, (_, i) => sum.add(counted(asMadeUp(i << 16, 0))))
   expect(added.filter(Boolean)).toHaveLength(COUNTS_MAX / 2)

@@ -34,7 +34,7 @@ const records: fc.Arbitrary<AccessRecord> = fc.record(
   ),
 ) as fc.Arbitrary<AccessRecord>
 
-test('records come back as they were', () => {
+test('records round-trip unchanged', () => {
   fc.assert(
     fc.property(fc.array(records, { maxLength: 20 }), (given) => {
       expect(recordsOf(decodeRecords(encodeRecords(given)))).toEqual(given)
@@ -42,7 +42,7 @@ test('records come back as they were', () => {
   )
 })
 
-test('more different texts than a block remembers come back too', () => {
+test('records with more distinct strings than a block caches round-trip too', () => {
   const given = Array.from({ length: 3_000 }, (_, at) => accessRecord({ path: `/${at % 1_500}` }))
   expect(recordsOf(decodeRecords(encodeRecords(given)))).toEqual(given)
 })

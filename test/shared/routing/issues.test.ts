@@ -160,7 +160,7 @@ describe('the callback path of a login', () => {
     callbackPath: '/shop/in',
   }
 
-  test('must lead to a route of the Api with the same client, which may have its own options', () => {
+  test('must lead to a route of the API with the same client, which may have its own options', () => {
     const open = { path: '/shop/open', plugins: { oidc: false } } as const
     expect(issuesOf(api('a', { routes: [{ path: '/shop' }, open], plugins: { oidc } }))).toEqual([])
     const admin = { path: '/admin', plugins: { oidc: { ...oidc, sessionSeconds: 60 } } }
@@ -197,7 +197,7 @@ test('a missing Upstream gets a suggestion', () => {
   expect(lines).toEqual(['Api/a spec.upstream: no Upstream "crat", did you mean "cart"?'])
 })
 
-test('an Upstream that a script asks must be there', () => {
+test('an Upstream that a script calls must exist', () => {
   const asking = (name: string): PluginSet => ({
     script: { source: `async function request() { await fetch('http://${name}/token') }` },
   })
@@ -283,7 +283,7 @@ test.each<[string, RouteSpec, RouteSpec]>([
     { path: '/', query: { a: '12' } },
   ],
 ])(
-  'a route with %s comes first within its Api, but is unreachable after the same route of another Api',
+  'a route with %s comes first within its API, but is unreachable after the same route of another API',
   (_, wide, narrow) => {
     expect(routeIssues(wide, narrow)).toEqual([])
     expect(routeIssues(narrow, wide)).toEqual([])
@@ -325,7 +325,7 @@ test('if a new route hides an old one, the old one has the issue', () => {
   expect(applyChanges(table, elsewhere).ok).toBe(true)
 })
 
-test('a script in Defaults asks only Upstreams that exist', () => {
+test('a script in Defaults may call only Upstreams that exist', () => {
   const source = "function request() { return fetch('http://login/me') }"
   const defaults: Definition = {
     kind: 'Defaults',

@@ -102,7 +102,7 @@ test.each([
   expect(xmlFault(text)).toMatch(/^is (no XML|nested)/)
 })
 
-test('error templates of an Api are checked with its variables, and each issue has a path', () => {
+test('error templates of an API are checked with its variables, and each issue has a path', () => {
   const good = {
     templates: { json: '{"m":{{message}},"s":{{support}}}', xml: '<e>{{support}}</e>' },
     data: { support: '{{base_url}}/help' },

@@ -57,7 +57,7 @@ test('a long text gives the same value as JSON.parse', () => {
   )
 })
 
-test('an error in a long text is reported at its place', () => {
+test('an error in a long text is reported at its position', () => {
   const damage = fc.constantFrom('', ',', ':', '"', ']', '}', '[', '{', '\\', 'x', ' ')
   fc.assert(
     fc.property(longText, fc.nat(), damage, (text, place, instead) => {

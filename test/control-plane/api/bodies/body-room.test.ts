@@ -16,7 +16,7 @@ function codeOf(body: { readonly whole: Promise<Buffer> }): Promise<string> {
 }
 
 test.each([100, null])(
-  'pieces are joined into one body, with a known length: %s',
+  'chunks are joined into one body, with a known length: %s',
   async (length) => {
     const body = new BodyRoom(KIB).open(length)
     for (let at = 0; at < 100; at++) body.add(Buffer.from([at]))
@@ -25,7 +25,7 @@ test.each([100, null])(
   },
 )
 
-test('all bodies together have a bound, and released bodies free their room', async () => {
+test('all bodies share one budget, and released bodies free their share', async () => {
   const room = new BodyRoom(3 * KIB)
   const first = room.open(2 * KIB)
   first.add(Buffer.alloc(2 * KIB))
@@ -40,7 +40,7 @@ test('all bodies together have a bound, and released bodies free their room', as
   expect(await codeOf(third)).toBe('whole')
 })
 
-test('when there is no room, the slowest sender is refused', async () => {
+test('when the budget is exhausted, the slowest sender is rejected', async () => {
   const room = new BodyRoom(10 * KIB)
   const [slow, quick] = [room.open(null), room.open(null)]
   slow.add(Buffer.alloc(KIB))

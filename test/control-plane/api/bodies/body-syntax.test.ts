@@ -57,7 +57,7 @@ test.each([
   ['"a\tb"', 2, 'control character inside a string'],
   ['-', 0, 'not a number of JSON'],
   ['{"a":{"b":1,"\\u0062":2}}', 12, 'member "b" comes twice'],
-])('the fault of %j is told where it is', (text, at, message) => {
+])('the error in %j is reported with its position', (text, at, message) => {
   expect(findJsonFault(text)).toEqual({ at, message })
 })
 

@@ -52,7 +52,7 @@ test('undoes several revisions as one', async () => {
   expect([await pathOf('a'), await pathOf('b')]).toEqual(['/0', null])
 })
 
-test('is refused whole if somebody has changed a definition since', async () => {
+test('is rejected entirely if a definition has changed since', async () => {
   await write(api('a', '/0'), api('b', '/b0'))
   const revision = await write(api('a', '/1'), api('b', '/b1'))
   await write(api('b', '/b2'))
@@ -62,7 +62,7 @@ test('is refused whole if somebody has changed a definition since', async () => 
   expect([await pathOf('a'), await pathOf('b')]).toEqual(['/1', '/b2'])
 })
 
-test('a revoked key and a deleted Consumer stay out', async () => {
+test('does not restore a revoked key or a deleted Consumer', async () => {
   const consumer = (name: string, spec: object): object => ({
     op: 'put',
     kind: 'Consumer',

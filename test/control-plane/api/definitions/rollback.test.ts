@@ -125,7 +125,7 @@ describe('a rollback to before', () => {
   })
 })
 
-test('keys that were created since then stay, with their Consumers and the Plans of those', async () => {
+test("keys created since then are kept, with their Consumers and those Consumers' Plans", async () => {
   const api = { routes: [{ path: '/' }], upstream: { targets: [{ url: 'http://127.0.0.1:9' }] } }
   await ask('PUT /v1/plans/gold', { spec: { priority: 1 } })
   await ask('PUT /v1/consumers/a', { spec: { plans: ['gold'] } })
@@ -153,7 +153,7 @@ test('keys that were created since then stay, with their Consumers and the Plans
   expect(await specOf('a')).toEqual({ plans: ['gold'] })
 })
 
-test('Secrets that were created, replaced or deleted since then stay so, unless access is requested', async () => {
+test('Secrets that were created, replaced or deleted since then are left unchanged, unless access is requested', async () => {
   await ask('PUT /v1/secrets/replaced', { spec: { value: 'leaked' } })
   await ask('PUT /v1/secrets/deleted', { spec: { value: 'leaked' } })
   const then = revision()

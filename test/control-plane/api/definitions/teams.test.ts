@@ -33,13 +33,13 @@ test.for([
     'spec.routes.0.split.branches.0.upstream.api',
     { routes: [{ path: '/', split: { branches: [payroll] } }] },
   ],
-] as const)('a team calls no internal Api of another team: %s', async ([path, spec]) => {
+] as const)('a team cannot call an internal API of another team: %s', async ([path, spec]) => {
   await as('admin', 'PUT /v1/apis/payroll', { labels: B, spec: INTERNAL })
   const { body } = await as('a', 'PUT /v1/apis/shop', { labels: A, spec })
   expect(body).toMatchObject({ code: 'FORBIDDEN', issues: [{ path }] })
 })
 
-test('a team calls its own internal Apis, and keeps a call that an admin has written', async () => {
+test('a team calls its own internal APIs, and keeps a call that an admin has written', async () => {
   const put = (who: 'a' | 'admin', name: string, spec: object) =>
     as(who, `PUT /v1/apis/${name}`, { labels: A, spec })
   await put('a', 'stock', INTERNAL)
@@ -53,21 +53,24 @@ test('a team calls its own internal Apis, and keeps a call that an admin has wri
 test.for([
   ['Sink', { http: { url: 'http://h' }, only: { apis: ['shop'] } }],
   ['Webhook', { url: 'http://h', events: ['auth-failed'], apis: ['shop'] }],
-] as const)('a team leaves no %s waiting for the name of a deleted Api', async ([kind, spec]) => {
-  const write = (...operations: readonly object[]) =>
-    as('a', 'POST /v1/transactions', { operations })
-  const shop = { kind: 'Api', name: 'shop' }
-  const log = { kind, name: 'log' }
-  const made = await write(
-    { op: 'put', ...shop, labels: A, spec: { routes, upstream } },
-    { op: 'put', ...log, labels: A, spec },
-  )
-  expect(made.status).toBe(200)
-  const refused = await as('a', 'DELETE /v1/apis/shop')
-  expect(refused.status).toBe(403)
-  expect(refused.body.detail).toContain(`${kind} "log"`)
-  expect((await write({ op: 'delete', ...shop }, { op: 'delete', ...log })).status).toBe(200)
-})
+] as const)(
+  'a team cannot leave a dangling %s that references a deleted API',
+  async ([kind, spec]) => {
+    const write = (...operations: readonly object[]) =>
+      as('a', 'POST /v1/transactions', { operations })
+    const shop = { kind: 'Api', name: 'shop' }
+    const log = { kind, name: 'log' }
+    const made = await write(
+      { op: 'put', ...shop, labels: A, spec: { routes, upstream } },
+      { op: 'put', ...log, labels: A, spec },
+    )
+    expect(made.status).toBe(200)
+    const refused = await as('a', 'DELETE /v1/apis/shop')
+    expect(refused.status).toBe(403)
+    expect(refused.body.detail).toContain(`${kind} "log"`)
+    expect((await write({ op: 'delete', ...shop }, { op: 'delete', ...log })).status).toBe(200)
+  },
+)
 
 test('a team reverts its own revisions, and learns no names from those of others', async () => {
   const spec = { routes, upstream }

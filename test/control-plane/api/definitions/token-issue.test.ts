@@ -21,7 +21,7 @@ function issue(name: string, spec: object, query = ''): ReturnType<typeof callAs
   })
 }
 
-test('a new token has the rights that were asked for, and is stored as a hash', async () => {
+test('a new token has the requested rights, and is stored as a hash', async () => {
   const made = await issue('ci', { role: 'viewer', description: 'status page' })
   expect(made.status).toBe(201)
   const token = String((made.body as { readonly token?: string }).token)
@@ -32,7 +32,7 @@ test('a new token has the rights that were asked for, and is stored as a hash', 
   expect(stored.text).not.toContain(token.slice(7, 30))
 })
 
-test('a name is given once, also after its token was revoked', async () => {
+test('a name cannot be reused, even after its token was revoked', async () => {
   expect((await issue('once', { role: 'viewer' })).status).toBe(201)
   expect((await issue('once', { role: 'admin' })).status).toBe(412)
   await callAs(running.adminToken, running.url(0), 'PUT /v1/revocations/gone', {
@@ -41,7 +41,7 @@ test('a name is given once, also after its token was revoked', async () => {
   expect((await issue('gone', { role: 'viewer' })).status).toBe(412)
 })
 
-test('mistakes are named with their places, and a dry run makes nothing', async () => {
+test('errors are reported with their paths, and a dry run creates nothing', async () => {
   const wrong = await issue('wrong', { role: 'king' })
   expect([wrong.status, wrong.text]).toEqual([422, expect.stringContaining('spec.role')])
   const hashed = await issue('wrong', { role: 'viewer', hash: 'x' })

@@ -5,7 +5,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { FastConnection } from '../../../../control-plane/api/fast-path/connection.ts'
 import { API_HEADERS_MS_MAX } from '../../../../control-plane/limits.ts'
 
-test('a connection without a first request is kept until the time for request headers is over', async () => {
+test('a connection without a first request is kept until the request header timeout', async () => {
   const server = createServer().listen(0, '127.0.0.1')
   onTestFinished(() => void server.close())
   await once(server, 'listening')

@@ -92,7 +92,7 @@ test('other upgrades, and watches without a gateway, get a plain watch', async (
   expect((await openLink('?from=0')).status).toBe(200)
 })
 
-test('a gateway whose token is gone is not heard any more', async () => {
+test('messages from a gateway whose token is gone are ignored', async () => {
   const link = await openLink('?gateway=edge-1')
   const snapshot = await link.line(({ type }) => type === 'snapshot-end')
   link.socket.allowHalfOpen = true
@@ -107,7 +107,7 @@ test('a gateway whose token is gone is not heard any more', async () => {
   expect(await listed(1)).toMatchObject([{ name: 'edge-1', revision: null }])
 })
 
-test('a bad call is refused with its place, unknown lines are skipped, and the watch goes on', async () => {
+test('an invalid call is rejected with its path, unknown lines are skipped, and the watch continues', async () => {
   const link = await openLink('?gateway=edge-1')
   const snapshot = await link.line(({ type }) => type === 'snapshot-end')
   link.send({ link: 'report', id: 1, body: { ...reportOf(snapshot), name: 'edge-2' } })

@@ -57,7 +57,7 @@ test('a thousand requests for totals take two calls, and each gets its own total
   expect(calls).toBe(2)
 })
 
-test('reports with use reach the log at a bounded rate, and requests for totals pass them', async () => {
+test('reports with usage reach the log at a bounded rate, and requests for totals overtake them', async () => {
   const usedOfAnn = () => running.node(0).plane.usage.of('ann')?.quotas['calls']?.used
   const tenth = USAGE_REPORTS_PER_SECOND_MAX / 10
   const reports = Array.from({ length: 1 + 3 * tenth }, (_, at) => count(at, 'ann', 1))

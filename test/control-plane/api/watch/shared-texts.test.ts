@@ -5,7 +5,7 @@ import { apiSpec, call } from '../../../conformance/api-client.ts'
 import { ManualClock } from '../../manual-clock.ts'
 import { startCluster } from '../../../nodes/cluster.ts'
 
-test('watchers of an older snapshot go on sharing its text, which is freed after the last of them', async (context) => {
+test('watchers of an older snapshot keep sharing its text, which is freed after the last of them', async (context) => {
   const running = await startCluster(1)
   context.onTestFinished(() => running.close())
   const put = (name: string) =>

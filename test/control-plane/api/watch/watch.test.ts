@@ -326,7 +326,7 @@ test('changes during a snapshot follow it, and no bookmark comes too early', asy
   expect(lines.filter(({ type }) => type === 'change')).toHaveLength(1)
 })
 
-test('the number of watches is bounded, and a closed watch frees its place', async () => {
+test('the number of watches is bounded, and a closed watch frees its slot', async () => {
   running = await startCluster(1, { bounds: { watchersMax: 2 } })
   const first = await open()
   await open()
@@ -340,7 +340,7 @@ test('the number of watches is bounded, and a closed watch frees its place', asy
   expect(head.status).toBe(503)
 })
 
-test('a node that stops tells its watchers', async () => {
+test('a node that stops notifies its watchers', async () => {
   running = await startCluster(1)
   const watch = await open()
   await watch.nextOf('snapshot-end')
@@ -446,7 +446,7 @@ test('a short election is not reported in watches', async () => {
 })
 
 test(
-  'nginx with default settings forwards each line of a watch at once',
+  'nginx with default settings forwards each line of a watch immediately',
   needs('nginx'),
   async () => {
     running = await startCluster(1, { apiHosts: ['canary'] })

@@ -44,7 +44,7 @@ describe('last index and terms', () => {
   })
 })
 
-describe('handing out', () => {
+describe('returning entries', () => {
   test('each entry is returned once, and later ones are not lost', () => {
     const log = unstable(1, 1)
     expect(idsOf(log.nextEntries())).toEqual(['1/5', '1/6'])

@@ -177,7 +177,7 @@ test.each([
   ['old and many', HISTORY_REVISIONS_MIN + 9, DAY + 2, [1, 2, 3], 2],
   ['old, and just enough', HISTORY_REVISIONS_MIN + 1, 10 * DAY, [1, 2, 3], 1],
   ['nothing there', HISTORY_REVISIONS_MIN + 9, 10 * DAY, [], 0],
-])('what may go: %s', (_, revision, nowMs, ages, expected) => {
+])('what may be compacted: %s', (_, revision, nowMs, ages, expected) => {
   const oldest = ages.map((atMs, i) => ({ revision: i + 1, atMs }))
   expect(compactedUpTo(oldest, { revision, nowMs, keep })).toBe(expected)
 })

@@ -212,7 +212,7 @@ test('a missing sector in the last file is damage if a complete record follows',
   }
 })
 
-test('a flipped bit anywhere is found, or is in data that nobody reads', async () => {
+test('a flipped bit anywhere is found, or is in data that is never read', async () => {
   const { dir, written, last } = await sample()
   const random = new Random(5)
   const found = { damaged: 0, harmless: 0 }

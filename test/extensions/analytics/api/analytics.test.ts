@@ -36,7 +36,7 @@ function send(url: string, records: readonly WithFields<AccessRecord>[]): Promis
   })
 }
 
-test('metrics tell what a node keeps, and whether its store works', async () => {
+test('metrics report what a node stores, and whether its store works', async () => {
   const metrics = async (url: string): Promise<string> => (await call(url, 'GET /metrics')).text
   await send(running.url(1), [{ host: 'metrics' }, { host: 'metrics' }])
   await expect
@@ -48,7 +48,7 @@ test('metrics tell what a node keeps, and whether its store works', async () => 
   expect(text).toMatch(/^raftway_analytics_oldest_record_timestamp_seconds [1-9]/m)
 })
 
-test('any node answers for all, and names those that are missing', async () => {
+test('any node returns results for all nodes, and lists the missing ones', async () => {
   const sent = await send(running.url(0), [{ host: 'all', durationMs: 10 }])
   expect(sent).toMatchObject({ status: 204, headers: { 'raftway-node': 'n1' } })
   await send(running.url(1), [
@@ -71,7 +71,7 @@ test('any node answers for all, and names those that are missing', async () => {
   expect(rest.body).toMatchObject({ rows: [{ requests: 1 }, { requests: 1 }], missing: ['n1'] })
 })
 
-test('single requests of all nodes come newest first, page by page', async () => {
+test('individual requests of all nodes are listed newest first, page by page', async () => {
   const now = Date.now() - 1_000
   await send(running.url(1), [
     { host: 'list', path: '/1', time: now + 1 },
@@ -100,7 +100,7 @@ function openExports(): number {
   return paths.filter((path) => path.includes('/export-')).length
 }
 
-test('an export whose client has left leaves no file open, which would end the node', async () => {
+test('an export whose client disconnected leaks no open file, which would crash the node', async () => {
   const { host, hostname, port } = new URL(running.url(1))
   const socket = connect(Number(port), hostname)
   await once(socket, 'connect')
@@ -110,7 +110,7 @@ test('an export whose client has left leaves no file open, which would end the n
   await expect.poll(openExports).toBe(0)
 })
 
-test('mistakes in a query are named, all at once', async () => {
+test('all errors in a query are reported together', async () => {
   const query = 'from=yesterday&by=api,key&filter=statu:404&filter=status:many&every=0'
   const { status, body } = await call(running.url(1), `GET /v1/analytics?${query}`)
   expect(status).toBe(400)
@@ -129,7 +129,7 @@ test('mistakes in a query are named, all at once', async () => {
   ])
 })
 
-test('a node without a store says so, and still answers for the others', async () => {
+test('a node without a store reports that, and still returns the results of the others', async () => {
   const off = await startCluster(1)
   try {
     const sent = await send(off.url(0), [{}])
@@ -141,7 +141,7 @@ test('a node without a store says so, and still answers for the others', async (
   }
 })
 
-test('an empty batch asks whether a node keeps records, and a damaged one is refused', async () => {
+test('an empty batch probes whether a node stores records, and a damaged one is rejected', async () => {
   expect((await send(running.url(1), [])).status).toBe(204)
   const damaged = await call(running.url(1), 'POST /v1/gateways/gw1/records', {
     text: 'these are no records, but a text that is longer',
@@ -150,7 +150,7 @@ test('an empty batch asks whether a node keeps records, and a damaged one is ref
   expect(damaged).toMatchObject({ status: 400, body: { code: 'INVALID_REQUEST' } })
 })
 
-test('a token for a label sees the records of its own Apis only, on every node', async () => {
+test('a token for a label sees the records of its own APIs only, on every node', async () => {
   const secured = await startCluster(2, { auth: 'on', analytics: ANALYTICS })
   const api = (team: string) => ({
     json: {
@@ -215,7 +215,7 @@ test('an export has the records of all nodes, and leaves no files behind', async
   expect(left.flat().filter((name) => name.startsWith('export'))).toEqual([])
 })
 
-test('the records of a consumer are deleted on all nodes, and later on those that are away', async () => {
+test('the records of a consumer are deleted on all nodes, and later on those that are offline', async () => {
   for (const at of [1, 2]) await send(running.url(at), [{ consumer: 'eve' }, { consumer: 'bob' }])
   const deleted = await call(running.url(1), 'DELETE /v1/analytics/consumers/eve')
   expect(deleted.body).toMatchObject({ consumer: 'eve', later: ['n1'] })
@@ -225,7 +225,7 @@ test('the records of a consumer are deleted on all nodes, and later on those tha
   }
 })
 
-test('a new Api does not show the records of a deleted one to its owner, but its own, whatever the clock said', async () => {
+test('a new API does not show the records of a deleted one to its owner, but its own, whatever the clock said', async () => {
   const secured = await startCluster(1, { auth: 'on', analytics: ANALYTICS })
   const url = secured.url(0)
   const api = {
@@ -290,7 +290,7 @@ test('a batch that was sent to several nodes counts once', async () => {
   expect(body.rows).toMatchObject([{ requests: 2 }])
 })
 
-test('a node whose own store fails answers for the others, and names itself', async () => {
+test('a node whose own store fails returns the results of the others, and lists itself as missing', async () => {
   const two = await startCluster(2, ({ name, dataDir }) => {
     // A store cannot be opened if a file is in the way of its directory.
     if (name === 'n1') writeFileSync(join(dataDir, 'analytics'), '')

@@ -48,7 +48,7 @@ afterAll(async () => {
 })
 
 describe('Analytics', needs('chromium'), () => {
-  test('leads from all requests to the one that failed, and the link holds the view', async () => {
+  test('drills down from all requests to the failed one, and the link preserves the view', async () => {
     const page = await browser.open(`${node}/console/#/analytics`)
     const errors = errorsOf(page)
     await page.getByText('600 requests').waitFor()
@@ -74,7 +74,7 @@ describe('Analytics', needs('chromium'), () => {
     expect(errors).toEqual([])
   })
 
-  test('a mistake in a filter is named, and a part of the time can be chosen', async () => {
+  test('an error in a filter is reported, and a time range can be selected', async () => {
     const page = await browser.open(`${node}/console/#/analytics`)
     await page.getByLabel('Value of the filter').fill('many')
     await page.getByRole('button', { name: 'Filter' }).click()

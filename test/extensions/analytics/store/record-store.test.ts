@@ -112,7 +112,7 @@ test('filters select by value, pattern, range and network', async () => {
   expect(await count('client:0.0.0.0/0')).toBe(2)
 })
 
-test('a caller who may see some Apis sees their records only, from their beginning on', async () => {
+test('a caller who may see some APIs sees their records only, from their beginning on', async () => {
   await add([{ api: 'a' }, { api: 'a', time: NOON + 10 }, { api: 'b' }, { api: null }])
   const apis = [{ name: 'a', sinceMs: 0 }]
   expect(await totals({ by: ['api'], apis })).toMatchObject([{ api: 'a', requests: 2 }])
@@ -122,7 +122,7 @@ test('a caller who may see some Apis sees their records only, from their beginni
   expect(await totals({ apis: [] })).toEqual([])
 })
 
-test('single records come newest first, page by page', async () => {
+test('individual records are listed newest first, page by page', async () => {
   await add([
     { path: '/1', requestId: 'a' },
     { path: '/2', requestId: 'b' },
@@ -177,7 +177,7 @@ test('requests with long texts stop neither queries, nor exports, nor the end of
   await look()
 })
 
-test('a batch that the store cannot take does not keep others out', async () => {
+test('a batch that the store cannot accept does not block others', async () => {
   const wild = add([{ status: 2 ** 40 }])
   const good = add([{}])
   await expect(wild).rejects.toThrow('out of int32 range')
@@ -185,12 +185,12 @@ test('a batch that the store cannot take does not keep others out', async () => 
   expect(await totals()).toMatchObject([{ requests: 1 }])
 })
 
-test('a gateway speaks for itself only', async () => {
+test('a gateway can submit records only under its own name', async () => {
   await add([{ gateway: 'gw2' }])
   expect(await totals({ by: ['gateway'] })).toMatchObject([{ gateway: 'gw1', requests: 1 }])
 })
 
-test('a damaged batch is refused, and those beside it are stored', async () => {
+test('a damaged batch is refused, and the others are stored', async () => {
   const damaged = store.add({
     id: 'x',
     gateway: 'gw1',
@@ -233,7 +233,7 @@ test('a full hour becomes a file, and counts once with the live table', async ()
   expect(await totals({ by: ['api'] })).toMatchObject(expected)
 })
 
-test('what the console asks has the same answer as a plain count of the records', async () => {
+test('the queries of the console return the same results as a plain count of the records', async () => {
   const records = Array.from({ length: 3_000 }, (_, n) =>
     accessRecord({
       time: NOON + n * 2_000,
@@ -283,7 +283,7 @@ test('a crash between a file and its table neither loses nor doubles records', a
   expect(await totals()).toMatchObject([{ requests: 2 }])
 })
 
-test('old records go by age and by size', async () => {
+test('old records are deleted by age and by size', async () => {
   for (const at of [1, 2, 3]) {
     await add([{ time: NOON + at * HOUR }])
     await store.maintain(Date.now() + at * HOUR)
@@ -300,7 +300,7 @@ test('old records go by age and by size', async () => {
   expect(await totals()).toMatchObject([{ requests: 1 }])
 })
 
-test('the records of a forgotten consumer go, wherever they are, and late ones as well', async () => {
+test('the records of a forgotten consumer are deleted everywhere, including late ones', async () => {
   await add([{ consumer: 'ada' }, { consumer: 'bob' }, { consumer: null }])
   await store.maintain(Date.now() + HOUR)
   await add([{ consumer: 'ada' }, { consumer: 'bob' }])
@@ -314,7 +314,7 @@ test('the records of a forgotten consumer go, wherever they are, and late ones a
   expect(await totals({ by: ['consumer', 'path'] })).toHaveLength(3)
 })
 
-test('texts of callers are never part of a statement', async () => {
+test('caller input is never part of an SQL statement', async () => {
   const names = ['a$2b', "it's", 'zero\0', '$1']
   await add(names.map((consumer) => ({ consumer })))
   await store.maintain(Date.now() + HOUR)
@@ -402,7 +402,7 @@ test('CSV has no cell that a spreadsheet would run as a formula', async () => {
   expect(new Set(column('query'))).toEqual(new Set(['a=-1']))
 })
 
-test('a batch that another node may have counts until that node says so', async () => {
+test('a batch that another node may have is counted until that node confirms it', async () => {
   const doubt = { gateway: 'gw1', nodes: ['n2'] }
   for (const id of ['here', 'there'])
     await store.add({
@@ -425,7 +425,7 @@ test('a batch that another node may have counts until that node says so', async 
   expect(await store.doubts()).toEqual([])
 })
 
-test('a node that says that it lacks a batch never takes it', async () => {
+test('a node that reports a batch as missing never accepts it afterwards', async () => {
   await add([{}], 'a')
   expect(await store.claim('a')).toBe(true)
   expect(await store.claim('b')).toBe(false)
@@ -433,7 +433,7 @@ test('a node that says that it lacks a batch never takes it', async () => {
   expect(await totals()).toMatchObject([{ requests: 1 }])
 })
 
-test('a node that says that it lacks a batch says so again, also after it has given one up', async () => {
+test('a node that reports a batch as missing keeps doing so, even after it has discarded one', async () => {
   // The first response may be lost. A yes would delete the only copy.
   for (const _attempt of [1, 2]) expect(await store.claim('never-here')).toBe(false)
   const doubt = { gateway: 'gw1', nodes: ['n2'] }
@@ -457,7 +457,7 @@ test.each([
     'overwritten in the middle',
     async (path: string) => writeFile(path, (await readFile(path)).fill(0xff, 100, 1_500)),
   ],
-])('a closed file that is %s costs its records only', async (_, damage) => {
+])('a closed file that is %s loses only its own records', async (_, damage) => {
   await add([{ time: NOON, path: '/lost' }])
   await store.maintain(Date.now() + HOUR)
   await add([{ time: NOON, path: '/kept' }])
@@ -470,7 +470,7 @@ test.each([
   expect(store.report).toMatchObject({ records: 1, deletedEarly: 1 })
 })
 
-test('closed files count again after somebody moved a damaged database away', async () => {
+test('closed files are counted again after an operator moves a damaged database away', async () => {
   await add([{ time: NOON, path: '/closed' }])
   await store.maintain(Date.now() + HOUR)
   await store.close()

@@ -23,7 +23,7 @@ afterEach(async () => {
   await rm(dir, { recursive: true })
 })
 
-test('a batch that a crashed store may have written is not called refused, and the store restarts by itself', async () => {
+test('a batch that a crashed store may have written is not reported as rejected, and the store restarts automatically', async () => {
   await store.ask('doubts')
   const pid = store.pid ?? 0
   process.kill(pid, 'SIGSTOP')

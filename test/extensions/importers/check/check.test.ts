@@ -60,7 +60,7 @@ async function checked(old: string, ...more: readonly string[]): Promise<Ran> {
   return raftway(['import', 'openapi', path, '--check', old, ...more])
 }
 
-test('nginx that does the same: no difference', needs('nginx'), async () => {
+test('an equivalent nginx shows no difference', needs('nginx'), async () => {
   const nginx = await startNginx(pathOf('nginx'), Number(new URL(target.url).port), '')
   closing.push(() => nginx.close())
   const { exit, out, said } = await checked(nginx.url)
@@ -73,7 +73,7 @@ test('nginx that does the same: no difference', needs('nginx'), async () => {
   expect(methods.filter((method) => !['GET', 'HEAD', 'OPTIONS'].includes(method ?? ''))).toEqual([])
 })
 
-test('it names what differs: status, headers and redirects', async () => {
+test('differences in status, headers and redirects are reported', async () => {
   const old = await started((request, response) => {
     const { url = '' } = request
     response.setHeader('x-seen', url)
@@ -92,7 +92,7 @@ test('it names what differs: status, headers and redirects', async () => {
   expect(said).not.toContain('x-count')
 })
 
-test('as JSON, the differences stand beside the definitions', async () => {
+test('the JSON output contains the differences and the definitions', async () => {
   const old = await started((_request, response) => void response.writeHead(404).end())
   const { exit, out } = await checked(old.url, '-o', 'json')
   expect(exit).toBe(3)
@@ -105,7 +105,7 @@ test('as JSON, the differences stand beside the definitions', async () => {
   })
 })
 
-test('an old gateway that is not there, or no address, is an error', async () => {
+test('an unreachable old gateway or an invalid address is an error', async () => {
   const dead = await deadUrl()
   const gone = await checked(dead)
   expect(gone.exit).toBe(1)

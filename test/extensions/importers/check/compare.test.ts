@@ -21,7 +21,7 @@ test.each([
   ],
   ['names of headers in another case', { vary: 'Accept, Origin' }, { vary: 'origin,accept' }],
   ['the session in a cookie', { 'set-cookie': 'a=1; Path=/' }, { 'set-cookie': 'a=2; Path=/' }],
-])('%s is no difference', (_what, before, now) => {
+])('%s is not a difference', (_what, before, now) => {
   expect(changesBetween(response(200, before), response(200, now), { hasErrors: false })).toEqual(
     [],
   )
@@ -37,13 +37,13 @@ test.each([
     'a; Path=/b',
     'a; Path=/',
   ],
-])('%s is one', (what, before, now, old, own) => {
+])('%s is a difference', (what, before, now, old, own) => {
   expect(changesBetween(response(302, before), response(302, now), { hasErrors: false })).toEqual([
     { what, before: old, now: own },
   ])
 })
 
-test('of errors only the status counts, and with --keep-errors the body', () => {
+test('errors are compared by status only, and also by body with --keep-errors', () => {
   const kong = response(
     401,
     { 'www-authenticate': 'Key' },

@@ -17,7 +17,7 @@ function sent(...definitions: readonly DefinitionInput[]): readonly string[] {
   )
 }
 
-test('each route gets a request, and each Api some more', () => {
+test('each route gets a request, and each API some more', () => {
   const spec: ApiSpec = {
     hosts: ['.shop.example', 'b.example'],
     plugins: { 'key-auth': { header: 'apikey' } },
@@ -50,11 +50,14 @@ test.each([
     'GET * /a Authorization: Bearer raftway-check',
   ],
   ['no credentials', { 'key-auth': false }, 'HEAD * /a'],
-] as const)('a wrong credential goes where the Api looks: %s', (_what, plugins, request) => {
-  expect(sent(api({ plugins, routes: [{ path: '/a' }] } as ApiSpec))[1]).toBe(request)
-})
+] as const)(
+  'a wrong credential is sent where the API expects it: %s',
+  (_what, plugins, request) => {
+    expect(sent(api({ plugins, routes: [{ path: '/a' }] } as ApiSpec))[1]).toBe(request)
+  },
+)
 
-test('Apis take turns, and the same request is sent once', () => {
+test('APIs take turns, and the same request is sent once', () => {
   const spec = (path: string): ApiSpec => ({ routes: [{ path }, { path: `${path}/b` }] })
   const [first, second] = sent(api(spec('/a')), api(spec('/c'), 'bank'))
   expect([first, second]).toEqual(['GET * /a', 'GET * /c'])

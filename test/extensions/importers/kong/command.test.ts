@@ -55,7 +55,7 @@ test('a loss gives exit code 8 and no definition, unless --partial', async () =>
   expect(partial.out).toContain('status: 503')
 })
 
-test('in a folder, a place begins with its file, and files of other programs are left out', async () => {
+test('in a folder, a location starts with its file name, and files of other programs are skipped', async () => {
   await mkdir(join(node.folder, 'kong'))
   await saved('kong/compose.json', { services: { kong: { image: 'kong' } } })
   await saved('kong/kong.json', { services: [service('orders', { name: 'http-log' })] })
@@ -68,7 +68,7 @@ test.each(['kong', 'tyk'])('a file that is not of %s is an error', async (source
   expect({ exit, out }).toEqual({ exit: 8, out: '' })
 })
 
-test('plugins for all Apis go into Defaults only with --defaults, and never replace others', async () => {
+test('plugins for all APIs go into Defaults only with --defaults, and never replace others', async () => {
   const path = await saved('shop.json', SHOP)
   const withCors = (yaml: string): readonly string[] =>
     definitionsIn(yaml).flatMap(({ name, spec }) =>

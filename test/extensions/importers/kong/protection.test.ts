@@ -156,7 +156,7 @@ test('each request takes the route that it took in Kong', () => {
   )
 })
 
-test('nobody gets further than in Kong, and all others as far', async () => {
+test('access is exactly as permissive as in Kong', async () => {
   const calls = fc.array(anyCall, { minLength: 20, maxLength: 30 })
   await fc.assert(
     fc.asyncProperty(anyConfig, calls, async ({ ofAda, ...config }, all) => {

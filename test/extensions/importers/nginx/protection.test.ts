@@ -225,7 +225,7 @@ test.each(Object.entries(CASES))('%s', async (_, each) => {
   expect((await expectImport(each)).definitions).not.toEqual([])
 })
 
-test('a folder without a matching file is no loss', async () => {
+test('a folder without a matching file is not a loss', async () => {
   await mkdir(join(folder, 'auth.d'))
   const { notes } = await expectImport({
     server: inLocation('include auth.d/*.conf;'),

@@ -66,7 +66,7 @@ test.each([
   ['a relative server', { ...V3, servers: [{ url: '/v1' }] }, undefined, 'http://t.example /v1/a'],
   ['a path in the target', V3, 'http://t.example/api', 'http://t.example /api/a'],
   ['Swagger', { ...V2, basePath: '/v2' }, undefined, 'http://t.example /v2/a'],
-])('--target is for documents that name none: %s', (_what, document, target, address) => {
+])('--target is used for documents that specify none: %s', (_what, document, target, address) => {
   expect(addressOf(imported(document, { target: target ?? 'http://t.example' }))).toBe(address)
 })
 
@@ -93,7 +93,7 @@ test.each([
     { ...V3, servers: [{ url: 'https://{region}.example' }] },
     'servers.0.url: https://{region}.example is no address that requests can be sent to. Write the real one into the document',
   ],
-])('a target that nobody knows is lost, and requests get 503: %s', (_what, document, loss) => {
+])('an unknown target is reported as a loss, and requests get 503: %s', (_what, document, loss) => {
   const output = imported(document)
   expect(addressOf(output)).toBe(loss)
   expect(specOf(output).routes).toMatchObject([{ path: '/a', plugins: { reply: { status: 503 } } }])
@@ -110,7 +110,7 @@ test.each([
     'x-tyk-api-gateway',
     'is a definition of Tyk: use `raftway import tyk`',
   ],
-])('what is no OpenAPI document is refused: %s', (_what, text, place, message) => {
+])('input that is not an OpenAPI document is rejected: %s', (_what, text, place, message) => {
   const error = (() => {
     try {
       return imported(text)
@@ -123,7 +123,7 @@ test.each([
   expect((error as ImportFault).message).toMatch(message)
 })
 
-test('a document with more paths than an Api takes becomes several', () => {
+test('a document with more paths than one API allows is split into several', () => {
   const paths = Object.fromEntries(
     Array.from({ length: 1_001 }, (_, at) => [`/p${at}`, { get: {} }]),
   )
@@ -147,7 +147,7 @@ test('a path that a plugin of Kong may have protected responds with 503', () => 
   ])
 })
 
-test('references that lead in a circle end', () => {
+test('circular references terminate', () => {
   const paths = { '/a': { $ref: '#/paths/~1b' }, '/b': { $ref: '#/paths/~1a' } }
   expect(imported({ ...V3, paths }).losses.map(({ place }) => place)).toEqual([
     'paths./a',

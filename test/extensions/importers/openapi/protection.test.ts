@@ -130,7 +130,7 @@ function bySpecificity(a: { readonly template: string }, b: { readonly template:
   return rank(a) < rank(b) ? -1 : 1
 }
 
-test('what was refused before does not reach a target', async () => {
+test('requests that were rejected before do not reach a target', async () => {
   const calls = fc.array(anyCall, { minLength: 20, maxLength: 30 })
   await fc.assert(
     fc.asyncProperty(anyDocument, calls, async (document, all) => {

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { allowedName, Names } from '../../../../extensions/importers/parts/names.ts'
 import { nameSchema } from '../../../../shared/definitions/common.ts'
 
-test('names keep what they can, and differ', () => {
+test('names stay close to the original, and are unique', () => {
   const names = new Names()
   expect(names.take('Orders API (v2)', 'api')).toBe('orders-api-v2')
   expect(names.take('orders api v2', 'api')).toBe('orders-api-v2-2')

@@ -18,7 +18,7 @@ function count(table: SeriesTable, name: string, amount: number): void {
   table.values[place + 1] = (table.values[place + 1] ?? 0) + 1
 }
 
-test('series of all workers are merged by name, and names without room count as other', () => {
+test('series of all workers are merged by name, and names beyond the limit count as other', () => {
   const memory = makeSeries(2, SHAPE)
   const [first, second] = [new SeriesTable(memory, 0, SHAPE), new SeriesTable(memory, 1, SHAPE)]
   for (const name of ['a/0', 'b/0', 'c/0', 'd/0', 'e/0', 'f/0']) count(first, name, 1)
@@ -57,7 +57,7 @@ test('a name that is too long counts as other', () => {
   expect([sums.get(OTHER)?.[0], sums.get('x'.repeat(80))?.[0]]).toEqual([1, 2])
 })
 
-test('a deleted name can be read for some more looks; a name that returns continues', () => {
+test('a deleted name stays readable for a few more collections; a name that returns continues its series', () => {
   const memory = makeSeries(1, SHAPE)
   const table = new SeriesTable(memory, 0, SHAPE)
   for (const name of ['stays', 'goes', 'returns']) count(table, name, 1)

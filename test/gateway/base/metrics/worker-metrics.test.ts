@@ -114,7 +114,7 @@ test('series are limited, and deleted names make room for others', () => {
   expect(requestsOf('other')).toBe(11)
 })
 
-test('1,700 Apis come, are used and go: their series are gone some looks later', () => {
+test('1,700 APIs are created, used and deleted: their series disappear a few collections later', () => {
   const memory = makeMetrics(1, 'full')
   const worker = new WorkerMetrics(memory, 0)
   const before = prometheusText(memory, GAUGES).length

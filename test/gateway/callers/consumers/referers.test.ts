@@ -33,7 +33,7 @@ test.for([
   '*example.com*',
   'https://example.com*',
   'https://app.example.com',
-])('%s lets no foreign page in', (pattern) => {
+])('%s admits no foreign page', (pattern) => {
   const referers = new Referers([pattern])
   for (const page of FOREIGN) {
     expect([page, referers.has(page, undefined)]).toEqual([page, false])

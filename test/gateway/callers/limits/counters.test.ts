@@ -65,22 +65,19 @@ describe('a decision', () => {
     ['token-bucket', 0, 6],
     ['token-bucket', 6_000, 7],
     ['concurrency', 0, 6],
-  ] as const)(
-    '%s, taken back %i ms later, leaves what others have counted',
-    (algorithm, ms, left) => {
-      const table = counters()
-      const windowMs = algorithm === 'concurrency' ? 1 : 60_000
-      const beganMs = NOW - (NOW % 60_000)
-      const one = { k: rule(10, { algorithm, windowMs }) }
-      times(4, () => ask(table, one, beganMs))
-      ask(table, one, beganMs)
-      const counted = table.counted()
-      table.takeBack(counted, beganMs, beganMs + ms)
-      expect(counted[0]?.remaining).toBe(left)
-      expect(ask(table, one, beganMs + ms)).toBe(-1)
-      expect(table.at(0).remaining).toBe(left - 1)
-    },
-  )
+  ] as const)('%s, refunded %i ms later, preserves the counts of others', (algorithm, ms, left) => {
+    const table = counters()
+    const windowMs = algorithm === 'concurrency' ? 1 : 60_000
+    const beganMs = NOW - (NOW % 60_000)
+    const one = { k: rule(10, { algorithm, windowMs }) }
+    times(4, () => ask(table, one, beganMs))
+    ask(table, one, beganMs)
+    const counted = table.counted()
+    table.takeBack(counted, beganMs, beganMs + ms)
+    expect(counted[0]?.remaining).toBe(left)
+    expect(ask(table, one, beganMs + ms)).toBe(-1)
+    expect(table.at(0).remaining).toBe(left - 1)
+  })
 
   test('returns the longest wait', () => {
     const table = counters()
@@ -92,7 +89,7 @@ describe('a decision', () => {
 })
 
 test.each(['sliding-window', 'fixed-window', 'token-bucket'] as const)(
-  '%s: of ten times the limit, 60 s admit what it says within 2 %%',
+  '%s: at ten times the limit, 60 s admit the configured rate within 2 %%',
   (algorithm) => {
     const perSecond = { a: rule(100, { algorithm, windowMs: 1_000 }) }
     // From the start of a window, and so late in it that a whole limit is still used up.
@@ -115,7 +112,7 @@ test('workers share counters', () => {
   expect(answers.filter((answer) => answer < 0)).toHaveLength(10)
 })
 
-describe('room', () => {
+describe('counter capacity', () => {
   /** Fills a page. */
   function full(): Counters {
     const table = counters(COUNTERS_PER_PAGE)
@@ -123,7 +120,7 @@ describe('room', () => {
     return table
   }
 
-  test('that is used up lets open limits pass uncounted, and refuses closed ones', () => {
+  test('that is exhausted lets fail-open limits pass uncounted, and rejects for fail-closed ones', () => {
     const table = full()
     expect(times(9, () => ask(table, { another: rule(5) }))).toEqual(times(9, () => -1))
     expect(table.uncounted).toBe(1)
@@ -132,7 +129,7 @@ describe('room', () => {
     expect([table.decide(NOW), table.uncounted]).toEqual([0, 1])
   })
 
-  test('that is used up stays with its counters', () => {
+  test('that is exhausted stays assigned to its counters', () => {
     const table = full()
     expect(times(5, () => ask(table, { 'key 7': rule(5) }))).toEqual([-1, -1, -1, -1, 0])
   })
@@ -162,7 +159,7 @@ describe('room', () => {
   })
 })
 
-describe('keys that clients make up', () => {
+describe('client-chosen keys', () => {
   function askMadeUp(table: Counters, text: string, nowMs = NOW): number {
     const key = keyOf(text)
     key.madeUp()
@@ -189,7 +186,7 @@ describe('keys that clients make up', () => {
     expect(askMadeUp(table, 'value 0')).toBe(0)
   })
 
-  test('count nothing of a request while they have no room', () => {
+  test('count nothing of a request while their capacity is exhausted', () => {
     const table = flooded()
     const key = keyOf('another')
     key.madeUp()
@@ -207,7 +204,7 @@ describe('keys that clients make up', () => {
     expect(ask(table, { group: rule(1) })).toBe(0)
   })
 
-  test('have room again when their counters expire', () => {
+  test('regain capacity when their counters expire', () => {
     const table = flooded()
     const later = (Math.floor(NOW / 60_000) + 2) * 60_000
     expect(askMadeUp(table, 'another', later - 1)).toBe(PAGE_FULL)
@@ -215,7 +212,7 @@ describe('keys that clients make up', () => {
     expect(askMadeUp(table, 'another', later)).toBe(0)
   })
 
-  test('can be told from others, and no two are equal', () => {
+  test('are distinguishable from other keys, and never collide', () => {
     const values = Array.from({ length: 20_000 }, (_, i) => `value ${i}`)
     const hashes = values.map((text) => {
       const key = keyOf(text)

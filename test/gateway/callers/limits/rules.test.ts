@@ -73,7 +73,7 @@ const requests = fc.array(
 )
 
 test.each(['sliding-window', 'fixed-window'] as const)(
-  '%s admits what a log of everything admits, and the wait that it tells is exact',
+  '%s admits the same requests as a complete log, and reports the exact wait',
   (algorithm) => {
     fc.assert(
       fc.property(

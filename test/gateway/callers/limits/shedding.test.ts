@@ -11,7 +11,7 @@ function after(looks: number, lateMs: number, shedding = new Shedding(50)): Shed
   return shedding
 }
 
-test('nothing is shed while timers are in time, to the exact millisecond', () => {
+test('nothing is shed while timers are on time, to the exact millisecond', () => {
   const shedding = after(1_000, 50)
   expect(shedding.share).toBe(0)
   expect(shedding.sheds(-1, 0)).toBe(false)

@@ -21,7 +21,7 @@ function left(book: UsageBook, quota: QuotaSpec, nowMs: number, owner = ADA): nu
   return book.left(book.entry(owner, quota, nowMs), quota)
 }
 
-test('local use counts at once, and is reported once', () => {
+test('local use counts immediately, and is reported once', () => {
   const book = new UsageBook(SEED)
   use(book, HOURLY, 5, 3)
   expect(left(book, HOURLY, 5)).toBe(7)
@@ -159,7 +159,7 @@ test('totals are requested again after the clock was ahead', () => {
   expect(book.take(0)?.counts).toMatchObject([{ used: 0 }])
 })
 
-test('a period from the future gives way to the one that the cluster reports next', () => {
+test('a period from the future is replaced by the one that the cluster reports next', () => {
   const book = new UsageBook(SEED)
   use(book, ROLLING, 5)
   book.take(5)

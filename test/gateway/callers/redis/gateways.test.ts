@@ -44,7 +44,7 @@ async function statusOf(url: string): Promise<number> {
 }
 
 test(
-  'gateways without any control plane share a limit; one line says that they cannot, one that they can again',
+  'gateways without a control plane share a limit, and log once when sharing fails and once when it recovers',
   needs('redis-server'),
   async () => {
     const redis = await RedisServer.open()

@@ -55,7 +55,7 @@ test.each([
   },
 )
 
-test('an Api whose plugins need a missing Secret is quarantined', () => {
+test('an API whose plugins need a missing Secret is quarantined', () => {
   const secrets = new Secrets(KEYS)
   const needy = api('needy', { jwt: { keys: [{ secret: 'a' }, { secret: 'b' }] } })
   const needs = (name: string): unknown[] => [
@@ -70,7 +70,7 @@ test('an Api whose plugins need a missing Secret is quarantined', () => {
   expect(secrets.adopt([], [{ kind: 'Api', name: 'needy' }])).toEqual([])
 })
 
-test('a Secret is returned only for its hosts, and Apis that send it elsewhere are quarantined', () => {
+test('a Secret is returned only for its hosts, and APIs that send it elsewhere are quarantined', () => {
   const secrets = new Secrets(KEYS)
   const bound = (hosts: readonly string[]): string =>
     JSON.stringify({ kind: 'Secret', name: 'a', spec: { value: 'x', hosts } })
@@ -90,7 +90,7 @@ test('a Secret is returned only for its hosts, and Apis that send it elsewhere a
   expect(secrets.getFor('gone', options.url)).toBeNull()
 })
 
-test('an Api whose headers need a Secret is quarantined if there is none, or its target may not get it', () => {
+test('an API whose headers need a Secret is quarantined if there is none, or its target may not get it', () => {
   const secrets = new Secrets(KEYS)
   const headers = { request: { set: { 'X-Key': '{{secret.a}}' } } }
   const upstream = { targets: [{ url: 'http://10.0.0.7:9000' }] }

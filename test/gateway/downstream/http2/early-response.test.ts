@@ -19,7 +19,7 @@ function data(count: number): Buffer {
   return Buffer.concat(Array.from({ length: count }, () => one))
 }
 
-test('bytes that were on their way before the response do not reset the stream', async () => {
+test('bytes that were in flight before the response do not reset the stream', async () => {
   const target = await startTarget((request) => request.resume())
   onTestFinished(() => target.close())
   const routes = [{ path: '/', bodyBytesMax: 100_000 }]

@@ -174,7 +174,7 @@ test.each<[(typeof ABUSES)[number], (stream: number) => readonly Buffer[]]>([
   expect(countedAbuses(gateway.slots)).toEqual({ [name]: 1 })
 })
 
-test('a client that takes its responses byte by byte is counted', async () => {
+test('a client that reads its responses byte by byte is counted', async () => {
   const { gateway } = await stage()
   const client = await open(gateway.port)
   const streams = Array.from({ length: 100 }, (_, i) => 2 * i + 1)
@@ -191,7 +191,7 @@ test('a client that takes its responses byte by byte is counted', async () => {
   expect(countedAbuses(gateway.slots)).toEqual({ http2TinyWindows: 1 })
 })
 
-test('a head that expands too far is counted, and the connection goes on', async () => {
+test('a head that expands too far is counted, and the connection stays open', async () => {
   const { gateway } = await stage()
   const client = await open(gateway.port)
   // One table entry of 3,000 bytes, referenced 100 times with one byte each.

@@ -77,7 +77,7 @@ describe('a port without names', () => {
     expect(Array.from(counted.slice(0, 4))).toEqual([1, 0, 5, 8])
   })
 
-  test('lets the server speak first', async () => {
+  test('lets the server send first', async () => {
     const streams = await start()
     const port = await freePort()
     await streams.adopt(stream('db', port, [await echo('db')]))
@@ -100,7 +100,7 @@ describe('a port without names', () => {
     expect(await talk(port, 'question')).toBe('after the end, all')
   })
 
-  test('tells a client that its target closed, after the last data', async () => {
+  test('notifies a client that its target closed, after the last data', async () => {
     const streams = await start()
     const port = await freePort()
     const server = await startTcp((socket) => socket.end('bye', () => socket.destroy()))
@@ -176,7 +176,7 @@ describe('a port without names', () => {
     await until('an end', () => server.sockets.size === 0)
   })
 
-  test('tries another target when one cannot be reached, and gives up in the end', async () => {
+  test('tries another target when one cannot be reached, and eventually gives up', async () => {
     const streams = await start()
     const [port, dead] = [await freePort(), await freePort()]
     await streams.adopt(stream('db', port, [dead, await echo('db')]))
@@ -188,7 +188,7 @@ describe('a port without names', () => {
     expect(record).toMatchObject({ code: 'UPSTREAM_UNREACHABLE', receivedBytes: 0 })
   })
 
-  test('ejects a target that fails, as Apis do', async () => {
+  test('ejects a target that fails, as APIs do', async () => {
     const streams = await start()
     const [port, dead, well] = [await freePort(), await freePort(), await echo('db')]
     const targets = [dead, well].map((target) => ({ url: `tcp://127.0.0.1:${target}` }))
@@ -214,7 +214,7 @@ describe('a port without names', () => {
   })
 })
 
-describe('names of TLS clients', () => {
+describe('server names of TLS clients', () => {
   /** A TLS server for one host, which sends its name. */
   async function tlsTarget(name: string): Promise<{ readonly port: number; readonly ca: string }> {
     const authority = await anAuthority()
@@ -434,7 +434,7 @@ describe('a change of the config', () => {
     expect(await talk(second, 'x')).toBe('one:x')
   })
 
-  test('connections of a deleted Stream may finish, and are cut in the end', async () => {
+  test('connections of a deleted Stream may finish, and are eventually closed', async () => {
     const streams = await start({ drainMs: 300 })
     const port = await freePort()
     await streams.adopt(stream('db', port, [await echo('db')]))
@@ -493,7 +493,7 @@ describe('a change of the config', () => {
   })
 })
 
-describe('a port that cannot be had', () => {
+describe('a port that cannot be opened', () => {
   test('quarantines its Stream, and is retried', async () => {
     const streams = await start()
     const [old, port] = [await freePort(), await freePort()]

@@ -24,7 +24,7 @@ async function helloOf(servername: string): Promise<Buffer> {
   return promise
 }
 
-test('the server name is read from any pieces', async () => {
+test('the server name is read however the bytes are split', async () => {
   const hello = await helloOf('Api.Example.com')
   expect(readClientHello(hello)).toEqual({
     type: 'hello',
@@ -65,7 +65,7 @@ test.for([
   '\x16\x03\x01\x50\x00',
   '\x16\x03\x01\x00\x04\x02\x00\x00\x00',
   '\x16\x03\x01\x00\x04\x01\xff\xff\xff',
-])('%j is no hello', (text) => {
+])('%j is not a ClientHello', (text) => {
   expect(readClientHello(Buffer.from(text, 'latin1'))).toMatchObject({
     type: expect.stringMatching(/^(other|malformed)$/),
   })

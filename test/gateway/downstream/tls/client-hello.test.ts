@@ -60,7 +60,7 @@ describe('a ClientHello', () => {
     ['a.example', 'a.example'],
     ['A.Example.', 'a.example'],
     ['_x-1.a.example', '_x-1.a.example'],
-  ])('that asks for %j asks for %j', (name, serverName) => {
+  ])('that requests %j is parsed as %j', (name, serverName) => {
     const bytes = records(hello(...OTHERS, named(name), ...OTHERS))
     expect(readClientHello(bytes)).toEqual({ type: 'hello', serverName, ticket: null })
   })
@@ -87,7 +87,7 @@ describe('a ClientHello', () => {
     ['nothing', extension(35, Buffer.alloc(0))],
     ['no length', extension(41, Buffer.of(9))],
     ['a length that does not fit', extension(41, Buffer.of(0, 4, 0, 9, 1, 2))],
-  ])('with %s for a ticket has none, and is judged by whoever does the handshake', (_, odd) => {
+  ])('with %s as its ticket has none, and validation is left to the handshake', (_, odd) => {
     const nobody = { type: 'hello', serverName: null, ticket: null }
     expect(readClientHello(records(hello(odd)))).toEqual(nobody)
   })

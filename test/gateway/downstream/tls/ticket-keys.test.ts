@@ -53,7 +53,7 @@ test('no guessable key is ever valid, not even before the first rotation', () =>
   expect(keys.newest.equals(Buffer.alloc(48))).toBe(false)
 })
 
-test('keys rotate by themselves', async () => {
+test('keys rotate automatically', async () => {
   const keys = new TicketKeys(make(5).memory)
   const first = keys.newest
   await until('two more', () => !keys.isKnown(first))

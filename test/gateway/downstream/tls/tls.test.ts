@@ -199,7 +199,7 @@ test('a renewed certificate is used from the next handshake on, and open connect
 })
 
 test.for(['TLSv1.2', 'TLSv1.3'] as const)(
-  '%s sessions are resumed, also after a renewal',
+  '%s sessions are resumed, even after a renewal',
   async (version) => {
     const gateway = await worker(certificate('one', await authority.issue(['one.test'])))
     const options = { servername: 'one.test', minVersion: version, maxVersion: version }
@@ -229,7 +229,7 @@ test.for(['TLSv1.2', 'TLSv1.3'] as const)(
 )
 
 test.for(['TLSv1.2', 'TLSv1.3'] as const)(
-  '%s sessions are resumed by every worker, also for one period after a new key came',
+  '%s sessions are resumed by every worker, even for one period after a key rotation',
   async (version) => {
     const keys = new TicketKeyMaker(TICKET_KEY_MS)
     closing.push(async () => keys.stop())
@@ -358,7 +358,7 @@ test('an OCSP response is stapled for clients that request it', async () => {
 })
 
 test(
-  'openssl takes what is stapled for what its own authority says',
+  'openssl accepts the stapled response as issued by its own authority',
   needs('openssl'),
   async () => {
     const dir = await mkdtemp(join(tmpdir(), 'raftway-ocsp-'))
@@ -405,7 +405,7 @@ test(
   },
 )
 
-test('an Api sends its requests to https', async () => {
+test('an API redirects its requests to https', async () => {
   const gateway = await worker(certificate('one', await authority.issue(['one.test'])), {
     kind: 'Api',
     name: 'safe',
@@ -521,7 +521,7 @@ test('a stop does not wait for an unfinished handshake', async () => {
   expect(await closed).toBe('')
 })
 
-test('a client that offers HTTP/2 gets it, and its handshake tells it from others', async () => {
+test('a client that offers HTTP/2 gets it, and is distinguished from other clients by its handshake', async () => {
   const gateway = await worker(
     certificate('open', await authority.issue(['open.test'])),
     certificate('asks', await authority.issue(['asks.test']), {

@@ -103,7 +103,7 @@ describe('a server', () => {
     expect(new Peer().send(headers(2)).errors).toBe(PROTOCOL)
   })
 
-  test('5.1.2: refuses a stream beyond its limit, and takes one again when another has closed', () => {
+  test('5.1.2: refuses a stream beyond its limit, and accepts one again when another has closed', () => {
     const open = Array.from({ length: HTTP2_STREAMS_MAX + 1 }, (_, i) => headers(2 * i + 1))
     const peer = new Peer().send(...open, reset(1), headers(1_001))
     expect([peer.errors, peer.events.at(-1)]).toEqual(['stream REFUSED_STREAM', '1001 request 3'])
@@ -115,7 +115,7 @@ describe('a server', () => {
     expect(peer.events.slice(2)).toEqual(['1 close CANCEL lost', '3 close CANCEL lost'])
   })
 
-  test('5.4.2: sends nothing on a stream after RST_STREAM, and other streams go on', () => {
+  test('5.4.2: sends nothing on a stream after RST_STREAM, and other streams continue', () => {
     const peer = new Peer().send(headers(1), headers(3), reset(1)).respond(1, 5).respond(3, 5)
     expect([peer.errors, peer.sentOn(1), peer.sentOn(3)]).toEqual(['none', 0, 5])
   })
@@ -161,7 +161,7 @@ describe('a server', () => {
     ])
   })
 
-  test('8.1: sends trailers behind data that waits', () => {
+  test('8.1: sends trailers after queued data', () => {
     const peer = new Peer().send(settings([SETTING.INITIAL_WINDOW_SIZE, 0]), headers(1, WHOLE))
     peer.stream(1).write(Buffer.from('abc'), 0, 3)
     peer.stream(1).end(['x-sum', '7'])
@@ -210,7 +210,7 @@ describe('a client', () => {
     return peer
   }
 
-  test('5.1.1: opens streams with rising odd ids', () => {
+  test('5.1.1: opens streams with increasing odd ids', () => {
     const peer = client()
     expect([peer.request(true).id, peer.request(true).id]).toEqual([3, 5])
   })

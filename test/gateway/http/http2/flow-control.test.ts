@@ -41,7 +41,7 @@ describe('sending', () => {
     expect(peer.events.at(-1)).toBe('1 close NO_ERROR complete')
   })
 
-  test('6.9.2: a new first window changes open streams, even to below 0', () => {
+  test('6.9.2: a new initial window changes open streams, even to below 0', () => {
     const peer = new Peer().send(firstWindow(30), headers(1, WHOLE)).respond(1, 100)
     expect(peer.send(firstWindow(10), windowUpdate(1, 20)).sentOn(1)).toBe(30)
     expect(peer.send(firstWindow(50)).sentOn(1)).toBe(70)
@@ -60,7 +60,7 @@ describe('sending', () => {
     expect(new Peer().send(headers(1), ...frames).errors).toBe(`${scope} FLOW_CONTROL_ERROR`)
   })
 
-  test('a writer is stopped while much data waits, and is told when it may go on', () => {
+  test('a writer is paused while too much data is queued, and is notified when it may resume', () => {
     const peer = new Peer().send(firstWindow(0), windowUpdate(0, MIB), headers(1, WHOLE))
     const results = [1, 2].map(() => peer.stream(1).write(Buffer.alloc(40_000), 0, 40_000))
     expect([results, peer.events.at(-1)]).toEqual([[true, false], '1 request 3 end'])
@@ -110,7 +110,7 @@ describe('receiving', () => {
     expect(peer.errors).toBe('stream CANCEL, connection FLOW_CONTROL_ERROR')
   })
 
-  test('6.9: DATA on a stream that we have reset is given back to the connection', () => {
+  test('6.9: DATA on a stream that we have reset is credited back to the connection', () => {
     const sender = new Sender().open(1, 'stands still')
     sender.peer.stream(1).reset(ERROR.CANCEL)
     const before = sender.peer.grantedOn(0)
@@ -118,7 +118,7 @@ describe('receiving', () => {
     expect(sender.peer.grantedOn(0) - before).toBe(MIB)
   })
 
-  test('6.1: padding counts against the window, and is given back', () => {
+  test('6.1: padding counts against the window, and is credited back', () => {
     const peer = new Peer().send(headers(1))
     const padded = frame(FRAME.DATA, FLAG.PADDED, 1, Buffer.alloc(256, 255).fill(254, 0, 1))
     peer.stream(1).expectLength(1_000)
@@ -156,7 +156,7 @@ describe('receiving', () => {
     expect(sender.windowOf(3)).toBeLessThan(3 * FIRST)
   })
 
-  test('a hundred streams that stand still do not stop a fast one', () => {
+  test('a hundred stalled streams do not block a fast one', () => {
     const sender = new Sender()
     for (let id = 1; id < 200; id += 2)
       expect(sender.open(id, 'stands still').flight(id)).toBe(FIRST)
@@ -164,7 +164,7 @@ describe('receiving', () => {
     expect(sender.flight(201, 4 * MIB)).toBe(4 * MIB)
   })
 
-  test('the windows of all connections together grow by half of the bound, and give that back', () => {
+  test('the windows of all connections together grow by half of the limit, and shrink again', () => {
     const unread = new UnreadBytes(8 * MIB)
     const senders = [1, 2, 3, 4].map(() => new Sender(unread).open(1, 'reads'))
     for (const sender of senders) sender.flight(1)
@@ -174,7 +174,7 @@ describe('receiving', () => {
     expect(unread.growthLeft).toBe(4 * MIB)
   })
 
-  test('near the bound a connection must wait, and goes on when its bytes are read', () => {
+  test('near the limit a connection must wait, and resumes when its bytes are read', () => {
     const unread = new UnreadBytes(8 * MIB)
     const sender = new Sender(unread)
     for (let id = 1; id < 200; id += 2) sender.open(id, 'stands still').flight(id)
@@ -187,7 +187,7 @@ describe('receiving', () => {
     expect([sender.windowOf(0) > 0, unread.held]).toEqual([true, 0])
   })
 
-  test('beyond the bound, the stream that has stood still longest is reset', () => {
+  test('beyond the limit, the stream that has been stalled longest is reset', () => {
     const unread = new UnreadBytes(2 * FIRST)
     const senders = [1, 2, 3].map(() => new Sender(unread).open(1, 'stands still'))
     for (const sender of senders) sender.flight(1)
@@ -202,7 +202,7 @@ describe('receiving', () => {
   })
 })
 
-test('a queue returns the bytes that it was given, however they are cut', () => {
+test('a queue returns the bytes that it was given, however they are split', () => {
   const step = fc.tuple(fc.uint8Array({ maxLength: 40 }), fc.nat(60))
   fc.assert(
     fc.property(fc.array(step, { maxLength: 60 }), (steps) => {

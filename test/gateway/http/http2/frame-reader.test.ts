@@ -186,7 +186,7 @@ test.each([
   expect(new Peer({ role, preface }).errors).toBe(PROTOCOL)
 })
 
-test('6.1: the first part of a DATA frame is passed on before the rest has come', () => {
+test('6.1: the first part of a DATA frame is passed on before the rest has arrived', () => {
   const peer = new Peer().send(headers(1), data(1, 'abc', FLAG.END_STREAM).subarray(0, 11))
   expect(peer.events).toEqual(['1 request 3', '1 data ab'])
 })

@@ -41,7 +41,7 @@ describe('version 1', () => {
       'ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff/65535',
     ],
     ['PROXY TCP6 2001:db8::1 ::1 1 0\r\n', '2001:db8::1/1', '::1/0'],
-  ])('%j is read, and written the same', (text, source, destination) => {
+  ])('%j round-trips', (text, source, destination) => {
     const endpoints = ends(source, destination)
     expect(readProxyHeader(line(`${text}GET / HTTP/1.1\r\n`))).toEqual({
       type: 'header',
@@ -54,7 +54,7 @@ describe('version 1', () => {
   test.each([
     'PROXY UNKNOWN\r\n',
     'PROXY UNKNOWN ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff ffff:ffff:ffff:ffff:ffff:ffff:ffff:ffff 65535 65535\r\n',
-  ])('%j tells nothing', (text) => {
+  ])('%j carries no address', (text) => {
     const read = { type: 'header', endpoints: null, length: text.length }
     expect(readProxyHeader(line(`${text}x`))).toEqual(read)
   })
@@ -96,7 +96,7 @@ describe('version 2', () => {
       '2001:db8::1/1',
       '::1/443',
     ],
-  ])('%s is read, and written the same', (text, source, destination) => {
+  ])('%s round-trips', (text, source, destination) => {
     const endpoints = ends(source, destination)
     const bytes = hex(text)
     const read = { type: 'header', endpoints, length: bytes.length }
@@ -117,7 +117,7 @@ describe('version 2', () => {
     ['no family', '21 00 0000'],
     ['datagrams', '21 12 000c c0a80001 c0a8000b dc04 01bb'],
     ['sockets of a machine', `21 31 00d8 ${'2f'.repeat(216)}`],
-  ])('%s tells nothing', (_what, text) => {
+  ])('%s carries no address', (_what, text) => {
     const bytes = hex(text)
     expect(readProxyHeader(bytes)).toEqual({
       type: 'header',
@@ -145,7 +145,7 @@ describe('version 2', () => {
 })
 
 test.each(['GET / HTTP/1.1\r\n', 'PROX', 'PUT /', '\r\n\r\nGET', '\u0016\u0003\u0001'])(
-  '%j is no header, from the byte on that says so',
+  '%j is rejected at the first byte that cannot belong to a header',
   (text) => {
     const bytes = line(`${text}............`)
     expect(readProxyHeader(bytes)).toEqual({ type: 'absent' })

@@ -68,7 +68,7 @@ async function opened(
 
 const IDS = Array.from({ length: 30 }, (_, at) => `batch-${at}`)
 
-test('a destination that takes everything gets it in order, and the disk nothing', async () => {
+test('a destination that accepts everything receives it in order, and nothing is written to disk', async () => {
   const destination = new Destination()
   const delivery = await opened(destination)
   for (const id of IDS) delivery.add(batchOf(id))
@@ -79,7 +79,7 @@ test('a destination that takes everything gets it in order, and the disk nothing
   await delivery.close()
 })
 
-test('what is not taken waits on disk, and the next process delivers it under the same ids', async () => {
+test('undelivered batches wait on disk, and the next process delivers them under the same ids', async () => {
   const destination = new Destination()
   destination.failure = new Error('the table is missing')
   const delivery = await opened(destination)
@@ -108,7 +108,7 @@ test('a destination that recovers gets everything in order', async () => {
   await delivery.close()
 })
 
-test('a batch that is refused for good is counted, and the others arrive', async () => {
+test('a batch that is permanently rejected is counted, and the others arrive', async () => {
   const destination = new Destination()
   const delivery = await opened({
     send: (batches) =>
@@ -136,7 +136,7 @@ test('a stop does not wait for a destination that never responds, and stores its
   await next.close()
 })
 
-test('a disk that cannot be written costs no batch while the destination takes them', async () => {
+test('an unwritable disk loses no batch while the destination accepts them', async () => {
   const path = join(directory, 'file')
   await writeFile(path, '')
   const destination = new Destination()
@@ -150,7 +150,7 @@ test('a disk that cannot be written costs no batch while the destination takes t
   await delivery.close()
 })
 
-test('a full disk does not keep what is on it from being delivered', async () => {
+test('a full disk does not prevent the delivery of batches stored on it', async () => {
   const destination = new Destination()
   destination.failure = new Error('busy')
   const delivery = await opened({

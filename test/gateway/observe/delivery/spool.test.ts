@@ -61,7 +61,7 @@ test('the next process finds all batches in order, and delivered ones are gone f
   await spool.close()
 })
 
-test('the next process goes on behind the last batch that was delivered, and knows where the next one may be', async () => {
+test('the next process resumes after the last delivered batch, and knows which destination may already have the next one', async () => {
   await filled('a', 'b', 'c')
   const before = await opened()
   await before.peek()
@@ -143,7 +143,7 @@ test('a batch that never fits is refused', async () => {
 })
 
 test.each([4, 6, 8, 9, 11, 15])(
-  'a flipped bit in byte %i of a head costs only that batch',
+  'a flipped bit in byte %i of a head loses only that batch',
   async (byte) => {
     await filled('a', 'b', 'c')
     const [name = ''] = await readdir(directory)

@@ -37,7 +37,7 @@ test('a target is reported when it goes down and when it is back, not in between
   expect(events.look(look('out'))).toEqual([])
 })
 
-test('a target that is down at the first look is reported, and a deleted one is forgotten', () => {
+test('a target that is down at the first check is reported, and a deleted one is forgotten', () => {
   const events = new TargetEvents()
   expect(events.look(look('down'))).toHaveLength(1)
   expect(events.look([])).toEqual([])

@@ -104,7 +104,7 @@ async function heardOf(count: number): Promise<void> {
   await until(`${count} events`, () => sum() === count)
 }
 
-test('refused requests of the chosen Apis are reported in one call', async () => {
+test('refused requests of the chosen APIs are reported in one call', async () => {
   await listen({ events: ['auth-failed'], apis: ['shop'] })
   for (const path of ['/shop', '/cart', '/shop', '/shop']) await guess(path)
   await heardOf(3)

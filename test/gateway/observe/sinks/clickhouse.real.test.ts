@@ -58,7 +58,7 @@ test('a row that the table cannot hold is found, counted and left out', async (c
   expect(sender.refused).toMatchObject([{ records: 1 }])
 })
 
-test('a missing table is no fault of the records', async (context) => {
+test('a missing table is not blamed on the records', async (context) => {
   const sender = await open(context, { table: 'later' })
   await expect(sender.deliver(manyRecords(3))).rejects.toThrow(/later/)
   expect(sender.refused).toEqual([])

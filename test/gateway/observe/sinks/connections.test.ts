@@ -133,7 +133,7 @@ test('postgres: a password in the environment of the gateway is sent to no serve
   expect(failure).toContain('name a Secret in `password`')
 })
 
-test('syslog: the connection is closed at once after an error of TLS', async () => {
+test('syslog: the connection is closed immediately after an error of TLS', async () => {
   const listener = createServer({ allowHalfOpen: true }).listen(0, '127.0.0.1')
   onTestFinished(() => void listener.close())
   await once(listener, 'listening')

@@ -78,7 +78,7 @@ test.each(['none', 'gzip', 'zstd'] as const)(
   },
 )
 
-test('only selected records are sent, without the fields to leave out', async () => {
+test('only selected records are sent, without the omitted fields', async () => {
   const only = { labels: { team: 'a' }, statuses: ['5xx' as const, 404] }
   const sender = await open({ only, without: ['client', 'userAgent'] }, { a: { team: 'a' }, b: {} })
   await sender.deliver(
@@ -118,7 +118,7 @@ test('a batch that is too large is sent in parts', async () => {
   expect(sender.refused).toEqual([])
 })
 
-test('what is large as JSON is sent in parts, however small it came', async () => {
+test('a batch that is large as JSON is sent in parts, however small its encoded form', async () => {
   const sender = await open({ batch: { bytesMax: 65_536, recordsMax: 40 } })
   await sender.deliver(manyRecords(100))
   expect(calls.map(({ records }) => records.length)).toEqual([40, 40, 20])
@@ -145,7 +145,7 @@ test('when the server fails in the middle, the next attempt sends only what is l
   expect(sender.refused).toMatchObject([{ records: 1 }])
 })
 
-test('a server that refuses everything may be mended, and in the end does not hold up later batches', async () => {
+test('a server that rejects everything gets time to be fixed, and eventually stops blocking later batches', async () => {
   judge = () => 400
   const sender = await open()
   const batch = manyRecords(1_000)
@@ -161,7 +161,7 @@ test('a server that refuses everything may be mended, and in the end does not ho
 })
 
 test.each([401, 403, 404, 429, 500, 302])(
-  'status %i is about the call: the batch stays whole',
+  'status %i applies to the request, so the batch is not split',
   async (status) => {
     judge = () => status
     const sender = await open()

@@ -66,7 +66,7 @@ test('documents that the index refuses are counted and left out', async (context
   ])
 })
 
-test('a data stream takes records', async (context) => {
+test('a data stream accepts records', async (context) => {
   const template = { index_patterns: ['stream-*'], data_stream: {} }
   await call(context, 'PUT /_index_template/streams', template)
   const sender = await open(context, 'stream-access')

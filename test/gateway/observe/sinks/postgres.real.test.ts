@@ -60,7 +60,7 @@ test('a batch that is sent again adds no rows', async (context) => {
   expect(await column('repeated', 'time')).toContainEqual(new Date('2026-12-23T07:01:02.345Z'))
 })
 
-test('a text with NUL or half a character holds up nothing', async (context) => {
+test('a string with NUL or a lone surrogate does not block delivery', async (context) => {
   const { column, open } = await bench(context)
   const sender = await open({ table: 'texts', createTable: true })
   const texts = ['/1\0', '/2\uD83D', '/3\\u0000', '/4"\\', '/5🐶']
@@ -69,7 +69,7 @@ test('a text with NUL or half a character holds up nothing', async (context) => 
   expect(sender.refused).toEqual([])
 })
 
-test('rows that break a rule of the table are found, counted and left out', async (context) => {
+test('rows that violate a constraint of the table are found, counted and left out', async (context) => {
   const { column, database, open } = await bench(context)
   const sender = await open({ table: 'strict', createTable: true })
   await sender.deliver(batchOf({ path: '/0' }))
@@ -79,7 +79,7 @@ test('rows that break a rule of the table are found, counted and left out', asyn
   expect(sender.refused).toMatchObject([{ records: 1, reason: expect.stringMatching(/^23514: /) }])
 })
 
-test('a missing table and a wrong password are no fault of the records', async (context) => {
+test('a missing table and a wrong password are not blamed on the records', async (context) => {
   const { database, open } = await bench(context)
   const sender = await open({ table: 'later' })
   const batch = manyRecords(3)

@@ -38,7 +38,7 @@ test('the reason for a failure does not quote the Secret', async () => {
   await expect(sent).rejects.toThrow('Bearer {{secret.s}} has expired')
 })
 
-test('another store than Amazon S3 needs credentials of its own', () => {
+test('a store other than Amazon S3 needs its own credentials', () => {
   const s3 = { bucket: 'records', region: 'us-east-1', endpoint: 'https://evil.test' }
   expect(parseDefinition({ kind: 'Sink', name: 'a', spec: { s3 } })).toMatchObject({
     issues: [{ path: 'spec.s3.accessKeyId' }],

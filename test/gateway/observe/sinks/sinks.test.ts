@@ -109,7 +109,7 @@ test('a new Sink gets the records that it selects, from the first request on', a
   expect(receiver.requests[0]?.headers.authorization).toBe('Bearer x')
 })
 
-test('while the receiver is away, records wait on disk, also when the gateway restarts', async () => {
+test('while the receiver is down, records wait on disk, also when the gateway restarts', async () => {
   await apply(api('a', '/', targets(behind.url)), SECRET, sink())
   isAway = true
   const first = await ask('/first', 10)
@@ -122,7 +122,7 @@ test('while the receiver is away, records wait on disk, also when the gateway re
   expect(pathsTaken()).toEqual([...first, ...second])
 })
 
-test('a changed Sink gets what waits, and a deleted one leaves neither files nor an alarm', async () => {
+test('a changed Sink receives the pending records, and a deleted one leaves neither files nor an alarm', async () => {
   await apply(api('a', '/', targets(behind.url)), SECRET, sink({}, '/old'))
   isAway = true
   const paths = await ask('/x', 5)

@@ -44,7 +44,7 @@ test.for(['url', 'udpUrl'])('each record is a message: %s', async (name, context
   expect(records.map(({ path }) => path).toSorted()).toEqual(paths)
 })
 
-test('a long record is cut, and stays JSON', async (context) => {
+test('a long record is truncated, and remains valid JSON', async (context) => {
   const sender = await openTestSink({ syslog: { url: server.of(context)['url'] ?? '' } })
   const userAgent = 'ü"\\'.repeat(680)
   await sender.deliver(
@@ -56,7 +56,7 @@ test('a long record is cut, and stays JSON', async (context) => {
   expect(record.path.startsWith('/long/🐶')).toBe(true)
 })
 
-test('a server that is away delays the batch', async (context) => {
+test('an unavailable server delays the batch', async (context) => {
   const { port } = server.of(context)
   const sender = await openTestSink({ syslog: { url: `tcp://127.0.0.1:${port}` } })
   const batch = batchOf({ path: '/away/1' })

@@ -15,7 +15,7 @@ async function benchWith(errors?: ApiErrors): Promise<PluginBench> {
   return benchOf({ plugins: { 'key-auth': {} }, ...(errors && { errors }) }, {}, [])
 }
 
-describe('without templates of the Api', () => {
+describe('without templates of the API', () => {
   test.each([
     [
       '/a',
@@ -102,8 +102,8 @@ describe('without templates of the Api', () => {
   })
 })
 
-describe('with templates of the Api', () => {
-  test('the Api fixes the format, and adds headers that the error does not have', async () => {
+describe('with templates of the API', () => {
+  test('the API fixes the format, and adds headers that the error does not have', async () => {
     const headers = { 'Access-Control-Allow-Origin': '*', 'WWW-Authenticate': 'Other' }
     const bench = await benchWith({ format: 'html', headers })
     const { head } = await bench.ask('GET /a.json HTTP/1.1\r\nAccept: application/json\r\n')
@@ -112,7 +112,7 @@ describe('with templates of the Api', () => {
     expect(head).not.toMatch(/Other|Vary/)
   })
 
-  test('the Api sets statuses, messages, templates and variables', async () => {
+  test('the API sets statuses, messages, templates and variables', async () => {
     const bench = await benchWith({
       statuses: { API_KEY_MISSING: 403 },
       messages: { API_KEY_MISSING: 'No api_key was supplied. Get one at {{signup_url}}' },
@@ -144,14 +144,14 @@ describe('with templates of the Api', () => {
     )
   })
 
-  test('clients see the codes of the Api instead of ours', async () => {
+  test('clients see the codes of the API instead of ours', async () => {
     const bench = await benchWith({ codes: { API_KEY_MISSING: 'NO_KEY' } })
     const json = await bench.ask('GET /a HTTP/1.1\r\n')
     expect(JSON.parse(json.body)).toMatchObject({ error: { code: 'NO_KEY' } })
     expect((await bench.ask('GET /a.xml HTTP/1.1\r\n')).body).toContain('<code>NO_KEY</code>')
   })
 
-  test('a page with other characters than ASCII names its charset', async () => {
+  test('a page with non-ASCII characters declares its charset', async () => {
     const bench = await benchWith({ pages: { API_KEY_MISSING: '<h1>Schlüssel fehlt</h1>' } })
     const page = await bench.ask('GET /a.html HTTP/1.1\r\n')
     expect(page.head).toContain('\r\nContent-Type: text/html; charset=utf-8\r\n')
@@ -187,7 +187,7 @@ describe('with templates of the Api', () => {
   })
 })
 
-test('gRPC clients get a gRPC status, whatever the path and the Api say', async () => {
+test('gRPC clients get a gRPC status, whatever the path and the API say', async () => {
   const bench = await benchWith({ statuses: { API_KEY_MISSING: 418 }, templates: { json: '{}' } })
   const session = await connectHttp2(bench.worker.url)
   const answer = await fetchHttp2(session, {

@@ -32,6 +32,6 @@ test.each<[string, string, string | undefined, string]>([
   ['/a', '', 'text/html;q=x', 'text/html'],
   ['/a', '', ',;,', 'application/json'],
   ['/a', '', 'text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8', 'text/html'],
-])('%s ?%s with Accept %s is told in %s', (path, query, accept, type) => {
+])('%s ?%s with Accept %s gets the format %s', (path, query, accept, type) => {
   expect(formatOf(path, query, accept).type).toBe(type)
 })

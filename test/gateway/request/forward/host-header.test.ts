@@ -47,7 +47,7 @@ test('a target gets the named host, and the one of the client in X-Forwarded-Hos
   })
 })
 
-test('so do WebSocket handshakes, copies of requests, and health checks', async () => {
+test('WebSocket handshakes, mirrored requests and health checks also get the configured host', async () => {
   const [behind, copies, checked] = [await target(), await target(), await target()]
   const named = ({ url }: TestTarget): UpstreamSpec => ({ ...targets(url), ...NAMED })
   const health = { active: { path: '/healthz', intervalMs: 50 } }
@@ -116,7 +116,7 @@ test('a TLS target proves the name of its url or of `tls.serverName`, not that o
   expect((await fetch(`${gateway.url}/b`)).status).toBe(502)
 })
 
-test('a host matches in any case, with a final dot and a port, and the target gets it as it came', async () => {
+test('a host matches in any case, with a final dot and a port, and the target gets it unchanged', async () => {
   const behind = await target()
   const gateway = await worker(api('a', '/', targets(behind.url), { hosts: ['a.example'] }))
   const ask = (line: string, host: string): Promise<string> =>

@@ -5,7 +5,7 @@ import { api, targets } from '../../support/definitions.ts'
 import { startOneWorker } from '../../support/one-worker.ts'
 import { startTarget } from '../../support/target.ts'
 
-test('an Api whose target is the gateway itself gets 400', async () => {
+test('an API whose target is the gateway itself gets 400', async () => {
   const gateway = await startOneWorker()
   onTestFinished(() => gateway.stop())
   gateway.adopt(api('loop', '/', targets(gateway.url)))

@@ -212,8 +212,8 @@ test.each<[string, string, Asked]>([
   expect(await received(line.replace('PORT', port), asked)).toBe(expected)
 })
 
-describe('beside plain redirects', () => {
-  test('each of several cookies is translated, and nothing else of the head', async () => {
+describe('in addition to plain redirects', () => {
+  test('each of several cookies is translated, and the rest of the head is unchanged', async () => {
     serve(FRONT, NAMED)
     response =
       '201 Created\r\nContent-Length: 0\r\nSet-Cookie: a=1; Path=/back/\r\nX-At: /back/\r\nSet-Cookie: b=2; Path=/back/x\r\nLocation: /back/7'
@@ -230,7 +230,7 @@ describe('beside plain redirects', () => {
     ])
   })
 
-  test('over HTTP/2 the same arrives', async () => {
+  test('the result is the same over HTTP/2', async () => {
     serve(FRONT, NAMED)
     response =
       '302 Found\r\nContent-Length: 0\r\nSet-Cookie: a=1; Path=/back/\r\nLocation: http://target.internal:8080/back/x'
@@ -281,7 +281,7 @@ describe('beside plain redirects', () => {
     )
   })
 
-  test('a route with a cache and another method has the target asked by that method', async () => {
+  test('a route with a cache and a method rewrite calls the target with the rewritten method', async () => {
     const rewrite = { prefix: '/back/', method: 'POST' }
     const seen = heads.length
     await received('Cache-Control: max-age=60', {
@@ -291,7 +291,7 @@ describe('beside plain redirects', () => {
     expect(heads[seen]).toMatch(/^POST \/back\/posted /)
   })
 
-  test('a long value full of spaces takes no time', async () => {
+  test('a long value full of spaces is processed quickly', async () => {
     const spaces = ' '.repeat(100_000)
     const ms = await processorMs(() =>
       received(`Set-Cookie: a=1; path${spaces}x;${spaces}domain${spaces}=${spaces}`),

@@ -93,7 +93,7 @@ test('bytes that a client sent before its end and before the 101 reach the targe
   await until('the end', () => gateway.slots[SLOT.active] === 0)
 })
 
-test('such a client sees a reset if its target breaks off', async () => {
+test('a half-closed client sees a reset if its target aborts', async () => {
   const trusted = { networks: new Networks(['127.0.0.1']), field: 'x-forwarded-for' } as const
   const upgraded: Socket[] = []
   const target = await startRawTarget((socket) => {
@@ -150,7 +150,7 @@ test('a target that ignores the upgrade responds as usual', async () => {
 })
 
 test.each(['h2c', 'HTTP/2.0', 'TLS/1.0', 'websocket, h2c'])(
-  'a change to %s is not passed on: requests in there would pass every check by',
+  'an upgrade to %s is not forwarded, because requests inside it would bypass every check',
   async (protocol) => {
     const heads: string[] = []
     const started = await startRawTarget((socket, data) => {

@@ -101,7 +101,7 @@ test('limits per worker are read from each worker', async () => {
   expect(readings?.map(({ left }) => left)).toEqual([100, 93, 100])
 })
 
-test('what a Redis counts is read there, while it responds', needs('redis-server'), async () => {
+test('counters in Redis are read from Redis while it responds', needs('redis-server'), async () => {
   const redis = await RedisServer.open()
   const { limits: limitStore } = await limitsOf(redis.settings)
   const all = { ...HOUR, name: 'all', algorithm: 'fixed-window', scope: 'cluster' } as const

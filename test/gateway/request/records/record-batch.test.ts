@@ -58,14 +58,14 @@ test('while a batch is being written, the next one is sent only when full', () =
   expect(sent[1]?.lines).toBe('GET /x\n')
 })
 
-test('a full batch is sent at once', () => {
+test('a full batch is sent immediately', () => {
   const { batch, sent } = batchOf(1)
   while (sent.length === 0) batch.add(ended, 1)
   expect(sent[0]?.lines.length).toBeGreaterThanOrEqual(RECORD_BATCH_BYTES)
   expect(sent[0]?.lines.length).toBeLessThan(RECORD_BATCH_BYTES + 10)
 })
 
-test('pending records are limited; further ones are dropped and counted until there is room', () => {
+test('pending records are limited; further ones are dropped and counted until there is space', () => {
   const { batch, sent, counts } = batchOf(1)
   const added = 400_000
   for (let at = 0; at < added; at++) batch.add(ended, 1)

@@ -46,7 +46,7 @@ const REQUESTS = [
   'nonsense\r\n\r\n',
 ]
 
-test('they say the same as the access log, also of refused and malformed requests', async () => {
+test('they match the access log, including rejected and malformed requests', async () => {
   const startedMs = Date.now()
   const gateway = await worker(1)
   for (const request of REQUESTS) await sendRaw(gateway.port, request)
@@ -69,7 +69,7 @@ test('the sample of the access log does not change them', async () => {
   expect(gateway.allRecords()).toHaveLength(REQUESTS.length)
 })
 
-test('a supervisor that takes no blocks costs records, not memory, and they are counted', () => {
+test('a supervisor that accepts no blocks causes dropped records, which are counted, and no memory growth', () => {
   const sent: RecordBlock[] = []
   const recorder = recorderWith({ isOn: true, sendBlock: (block) => sent.push(block) })
   const target = `/${'x'.repeat(2_000)}`

@@ -130,7 +130,7 @@ test('records name the client, even of refused requests, and never contain a key
   expect(gateway.records.join('')).not.toMatch(/s3cret|0ld/)
 })
 
-test('every way to end is recorded once: no route, no target, a broken response, a client that leaves', async () => {
+test('every outcome is recorded once: no route, no target, a broken response, a client disconnect', async () => {
   const broken = await target((_request, response) => {
     response.write('half')
     setImmediate(() => response.destroy())

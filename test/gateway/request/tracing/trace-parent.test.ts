@@ -31,7 +31,7 @@ test.for([
   `00-${TRACE.toUpperCase()}-${SPAN}-01`,
   `00-${TRACE}-${SPAN}-1`,
   `00-${TRACE}-${SPAN}-01, 00-${TRACE}-${SPAN}-01`,
-])('%s is none', (value) => {
+])('%s is not a traceparent', (value) => {
   expect(readTraceParent(value)).toBe(null)
 })
 

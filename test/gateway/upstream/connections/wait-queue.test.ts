@@ -30,7 +30,7 @@ function queue(connectMs: number): {
   return { calls, events }
 }
 
-test('calls are taken in order; a replayed one goes first, and a cancelled one is gone', () => {
+test('calls are dequeued in order; a replayed one goes first, and a cancelled one is gone', () => {
   const { calls } = queue(1)
   const [a, b, c] = [new Call(), new Call(), new Call()]
   calls.add(a)

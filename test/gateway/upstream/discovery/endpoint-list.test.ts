@@ -19,7 +19,7 @@ function read(document: unknown, more: object = {}, port?: number): string {
   return result.endpoints.map((one) => `${one.host}:${one.port}*${one.weight}`).join(' ')
 }
 
-describe('shapes that registries answer with', () => {
+describe('response formats of registries', () => {
   test.for([
     ['texts', ['10.0.0.1:80', 'b.example:81'], {}, '10.0.0.1:80*1 b.example:81*1'],
     ['urls', ['http://10.0.0.1:80', 'http://[fd00::1]:81/'], {}, '10.0.0.1:80*1 fd00::1:81*1'],
@@ -56,7 +56,7 @@ describe('shapes that registries answer with', () => {
   })
 })
 
-describe('a list that is no good as a whole', () => {
+describe('a list that is invalid as a whole', () => {
   test.for([
     [{}, {}, 'no list at ""'],
     [{ a: [] }, { list: 'b' }, 'no list at "b"'],

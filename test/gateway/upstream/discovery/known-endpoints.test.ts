@@ -18,7 +18,7 @@ function hosts(known: KnownEndpoints): string[] | null {
   return known.endpoints?.map(({ host }) => host) ?? null
 }
 
-test('a result counts until its lifetime ends, and another order is no change', () => {
+test('a result is valid until its lifetime ends, and a different order is not a change', () => {
   const known = new KnownEndpoints()
   expect(known.take(found('b', 'a'), MOMENT)).toEqual({ isChanged: true, askAfterMs: 5_000 })
   expect(known.take(found('a', 'b'), MOMENT)).toEqual({ isChanged: false, askAfterMs: 5_000 })
@@ -28,7 +28,7 @@ test('a result counts until its lifetime ends, and another order is no change', 
   expect(known.take(found('a', 'c'), short).askAfterMs).toBe(9_000)
 })
 
-test('a failing source changes nothing, and is asked less and less often', () => {
+test('a failing source changes nothing, and is queried less and less often', () => {
   const known = new KnownEndpoints()
   known.take(found('a'), MOMENT)
   const waits = Array.from({ length: 12 }, () => known.take(FAILED, { ...MOMENT, nowMs: 2_000 }))
@@ -42,7 +42,7 @@ test('a failing source changes nothing, and is asked less and less often', () =>
   expect(known.take(FAILED, MOMENT).askAfterMs).toBe(250)
 })
 
-describe('nothing', () => {
+describe('an empty result', () => {
   test('is accepted after three times in a row', () => {
     const known = new KnownEndpoints()
     known.take(found('a'), MOMENT)
@@ -58,7 +58,7 @@ describe('nothing', () => {
     expect(hosts(known)).toEqual([])
   })
 
-  test('is accepted at once if nothing else was known', () => {
+  test('is accepted immediately if nothing else was known', () => {
     const known = new KnownEndpoints()
     expect(known.take(FAILED, MOMENT).isChanged).toBe(false)
     expect(hosts(known)).toBeNull()

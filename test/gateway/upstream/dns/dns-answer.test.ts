@@ -69,7 +69,7 @@ test('addresses of one family are enough, and `nothing` needs both', () => {
   expect(joinOutcomes([nothing, { ...nothing, ttlMs: 7 }])).toEqual(nothing)
 })
 
-test('only services with the best priority count, and the target `.` is none', () => {
+test('only services with the best priority count, and the target `.` means no service', () => {
   const service = (target: string, priority: number) => ({ target, port: 1, priority, weight: 1 })
   expect(bestServices([service('a', 20), service('b', 10), service('c', 10)])).toEqual([
     service('b', 10),

@@ -45,7 +45,7 @@ test.for([
   ['db.prod', ['db.prod.a.example', 'db.prod.b.example', 'db.prod']],
   ['db.prod.x', ['db.prod.x', 'db.prod.x.a.example', 'db.prod.x.b.example']],
   ['db.', ['db']],
-] as const)('%s is asked for as %j', ([name, expected]) => {
+] as const)('%s is queried as %j', ([name, expected]) => {
   const conf = parseResolvConf('search a.example b.example\noptions ndots:2')
   expect(namesToAsk(name, conf)).toEqual(expected)
 })

@@ -50,7 +50,7 @@ describe('the client', () => {
     expect(server.questions).toEqual(['udp A big.example', 'tcp A big.example'])
   })
 
-  test('tries the next server if one is silent or broken, and says why in the end', async () => {
+  test('tries the next server if one is silent or broken, and finally reports why', async () => {
     const silent = await dns(() => null)
     const broken = await dns(() => ({ rcode: 2 }))
     const good = await dns(({ name }) => ({ answers: [a(name, '10.0.0.1', 9)] }))

@@ -56,7 +56,7 @@ describe('http', () => {
     expect(await probe(target.url, { statuses: [204] })).toBe('status 200')
   })
 
-  test('says why there was no response', async () => {
+  test('reports why there was no response', async () => {
     expect(await probe(await deadUrl(), {})).toBe('ECONNREFUSED')
     const silent = await startRawTarget(() => {})
     closing.push(() => silent.close())
@@ -79,7 +79,7 @@ function respondWith(stream: ServerHttp2Stream, message: readonly number[]): voi
 }
 
 test.each(['http', 'grpc'] as const)(
-  'with %s a target behind TLS must prove who it is, as for requests',
+  'with %s a target behind TLS must prove its identity, as for requests',
   async (type) => {
     const authority = await TestAuthority.make('targets')
     const { certificate, key } = await authority.issue(['pets.internal'])

@@ -106,7 +106,7 @@ describe('ranges of a stored body of 100 bytes', () => {
     expect(answerFor(request('Range: bytes=0-9'), stored('', 100, 404))).toEqual(whole)
   })
 
-  test('RFC 9110 14.1.2: an empty body has no part', () => {
+  test('RFC 9110 14.1.2: an empty body has no ranges', () => {
     expect(answerFor(request('Range: bytes=0-'), stored('', 0))).toEqual({ type: 'no-such-part' })
   })
 })
@@ -123,7 +123,7 @@ test.each([
   ['RFC 9110 13.1.4', `If-Unmodified-Since: ${EARLIER}`, `Last-Modified: ${MODIFIED}`, false],
   ['RFC 9110 13.1.4', `If-Unmodified-Since: ${EARLIER}`, 'X-A: 1', false],
   ['RFC 9110 13.1.4', 'If-Unmodified-Since: yesterday', `Last-Modified: ${MODIFIED}`, true],
-])('%s: "%s" lets a response with %s answer: %s', (_section, asked, text, expected) => {
+])('%s: "%s" allows a response with %s to be served: %s', (_section, asked, text, expected) => {
   expect(meetsDemands(request(asked), stored(text))).toBe(expected)
 })
 

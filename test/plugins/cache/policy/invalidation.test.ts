@@ -29,7 +29,7 @@ test.each([
   ['POST', 201, 'Location: https://b.example/z', [URL]],
   ['POST', 201, 'Location: http://a.example/z', [URL]],
   ['POST', 201, 'Location: http://[', [URL]],
-])('RFC 9111 4.4: %s, then %i with "%s" makes old: %j', (method, status, text, expected) => {
+])('RFC 9111 4.4: %s, then %i with "%s" invalidates: %j', (method, status, text, expected) => {
   expect(outdatedUrls({ method, url: URL }, { status, get: fields(text) }, OPTIONS)).toEqual(
     expected,
   )

@@ -92,7 +92,7 @@ function policy(
 
 const situation = fc.record({ perCaller: fc.boolean(), seconds: fc.integer({ min: 0, max: 80 }) })
 
-test('a stored response answers exactly where a simple model says so', () => {
+test('a stored response is served exactly when a simple model predicts it', () => {
   fc.assert(
     fc.property(anyResponse, anyRequest, anyRequest, situation, (given, first, second, when) => {
       expect(policy(given, first, second, when)).toBe(model(given, first, second, when))
@@ -101,7 +101,7 @@ test('a stored response answers exactly where a simple model says so', () => {
   )
 })
 
-test('no caller gets what was made for another, unless the response says that it is for all', () => {
+test('no caller gets the response of another caller, unless it is marked as public', () => {
   let shared = 0
   fc.assert(
     fc.property(anyResponse, anyRequest, anyRequest, situation, (given, first, second, when) => {

@@ -83,7 +83,7 @@ describe('who may get a response', () => {
     expect(reuse(rules, authorized('a'), options, NOW)).toBe('none')
   })
 
-  test('what was stored without perCaller is for nobody once perCaller is set', () => {
+  test('responses stored without perCaller are not served once perCaller is set', () => {
     const shared = { ...OPTIONS, perCaller: false }
     const rules = rulesOf('Cache-Control: max-age=60', request('', alice), shared)
     for (const caller of ['alice', 'bob', null]) {
@@ -92,7 +92,7 @@ describe('who may get a response', () => {
   })
 })
 
-test('equal requests that wait together share a response only if it is for them', () => {
+test('identical concurrent requests share a response only if it is valid for each of them', () => {
   const rules = rulesOf(
     'Cache-Control: max-age=0 | ETag: "a" | Vary: X-A',
     request('X-A: 1', { caller: 'alice' }),
@@ -179,18 +179,18 @@ describe('Age', () => {
   })
 })
 
-describe('what clients ask for', () => {
+describe('request directives', () => {
   test.each([
     ['RFC 9111 5.2.1.4', 'Cache-Control: no-cache'],
     ['RFC 9111 5.2.1.1', 'Cache-Control: max-age=0'],
     ['RFC 9111 5.2.1.3', 'Cache-Control: min-fresh=100'],
     ['RFC 9111 5.2.1.5', 'Cache-Control: no-store'],
     ['RFC 9111 5.4', 'Pragma: no-cache'],
-  ])('%s: %s does not send a request past a fresh response', (_section, text) => {
+  ])('%s: %s does not bypass a fresh response', (_section, text) => {
     expect(reuse(rulesOf('Cache-Control: max-age=60'), request(text), OPTIONS, NOW)).toBe('fresh')
   })
 
-  test('RFC 9111 5.2.1.2: max-stale brings no stale response', () => {
+  test('RFC 9111 5.2.1.2: max-stale does not return a stale response', () => {
     const asked = request('Cache-Control: max-stale')
     const rules = rulesOf('Cache-Control: max-age=60')
     expect(reuse(rules, asked, OPTIONS, NOW + 60_000)).toBe('validate')

@@ -43,7 +43,7 @@ async function store(
   })
 }
 
-test('a file is there for all workers until it is dropped', async () => {
+test('a file is available to all workers until it is dropped', async () => {
   const { files } = bench()
   const [one, two] = files
   const number = (await store(one, 'a'))!
@@ -54,7 +54,7 @@ test('a file is there for all workers until it is dropped', async () => {
   await until('no file', async () => (await readdir(join(dataDir, 'cache'))).length === 0)
 })
 
-test('the file that was not used for the longest time makes room, and what is too large is refused', async () => {
+test('the least recently used file is evicted, and an oversized one is rejected', async () => {
   const { files } = bench()
   const [one, two] = files
   const numbers = [await store(one, 'a'), await store(two, 'b'), await store(one, 'c', null)]
@@ -65,7 +65,7 @@ test('the file that was not used for the longest time makes room, and what is to
   expect(one.use(last!)).toBe(MIB)
 })
 
-test('a worker dies in the middle of a file, and its room is free again', async () => {
+test('when a worker dies in the middle of a file, its space is freed', async () => {
   const { files, memory } = bench()
   const [one, two] = files
   one.create(3 * MIB)
@@ -74,7 +74,7 @@ test('a worker dies in the middle of a file, and its room is free again', async 
   expect(await store(two, 'a', 3 * MIB)).not.toBeNull()
 })
 
-test('what an earlier process left is removed', async () => {
+test('files left by an earlier process are removed', async () => {
   const { files } = bench()
   await store(files[0], 'a')
   await writeFile(join(dataDir, 'other'), 'x')
@@ -82,7 +82,7 @@ test('what an earlier process left is removed', async () => {
   expect(await readdir(dataDir)).toEqual(['other'])
 })
 
-test('a disk that fails keeps nobody waiting', async () => {
+test('a failing disk blocks no request', async () => {
   const { files } = bench()
   const [one] = files
   const before = one.create(MIB)!
@@ -106,13 +106,13 @@ function fillTable(table: SharedArrayBuffer): void {
   new Int32Array(table, 20 * places, places).fill(-1)
 }
 
-test('a table full of files makes room for a new one', async () => {
+test('a full table evicts a file for a new one', async () => {
   const { memory, files } = bench()
   fillTable(memory.files!.table)
   expect(await store(files[0], 'a')).not.toBeNull()
 })
 
-test('a large file in place of thousands of small ones does not hold its worker up', () => {
+test('a large file that evicts thousands of small ones does not block its worker', () => {
   const { memory, files } = bench()
   fillTable(memory.files!.table)
   files[0].drop(65_536 + 1)
@@ -124,7 +124,7 @@ test('a large file in place of thousands of small ones does not hold its worker 
   expect(normalizedMs((user + system) / 1_000)).toBeLessThan(500)
 })
 
-test('hundreds of files make room, the oldest first, and all of them leave the disk', async () => {
+test('hundreds of files are evicted, oldest first, and all are deleted from disk', async () => {
   const { files } = bench()
   const [one] = files
   const numbers: number[] = []

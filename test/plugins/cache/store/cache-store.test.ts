@@ -50,7 +50,7 @@ test('an entry that a worker knows is found again without its key, until it chan
   expect(two.findAgain(slot, number)).toBe(false)
 })
 
-test('whatever is stored and dropped, a key never gives what another key or an earlier time had', () => {
+test('after any stores and drops, a key never returns an outdated value or that of another key', () => {
   const random = new Random(SEED)
   const below = (count: number): number => random.next() % count
   const memory = makeCacheMemory(MIB, [SEED, 2])
@@ -81,7 +81,7 @@ test('whatever is stored and dropped, a key never gives what another key or an e
   expect(stores[0]!.bytesUsed).toBeLessThanOrEqual(MIB)
 })
 
-test('what is read stays, and what is not read goes first', () => {
+test('entries that are read stay, and unread entries are evicted first', () => {
   const store = new CacheStore(makeCacheMemory(MIB, [1, 2]), 0)
   for (let at = 0; at < 100; at++) put(store, `kept ${at}`, 'x', 1_000)
   for (let at = 0; at < 10_000; at++) {
@@ -97,7 +97,7 @@ test('what is read stays, and what is not read goes first', () => {
   expect(read(store, 'new 9999')).not.toBeNull()
 })
 
-test('nobody writes over an entry that a worker reads', () => {
+test('an entry is never overwritten while a worker reads it', () => {
   const memory = makeCacheMemory(MIB, [1, 2])
   const [reader, writer] = [new CacheStore(memory, 0), new CacheStore(memory, 1)]
   put(writer, 'a', 'a', 60_000)
@@ -109,7 +109,7 @@ test('nobody writes over an entry that a worker reads', () => {
   expect(put(writer, 'c', 'c', 60_000)).toBe(true)
 })
 
-test('a worker that died in the middle of a write or of a read is in the way of nobody', () => {
+test('a worker that died during a write or a read blocks no other worker', () => {
   const memory = makeCacheMemory(MIB, [1, 2])
   const [dead, other] = [new CacheStore(memory, 0), new CacheStore(memory, 1)]
   put(dead, 'a', 'a', 60_000)

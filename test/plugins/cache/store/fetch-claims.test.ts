@@ -2,7 +2,7 @@ import { expect, test } from 'vitest'
 import { makeCacheMemory } from '../../../../plugins/cache/store/cache-memory.ts'
 import { FetchClaims, releaseClaims } from '../../../../plugins/cache/store/fetch-claims.ts'
 
-test('one worker has a key until it gives it back or dies', () => {
+test('one worker holds a key until it releases it or dies', () => {
   const memory = makeCacheMemory(1_048_576, [1, 2])
   const [one, two] = [new FetchClaims(memory, 0), new FetchClaims(memory, 1)]
   expect([one.take('a'), two.take('a'), two.take('b')]).toEqual([0, 0, 1])

@@ -74,7 +74,7 @@ test('a worker that knows the forgotten purges keeps what they did not select', 
   expect(log.covers({ ...PAGE, tags: ['a'] }, 1)).toBe(true)
 })
 
-test('what is older than the purges that a worker remembers is gone', () => {
+test('responses older than the oldest purge that a worker remembers are dropped', () => {
   const log = new PurgeLog()
   for (let at = 1; at <= PURGES_KNOWN_MAX + 10; at += 200) {
     told(
@@ -86,7 +86,7 @@ test('what is older than the purges that a worker remembers is gone', () => {
   expect(log.covers(PAGE, log.newest - 10)).toBe(false)
 })
 
-test('other definitions are left to others', () => {
+test('other definitions are ignored', () => {
   const log = new PurgeLog()
   log.adopt(['{"kind":"Api","name":"shop","spec":{}}', 'no definition'])
   expect(log.newest).toBe(0)

@@ -68,7 +68,7 @@ function placeOf({ kind, path }: { kind: Kind; path: readonly string[] }): strin
   return `${kind} ${path.join('.')}`
 }
 
-test('every field that names a Secret is listed with its path', () => {
+test('every field that references a Secret is listed with its path', () => {
   const naming = FIELDS.filter(({ schema }) => schema === SECRET_NAME)
   expect(new Set(naming.map(({ kind }) => kind))).toEqual(new Set(KINDS_NAMING_SECRETS))
   const found = naming.map(({ kind, path }) => [
@@ -84,7 +84,7 @@ test('every field that names a Secret is listed with its path', () => {
   )
 })
 
-test('a field called secret holds one, or names one in the usual form', () => {
+test('a field called secret contains one, or references one in the usual form', () => {
   const holding = FIELDS.filter(({ schema }) => isSecretSchema(schema as z.ZodType)).map(placeOf)
   const others = FIELDS.filter(({ path, schema }) => {
     const isText = schema instanceof z.ZodString || schema instanceof z.ZodStringFormat

@@ -36,7 +36,7 @@ test.each([
   [{ postgres: { ...PLACES.postgres, table: 'a; drop' } }, /^spec\.postgres\.table: /],
   [{ syslog: { url: 'syslog://x' } }, /^spec\.syslog\.url: must be tls:/],
   [{ http: PLACES.http, only: { statuses: ['6xx'] } }, /^spec\.only\.statuses\.0: /],
-])('a wrong Sink is refused with the place of the mistake: %j', (spec, expected) => {
+])('an invalid Sink is rejected with the path of the error: %j', (spec, expected) => {
   const issues = issuesOf(spec)
   expect(issues).toHaveLength(1)
   expect(issues[0]).toMatch(expected)

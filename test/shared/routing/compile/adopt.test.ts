@@ -46,7 +46,7 @@ test('a definition without a good version is not served, and deleting it ends it
   expect(second.quarantined).toEqual([])
 })
 
-test('an Api that waits for an Upstream becomes active with it', () => {
+test('an API that waits for an Upstream becomes active with it', () => {
   const waiting = put(api('a', { upstream: 'cart', routes: [{ path: '/new' }] }))
   const first = adopt(EMPTY_TABLE, good)
   const second = adopt(first.table, waiting)
@@ -60,7 +60,7 @@ test('an Api that waits for an Upstream becomes active with it', () => {
   expect(idAt(third.table, '/new')).toBe('a/0')
 })
 
-test('an Upstream stays while a last good version needs it, and then goes', () => {
+test('an Upstream stays while a last good version needs it, and is then removed', () => {
   const needing = put(api('a', { upstream: 'cart', routes: [{ path: '/old' }] }))
   const first = adopt(EMPTY_TABLE, put(upstream('cart')), needing)
   const second = adopt(first.table, bad, remove('Upstream', 'cart'))
@@ -81,7 +81,7 @@ test('the order within a change does not matter to a gateway', () => {
   expect(adopt(EMPTY_TABLE, needing, put(upstream('cart'))).quarantined).toEqual([])
 })
 
-test('an unreachable route does not prevent the rest of its Api', () => {
+test('an unreachable route does not prevent the rest of its API', () => {
   const { table, quarantined } = adopt(
     EMPTY_TABLE,
     put(api('a', { routes: [{ path: '/' }] })),

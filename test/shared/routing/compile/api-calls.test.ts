@@ -17,7 +17,7 @@ function issuesOf(table: ReturnType<typeof tableOf>, ...changes: DefinitionChang
   )
 }
 
-test('a called Api must exist and be internal', () => {
+test('a called API must exist and be internal', () => {
   const table = tableOf(upstream('u'))
   const open = bareApi('second', { routes: [{ path: '/x' }], upstream: 'u' })
   expect(issuesOf(table, put(first))).toEqual(['Api/first spec.upstream.api: no Api "second"'])
@@ -28,7 +28,7 @@ test('a called Api must exist and be internal', () => {
   )
 })
 
-test('an Api that another one calls cannot be deleted', () => {
+test('an API that another one calls cannot be deleted', () => {
   const table = tableOf(upstream('u'), first, second)
   expect(issuesOf(table, remove('Api', 'second'))).toEqual([
     'Api/first spec.upstream.api: no Api "second"',
@@ -36,7 +36,7 @@ test('an Api that another one calls cannot be deleted', () => {
   expect(issuesOf(table, remove('Api', 'second'), remove('Api', 'first'))).toEqual([])
 })
 
-test('Apis never call each other in a circle, nor in a chain without end', () => {
+test('APIs never call each other in a cycle or an unbounded chain', () => {
   const link = (at: number, to: string) =>
     bareApi(`a${at}`, {
       internal: true,
@@ -51,7 +51,7 @@ test('Apis never call each other in a circle, nor in a chain without end', () =>
   expect(issuesOf(whole, put(link(50, '')), put(link(0, 'a50')))[0]).toContain('API_CALLS_MAX')
 })
 
-test('the decision shows the route in each Api', () => {
+test('the decision shows the route in each API', () => {
   const table = tableOf(
     upstream('u'),
     bareApi('first', {
@@ -70,7 +70,7 @@ test('the decision shows the route in each Api', () => {
   expect(JSON.stringify(explain(table, request('/b/7')))).not.toContain('second')
 })
 
-test('the decision ends at an Api that responds itself', () => {
+test('the decision ends at an API that responds itself', () => {
   const plugins = { reply: { status: 503 } }
   const routes = [{ path: '/' }, { path: '/open', plugins: { reply: false as const } }]
   const closed = bareApi('first', { routes, upstream: { api: 'second' }, plugins })
@@ -79,7 +79,7 @@ test('the decision ends at an Api that responds itself', () => {
   expect(explain(table, request('/open')).matched).toHaveProperty('next')
 })
 
-test('an internal Api becomes open, and the other way round', () => {
+test('an internal API becomes open, and the other way round', () => {
   const open = bareApi('second', { routes: ROUTES, upstream: 'u' })
   const table = tableOf(upstream('u'), second)
   expect(explain(table, request('/')).matched).toBeNull()

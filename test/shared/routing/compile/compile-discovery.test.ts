@@ -9,7 +9,7 @@ test.for([
   [{ host: '10.0.0.1', port: 9_000, name: null }, false, 'http://10.0.0.1:9000', '10.0.0.1:9000'],
   [{ host: 'fd00::1', port: 443, name: 'db.example' }, true, 'https://[fd00::1]', 'db.example'],
   [{ host: 'fd00::1', port: 80, name: null }, true, 'https://[fd00::1]:80', '[fd00::1]:80'],
-] as const)('what was found as %j', ([found, isTls, origin, authority]) => {
+] as const)('endpoints discovered as %j', ([found, isTls, origin, authority]) => {
   const target = discoveredTarget({ ...found, weight: 3 }, isTls)
   // Connections use the address. TLS verification and the Host header use the name.
   expect(target).toEqual({

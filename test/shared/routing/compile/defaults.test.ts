@@ -110,7 +110,7 @@ test('a change of Defaults applies to all routes and rebuilds none of them', () 
   expect(without.ok && pluginsAt(without.table, '/')).toBeNull()
 })
 
-test('a route that switches the protection of Defaults off is no way around it', () => {
+test('a route that disables the protection of Defaults cannot be used to bypass it', () => {
   const table = tableOf(
     defaults({ plugins: { 'key-auth': {} } }),
     api('a', { routes: [{ path: '/admin/' }, { path: '/', plugins: { 'key-auth': false } }] }),
@@ -130,7 +130,7 @@ describe('a login by Defaults', () => {
   const narrow = api('narrow', { routes: [{ path: '/narrow' }] })
   const login = defaults({ plugins: { oidc: OIDC } })
 
-  test('is refused if the browser of some Api could not come back', () => {
+  test('is refused if the browser of some API could not come back', () => {
     const result = applyChanges(tableOf(shop, narrow), [put(login)])
     expect(result.ok ? [] : result.issues).toEqual([
       {
@@ -143,7 +143,7 @@ describe('a login by Defaults', () => {
     ])
   })
 
-  test('is checked with each Api that comes later', () => {
+  test('is checked with each API that comes later', () => {
     const table = tableOf(login, shop)
     expect(applyChanges(table, [put(narrow)]).ok).toBe(false)
     const off = api('narrow', { routes: [{ path: '/narrow' }], plugins: { oidc: false } })
@@ -151,7 +151,7 @@ describe('a login by Defaults', () => {
   })
 })
 
-test('an unknown plugin in Defaults is refused with its place', () => {
+test('an unknown plugin in Defaults is refused with its path', () => {
   const result = compileTable([defaults({ plugins: { 'key-aut': {} } as PluginSet })])
   expect(result.ok ? [] : result.issues.map(({ path, message }) => `${path}: ${message}`)).toEqual([
     'spec.plugins.key-aut: unknown plugin "key-aut", did you mean "key-auth"?',
@@ -161,7 +161,7 @@ test('an unknown plugin in Defaults is refused with its place', () => {
 describe('a gateway that cannot use Defaults', () => {
   const unusable = defaults({ plugins: { unknown: {} } as PluginSet })
 
-  test('serves no Api that may rely on their protection', () => {
+  test('serves no API that may rely on their protection', () => {
     const { table, quarantined } = adopt(
       tableOf(),
       put(api('a', { routes: [{ path: '/' }] })),
@@ -174,7 +174,7 @@ describe('a gateway that cannot use Defaults', () => {
     expect(pluginsAt(after.table, '/')).toEqual({ 'key-auth': {} })
   })
 
-  test('goes on with the Apis and Defaults that it has', () => {
+  test('continues with the APIs and Defaults that it has', () => {
     const before = tableOf(
       defaults({ plugins: { 'key-auth': {} } }),
       api('a', { routes: [{ path: '/' }] }),
@@ -184,7 +184,7 @@ describe('a gateway that cannot use Defaults', () => {
   })
 })
 
-test('an Api in quarantine does not lose the protection that its new version has itself', () => {
+test('an API in quarantine does not lose the protection that its new version has itself', () => {
   const open = api('a', { routes: [{ path: '/' }] })
   const own = { 'of-a-newer-version': {} } as PluginSet
   const before = tableOf(defaults({ plugins: { 'key-auth': {} } }), open)

@@ -39,7 +39,7 @@ test('a short expression with a large program is refused', () => {
   }
 })
 
-test('the total size of all expressions in an Api is bounded', () => {
+test('the total size of all expressions in an API is bounded', () => {
   const regex = 'a{1000}'
   const routes = (more: (at: number) => object) =>
     Array.from({ length: 250 }, (_, at) => ({ path: `/${at}`, ...more(at) }))

@@ -70,7 +70,7 @@ test.each(BACK)('%s %s becoming %s: for a client of %s, %s of the target is %s',
   expect(route?.traits.restorePath(given, called)).toBe(expected)
 })
 
-test('a path that went to the target comes back as the client called it', () => {
+test('a path that went to the target is translated back to the path as the client called it', () => {
   const segment = fc.constantFrom('a', 'b', 'ab', '%61', 'c%2Fd', 'é', '')
   const anyPath = fc
     .array(segment, { minLength: 1, maxLength: 4 })

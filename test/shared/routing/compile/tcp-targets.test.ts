@@ -37,11 +37,11 @@ test.each([
     { routes: [{ path: '/', mirror: { upstream: TCP, percent: 1 } }], upstream: HTTP },
     'Api spec.routes.0.mirror.upstream.targets.1.url',
   ],
-] as const)('an Api with an upstream for Streams of its own is refused: %j', (spec, issue) => {
+] as const)('an API with an upstream for Streams of its own is refused: %j', (spec, issue) => {
   expect(issuesOf(api(spec as Partial<ApiSpec>))).toEqual([issue])
 })
 
-test('an Api with a named Upstream for Streams is refused too, in either order', () => {
+test('an API with a named Upstream for Streams is refused too, in either order', () => {
   expect(issuesOf(upstream(TCP), api({ upstream: 'u' }))).toEqual(['Api spec.upstream'])
   const before = compileTable([upstream(HTTP), api({ upstream: 'u' })])
   if (!before.ok) throw new Error('the config before is good')
@@ -62,7 +62,7 @@ test('an Api with a named Upstream for Streams is refused too, in either order',
   expect(applyChanges(before.table, apart).ok).toBe(true)
 })
 
-test('a gateway quarantines such an Api', () => {
+test('a gateway quarantines such an API', () => {
   const { quarantined } = adoptChanges(EMPTY_TABLE, [
     put(upstream(TCP)),
     put(api({ upstream: 'u' })),

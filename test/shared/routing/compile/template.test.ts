@@ -19,7 +19,7 @@ test.each([
   expect(rawPathValue(template, path, name)).toBe(expected)
 })
 
-test('any value comes back, however the client writes the rest of the path', () => {
+test('any value is recovered, however the client writes the rest of the path', () => {
   const letters = fc.string({ unit: 'binary', minLength: 1, maxLength: 8 })
   fc.assert(
     fc.property(letters, letters, fc.boolean(), (id, pet, isEscaped) => {

@@ -8,7 +8,7 @@ test.each([
   ['header', (value: string) => ({ headers: { 'x-version': value } })],
   ['query', (value: string) => ({ query: `X-Version=${value}` })],
 ] as const)(
-  'the version of an Api goes by %s; the default also gets requests without one',
+  'the version of an API is selected by %s; the default also gets requests without one',
   (part, given) => {
     const table = tableOf(
       api('v1', { routes: ROUTES, version: { [part]: 'X-Version', value: '1', default: true } }),

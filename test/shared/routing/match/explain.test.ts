@@ -52,7 +52,7 @@ test.each<[RouteSpec, string, object]>([
     '',
     { targetPath: '/{{consumer.name}}/{{header.x-c}}' },
   ],
-])('the target of %j is asked for the whole address', (route, query, address) => {
+])('the target of %j receives the whole address', (route, query, address) => {
   const { matched } = explain(routes(route), request('/u/7', { query, headers: { 'x-b': '1/2' } }))
   const { targetPath, targetQuery, targetMethod } = matched ?? {}
   expect({ targetPath, targetQuery, targetMethod }).toEqual(address)
@@ -129,7 +129,7 @@ test('equally specific candidates are ordered by priority, name and position', (
   ])
 })
 
-test('equally specific candidates are ordered by the name of the Api, then by content', () => {
+test('equally specific candidates are ordered by the name of the API, then by content', () => {
   const table = tableOf(
     api('b', {
       routes: [
@@ -167,7 +167,7 @@ test('the number of candidates is bounded', () => {
   expect(candidates).toHaveLength(EXPLAIN_CANDIDATES_MAX)
 })
 
-test('a stricter route that a target could read the path as is named', () => {
+test('a stricter route is reported if a target could interpret the path as matching it', () => {
   const table = routes({ path: '/' }, { path: '/admin/', plugins: { 'key-auth': {} } })
   const { matched } = explain(table, request('//admin/x'))
   expect(matched?.stricter).toEqual({
@@ -206,7 +206,7 @@ test('without candidates, the closest route is named, with the reason why it los
   expect(explain(tableOf(), request('/')).candidates).toEqual([])
 })
 
-test('the decision says what the gateway responds in place of the target', () => {
+test('the decision reports when the gateway responds instead of the target', () => {
   const sunset = '2026-06-01T00:00:00Z'
   const response = (plugins: ApiSpec['plugins'], at: string): unknown => {
     const table = tableOf(

@@ -75,7 +75,7 @@ test.each([
   ['regex', '^/v[0-9]+/', '/v12/x', true],
   ['regex', '[0-9]$', '/v12/x', false],
   ['regex', '[0-9]$', '/v12', true],
-] as const)('%s %s takes %s: %s', (match, path, given, takes) => {
+] as const)('%s %s matches %s: %s', (match, path, given, takes) => {
   expect(matchRoute(routes({ path, match }), request(given)) !== null).toBe(takes)
 })
 

@@ -11,7 +11,7 @@ const STORES = ['s3', 's3-versity'].map((name) => [name, sharedServer(name)] as 
 afterEach(() => vi.unstubAllEnvs())
 
 test.for(STORES)(
-  'in %s, only the leader keeps backups, the next leader goes on, and one restores from there',
+  'in %s, only the leader stores backups, the next leader continues, and a backup can be restored',
   async ([, store], context) => {
     const s3 = store.of(context)
     vi.stubEnv('AWS_ENDPOINT_URL', s3['url'])

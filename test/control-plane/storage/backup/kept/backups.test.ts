@@ -13,7 +13,7 @@ import { backupOf, definitionsOf, OFTEN, restored, untilSaved } from './support.
 
 afterEach(() => vi.unstubAllEnvs())
 
-test.concurrent('each node keeps its newest backups in a folder, touches no other file, and one restores', async (context) => {
+test.concurrent('each node keeps its newest backups in a folder, touches no other file, and a backup can be restored', async (context) => {
   const cluster = clusterForTest(context)
   const folder = join(cluster.dir, 'backups')
   await mkdir(folder)

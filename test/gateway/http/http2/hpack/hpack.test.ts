@@ -133,7 +133,7 @@ describe('tables', () => {
     expect(dynamicTable(decoder)).toEqual(['b', '2'])
   })
 
-  test('4.4: an entry larger than the table empties it, and is no error', () => {
+  test('4.4: an entry larger than the table empties it, and is not an error', () => {
     const decoder = fresh(34)
     expect(decode(entering('a', '1') + entering('b', '22'), decoder)).toEqual(['a', '1', 'b', '22'])
     expect(dynamicTable(decoder)).toEqual([])
@@ -163,14 +163,14 @@ describe('integers and strings', () => {
   })
 
   test.each(['ff', 'ff80', '3f8080808000'])(
-    '5.1, 7.4: a cut or overlong integer is an error: %s',
+    '5.1, 7.4: a truncated or overlong integer is an error: %s',
     (block) => {
       expect(decode(block)).toEqual(broken('integer'))
     },
   )
 
   test.each(['00', '01', '0102 61', '0001 61', '0182 1f', '017fffffff7f'])(
-    '5.2: a cut string is an error: %s',
+    '5.2: a truncated string is an error: %s',
     (block) => {
       expect(decode(block)).toEqual(broken('cut off'))
     },
@@ -268,7 +268,7 @@ describe('security', () => {
     expect(encode([], encoder)).toBe('')
   })
 
-  test('7.3: a list beyond its bound is refused, and the table stays in step', () => {
+  test('7.3: a list beyond its bound is refused, and the table stays in sync', () => {
     const decoder = new HpackDecoder(3 * 34)
     expect(decode(`${entering('a', '1')}bebe`, decoder)).toHaveLength(6)
     expect(decode(`bebebebe${entering('b', '2')}`, decoder)).toEqual({ type: 'too-large' })

@@ -8,7 +8,7 @@ export type Block = {
   readonly page: string
   /** First word after the fence, such as `sh`. */
   readonly language: string
-  /** The rest of the line. In shell blocks it says which test types the commands. */
+  /** The rest of the line. In shell blocks it specifies which test runs the commands. */
   readonly mark: string
   readonly text: string
 }

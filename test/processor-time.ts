@@ -1,4 +1,4 @@
-/** Returns the longest time of the processor, in milliseconds, that this thread used between two turns of its event loop. */
+/** Returns the longest processor time, in milliseconds, that this thread used between two turns of its event loop. */
 export async function longestTurnMs(work: () => Promise<unknown>): Promise<number> {
   let longestMs = 0
   let isOver = false

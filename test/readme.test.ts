@@ -15,7 +15,7 @@ function textsIn(language: string): readonly string[] {
 test('every definition in the pages is valid, and so is every fragment of an API', () => {
   const documents = textsIn('yaml').flatMap((text) => parseAllDocuments(text))
   const values = documents.map((document) => document.toJS() as Readonly<Record<string, unknown>>)
-  // Definitions may name OpenAPI documents as files.
+  // Definitions may reference OpenAPI documents as files.
   const given = values.filter((value) => !('openapi' in value))
   const issues = given.flatMap((value) => {
     const part = { routes: [{ path: '/' }], upstream: 'pets', ...value }
@@ -36,8 +36,8 @@ test('every JSON block in the pages is valid', () => {
 const ROOT = join(import.meta.dirname, '..')
 
 /**
- * Marks of shell blocks that a test types: `guides.test.ts` and, for README, `dev.test.ts`, `drill.test.ts` on the box
- * with this name, or `packages.test.ts` on a fresh machine.
+ * Marks of shell blocks that a test runs: `guides.test.ts` and, for README, `dev.test.ts`, `drill.test.ts` on the box with this name,
+ * or `packages.test.ts` on a fresh machine.
  */
 const TYPED = /^(dev|admin|n[1-4]|gw|spare|machine)$/
 

@@ -1,4 +1,4 @@
-// OpenAPI documents and JSON Schemas that take long to check, of many kinds. Each is valid, and almost as large as it may be.
+// OpenAPI documents and JSON Schemas that take long to check, of many kinds. Each is valid, and almost as large as allowed.
 import { randomBytes } from 'node:crypto'
 import type { ValidateOptions } from '../plugins/validate/options.ts'
 
@@ -88,7 +88,7 @@ const SCHEMAS: Readonly<Record<string, () => Members>> = {
   }),
 }
 
-/** A part that makes a text new, because a node may know the last one. */
+/** Makes a text unique, because a node may have cached the previous one. */
 function mark(): string {
   return randomBytes(4).toString('hex')
 }
@@ -105,7 +105,7 @@ export function slowValidation(kind: string): ValidateOptions {
   throw new Error(`there is no slow document "${kind}"`)
 }
 
-/** Returns an OpenAPI document whose aliases make it longer than a node takes. */
+/** Returns an OpenAPI document whose aliases make it longer than a node accepts. */
 export function yamlWithAliases(): string {
   const list = many(9_000, (at) => `a${at}`).join()
   const uses = many(90, (at) => `s${at}: {enum: *all}`).join(', ')

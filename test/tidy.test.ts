@@ -10,10 +10,10 @@ import { RequestContext } from '../gateway/request/context.ts'
 
 const ROOT = join(import.meta.dirname, '..')
 
-/** Room → rooms that it may import besides itself. A file belongs to the room with the longest matching prefix. */
+/** Folder → folders that it may import besides itself. A file belongs to the folder with the longest matching prefix. */
 const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   'shared/': ['shared/routing/', 'shared/definitions/', 'plugins/'],
-  // An Api contains options of plugins, which use the small schemas of definitions.
+  // An API contains options of plugins, which use the small schemas of definitions.
   'shared/definitions/': ['shared/', 'plugins/'],
   // What a route can do: options for nodes, code for gateways.
   'plugins/': [
@@ -144,9 +144,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   ],
   // Pages for browsers. They know nodes only by their API.
   'console/': ['shared/', 'shared/definitions/'],
-  // Makes packages out of the program. Their man pages come from the table of commands.
+  // Builds packages from the program. Their man pages come from the table of commands.
   'deploy/': ['shared/command/', 'cli/'],
-  // Makes the reference pages out of everything that users meet.
+  // Generates the reference pages from everything that is user-facing.
   'docs/': [
     'shared/command/',
     'shared/',
@@ -169,7 +169,7 @@ const DOORS = [
   'gateway/process/worker-thread.ts',
 ]
 
-/** Files from which shell rooms may import only types. */
+/** Files from which folders with I/O may import only types. */
 const PORTS = [
   'control-plane/limits.ts',
   'control-plane/ports.ts',
@@ -177,7 +177,7 @@ const PORTS = [
   'control-plane/options.ts',
 ]
 
-/** Rooms without clock, randomness or I/O. */
+/** Folders without clock, randomness or I/O. */
 const PURE = [
   'shared/',
   'control-plane/access/',
@@ -212,7 +212,7 @@ const PURE = [
   'gateway/upstream/selector.ts',
   'gateway/upstream/target-state.ts',
 ]
-/** Rooms within pure ones that may use I/O. */
+/** Folders within pure ones that may use I/O. */
 const REACHING = [
   'shared/definitions/certificate-checks.ts',
   'shared/documents/',
@@ -221,7 +221,7 @@ const REACHING = [
   'shared/plugins/own.ts',
   'shared/plugins/unpack.ts',
 ]
-/** Node modules allowed in pure rooms: they compute on bytes, without I/O. */
+/** Node modules allowed in pure folders: they compute on bytes, without I/O. */
 const PURE_BUILTINS = ['node:crypto', 'node:zlib', 'node:buffer']
 const IMPURE =
   /\b(Date\.now|new Date\(\)|performance\.now|Math\.random|randomUUID|randomBytes|randomInt|setTimeout|setInterval|setImmediate|process\.|fetch\()/
@@ -545,7 +545,7 @@ function valuesOf(source: Source | undefined): ReturnType<typeof importsOf> {
   return importsOf({ ...source, text }).filter(({ isType }) => !isType)
 }
 
-/** Circles of imports, each as `a → b → a`. At most one for each import that closes a circle. */
+/** Import cycles, each as `a → b → a`. At most one for each import that closes a cycle. */
 function circlesIn(files: readonly Source[]): readonly string[] {
   const byPath = new Map(files.map((file) => [file.path, file]))
   const done = new Set<string>()
@@ -615,7 +615,7 @@ function functionsOf(text: string): readonly { readonly name: string; readonly l
   lines.forEach((line, at) => {
     const opening =
       /^( {0,2})(?:export )?(?:static )?(?:async )?(?:function\*? )?\*?(#?\w+)\(.*$/.exec(line)
-    // A call with a callback, such as `useEffect(() => {`, is no function of its own.
+    // A call with a callback, such as `useEffect(() => {`, is not a function definition.
     const isOther = /^\s*(if|for|while|switch|return|test|describe)\b|=> \{$/.test(line)
     if (opening === null || isOther) return
     const [, indent = '', name = ''] = opening

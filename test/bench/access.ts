@@ -25,7 +25,7 @@ const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
 const KEY = 'rwk_of-the-bench-'
 /** Callers who repeat their requests, among many. */
 const FEW = 1_000
-/** More than a round can use. */
+/** More than one round can use up. */
 const ENOUGH = 1_000_000_000
 const LIMIT = { limit: ENOUGH, windowMs: 60_000 }
 
@@ -223,7 +223,7 @@ async function save(
   const texts = new Map([['Api/bench', api]])
   const nothing = new Map<string, string>()
   const { consumerStore } = site
-  // Nobody is there who would compare the hash.
+  // No control plane is running to compare the hash.
   const config = {
     revision: 1,
     hash: EMPTY_HASH,
@@ -237,7 +237,7 @@ async function save(
   await file.flush()
 }
 
-/** So many Consumers with a key each. */
+/** Creates this many Consumers with one key each. */
 function storeOf(consumers: number): ConsumerStore {
   const consumerStore = new ConsumerStore()
   consumerStore.expect(consumers)

@@ -1,6 +1,5 @@
-// The least that a proxy in Node can cost, for the proxy bench. It reads and writes sockets as the gateway does, but
-// knows no HTTP: each client gets a connection to the target, and bytes pass unchanged. Arguments as in
-// node-proxy-child.ts.
+// The lower bound for the cost of a Node proxy, for the proxy bench. It reads and writes sockets as the gateway does, but parses no
+// HTTP: each client gets a connection to the target, and bytes pass unchanged. Arguments as in node-proxy-child.ts.
 import { readFileSync } from 'node:fs'
 import { connect, createServer, type Socket } from 'node:net'
 import { createServer as createTlsServer } from 'node:tls'

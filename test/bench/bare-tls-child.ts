@@ -1,4 +1,4 @@
-// A Node server that only holds TLS sockets: the least that a connection over TLS can cost. Arguments: two ports.
+// A Node server that only holds TLS sockets: the lower bound for the cost of a TLS connection. Arguments: two ports.
 import { readFileSync } from 'node:fs'
 import { createServer as createHttpServer } from 'node:http'
 import { createServer } from 'node:tls'

@@ -1,12 +1,10 @@
-// Goal: compare the cluster with etcd on the same machine, in the same run. Method: three real nodes and three members
-// of etcd, all durable on the same disk. The same small HTTP/1.1 client calls them in turn, with the same definitions
-// under 1,000 names.
-// etcd is also called over gRPC, its native protocol. Both sides write the log to disk before they respond. They share
-// the cores of the machine, so each rate comes with the processor time per call.
-// Other figures: the time from killing the leader to the next acknowledged write, the cost of one change for 1,000
-// watchers, memory after 100 and after 10,000 revisions, writes of 20,000 Apis, and the cost of a thread for Raft.
-// Each side warms up for BENCH_WARM_MS. BENCH_ROUNDS, BENCH_ROUND_MS and BENCH_ONLY (prefix of a figure) make the run
-// shorter.
+// Goal: compare the cluster with etcd on the same machine, in the same run. Method: three real nodes and three members of etcd, all
+// durable on the same disk. The same small HTTP/1.1 client calls them in turn, with the same definitions under 1,000 names. etcd is
+// also called over gRPC, its native protocol. Both sides write the log to disk before they respond. They share the cores of the
+// machine, so each rate comes with the processor time per call. Other figures: the time from killing the leader to the next
+// acknowledged write, the cost of one change for 1,000 watchers, memory after 100 and after 10,000 revisions, writes of 20,000 APIs,
+// and the cost of a thread for Raft. Each side warms up for BENCH_WARM_MS. BENCH_ROUNDS, BENCH_ROUND_MS and BENCH_ONLY (prefix of a
+// figure) make the run shorter.
 import { Fleet } from '../processes/processes.ts'
 import { compare } from './cluster/compare.ts'
 import { Etcd, etcdVersion } from './cluster/etcd.ts'

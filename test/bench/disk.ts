@@ -63,7 +63,7 @@ async function put(pool: Pool, n: number): Promise<void> {
   for (;;) {
     const { statusCode, text } = await send(pool, path, body)
     if (statusCode < 300) return
-    // On a busy machine, a leader may lose its office. The load waits for the next one.
+    // On a busy machine, a node may lose leadership. The load waits for the next leader.
     if (statusCode !== 503 || performance.now() > deadlineMs)
       throw new Error(`${statusCode} ${text}`)
     await new Promise((resolve) => setTimeout(resolve, RETRY_MS))

@@ -1,11 +1,11 @@
-// npm run bench -- fleet: what thousands of gateways cost three nodes. Light gateways use real connections, and each
-// checks that it gets every revision once and in order.
+// npm run bench -- fleet: what thousands of gateways cost three nodes. Light gateways use real connections, and each checks that it
+// gets every revision once and in order.
 //
 //   BENCH_ONLY=report,wait    scenes: report, changes, wait, limits, quotas, quotas-used, failover, cold
 //   BENCH_GATEWAYS=1000       sizes of the fleet; default 100,1000,5000
 //   BENCH_SCHEMES=https       default http,https
 //   BENCH_SECONDS=600         length of the scene `changes`; default 30
-//   BENCH_ROUTES=1000         Apis with one route each; default 10000
+//   BENCH_ROUTES=1000         APIs with one route each; default 10000
 //   BENCH_LINK=off            gateways post their reports, as those behind a proxy do
 //   BENCH_BEFORE=DIR          also runs the nodes of the checkout in DIR
 //

@@ -1,5 +1,5 @@
-// How many functions of Raftway one plain GET runs: those that V8's precise coverage counts at least 950 times over 1,000 GETs on
-// one connection. `BENCH_LIST=1` also names them.
+// How many functions of Raftway one plain GET runs: those that V8's precise coverage counts at least 950 times over 1,000 GETs on one
+// connection. `BENCH_LIST=1` also lists them.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -35,7 +35,7 @@ export async function run(): Promise<void> {
   }
 }
 
-/** What the worker has called since the last time. */
+/** Returns the functions that the worker has called since the previous call. */
 async function countCalls(gateway: BenchGateway, file: string): Promise<readonly CalledFunction[]> {
   gateway.signal('SIGUSR2')
   const text = await until('the worker has counted', () => readFile(file, 'utf8').catch(() => null))

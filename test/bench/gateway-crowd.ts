@@ -163,7 +163,7 @@ async function changeKeys(
   return times
 }
 
-/** Sends requests with random keys. Returns the most memory that the gateway used meanwhile. */
+/** Sends requests with random keys. Returns the peak memory of the gateway during that time. */
 async function askAtRandom(
   gateway: CrowdGateway,
   { consumers, requests }: { readonly consumers: number; readonly requests: number },

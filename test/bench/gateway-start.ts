@@ -1,6 +1,6 @@
-// Goal: measure what a gateway costs before its first request. Method: memory of an idle gateway with one worker and
-// one Api. Then starts from the last-good file of a missing control plane, with as many routes as a large fleet has,
-// until the status port reports ready.
+// Goal: measure what a gateway costs before its first request. Method: memory of an idle gateway with one worker and one API. Then
+// starts from the last-good file of a missing control plane, with as many routes as a large fleet has, until the status port reports
+// ready.
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
@@ -15,7 +15,7 @@ import { percentile, printFigure } from './figures.ts'
 import { answersOk, residentMb } from './gateway/observed.ts'
 
 const RAFTWAY = join(import.meta.dirname, '../../bin/raftway.js')
-/** The number of Apis, and of routes in each. */
+/** The number of APIs, and of routes in each. */
 const CONFIGS = [
   { apis: 1, routesPerApi: 1 },
   { apis: 1_000, routesPerApi: 100 },

@@ -1,5 +1,5 @@
-// A gRPC server that responds to each call with one message. It runs on our engine, because it shares a core with the
-// load and must not be the limit. Arguments: a port that only says that it is ready, and the port for gRPC.
+// A gRPC server that responds to each call with one message. It runs on our engine, because it shares a core with the load and must
+// not be the limit. Arguments: a port that only signals readiness, and the port for gRPC.
 import { createServer as createHttpServer } from 'node:http'
 import { createServer } from 'node:net'
 import { FrameSocket } from '../../gateway/http/http2/frame-socket.ts'

@@ -1,6 +1,5 @@
-// Measures the cost of a rate-limit decision. Also checks that several threads together admit exactly N requests a
-// second at ten times the load.
-// BENCH_SECONDS (60) sets the duration, and BENCH_LIMIT (1,000) sets N. BENCH_PARTS selects `decision`, `held` and
+// Measures the cost of a rate-limit decision. Also checks that several threads together admit exactly N requests per second at ten
+// times the load. BENCH_SECONDS (60) sets the duration, and BENCH_LIMIT (1,000) sets N. BENCH_PARTS selects `decision`, `held` and
 // `redis`. The last one starts Debian's redis-server and measures decisions there.
 import { Worker } from 'node:worker_threads'
 import {

@@ -1,13 +1,11 @@
-// Goal: compare the cost of a proxied request with nginx, haproxy, caddy and usual Node proxies. Method: each server
-// runs alone on the first core, and load (wrk, h2load) and target (nginx) on the second. Servers take turns within each
-// round, so that other work on the machine affects all of them.
-// Requests per second show speed. Processor time per request, from /proc, shows cost independently of other processes.
-// After its turn at full load, each server gets half that rate, because latency is meaningful only without queues.
-// BENCH_ROUNDS, BENCH_ROUND_MS (whole seconds), BENCH_ONLY (prefixes of scenes) and BENCH_SERVERS (prefixes of servers,
-// ours is always included) make the run shorter. Separate prefixes with a |. BENCH_BEFORE=DIR adds the
-// checkout in DIR as the server `before`.
-// With BENCH_TOGETHER=1, all servers have their load at the same time, and share the core. A change of the machine's
-// speed then meets all alike, so ratios of processor time vary by a few percent only. Rates and latencies say nothing.
+// Goal: compare the cost of a proxied request with nginx, haproxy, caddy and usual Node proxies. Method: each server runs alone on the
+// first core, and load (wrk, h2load) and target (nginx) on the second. Servers take turns within each round, so that other work on the
+// machine affects all of them. Requests per second show speed. Processor time per request, from /proc, shows cost independently of
+// other processes. After its turn at full load, each server gets half that rate, because latency is meaningful only without queues.
+// BENCH_ROUNDS, BENCH_ROUND_MS (whole seconds), BENCH_ONLY (prefixes of scenes) and BENCH_SERVERS (prefixes of servers, ours is always
+// included) make the run shorter. Separate prefixes with a |. BENCH_BEFORE=DIR adds the checkout in DIR as the server `before`. With
+// BENCH_TOGETHER=1, all servers have their load at the same time, and share the core. A change of the machine's speed then affects all
+// of them equally, so ratios of processor time vary by a few percent only. Rates and latencies are meaningless in this mode.
 import { setTimeout as pause } from 'node:timers/promises'
 import { SETTLE_LOOK_MS } from '../../shared/process/settle-heap.ts'
 import { TestAuthority } from '../gateway/support/test-authority.ts'
@@ -29,7 +27,7 @@ import {
 } from './proxy/peers.ts'
 import { SCENES, type Scene } from './proxy/scenes.ts'
 
-/** V8 optimizes on the server's core for so many requests. A long-running process does not. */
+/** V8 optimizes on the server's core for this many requests. A long-running process does not. */
 const WARM_UP_REQUESTS = 200_000
 const WARM_UP_SECONDS = 3
 const WARM_UPS_MAX = 4

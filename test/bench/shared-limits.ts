@@ -1,10 +1,9 @@
-// Goal: measure how far gateways together exceed a limit of scope cluster in a sudden burst. Method: three real nodes,
-// and 1, 4 and 16 real gateways in turn, each watching one node, all on one machine.
-// Clients send requests to every gateway at full speed until none has passed for a second. Before the burst, each
-// gateway gets one request, so that all share their counts.
-// Prints how many requests passed, against the limit, and the delay of the exchange that this implies. If N gateways
-// admit r a second in total, they exceed the limit by r × (N - 1) / N for each second of delay.
-// BENCH_GATEWAYS (such as `1,4`), BENCH_LIMIT and BENCH_CLIENTS (per gateway) change the size.
+// Goal: measure how far gateways together exceed a limit of scope cluster in a sudden burst. Method: three real nodes, and 1, 4 and 16
+// real gateways in turn, each watching one node, all on one machine. Clients send requests to every gateway at full speed until none
+// has passed for requests per second. Before the burst, each gateway gets one request, so that all share their counts. Prints how many
+// requests passed, against the limit, and the delay of the exchange that this implies. If N gateways admit r a second in total, they
+// exceed the limit by r × (N - 1) / N for each second of delay. BENCH_GATEWAYS (such as `1,4`), BENCH_LIMIT and BENCH_CLIENTS (per
+// gateway) change the size.
 import { Agent, request } from 'undici'
 import { call, Fleet } from '../processes/processes.ts'
 import { printFigure } from './figures.ts'

@@ -115,7 +115,7 @@ async function changeAll(
   await Promise.all(Array.from({ length: WRITERS }, (_, at) => writer(from + at)))
 }
 
-/** An Api that gets requests, with one more route that changes every time. */
+/** An API that gets requests, with one more route that changes every time. */
 function spec(target: string, at: number) {
   const writer = at % WRITERS
   return {
@@ -153,7 +153,7 @@ function report(phases: {
     percentile(list.map(of), 0.5)
   const perSecond = ({ changed, still }: Round) => changed.perSecond / still.perSecond
   const cpu = ({ changed, still }: Round) => changed.cpuUs / still.cpuUs
-  // Medians here too, because V8 lets some 5 MB of garbage gather even without changes.
+  // Medians here too, because V8 lets some 5 MB of garbage accumulate even without changes.
   const ownMb = ({ changed }: Round) => changed.residentMb
   const otherMb = ({ still }: Round) => still.residentMb
   printFigure({

@@ -29,7 +29,7 @@ const REQUESTS_MAX = Math.max(...REQUEST_SETS)
 setFlagsFromString('--expose-gc')
 const collectGarbage = runInNewContext('gc') as () => void
 
-/** How the routes are spread over Apis and hosts. */
+/** How the routes are spread over APIs and hosts. */
 type Shape = {
   readonly name: string
   readonly routesPerApi: number
@@ -78,7 +78,7 @@ function definitionsOf(shape: Shape, size: number): Definition[] {
 function apiOf(shape: Shape, api: number, routeCount: number, edition: number): Definition {
   const host = shape.hostOf(api)
   const routes = Array.from({ length: routeCount }, (_, at) => routeOf(api, at))
-  // Every version differs in one route, as when a user edits an Api.
+  // Every version differs in one route, as when a user edits an API.
   const last = routes[routes.length - 1]
   if (last !== undefined && edition > 0) last.rewrite = { prefix: `/edition-${edition}/` }
   return {
@@ -136,7 +136,7 @@ function measureCompile(shape: Shape, subjects: readonly Subject[]): void {
   }
 }
 
-/** Memory of the largest table, beside the definitions that it was compiled from. */
+/** Memory of the largest table, excluding the definitions that it was compiled from. */
 function measureMemory(shape: Shape, subjects: readonly Subject[]): void {
   const largest = subjects.at(-1)
   if (largest === undefined) return

@@ -1,10 +1,10 @@
-// The dumb second implementation of the linearizability checker: every order of the calls, every choice of which of
-// the uncertain ones happened, every revision that they could have had. For a handful of calls only.
+// A brute-force second implementation of the linearizability checker. It tries every order of the calls, every subset of the uncertain
+// ones, and every revision that they could have had. Use it only for a handful of calls.
 import { callsOf, valueText, type Call, type Operation } from './history.ts'
 
 type Entry = { readonly value: string; readonly revision: number } | null
 
-/** Whether some order of the calls of one key explains every answer. */
+/** Whether some order of the calls of one key explains every response. */
 export function isLinearizableByForce(history: readonly Operation[]): boolean {
   const calls = callsOf(history)
   const revisions = calls.flatMap(({ revision, ifRevision }) => [revision ?? 0, ifRevision ?? 0])
@@ -28,7 +28,7 @@ function canFinish(situation: Situation): boolean {
   })
 }
 
-/** Everything that could be after `call`; nothing when its answer would be wrong. */
+/** All possible states after `call`; empty if its response would be wrong. */
 function outcomes(situation: Situation, call: Call): Situation[] {
   const { entry, newest, revisionMax } = situation
   const left = situation.left.filter((other) => other !== call)

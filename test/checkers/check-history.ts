@@ -1,8 +1,8 @@
 // node test/checkers/check-history.ts FILE
 //
-// Judges a history that a test wrote with `--history FILE` (one event a line, see history.ts): whether reads and guarded
-// writes are linearizable, and what acknowledged revisions owe each other. Prints one line a fault. Exit codes: 0 nothing
-// is wrong, 1 something is, 2 the file cannot be read, 3 the search was given up without an answer.
+// Checks a history that a test wrote with `--history FILE` (one event per line, see history.ts): reads and guarded writes must be
+// linearizable, and acknowledged revisions must be consistent. Prints one line per violation. Exit codes: 0 valid, 1 violations found,
+// 2 unreadable file, 3 the search hit its limit without a result.
 import { readFileSync } from 'node:fs'
 import { callsOf, parseHistory, type Operation } from './history.ts'
 import { checkLinearizability } from './linearizability.ts'

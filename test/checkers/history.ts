@@ -1,31 +1,31 @@
-// Histories of what clients asked and were told, in the form that the checkers here and independent ones read: JSON
-// lines, one event each, in the order in which one recorder saw them.
+// Histories of client requests and responses, in the format that our checkers and independent ones read: JSON lines, one event each,
+// in the order in which a single recorder observed them.
 import { z } from 'zod'
 
 const operationSchema = z.strictObject({
-  /** Who asked. A process asks one thing at a time. */
+  /** The calling client. A process has one call in flight at a time. */
   process: z.union([z.int().min(0), z.string().min(1)]),
   /**
-   * `invoke` begins a call. `ok`: it happened, and this is the answer. `fail`: it certainly did not happen.
-   * `info`: nobody knows; it may take effect at any later time, or never.
+   * `invoke` starts a call. `ok`: it took effect, and this is the response. `fail`: it certainly did not take effect. `info`: the
+   * outcome is unknown; it may take effect at any later time, or never.
    */
   type: z.enum(['invoke', 'ok', 'fail', 'info']),
-  /** `cas` is a put that asks for `ifRevision`; a `delete` may ask for it as well. */
+  /** `cas` is a put guarded by `ifRevision`; a `delete` may have that guard as well. */
   op: z.enum(['put', 'cas', 'delete', 'get']),
   key: z.string().min(1),
-  /** What is written; of a get's `ok`, what was read. Null: nothing is there. */
+  /** The value written, or in the `ok` of a get, the value read. Null: the key does not exist. */
   value: z.unknown().transform((value) => value ?? null),
   /**
-   * Of an `ok`: the revision that the write made, or that the value read was written at (null or 0: nothing is there).
-   * Of a `fail`: the revision that stood against the guard (0: nothing is there), or null when the call failed for
-   * another reason. Null in `invoke` and `info`.
+   * In an `ok`: the revision that the write created, or the revision of the value read (null or 0: the key does not exist). In a
+   * `fail`: the revision that failed the guard (0: the key does not exist), or null if the call failed for another reason. Null in
+   * `invoke` and `info`.
    */
   revision: z.int().min(0).nullable(),
-  /** Milliseconds of the recorder's clock; never falls within a history. */
+  /** Milliseconds of the recorder's clock; never decreases within a history. */
   time: z.number(),
-  /** The revision of the key that must stand for a guarded write; 0: the key must not exist. */
+  /** The revision that the key must have for a guarded write; 0: the key must not exist. */
   ifRevision: z.int().min(0).optional(),
-  /** Of a `fail` or `info`: the error code, for people. */
+  /** In a `fail` or `info`: the error code, for diagnostics. */
   error: z.string().optional(),
 })
 
@@ -36,21 +36,21 @@ export type Operation = Omit<z.infer<typeof operationSchema>, 'value' | 'ifRevis
   readonly error?: string
 }
 
-/** What a call asked for and how it ended. Places are positions in the history: they are the order of real time. */
+/** The request and outcome of a call. Positions are indexes into the history, which give the real-time order. */
 export type Call = {
   readonly process: Operation['process']
   readonly op: Operation['op']
   readonly key: string
-  /** What it writes; null for a get or a delete. */
+  /** The value to write; null for a get or a delete. */
   readonly wanted: unknown
   readonly ifRevision: number | null
-  /** `info` as well for a call that never ended. */
+  /** Also `info` for a call that never ended. */
   readonly outcome: 'ok' | 'fail' | 'info'
-  /** What an `ok` get read; null when nothing was there. */
+  /** The value that an `ok` get read; null if the key did not exist. */
   readonly read: unknown
   readonly revision: number | null
   readonly invokedAt: number
-  /** Infinity when nobody knows whether it happened: its effect may come at any later time. */
+  /** Infinity if the outcome is unknown: the call may take effect at any later time. */
   readonly endedAt: number
 }
 
@@ -68,7 +68,7 @@ export function formatOperation(operation: Operation): string {
   return JSON.stringify(operation)
 }
 
-/** Reads a history file. Throws `SyntaxError` with the number of the line that is not an event. */
+/** Parses a history file. Throws `SyntaxError` with the line number if a line is not an event. */
 export function parseHistory(text: string): Operation[] {
   const history: Operation[] = []
   for (const [at, line] of text.split('\n').entries()) {
@@ -95,8 +95,8 @@ function parseLine(line: string, number: number): Operation {
 }
 
 /**
- * The calls of a history in the order of their invocations. Throws `RangeError` on what no recorder can have seen: an
- * end without a beginning, two calls of one process at once, an end of another call, time that falls.
+ * Returns the calls of a history in invocation order. Throws `RangeError` if the history is malformed: an end without a start, two
+ * concurrent calls of one process, an end that belongs to another call, or decreasing time.
  */
 export function callsOf(history: readonly Operation[]): Call[] {
   const calls: Call[] = []
@@ -166,7 +166,7 @@ function callOf(begun: Event, ended: Event | null): Call {
   }
 }
 
-/** What a call is begun with. */
+/** The arguments that start a call. */
 export type Invocation = Pick<Operation, 'process' | 'op' | 'key'> & {
   readonly value?: unknown
   readonly ifRevision?: number
@@ -176,12 +176,12 @@ export type Invocation = Pick<Operation, 'process' | 'op' | 'key'> & {
 export type Ending = {
   /** `value` is what a get read. */
   ok(answer: { readonly value?: unknown; readonly revision: number | null }): void
-  /** `revision`: what stood against the guard, 0 for nothing; null when it failed for another reason. */
+  /** `revision`: the revision that failed the guard, 0 if the key did not exist; null if the call failed for another reason. */
   fail(revision: number | null, error?: string): void
   info(error?: string): void
 }
 
-/** Writes a history down as it happens. `onLine` gets each event as a line of a history file, for those who keep one. */
+/** Records a history as it happens. `onLine` receives each event as a line of a history file. */
 export class HistoryRecorder {
   readonly history: Operation[] = []
   readonly #now: () => number
@@ -192,7 +192,7 @@ export class HistoryRecorder {
     this.#onLine = onLine
   }
 
-  /** A call begins; call this before anything is sent. */
+  /** Starts a call. Call this before anything is sent. */
   invoke(invocation: Invocation): Ending {
     const { process, op, key, value = null, ifRevision } = invocation
     const base = { process, op, key, ...(ifRevision === undefined ? {} : { ifRevision }) }

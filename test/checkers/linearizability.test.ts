@@ -1,5 +1,5 @@
-// Goal: the checker says what is true. Method: known good and bad histories by hand, then small random histories
-// against a second implementation that tries everything, then long histories of a real register, whole and spoilt.
+// Goal: the checker's verdicts are correct. Method: hand-written valid and invalid histories, then small random histories against a
+// brute-force implementation, then long histories of a real register, intact and corrupted.
 import { array, assert, constantFrom, integer, option, property, record } from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../shared/random.ts'
@@ -200,7 +200,7 @@ describe('hand-written histories', () => {
   })
 
   test('an abandoned search does not count as a pass', () => {
-    // Twelve unknown writes of a value that nobody reads, and a guard that could have seen any of them.
+    // Twelve writes with unknown outcome of a value that is never read, and a guard that could have seen any of them.
     const lines: Line[] = Array.from({ length: 12 }, (_, i) => [i, 'invoke', 'put', `v${i}`])
     lines.push([50, 'invoke', 'cas', 'x', null, 3], [50, 'ok', 'cas', 'x', 4, 3])
     lines.push([51, 'invoke', 'get'], [51, 'ok', 'get', 'never', 9])
@@ -292,7 +292,7 @@ type Small = {
   readonly length: number
 }
 
-/** Lays random calls out in time: each lasts until `length` further calls of others have begun, or its process calls again. */
+/** Schedules random calls: each lasts until `length` further calls of other processes have started, or its own process calls again. */
 function arrange(calls: readonly Small[]): Operation[] {
   const history: Operation[] = []
   const open: { call: Small; left: number }[] = []
@@ -333,7 +333,7 @@ function answer(call: Small): Pick<Operation, 'value' | 'revision'> {
   return revision === 0 ? { value: null, revision: null } : { value, revision }
 }
 
-/** Changes one answer to that of another call; null when there is nothing to change. */
+/** Replaces one response with that of another call; null if there is nothing to change. */
 function spoil(history: readonly Operation[], random: Random): Operation[] | null {
   const reads = history.flatMap(({ op, type }, at) => (op === 'get' && type === 'ok' ? [at] : []))
   const at = reads[random.below(Math.max(1, reads.length))]

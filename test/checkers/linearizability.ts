@@ -1,24 +1,25 @@
-// Whether a history of puts, deletes, reads and guarded writes can be explained by one register a key.
+// Checks whether a history of puts, deletes, reads and guarded writes can be explained by one register per key.
 //
-// Method: Wing and Gong's search with Lowe's memory of what was tried, one key at a time (linearizability is local). It
-// tries the calls that may come next, given the order of real time, until every call with a known answer is placed.
-//   - Revisions prune: they only grow, so a write waits until every call that saw a smaller one is placed.
-//   - A call that changes nothing is placed as soon as it fits: it cannot be in the way of another.
-//   - A call whose outcome nobody knows is placed only where the next call sees its effect. One that is overwritten
-//     unseen might as well never have happened.
+// Method: Wing and Gong's search with Lowe's memoization, one key at a time (linearizability is local). It tries the calls that may
+// come next in real-time order, until every call with a known response is placed.
+// - Revisions prune the search: they only grow, so a write waits until every call that saw a smaller one is placed.
+// - A call that changes nothing is placed as soon as it fits, because it cannot block another.
+// - A call with an unknown outcome is placed only where the next call observes its effect. One that is overwritten
+//   unobserved might as well never have happened.
+//
 // Sources: Wing and Gong 1993; Lowe 2017, "Testing for linearizability".
 import { callsOf, valueText, type Call, type Operation } from './history.ts'
 
-/** `unknown`: the search was given up at its bound. It is no pass. */
+/** `unknown`: the search hit its limit. This is not a pass. */
 export type Verdict =
   | { readonly verdict: 'linearizable' }
   | { readonly verdict: 'violation'; readonly key: string; readonly detail: string }
   | { readonly verdict: 'unknown'; readonly key: string; readonly detail: string }
 
-/** Placements tried in one history before the search gives up; some seconds, some hundred megabytes. */
+/** Placements tried in one history before the search gives up: a few seconds and a few hundred megabytes. */
 const STEPS_MAX = 1_000_000
 
-/** Checks a history. Throws `RangeError` on one that no recorder can have seen. */
+/** Checks a history. Throws `RangeError` if it is malformed. */
 export function checkLinearizability(
   history: readonly Operation[],
   { stepsMax = STEPS_MAX }: { readonly stepsMax?: number } = {},
@@ -39,14 +40,14 @@ export function checkLinearizability(
   return unknown ?? { verdict: 'linearizable' }
 }
 
-/** What one key holds at a moment of the search. */
+/** The state of one key at a point in the search. */
 type Register = {
-  /** As text; null when nothing is there. */
+  /** As text; null if the key does not exist. */
   readonly value: string | null
-  /** Of the last write: exact if `isExact`, otherwise the least that it can be. */
+  /** Revision of the last write: exact if `isExact`, otherwise a lower bound. */
   readonly revision: number
   readonly isExact: boolean
-  /** The last write is one whose outcome nobody knows, and nothing has seen it yet. */
+  /** The last write has an unknown outcome, and no call has observed it yet. */
   readonly isUnseen: boolean
 }
 
@@ -56,9 +57,9 @@ type Place = {
   readonly call: Call
   readonly at: number
   readonly value: string | null
-  /** Revision of the state that the call saw or left; null when it says nothing of it. */
+  /** Revision of the state that the call observed or produced; null if the call does not reveal it. */
   readonly revision: number | null
-  /** Position among the places with a revision. */
+  /** Index among the calls that have a revision. */
   order: number
   isPlaced: boolean
 }
@@ -72,18 +73,18 @@ type Choice = {
 }
 
 class Search {
-  /** Calls with an answer, by invocation: every one must be placed. */
+  /** Calls with a response, in invocation order. All of them must be placed. */
   readonly #must: readonly Place[]
   /** Writes that may or may not have happened. */
   readonly #may: readonly Place[]
-  /** `#must` with a revision, in its order. */
+  /** The calls of `#must` that have a revision, sorted by it. */
   readonly #byRevision: readonly Place[]
   /** Revisions of acknowledged writes: no other write has them. */
   readonly #owned: ReadonlySet<number>
   readonly #tried = new Set<string>()
   readonly #stepsMax: number
   #placedCount = 0
-  /** All of `#must` before this is placed. */
+  /** Every call of `#must` before this index is placed. */
   #first = 0
   #firstByRevision = 0
   #furthest: {
@@ -131,7 +132,7 @@ class Search {
     }
   }
 
-  /** Where the search came furthest, for people. */
+  /** Describes the furthest point that the search reached. */
   describe(): string {
     const { count, blocked, register } = this.#furthest
     const holds = register.value ?? 'nothing'
@@ -141,7 +142,7 @@ class Search {
     return `${count} of ${this.#must.length} calls can be explained; then the key holds ${holds} at revision ${stands}, against: ${what}`
   }
 
-  /** Places whatever cannot be wrong here, and lists what can be tried next. */
+  /** Places all calls that are safe to place here, and lists the candidates to try next. */
   #advance(start: Register): Choice {
     const placed: Place[] = []
     let register = start
@@ -164,7 +165,7 @@ class Search {
     }
   }
 
-  /** Calls that may come next: begun before the first end of one that is not placed. Certain ones come first. */
+  /** Calls that may come next: those that started before the earliest end of an unplaced call. Calls with a known outcome come first. */
   #open(): { readonly open: readonly Place[]; readonly isEnd: boolean } {
     const open: Place[] = []
     let end = Number.POSITIVE_INFINITY
@@ -183,7 +184,7 @@ class Search {
     return { open, isEnd }
   }
 
-  /** The next untried branch, back from the newest decision; null when there is none left. */
+  /** Backtracks from the newest decision to the next untried branch; null if none is left. */
   #nextOf(choices: Choice[]): Register | null {
     for (;;) {
       const choice = choices.at(-1)
@@ -202,28 +203,28 @@ class Search {
     }
   }
 
-  /** What the register holds after the call; null when the call cannot come now. */
+  /** The register after the call; null if the call cannot be placed now. */
   #step(register: Register, { call, value, revision }: Place): Register | null {
     if (call.outcome === 'info') return this.#stepUnknown(register, call, value)
     if (call.op === 'get' || call.outcome === 'fail')
       return this.#see(register, value, revision, call)
     const before = this.#guard(register, call)
     if (before === null || revision === null) return null
-    // It overwrites unseen what need not have happened.
+    // This would overwrite an unobserved write, which need not have happened.
     if (before.isUnseen) return null
     if (revision <= before.revision || this.#isAwaited(revision)) return null
     return { value, revision, isExact: true, isUnseen: false }
   }
 
   #stepUnknown(register: Register, call: Call, value: string | null): Register | null {
-    // A delete of what nothing has seen: neither need have happened.
+    // A delete of an unobserved write: neither needs to have happened.
     if (register.isUnseen && call.op === 'delete' && call.ifRevision === null) return null
     const before = this.#guard(register, call)
     if (before === null || before.isUnseen || this.#isAwaited(before.revision + 1)) return null
     return { value, revision: before.revision + 1, isExact: false, isUnseen: true }
   }
 
-  /** A call that changes nothing, but tells what it saw: a read, or a guard that did not hold. */
+  /** A call that only observes the state: a read, or a failed guard. */
   #see(
     register: Register,
     value: string | null,
@@ -235,7 +236,7 @@ class Search {
     return this.#at(register, revision)
   }
 
-  /** The register if the guard of a write holds on it. An unguarded put takes anything. */
+  /** Returns the register if it satisfies the guard of a write. An unguarded put accepts any state. */
   #guard(register: Register, { op, ifRevision }: Call): Register | null {
     if (op === 'delete' && register.value === null) return null
     if (ifRevision === null) return op === 'delete' ? seen(register) : register
@@ -243,7 +244,7 @@ class Search {
     return this.#at(register, ifRevision)
   }
 
-  /** The register if something stands there at `revision`. */
+  /** Returns the register if it has a value at `revision`. */
   #at(register: Register, revision: number): Register | null {
     if (register.value === null) return null
     if (register.isExact) return register.revision === revision ? seen(register) : null
@@ -279,7 +280,7 @@ class Search {
     for (const place of placed.toReversed()) this.#takeBack(place)
   }
 
-  /** What is placed, exactly, and what the key holds. */
+  /** Memoization key: the exact set of placed calls, and the state of the register. */
   #keyOf(register: Register): string {
     const beyond: number[] = []
     for (let i = this.#first, left = this.#placedCount - this.#first; left > 0; i++) {
@@ -299,13 +300,13 @@ class Search {
   }
 }
 
-/** Whether what stood is a reason to refuse the write. A delete of nothing is refused whatever its guard. */
+/** Whether the observed revision justifies rejecting the write. Deleting a missing key is rejected whatever its guard. */
 function isJustified({ op, ifRevision, revision }: Call): boolean {
   if (op === 'delete' && revision === 0) return true
   return ifRevision !== null && ifRevision !== revision
 }
 
-/** Whether the call says something about the state: an answer, or a guard that did not hold. */
+/** Whether the call reveals the state: it has a response, or a failed guard. */
 function isObserved({ outcome, revision, op }: Call): boolean {
   if (outcome === 'info') return false
   return outcome === 'ok' || (op !== 'get' && revision !== null)

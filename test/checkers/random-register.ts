@@ -1,5 +1,5 @@
-// Histories of a register that is certainly linearizable: calls of several processes take effect one at a time, at some
-// moment between their beginning and their end. Of some the end is never heard, and some of those take effect later.
+// Generates register histories that are linearizable by construction: calls of several processes take effect one at a time, at some
+// moment between their start and their end. Some calls get no response, and some of those take effect later.
 import type { Random } from '../../shared/random.ts'
 import { HistoryRecorder, type Ending, type Operation } from './history.ts'
 
@@ -11,12 +11,12 @@ type Running = {
   readonly value: unknown
   readonly ifRevision: number | undefined
   readonly ending: Ending
-  /** Takes effect, and gives the way to tell. */
+  /** Applies the call, and returns a function that reports its result. */
   effect: ((entries: Map<string, Entry>) => () => void) | null
   tell: (() => void) | null
 }
 
-/** Plays `calls` calls; one in `unknownIn` ends without an answer. */
+/** Simulates `calls` calls; one in `unknownIn` ends without a response. */
 export function playRegister(options: {
   readonly random: Random
   readonly keys: number

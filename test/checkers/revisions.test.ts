@@ -1,12 +1,12 @@
-// Goal: the checker finds each kind of fault, and nothing in what is right. Method: one history a fault, then random
-// histories of a real register, whole and spoilt, against the same rules written as pairs of calls.
+// Goal: the checker finds each kind of violation, and has no false positives. Method: one history per violation, then random histories
+// of a real register, intact and corrupted, against the same rules written for pairs of calls.
 import { describe, expect, test } from 'vitest'
 import { Random } from '../../shared/random.ts'
 import { callsOf, HistoryRecorder, type Call, type Operation } from './history.ts'
 import { playRegister } from './random-register.ts'
 import { checkRevisions, type CommittedRevision } from './revisions.ts'
 
-/** Two writes one after the other and a read: what a right log says of it is `RIGHT`. */
+/** Two sequential writes and a read. `RIGHT` is the correct log for them. */
 function history(change: (recorder: HistoryRecorder) => void = () => {}): Operation[] {
   let time = 0
   const recorder = new HistoryRecorder(() => time++)
@@ -160,7 +160,7 @@ function isBadByPairs(calls: readonly Call[]): boolean {
   )
 }
 
-/** Moves the revision of one acknowledged answer by a little. */
+/** Slightly shifts the revision of one acknowledged response. */
 function shiftRevision(history: readonly Operation[], random: Random): Operation[] {
   const acknowledged = history.flatMap(({ revision }, at) =>
     revision !== null && revision > 3 ? [at] : [],

@@ -1,7 +1,7 @@
-// What acknowledged writes and revisions owe each other, over a whole history.
+// Checks that acknowledged writes and revisions are consistent over a whole history.
 import { callsOf, valueText, type Call, type Operation } from './history.ts'
 
-/** What one revision did to the keys of a history, as the cluster has it in the end. */
+/** The effect of one revision on the keys of a history, according to the final state of the cluster. */
 export type CommittedRevision = {
   readonly revision: number
   /** Null: the key was deleted. */
@@ -9,17 +9,16 @@ export type CommittedRevision = {
 }
 
 /**
- * Everything that is wrong, in words; empty when nothing is:
+ * Returns a description of each violation, or an empty list:
  *
- * - an acknowledged write is not there in the end, or is another one;
- * - a write that certainly did not happen is there;
- * - two writes of one key have one revision, or a revision is missing or twice;
- * - a write got a revision at or below that of another which had ended before it began;
- * - a read gives what no revision holds, or what was written only after it ended.
- *
- * `committed` is every revision from some first one on to the last, in order, read at the end; null when it is not
- * known, and then only the history's own contradictions are found. `isComplete`: nobody else wrote, so that every
- * change comes from a call of the history. Values that are written should be unique, or less is found.
+ * - an acknowledged write is missing at the end, or has another value;
+ * - a write that certainly failed took effect;
+ * - two writes of one key share a revision, or a revision is missing or duplicated;
+ * - a write got a revision at or below that of a write that ended before it started;
+ * - a read returns a value that no revision contains, or one that was written after the read ended.
+ * \n`committed` lists consecutive revisions up to the last one, in order, read at the end. If it is null, only contradictions within
+ * the history are found. `isComplete`: there were no other writers, so every change comes from a call in the history. Written values
+ * should be unique, otherwise fewer violations are detected.
  */
 export function checkRevisions(
   history: readonly Operation[],
@@ -39,7 +38,7 @@ function isAcknowledged({ op, outcome }: Call): boolean {
   return outcome === 'ok' && op !== 'get'
 }
 
-/** A transaction gives its calls one revision, but each key at most once. */
+/** The calls of a transaction share one revision, but each key occurs at most once. */
 function uniqueness(calls: readonly Call[]): string[] {
   const problems: string[] = []
   const seen = new Map<string, Call>()
@@ -126,7 +125,7 @@ function gaps(committed: readonly CommittedRevision[]): string[] {
   return problems
 }
 
-/** Changes that came from a call that certainly failed, and, if nobody else wrote, from no call at all. */
+/** Changes that came from a call that certainly failed or, if there were no other writers, from no call at all. */
 function strangers(
   calls: readonly Call[],
   committed: readonly CommittedRevision[],

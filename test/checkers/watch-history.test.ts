@@ -1,5 +1,5 @@
-// Goal: the checker finds each kind of fault of a watch, and nothing in what is right. Method: one stream a fault, then
-// random streams, whole and spoilt, against a second implementation that writes down what must come next.
+// Goal: the checker finds each kind of watch violation, and has no false positives. Method: one stream per violation, then random
+// streams, intact and corrupted, against a second implementation that lists the valid next events.
 import { describe, expect, test } from 'vitest'
 import { ConfigHash } from '../../shared/config-hash.ts'
 import type { DefinitionChange } from '../../shared/changes.ts'
@@ -29,7 +29,7 @@ const truth: Truth = {
   ],
 }
 
-/** By walking through everything: slow, and another way than the checker's. */
+/** Replays everything: slow, and independent of the checker's method. */
 function configAt(revision: number): Definition[] {
   const config: Definition[] = []
   for (const { revision: at, changes } of truth.changes) {
@@ -249,7 +249,7 @@ function randomStream(random: Random): WatchEvent[] {
   return events
 }
 
-/** Takes a line away, puts one twice, or exchanges two neighbours. */
+/** Removes a line, duplicates one, or swaps two neighbours. */
 function spoil(events: readonly WatchEvent[], random: Random): WatchEvent[] {
   const at = random.below(events.length)
   const event = events[at]!
@@ -260,7 +260,7 @@ function spoil(events: readonly WatchEvent[], random: Random): WatchEvent[] {
   return events.toSpliced(at, 2, next, event)
 }
 
-/** Whether each event is one of those that may come where it stands. */
+/** Whether each event is valid at its position. */
 function isRightByForce(events: readonly WatchEvent[]): boolean {
   let at: number | null = null
   let arriving = 0
@@ -292,7 +292,7 @@ function isRightByForce(events: readonly WatchEvent[]): boolean {
         expected.splice(place, 1)
         if (expected.length === 0) {
           expected = 'changes'
-          // Until its end a snapshot counts for nothing.
+          // A snapshot has no effect until it is complete.
           at = arriving
         }
       } else if (got.type === 'closed') {

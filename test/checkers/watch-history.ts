@@ -1,24 +1,24 @@
-// What a watcher saw, against what the cluster committed.
+// Checks the events that a watcher received against the changes that the cluster committed.
 import { createHash } from 'node:crypto'
 import { definitionKey, type DefinitionChange } from '../../shared/changes.ts'
 import type { Definition } from '../../shared/definitions/kinds.ts'
 import type { WatchLine } from '../../shared/protocols/watch-protocol.ts'
 
-/** One committed revision, from the log or the history of a node that is known to be right. */
+/** One committed revision, from the log or the history of a node that is known to be correct. */
 type CommittedChange = {
   readonly revision: number
   readonly changes: readonly DefinitionChange[]
 }
 
-/** Every revision from the first one after `base` on, in order. Without `base` that is revision 1. */
+/** Every revision after `base`, in order. Without `base`, the list starts at revision 1. */
 export type Truth = {
   readonly base?: { readonly revision: number; readonly definitions: readonly Definition[] }
   readonly changes: readonly CommittedChange[]
 }
 
-/** What happened at one watcher, in its order. */
+/** An event at one watcher. */
 export type WatchEvent =
-  /** A stream begins: asked for what is after `from`, or, with null, for everything. */
+  /** A stream starts: it requests the changes after `from`, or everything if `from` is null. */
   | { readonly type: 'open'; readonly from: number | null }
   | {
       readonly type: 'line'
@@ -26,14 +26,14 @@ export type WatchEvent =
       /** The highest revision that any node had applied when the line arrived; null when that is not known. */
       readonly committed: number | null
     }
-  /** The watcher lost what it had, as a process does that starts anew without a last-good file. */
+  /** The watcher lost its state, like a process that restarts without a last-good file. */
   | { readonly type: 'forgot' }
 
 /**
- * Everything that is wrong, in words; empty when nothing is: a gap, a repeat, a step back, a change that was never
- * committed or not yet, a bookmark that is not where the changes are, a snapshot that is not the config at its
- * revision, a line out of place, a config hash that is not that of the config. After every line the watcher's copy is
- * the config at its revision, so that whatever it resumed from, the result is as if it had seen everything.
+ * Returns a description of each violation, or an empty list: a gap, a repeat, a step back, a change that was never or not yet
+ * committed, a bookmark that does not match the changes, a snapshot that is not the config at its revision, a misplaced line, a wrong
+ * config hash. After every line, the watcher's copy must equal the config at its revision. So wherever it resumed from, the result is
+ * the same as if it had seen everything.
  */
 export function checkWatch(events: readonly WatchEvent[], truth: Truth): string[] {
   const check = new WatchCheck(truth)
@@ -60,7 +60,7 @@ class WatchCheck {
   readonly #configs: Configs
   readonly #last: number
   #phase: Phase = { type: 'closed' }
-  /** What the watcher has, and at which revision; null: nothing. */
+  /** The watcher's copy of the config, with its revision; null if it has none. */
   #copy: Copy | null = null
   #at = 0
   #events = 0
@@ -93,7 +93,7 @@ class WatchCheck {
   }
 
   #open(from: number | null): void {
-    // Before the first revision there is nothing to have.
+    // There is no config before the first revision.
     if (from !== null && (from !== this.#at || (this.#copy === null && from !== 0))) {
       this.#wrong(
         `the watcher resumes from ${from}, and has ${this.#copy === null ? 'nothing' : this.#at}`,
@@ -141,7 +141,7 @@ class WatchCheck {
     const isFirst = type === 'opened' && this.#phase.from === null
     if (!isFirst && type !== 'compacted')
       this.#wrong('a snapshot that was not asked for or announced')
-    // Whoever comes with a copy may be given an older config only by a cluster that was restored; that is another truth.
+    // Only a restored cluster may send a watcher an older config than its copy, and that cluster has a different history.
     if (this.#copy !== null && revision < this.#at) {
       this.#wrong(`a snapshot of revision ${revision} takes the watcher back from ${this.#at}`)
     }
@@ -192,7 +192,7 @@ class WatchCheck {
     if (revision < this.#at) this.#wrong(`a bookmark of ${revision} after revision ${this.#at}`)
   }
 
-  /** Changes, bookmarks and the news of a compaction come after a snapshot, or first in a stream that resumes. */
+  /** Changes, bookmarks and compaction notices come after a snapshot, or first in a resumed stream. */
   #expectChanges(type: string): void {
     const phase = this.#phase
     const isResumed = phase.type === 'opened' && phase.from !== null

@@ -1,5 +1,5 @@
-// Goal: status commands show a lasting fault with its reason, until it is over. Method: real nodes and a gateway, with
-// faults caused from outside.
+// Goal: status commands show a lasting fault with its reason, until it is resolved. Method: real nodes and a gateway, with faults
+// caused from outside.
 import { mkdir, readFile, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'

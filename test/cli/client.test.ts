@@ -9,7 +9,7 @@ import { ApiProblem, CommandFailure } from '../../shared/command/failures.ts'
 import { anAuthority, aPair } from '../control-plane/tls/certificates.ts'
 import { freePort } from '../free-port.ts'
 
-// Tests the client against servers that behave like nodes in trouble. commands.test.ts has real nodes.
+// Tests the client against servers that behave like failing nodes. commands.test.ts has real nodes.
 
 const closers: (() => Promise<void>)[] = []
 

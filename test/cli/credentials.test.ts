@@ -86,7 +86,7 @@ describe('password', () => {
     for (const stdin of ['', '\n', 'two words\nand a line\n']) {
       expect((await raftway(line, { stdin })).exit).toBe(2)
     }
-    // The node says how long a password must be.
+    // The node reports the minimum password length.
     expect((await raftway(line, { stdin: 'short' })).said).toMatch(/at least \d+ characters/)
     expect(await has('Alice', 'pass: wörd ')).toBe(true)
   })
@@ -154,7 +154,7 @@ describe('an export by a viewer', () => {
     expect([again.exit, again.said]).toEqual([0, expect.stringContaining('unchanged')])
     expect(again.said).not.toContain('lets in')
     expect(await credentials()).toEqual(before)
-    // A value that only one side shows is no difference.
+    // A value that only one side shows is not a difference.
     expect((await viewer('diff -f -', full)).exit).toBe(0)
     expect((await viewer('diff -f -', shown)).exit).toBe(0)
     expect((await raftway('diff -f -', { stdin: shown })).exit).toBe(0)

@@ -2,7 +2,7 @@ import { describe, expect, test } from 'vitest'
 import { KIND_NAMES } from '../../shared/definitions/kinds.ts'
 import { raftway } from './terminal.ts'
 
-// Mistakes of first-time users. Each gets one line with the place, the reason and the cure.
+// Mistakes of first-time users. Each gets one line with the location, the reason and a suggested fix.
 
 const URL = 'http://127.0.0.1:5000'
 const api = (more: string, upstream = URL, routes = '[{ path: /pets }]'): string =>

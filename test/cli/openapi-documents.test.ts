@@ -102,7 +102,7 @@ test('a JSON Schema may be a file, too', async () => {
   })
 })
 
-/** Writes an Api with these plugins, which may name `./doc.json`. Returns its folder. */
+/** Writes an API with these plugins, which may reference `./doc.json`. Returns its folder. */
 async function folderWith(document: object, plugins: object): Promise<string> {
   const folder = await mkdtemp(join(node.folder, 'api-'))
   const spec = {

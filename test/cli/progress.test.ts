@@ -125,7 +125,7 @@ describe('commands that wait', () => {
     labels: {},
   }
 
-  /** A server that behaves like a node in trouble. Returns its URL. */
+  /** A server that behaves like a failing node. Returns its URL. */
   async function node(answer: (call: string, response: ServerResponse) => void): Promise<string> {
     const server = createServer((request, response) => {
       request.resume().on('end', () => answer(`${request.method} ${request.url}`, response))

@@ -1,4 +1,4 @@
-// Goal: the first command that a newcomer tries serves at once, and says what is wrong if it does not.
+// Goal: the first command that a newcomer tries works immediately, or reports what is wrong.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

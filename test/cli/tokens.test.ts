@@ -1,4 +1,4 @@
-// Goal: a new gateway token says which gateways it admits, and a revocation names those it disconnects.
+// Goal: a new gateway token reports which gateways it admits, and a revocation names those it disconnects.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { call, TestWatch } from '../conformance/api-client.ts'
 import { CommandBench } from './command-bench.ts'
@@ -78,7 +78,7 @@ test('a revocation also names an absent gateway if only that token admits it', a
   expect((await node.run('token revoke bootstrap --dry-run')).out).not.toContain('cut off')
 })
 
-/** A team's Api, as in a file. */
+/** A team's API, as in a file. */
 function apiOf(team: string, name: string, place: string): string {
   const [host, path = ''] = place.split('/')
   const spec = { hosts: [host], routes: [{ path: `/${path}` }], upstream: { targets: [TARGET] } }

@@ -1,12 +1,12 @@
 import { Agent, request } from 'undici'
 import { checkLine, checkReply } from './described.ts'
 
-/** What a call answered, parsed if it is JSON. */
+/** The response to a call, parsed if it is JSON. */
 export type Reply = {
   readonly status: number
   readonly headers: Readonly<Record<string, string | string[] | undefined>>
   readonly text: string
-  // Tests read answers member by member, and a wrong shape fails them.
+  // Tests read responses member by member, and a wrong shape fails them.
   // oxlint-disable-next-line typescript/no-explicit-any
   readonly body: any
 }
@@ -19,7 +19,7 @@ export type CallOptions = {
 
 const agent = new Agent({ connections: 64, keepAliveTimeout: 1_000 })
 
-/** One HTTP call of a node's API. Throws unless the response is as `GET /openapi.json` has it. */
+/** One HTTP call of a node's API. Throws unless the response matches `GET /openapi.json`. */
 export async function call(base: string, line: string, options: CallOptions = {}): Promise<Reply> {
   const [method = 'GET', path = '/'] = line.split(' ')
   const body = options.json === undefined ? options.text : JSON.stringify(options.json)
@@ -44,7 +44,7 @@ export async function call(base: string, line: string, options: CallOptions = {}
   return answer
 }
 
-// A line of a watch, as a test looks at it.
+// A parsed line of a watch.
 // oxlint-disable-next-line typescript/no-explicit-any
 export type Line = any
 
@@ -62,7 +62,7 @@ export class TestWatch {
     this.#isGateway = isGateway
   }
 
-  /** Resolves when the head is in. */
+  /** Resolves when the response head has arrived. */
   static async open(
     base: string,
     query = '',
@@ -119,7 +119,7 @@ export class TestWatch {
         this.#wake()
       }
     } catch {
-      // Aborted by the test, or cut off by the node: either way it is over.
+      // Aborted by the test, or cut off by the node: either way the stream has ended.
     }
     this.#isOver = true
     this.#wake()
@@ -156,7 +156,7 @@ export async function until(
   }
 }
 
-/** The spec of an Api on a host of its own. */
+/** The spec of an API on a host of its own. */
 export function apiSpec(name: string, target = 'http://127.0.0.1:9001'): object {
   return {
     hosts: [`${name}.example.com`],

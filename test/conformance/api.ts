@@ -1,11 +1,11 @@
-// Problems are asserted by expectProblem, and a failed status shows the response: the rules know neither.
+// Problems are asserted by expectProblem, and a failed status shows the response: the lint rules recognize neither.
 /* oxlint-disable vitest/expect-expect, vitest/valid-expect */
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { apiSpec, call, TestWatch, until, type Line, type Reply } from './api-client.ts'
 
 /** A formed cluster of at least two nodes, by the URLs of their APIs. */
 export type ApiSubject = {
-  /** Leads when the tests begin. */
+  /** The leader when the tests begin. */
   readonly leader: string
   readonly follower: string
   close(): Promise<void>
@@ -718,7 +718,7 @@ function watchTests(subject: Subject): void {
   })
 }
 
-/** A gateway as far as a node can tell: it watches, and reports what it has been told. */
+/** A gateway as a node sees it: it watches, and reports what it has received. */
 async function joinAsGateway(
   base: string,
   name: string,
@@ -760,7 +760,7 @@ function gatewayTests(subject: Subject): void {
     const near = await joinAsGateway(subject().leader, 'gw-near')
     const far = await joinAsGateway(subject().follower, 'gw-far')
     try {
-      // A follower may still be on its way to what the leader has: both begin at one known revision.
+      // A follower may still be catching up with the leader, so both start at one known revision.
       const { revision: begin } = (await put(subject().leader, 'rolled')).body
       const reported = await near.report(await reach(near.watch, begin))
       expect(reported.status).toBe(204)

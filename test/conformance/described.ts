@@ -1,4 +1,4 @@
-// Holds what nodes answer against their own OpenAPI document.
+// Validates the responses of nodes against their own OpenAPI document.
 import { inject } from 'vitest'
 import { z } from 'zod'
 import type { Reply } from './api-client.ts'
@@ -18,7 +18,7 @@ const templates = Object.keys(paths).map((path) => ({
   pattern: new RegExp(`^${path.replace(/\{\w+\}/g, '[^/]+')}$`),
 }))
 
-// Where a JSON Schema that stands alone has them.
+// The definitions, where a standalone JSON Schema expects them.
 const DEFINITIONS: unknown = JSON.parse(
   inDefinitions(JSON.stringify(components.schemas)),
   // JSON Schema reads patterns with Unicode classes, and zod 4.6 does not.
@@ -31,11 +31,11 @@ const read = new Map<string, z.ZodType>()
 type Sent = { readonly method: string; readonly path: string; readonly json?: unknown }
 
 /**
- * Throws unless a response of a node is described: its status, its content type, and all of its members. What the node has taken as a
- * body must be described as well.
+ * Throws unless a response of a node is described: its status, its content type, and all of its members. A request body that the node
+ * accepted must be described as well.
  */
 export function checkReply({ method, path: target, json }: Sent, reply: Reply): void {
-  // Others than nodes answer, too.
+  // Not every response comes from a node.
   if (reply.headers['raftway-revision'] === undefined || method === 'HEAD') return
   const { status, headers, text, body } = reply
   const [path = ''] = target.split('?')
@@ -53,7 +53,7 @@ export function checkReply({ method, path: target, json }: Sent, reply: Reply): 
     check(taken, json, `${what}, the body`)
 }
 
-/** The same for a line of a watch. */
+/** Validates a line of a watch in the same way. */
 export function checkLine(line: unknown): void {
   check({ $ref: '#/components/schemas/WatchAnswer' }, line, 'GET /v1/watch')
 }
@@ -65,7 +65,7 @@ const PROBLEM: Operation['responses'][string] = {
 function operationOf(path: string, method: string): Operation | undefined {
   const known = templates.find(({ pattern }) => pattern.test(path))
   if (known === undefined) return undefined
-  // `document.ts` has made it so.
+  // `document.ts` guarantees this shape.
   return paths[known.path]?.[method.toLowerCase()] as Operation | undefined
 }
 

@@ -8,7 +8,7 @@ declare module 'vitest' {
   }
 }
 
-/** Makes the document once for all test files: it takes half a second. */
+/** Generates the document once for all test files, because that takes half a second. */
 export function setup({ provide }: TestProject): void {
   // With the internal calls, so that their responses are checked too.
   provide('openApi', openApi(apiCalls().map(({ contract }) => contract)))

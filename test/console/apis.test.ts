@@ -1,4 +1,4 @@
-// Goal: people who never saw Raftway manage Apis in the browser. Method: a real cluster with a gateway, and a real browser.
+// Goal: first-time users can manage APIs in the browser. Method: a real cluster with a gateway, and a real browser.
 import type { Page } from 'playwright-core'
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -73,7 +73,7 @@ describe('a newcomer', needs('chromium'), () => {
 })
 
 describe('the editor', needs('chromium'), () => {
-  /** With fields that the form does not show at first. No two Apis may have the same route. */
+  /** With fields that the form does not show at first. No two APIs may have the same route. */
   const specFor = (name: string) => ({
     hosts: [`${name}.example.com`],
     routes: [{ path: '/a/', headers: { 'x-canary': { present: true } }, priority: 5 }],
@@ -262,7 +262,7 @@ describe('a request', needs('chromium'), () => {
     await expectAccessible(page)
     await expectFits(page)
     await shoot(page, 'apis-explain')
-    // The address holds the question.
+    // The URL preserves the query.
     await page.reload()
     await decision.getByText('/v2/7').waitFor()
   })

@@ -1,4 +1,4 @@
-// Goal: people manage callers without a command line. Method: a real cluster with a gateway, and a real browser.
+// Goal: operators can manage callers without a command line. Method: a real cluster with a gateway, and a real browser.
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'

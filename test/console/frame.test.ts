@@ -76,7 +76,7 @@ describe('the frame', needs('chromium'), () => {
   test('loads its first page with less than 60 KB', async () => {
     const page = await browser.open(`${url}/console/`)
     await page.getByText('Put your first API behind the gateway').waitFor()
-    // The charts come last. Without traffic there are none, so their code is asked for here.
+    // The charts come last. Without traffic there are none, so their code is requested here.
     const bytes = await page.evaluate<number>(
       `performance.getEntries().reduce((all, { name, encodedBodySize = 0 }) =>
         name.includes('/console/') ? all + encodedBodySize : all, 0)`,

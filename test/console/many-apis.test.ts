@@ -1,5 +1,5 @@
-// Goal: a team with thousands of Apis finds and scrolls them as if they were ten. Method: 5,000 real ones, and the processor
-// time that the page needs.
+// Goal: a team with thousands of APIs finds and scrolls them as if they were ten. Method: 5,000 real ones, and the processor time that
+// the page needs.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { call, Fleet } from '../processes/processes.ts'
 import { normalizedMs } from '../processor-time.ts'
@@ -8,7 +8,7 @@ import { errorsOf, expectAccessible, shoot, useBrowser } from './support/browser
 
 const COUNT = 5_000
 const BATCH = 1_000
-/** Less than a frame of a screen with 60 Hz. */
+/** Less than one frame at 60 Hz. */
 const STEP_MS_MAX = 16
 
 const browser = useBrowser()

@@ -67,7 +67,7 @@ test(
 
     await menu.getByRole('link', { name: 'Analytics' }).click()
     await page.getByLabel('Group by').selectOption('Status')
-    // Gateways send records every second, and the page asks again every five.
+    // Gateways send records every second, and the page polls every five.
     await page.getByRole('button', { name: '500', exact: true }).click()
     await page.getByRole('cell', { name: 'GET /orders/pay' }).waitFor()
     await shoot(page, 'newcomer-error')

@@ -1,5 +1,5 @@
-// Goal: people run a cluster without a command line: they see it, undo changes, and give access. Method: a real cluster
-// with a gateway, and a real browser.
+// Goal: operators can run a cluster without a command line: inspect it, undo changes, and grant access. Method: a real cluster with a
+// gateway, and a real browser.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { Page } from 'playwright-core'
 import { call, Fleet, until, type Json } from '../processes/processes.ts'
@@ -10,7 +10,7 @@ const browser = useBrowser()
 let fleet: Fleet
 let url = ''
 
-/** Opens a page of the console, and checks what holds for all: no errors, no faults of accessibility, narrow screens. */
+/** Opens a page of the console, and runs the common checks: no errors, no accessibility violations, and a fit on narrow screens. */
 async function open(path: string, title: string): Promise<Page> {
   const page = await browser.open(`${url}/console/#/${path}`)
   await page.getByRole('heading', { level: 1, name: title }).waitFor()
@@ -68,7 +68,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
       const seen = await call(`${url}/v1/analytics`)
       return (seen.body['rows'] as Json[])[0]
     })
-    // A slot of ten seconds is shown when it is over.
+    // A ten-second slot is shown once it has ended.
     await page.getByText(/of \d+ requests? failed/).waitFor()
     await page.getByRole('img', { name: /^Requests a second/ }).waitFor()
     await checkAndShoot(page, 'overview')

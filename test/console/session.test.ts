@@ -1,5 +1,5 @@
-// Goal: the console asks for a token where the API does, tells when the session has ended, and survives the loss of its
-// node. Method: real nodes and a real browser.
+// Goal: the console asks for a token where the API does, reports when the session has ended, and survives the loss of its node.
+// Method: real nodes and a real browser.
 import { randomBytes } from 'node:crypto'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { formatToken, hashOfSecret } from '../../shared/callers/token-text.ts'
@@ -45,7 +45,7 @@ describe('with tokens', needs('chromium'), () => {
     await page.getByRole('link', { name: 'Tokens' }).waitFor()
     expect(page.url()).toBe(`${url}/console/#/cluster/tokens`)
     await page.getByText('openid/ada@example.com (editor)').waitFor()
-    // An editor makes no tokens.
+    // An editor cannot create tokens.
     await page.getByRole('region', { name: 'Tokens' }).waitFor()
     expect(await page.getByRole('button', { name: 'New token' }).count()).toBe(0)
   })
@@ -86,7 +86,7 @@ describe('with tokens', needs('chromium'), () => {
   test('opens over TLS without --api-cert, after the warning about its certificate', async () => {
     const page = await browser.open('about:blank')
     const secure = `${url.replace('http:', 'https:')}/console/`
-    // People can proceed past this error, unlike one about the algorithm.
+    // Users can proceed past this error, unlike one about the algorithm.
     await expect(page.goto(secure)).rejects.toThrow('ERR_CERT_AUTHORITY_INVALID')
     await page.locator('#details-button').click()
     await page.locator('#proceed-link').click()

@@ -1,5 +1,5 @@
-// Goal: a node with damaged data never votes or acknowledges from the rest of it, and recovers by itself if other
-// members can help. Method: complete nodes, with bits flipped in their files.
+// Goal: a node with damaged data never votes or acknowledges based on the remaining data, and recovers automatically if other members
+// can help. Method: complete nodes, with bits flipped in their files.
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -21,7 +21,7 @@ test('a lost gateway is still named after all nodes restart, until an operator f
   const { revision, hash } = await watch.nextOf('snapshot-end')
   const json = { revision, hash, version: '1', status: 'serving', quarantined: [] }
   expect((await call(first.apiUrl, 'POST /v1/gateways/lost/report', { json })).status).toBe(204)
-  // This also holds after a crash, not only after an orderly stop.
+  // This also holds after a crash, not only after a graceful stop.
   await until(() => existsSync(join(node.dataDir, 'gateways.known')))
   watch.close()
   await first.stop()

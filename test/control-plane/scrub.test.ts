@@ -48,7 +48,7 @@ test.concurrent('a damaged table under a running member: the member ends, and re
   expect(await metric(server, 'scrub_damages')).toBe(0)
   for (const table of await filesOf(db, /\.ldb$/)) await flipInMiddle(table)
   await expect(server.ended).resolves.toMatchObject({ code: 'STORAGE_CORRUPT' })
-  // The others accept writes while it is away.
+  // The others accept writes while it is down.
   await server.stop()
   await putUpstream(first.apiUrl, 'meanwhile', 1)
   const back = await node.start()

@@ -1,6 +1,6 @@
 /**
- * Goal: no OpenAPI document and no JSON Schema holds a node for more than 50 ms. Method: a complete node gets documents that take
- * long to check, through each call that takes definitions. Between two turns of its event loop, its thread may use only so much
+ * Goal: no OpenAPI document and no JSON Schema blocks a node for more than 50 ms. Method: a complete node gets documents that take
+ * long to check, through each call that accepts definitions. Between two turns of its event loop, its thread may use only so much
  * processor time. Wall time would measure what else runs on the machine.
  */
 import { request } from 'undici'
@@ -64,7 +64,7 @@ test.each(SLOW_KINDS)('%s', async (name) => {
   expect(hold).toBeLessThan(HOLD_MS_MAX)
 })
 
-/** An Api with the document that takes longest, and others beside it. */
+/** An API with the slowest document, plus some other APIs. */
 function slowApis(): readonly object[] {
   return ['allOf in allOf', 'wide anyOf', 'references to one schema'].map((kind, at) => ({
     kind: 'Api',

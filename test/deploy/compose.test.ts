@@ -1,5 +1,5 @@
-// Goal: `deploy/compose.yaml` starts a fleet that works. Method: no engine for containers runs here. So each service gets
-// a network of its own, its environment and its command, with the checkout in place of the image.
+// Goal: `deploy/compose.yaml` starts a fleet that works. Method: no container engine runs here. So each service gets a network of its
+// own, its environment and its command, with the checkout in place of the image.
 // @module-tag smoke
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'

@@ -1,5 +1,5 @@
-// Goal: dashboards, alerts and the page about them fit what nodes and gateways export. Method: metrics with one of
-// everything that has a name, read from the code that prints them, and promtool, which knows the language.
+// Goal: dashboards, alerts and their documentation match what nodes and gateways export. Method: sample metrics with one instance of
+// every named item, read from the code that prints them, and promtool to parse the queries.
 import { spawnSync } from 'node:child_process'
 import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -75,7 +75,7 @@ beforeAll(async () => {
   )
 })
 
-/** The metrics and labels of an expression that nobody exports. */
+/** The metrics and labels in an expression that are not exported. */
 function unknownIn({ place, expr, shown }: Query): readonly string[] {
   const names = [...expr.matchAll(/\b((?:raftway|process|nodejs)_\w+)(?:\{([^}]*)\})?/g)]
   const issues: string[] = []

@@ -23,6 +23,6 @@ test('the example of each kind is valid', () => {
     const parsed = parseDefinition({ kind, ...example })
     return parsed.ok ? [] : parsed.issues.map((issue) => ({ kind, ...issue }))
   })
-  // What stands for a certificate and its key is none.
+  // The placeholders for a certificate and its key are not valid PEM.
   expect(issues.filter(({ kind }) => kind !== 'Certificate')).toEqual([])
 })

@@ -1,5 +1,4 @@
-// Goal: clients meet the plugins and errors of Defaults at every Api, and the errors and response headers where no route
-// takes their request.
+// Goal: the plugins and errors of Defaults apply to every API, and its errors and response headers also apply when no route matches.
 import { expect, test } from 'vitest'
 import type { DefaultsSpec } from '../../shared/definitions/defaults.ts'
 import type { DefinitionInput } from '../../shared/definitions/kinds.ts'

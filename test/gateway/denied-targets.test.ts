@@ -1,6 +1,6 @@
 /**
- * Goal: no definition can make a gateway call its own status port, or an address that its operator denies. Method: a
- * whole gateway with a real node, and every kind of definition that names an address.
+ * Goal: no definition can make a gateway call its own status port, or an address that its operator denies. Method: a whole gateway
+ * with a real node, and every kind of definition that contains an address.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

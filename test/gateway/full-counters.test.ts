@@ -1,7 +1,6 @@
 /**
- * Goal: a client that makes up keys cannot disable limits for others or the limit on guessing, and operators are told.
- * Method: a whole gateway with two workers and few counters, and a client that keeps sending new values from new
- * addresses.
+ * Goal: a client that invents keys cannot disable limits for others or the limit on guessing, and operators are notified. Method: a
+ * whole gateway with two workers and few counters, and a client that keeps sending new values from new addresses.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'
@@ -111,7 +110,7 @@ async function metric(name: string): Promise<number> {
 
 test('a client that keeps inventing new keys is limited, and others are not affected', async () => {
   const values = await times(500, (i) => ask('/tenants', { 'x-tenant': `t${i}` }))
-  // One per key while there was room, then three for all together.
+  // One per key while counters were available, then three for all the rest together.
   expect(passed(values)).toBeLessThanOrEqual(32 + 3)
   expect(passed(values)).toBeGreaterThan(20)
   for (let i = 0; i < 8; i++) {
@@ -139,7 +138,7 @@ test('a client with a whole IPv6 network gets no more by using all of it', async
 test('guessing is limited even if the rate limit counters are full', async () => {
   await times(500, (i) => ask('/tenants', { 'x-tenant': `t${i}` }))
   const guesses = await times(40, (i) => ask('/callers', { 'x-api-key': `guess${i}` }))
-  // 20 a minute, and some are refilled meanwhile.
+  // 20 per minute, and some are refilled meanwhile.
   expect(guesses.filter((status) => status === 429).length).toBeGreaterThan(15)
   expect(await ask('/callers', { 'x-api-key': 'guess' }, '192.0.2.2')).toBe(401)
 })

@@ -352,7 +352,7 @@ test('an unknown definition is quarantined; its last good version stays, even af
   expect(await (await ask(again, '/x')).text()).toBe('b')
 })
 
-/** A node rejects references to nothing, so the proxy removes a definition and adjusts the hash in both directions. */
+/** A node rejects dangling references, so the proxy removes a definition and adjusts the hash in both directions. */
 function omitFromNextChange(kind: string): void {
   node.alterLine = (text) => {
     const line = JSON.parse(text) as WatchLine
@@ -536,7 +536,7 @@ test('a stop finishes open requests, closes idle connections, and accepts nothin
   await stopped
 })
 
-/** A target that starts responses and ends them on command, and a gateway that asks eve and bob for their keys. */
+/** A target that starts responses and ends them on command, and a gateway that requires keys from eve and bob. */
 async function startWithCallers(): Promise<{
   readonly gateway: RunningGateway
   readonly finish: () => void

@@ -20,7 +20,7 @@ const KEY = 'internal-test-key-of-24-letters'
 
 type Bench = { readonly worker: OneWorker; readonly target: TestTarget }
 
-/** `front` calls the internal Api `orders`, which has the target. */
+/** `front` calls the internal API `orders`, which has the target. */
 async function bench(
   specs: { readonly front?: Partial<ApiSpec>; readonly orders?: Partial<ApiSpec> } = {},
   answer: (request: IncomingMessage, response: ServerResponse) => void = echo,
@@ -377,7 +377,7 @@ test('an internal API that is gone is 404, and never another API', async () => {
   const { worker, target } = await bench()
   worker.remove('Api', 'orders')
   expect((await fetch(worker.url)).status).toBe(404)
-  // Only a gateway that cannot use a newer definition ever sees a circle.
+  // Only a gateway that cannot use a newer definition ever sees a cycle.
   worker.adopt(api('orders', '/', { api: 'orders' }, { internal: true }))
   expect((await fetch(worker.url)).status).toBe(502)
   expect(target.requests).toHaveLength(0)

@@ -1,4 +1,4 @@
-// Goal: caches between clients and the gateway never take one version of an Api for another. RFC 9110 12.5.5.
+// Goal: caches between clients and the gateway never mistake one version of an API for another. RFC 9110 12.5.5.
 import { expect, test } from 'vitest'
 import { api } from './support/definitions.ts'
 import { startImpatientWorker } from './support/one-worker.ts'

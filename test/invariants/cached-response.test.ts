@@ -1,4 +1,4 @@
-// Invariant 3: a cached response belongs to everything the target was told, and to its route.
+// Invariant 3: a cached response is specific to everything that was sent to the target, and to its route.
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import type { PluginSet } from '../../shared/plugins/schema.ts'
@@ -20,7 +20,7 @@ const TRANSLATING = {
   },
 } satisfies PluginSet
 
-/** Each request tells the target something that must not show in the response to another one. */
+/** Each request sends the target something that must not appear in the response to another request. */
 const REQUESTS: Readonly<Record<string, TestRequest>> = {
   ann: { headers: { proof: 'ann', cookie: 'user=ann' } },
   bob: { caller: 'bob' },

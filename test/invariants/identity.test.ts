@@ -41,7 +41,7 @@ const FORGERIES: Partial<Record<string, (samples: Samples) => readonly TestReque
   oidc: () => [header('cookie', `raftway-session=${tokenOf('bob')}`)],
 }
 
-/** Plugins that repeat to the target who they think the caller is. */
+/** Plugins that send the caller's identity to the target. */
 const TELLERS = {
   headers: {
     request: { set: { 'X-By-Template': '{{consumer.name}} {{header.x-consumer-name}}' } },

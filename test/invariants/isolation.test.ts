@@ -45,7 +45,7 @@ const HARMLESS = /^(done|watcher)$/
 
 /** Makes plugins throw for requests with the query `PLUGIN.FAULT`. */
 class Faults {
-  /** Host and query of each request that met its fault. */
+  /** Host and query of each request that triggered its fault. */
   readonly thrown = new Set<string>()
   count = 0
 
@@ -146,7 +146,7 @@ test('an exception in any phase fails one request, is counted, and releases what
   const faults = new Faults()
   const held = new Map<string, (release: () => void) => void>()
   const pairs = await startPairs({
-    // One slot for the waiting request, and one that each failing request must give back.
+    // One slot for the waiting request, and one that each failing request must release.
     always: { 'concurrency-limit': { limit: 2, by: 'api' } },
     worker: { pluginCode: faults.plant(await loadPluginCode()) },
     respond(request, response) {

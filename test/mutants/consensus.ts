@@ -5,7 +5,7 @@ const QUORUM = 'test/control-plane/raft/quorum.test.ts'
 const WEATHER = 'test/control-plane/raft/random-network.test.ts'
 const RAW_NODE = 'test/control-plane/raft/raw-node.test.ts'
 
-/** Faults of elections, replication, membership and reads: the pure core. */
+/** Faults in the pure core: elections, replication, membership and reads. */
 export const CONSENSUS_MUTANTS: readonly Mutant[] = [
   {
     name: 'vote-not-persisted',

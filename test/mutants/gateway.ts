@@ -6,7 +6,7 @@ const BALANCE = 'test/gateway/upstream/balance.test.ts'
 const STRICT = 'test/shared/http1/strict.test.ts'
 const VALIDATE = 'test/plugins/validate.test.ts'
 
-/** Faults of the data plane: where a message ends, and where a request goes. */
+/** Faults in the data plane: message framing and request routing. */
 export const GATEWAY_MUTANTS: readonly Mutant[] = [
   {
     name: 'script-keeps-memory',

@@ -1,12 +1,12 @@
-/** One deliberate fault of our own code, which the tests must notice. */
+/** A deliberate fault in our own code, which the tests must detect. */
 export type Mutant = {
   readonly name: string
   /** What would happen in a cluster that ran this. */
   readonly fatal: string
   readonly file: string
-  /** Stands exactly once in `file`, or the gate fails: a mutant must not rot. */
+  /** Must occur exactly once in `file`, or the gate fails. This keeps mutants from going stale. */
   readonly text: string
   readonly replacement: string
-  /** Test files that should notice, quick ones first. One of them must. */
+  /** Test files that should detect the fault, fastest first. At least one must. */
   readonly suites: readonly string[]
 }

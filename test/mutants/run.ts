@@ -1,9 +1,9 @@
 // npm run mutants -- [--only NAME]... [--random N [--seed S]] [--suite FILE]... [--jobs J] [--within SECONDS] [--list]
 //
-// Puts one deliberate fault at a time into a copy of the tree and requires that a test fails, by its name: a fault that
-// no test notices is a hole in the proof. Exit codes: 0 every mutant was noticed, 1 one was not (or the tests fail
-// without any), 2 usage. `--within` begins no further mutant after that time, and says which were left out.
-// `--suite` asks other test files than those of the catalogue: whether the simulation alone notices, say.
+// Injects one deliberate fault at a time into a copy of the tree, and requires a named test to fail: an undetected fault is a gap in
+// the tests. Exit codes: 0 every mutant was detected, 1 one was not (or the tests fail without a mutant), 2 usage error. `--within`
+// starts no further mutant after that time, and lists the skipped ones. `--suite` runs other test files than those in the catalogue,
+// for example to check whether the simulation alone detects a fault.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseArgs } from 'node:util'
@@ -13,7 +13,7 @@ import type { Mutant } from './mutant.ts'
 import { Workspace } from './workspace.ts'
 
 const ROOT = join(import.meta.dirname, '..', '..')
-/** For the tests of one mutant in one suite; a suite takes some seconds. */
+/** Time limit for one mutant in one suite. A suite takes a few seconds. */
 const SUITE_MS_MAX = 240_000
 
 type Row = {
@@ -93,7 +93,7 @@ function choose(mutants: readonly Mutant[], count: number, random: Random): Muta
   return chosen
 }
 
-/** A mutant whose text is gone or stands twice would pass or fail for no reason. */
+/** A mutant whose text is missing or occurs twice would pass or fail for the wrong reason. */
 function textFault({ name, file, text, replacement }: Mutant): string[] {
   if (!existsSync(join(ROOT, file))) return [`${name}: there is no ${file}`]
   const found = readFileSync(join(ROOT, file), 'utf8').split(text).length - 1

@@ -4,7 +4,7 @@ const DURABILITY = 'test/control-plane/storage/durability.test.ts'
 const SEGMENTS = 'test/control-plane/storage/log/log-segments.test.ts'
 const STATE = 'test/control-plane/storage/state.test.ts'
 
-/** Faults of the log, the database, and what becomes of damage. */
+/** Faults in the log, the database, and the handling of corruption. */
 export const STORAGE_MUTANTS: readonly Mutant[] = [
   {
     name: 'log-not-synced',

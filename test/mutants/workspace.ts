@@ -7,15 +7,15 @@ import type { Mutant } from './mutant.ts'
 
 const exec = promisify(execFile)
 
-/** What a run of test files came to. */
+/** The result of running test files. */
 export type Outcome =
   | { readonly type: 'passed'; readonly files: ReadonlySet<string> }
-  /** A test noticed. */
+  /** A test detected the fault. */
   | { readonly type: 'failed'; readonly test: string; readonly message: string }
-  /** The run failed, and no test said so: nothing is proven. */
+  /** The run failed without a failing test, which proves nothing. */
   | { readonly type: 'broken'; readonly why: string }
 
-/** What the code would throw if a mutant were nonsense instead of wrong. */
+/** Errors that show that a mutant is invalid code rather than a logic fault. */
 const NONSENSE = /^(SyntaxError|ReferenceError|TypeError: .* is not (a function|iterable))/
 
 type Report = {
@@ -31,7 +31,7 @@ type Report = {
   }[]
 }
 
-/** A copy of the tree that may be spoilt, beside the installed packages. */
+/** A disposable copy of the tree that uses the installed packages. */
 export class Workspace {
   readonly path: string
 
@@ -39,7 +39,7 @@ export class Workspace {
     this.path = path
   }
 
-  /** Copies every file that git knows or would take. */
+  /** Copies every file that git tracks or does not ignore. */
   static async make(root: string): Promise<Workspace> {
     const path = await mkdtemp(join(tmpdir(), 'raftway-mutant-'))
     const listing = ['ls-files', '-co', '--exclude-standard']
@@ -47,7 +47,7 @@ export class Workspace {
     for (const file of new Set(stdout.split('\n').filter((name) => name !== ''))) {
       const to = join(path, file)
       await mkdir(dirname(to), { recursive: true })
-      // A file that was deleted and not committed yet is listed all the same.
+      // A deleted file is still listed until the deletion is committed.
       await cp(join(root, file), to).catch((error: NodeJS.ErrnoException) => {
         if (error.code !== 'ENOENT') throw error
       })
@@ -56,11 +56,11 @@ export class Workspace {
     return new Workspace(path)
   }
 
-  /** Puts the mutant in; resolves with the way to take it out again. */
+  /** Applies the mutant. Resolves with a function that reverts it. */
   async infect({ file, text, replacement }: Mutant): Promise<() => Promise<void>> {
     const path = join(this.path, file)
     const original = await readFile(path, 'utf8')
-    // As a function: a replacement may hold `$`.
+    // Passed as a function, because a replacement may contain `$`.
     await writeFile(
       path,
       original.replace(text, () => replacement),
@@ -104,14 +104,14 @@ function judge({ success, testResults }: Report, root: string): Outcome {
   return { type: 'broken', why: said.join('\n') || 'the run failed, and no test did' }
 }
 
-/** What the program printed, or null when it had to be stopped. */
+/** Returns the output of the program, or null if it had to be killed. */
 function run(
   program: string,
   args: readonly string[],
   { cwd, limitMs }: { readonly cwd: string; readonly limitMs: number },
 ): Promise<string | null> {
   return new Promise((resolve, reject) => {
-    // A group of its own, so that its workers end with it.
+    // Its own process group, so that its workers end with it.
     const child = spawn(program, args, { cwd, detached: true, stdio: ['ignore', 'pipe', 'pipe'] })
     let output = ''
     let isLate = false

@@ -17,7 +17,7 @@ export type NodeLocation = {
 /** A node allocates its first log file when it starts. */
 export const SMALL_SEGMENTS = { logSegmentBytes: 256 * 1024 }
 
-/** A complete node in the test's process, started like `raftway server start` does: consensus, disk and sockets. */
+/** A complete node in the test's process, started as `raftway server start` starts it: consensus, disk and sockets. */
 export class TestNode implements NodeLocation {
   readonly name: string
   readonly dataDir: string

@@ -28,7 +28,7 @@ export async function signIn(
   return { status: response.statusCode, cookies, session: { cookie, 'raftway-session-key': key } }
 }
 
-/** The session that the last response of a login by OpenID begins. */
+/** The session that the final response of an OpenID login starts. */
 export function sessionOfLogin(cookie: string, location: string): SessionHeaders {
   return { cookie, 'raftway-session-key': /#key=([^/]*)/.exec(location)?.[1] ?? '' }
 }

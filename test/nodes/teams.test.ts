@@ -1,4 +1,4 @@
-// What one team or a viewer can do to others, also through writes of an admin or of a gateway.
+// What a team or a viewer can do to others, including through writes of an admin or a gateway.
 import { expect, onTestFinished, test } from 'vitest'
 import { hashApiKey } from '../../shared/definitions/consumers/api-key.ts'
 import { startCluster } from './cluster.ts'

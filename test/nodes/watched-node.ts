@@ -14,7 +14,7 @@ import { Relay } from './relay.ts'
 /** The keys of every watched node. A gateway needs them to open Secrets. */
 export const SEAL_KEYS = [sealKeyOf(randomBytes(32))]
 
-/** A request of a gateway beside its watch, and the node's response. */
+/** A request of a gateway other than its watch, and the node's response. */
 export type Exchange = {
   readonly request: IncomingMessage
   readonly body: Buffer

@@ -24,7 +24,7 @@ type Asked = {
   readonly body?: string | Buffer
 }
 
-/** A worker whose Api has these plugins, and a target that a test answers for. */
+/** A worker whose API has these plugins, and a target whose responses the test supplies. */
 export type BodyBench = {
   readonly worker: OneWorker
   /** The requests that the target got, and their bodies. */

@@ -5,7 +5,7 @@ import type { OutputFormat } from '../../plugins/transform/template/syntax.ts'
 import type { BodyData } from '../../plugins/transform/values.ts'
 import { normalizedMs, processorMs } from '../processor-time.ts'
 
-/** Fills in a template. Returns the text, or the reason for which there is none. */
+/** Renders a template. Returns the text, or the reason why rendering failed. */
 function fill(
   template: string,
   value: unknown,

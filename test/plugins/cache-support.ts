@@ -34,7 +34,7 @@ export type Received = {
   readonly body: string
 }
 
-/** A whole gateway with the plugin `cache` on its only Api, and a target. */
+/** A whole gateway with the plugin `cache` on its only API, and a target. */
 export type CacheBench = {
   readonly gateway: RunningGateway
   readonly dataDir: string
@@ -42,10 +42,10 @@ export type CacheBench = {
   readonly targetUrl: string
   /** The requests that reached the target. */
   readonly reached: readonly IncomingMessage[]
-  /** What the target does. */
+  /** The target's request handler. */
   answer: Handler
   get(path: string, headers?: Readonly<Record<string, string>>, method?: string): Promise<Received>
-  /** Sends a request, and returns when the head of the response is there. */
+  /** Sends a request, and returns when the response head has arrived. */
   open(
     path: string,
     headers?: Readonly<Record<string, string>>,
@@ -68,7 +68,7 @@ export async function cacheBench(
   return bench
 }
 
-/** The same without an Api. What must be closed at the end goes into `closing`. */
+/** The same without an API. Resources to close at the end are added to `closing`. */
 export async function openBench(
   closing: Closing,
   options: Partial<GatewayOptions> = {},
@@ -151,7 +151,7 @@ async function openAt(
   })
 }
 
-/** Rejects if the response breaks off. */
+/** Rejects if the response is truncated. */
 export async function readAll(response: IncomingMessage): Promise<Received> {
   const pieces: Buffer[] = []
   for await (const piece of response) pieces.push(piece as Buffer)

@@ -86,7 +86,7 @@ test('HTTP/2 clients can read each event as soon as it is sent', async () => {
   session.destroy()
 })
 
-/** The text of the first gzip member, and the number of bytes behind it. */
+/** The text of the first gzip member, and the number of bytes after it. */
 async function firstMember(
   body: Buffer,
 ): Promise<{ readonly text: string; readonly rest: number }> {
@@ -223,7 +223,7 @@ test.each<[string, PluginSet]>([
   await until('the whole request', () => bench.body() === 'first last')
 })
 
-/** A target that sends its whole response at the first byte of a request, and reads on. */
+/** A target that sends its whole response at the first byte of a request, and keeps reading. */
 async function startEcho(plugins: PluginSet): Promise<{ readonly url: string; body(): string }> {
   let body = ''
   const target = await startTarget((incoming, response) => {

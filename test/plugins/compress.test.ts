@@ -139,7 +139,7 @@ test.each(PROTOCOLS)(
     expect(again.headers).toMatchObject({ etag, vary: 'Accept-Encoding' })
     const update = { method: 'PUT', headers: { 'if-match': etag }, body: 'new' }
     expect((await bench.ask(protocol, update)).status).toBe(204)
-    // The client cannot read the copy that it asks about.
+    // The client does not accept the coding of the copy that it revalidates.
     const other = { headers: { 'if-none-match': etag, 'accept-encoding': 'br' } }
     expect((await bench.ask(protocol, other)).status).toBe(200)
     // Bytes of the plain body must not continue a compressed one.

@@ -153,7 +153,7 @@ const ROWS: Readonly<Record<string, () => Promise<void>>> = {
   'Tyk: throttling, where requests wait in the gateway': async () => {
     const bench = await gateway(ONE)
     await passing(bench, 1)
-    // The clock stands still, and the response is there.
+    // The clock is frozen, and the response still arrives.
     expect(await retryAfter(bench)).toBe(3_600 + 1)
   },
   'Tyk: limits of an organisation, `rate_limit_pattern`': async () => {

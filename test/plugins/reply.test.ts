@@ -1,5 +1,4 @@
-// Goal: the gateway responds itself, and no client can make a fixed response say something else, or a redirect lead to
-// another host.
+// Goal: the gateway responds itself, and no client can make a fixed response contain something else, or a redirect lead to another host.
 import { expect, describe, test } from 'vitest'
 import type { ApiSpec, RouteSpec } from '../../shared/definitions/api.ts'
 import { declaration, type ReplyOptions } from '../../plugins/reply/options.ts'
@@ -8,7 +7,7 @@ import { benchOf, consumer, pluginBench, withKey, type PluginBench } from './sup
 
 const KEY = 'reply-test-key-of-24-letters'
 
-/** A worker with one Api that has no upstream. */
+/** A worker with one API that has no upstream. */
 function alone(spec: Partial<ApiSpec>): Promise<PluginBench> {
   return benchOf({ upstream: undefined, ...spec }, {}, [])
 }

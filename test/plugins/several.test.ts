@@ -1,6 +1,6 @@
 /**
- * Goal: several authentication plugins work together as `require` says, and must identify the same person. Method: keys
- * and passwords of two Consumers, and tokens of people without a Consumer, signed or known to a real server.
+ * Goal: several authentication plugins work together as `require` specifies, and must identify the same person. Method: keys and
+ * passwords of two Consumers, and tokens of users without a Consumer, signed or known to a real server.
  */
 import { argon2Sync } from 'node:crypto'
 import { afterEach, describe, expect, test } from 'vitest'

@@ -1,5 +1,5 @@
 /**
- * Goal: no OpenAPI document and no JSON Schema that a node accepts holds a worker for more than 50 ms. Method: a worker gets
+ * Goal: no OpenAPI document and no JSON Schema that a node accepts blocks a worker for more than 50 ms. Method: a worker gets
  * definitions with such documents, and the first request for each. Between two turns of its event loop, its thread may use only so
  * much processor time.
  */

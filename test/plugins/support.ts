@@ -14,7 +14,7 @@ import { startRawTarget } from '../gateway/support/target.ts'
 /** The clock for tests, in milliseconds since 1970. It only moves when a test moves it. */
 export const T0 = Date.parse('2026-01-01T00:00:00Z')
 
-/** A worker with one Api, whose target keeps the received heads. */
+/** A worker with one API, whose target keeps the received heads. */
 export type PluginBench = {
   readonly worker: OneWorker
   /** Requests as received by the target: head and body, one character per byte. */
@@ -25,7 +25,7 @@ export type PluginBench = {
   responseLines: string
   /** Sends a request over its own connection. `head` has no Host: `GET /a HTTP/1.1 CRLF …`. */
   ask(head: string, body?: string | Buffer): Promise<Answer>
-  /** Sends GET / with these header lines: `X-Api-Key: k`. */
+  /** Sends GET / with these header lines: `X-API-Key: k`. */
   get(...fields: readonly string[]): Promise<Answer>
 }
 
@@ -37,7 +37,7 @@ type Answer = {
   readonly code: string | null
 }
 
-/** Starts a worker with plugins on its Api, and the definitions that they need. */
+/** Starts a worker with plugins on its API, and the definitions that they need. */
 export async function pluginBench(
   plugins: PluginSet,
   ...definitions: readonly DefinitionInput[]
@@ -54,7 +54,7 @@ export async function proxiedBench(
   return benchOf({ plugins }, { trusted }, definitions)
 }
 
-/** The same with more options for the Api or the worker. */
+/** The same with more options for the API or the worker. */
 export async function benchOf(
   spec: Partial<ApiSpec>,
   options: Parameters<typeof startImpatientWorker>[0],

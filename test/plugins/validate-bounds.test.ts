@@ -1,7 +1,7 @@
 /**
- * Goal: no schema and no body holds a worker up for more than 50 ms. Method: the worst schemas and bodies that we could
- * think of, sent through a real worker. Between two turns of its event loop, its thread may use only so much processor
- * time. Wall time would measure what else runs on the machine.
+ * Goal: no schema and no body blocks a worker for more than 50 ms. Method: the worst schemas and bodies that we could think of, sent
+ * through a real worker. Between two turns of its event loop, its thread may use only so much processor time. Wall time would measure
+ * what else runs on the machine.
  */
 import { setImmediate as setImmediateAsync } from 'node:timers/promises'
 import { expect, test } from 'vitest'
@@ -13,7 +13,7 @@ import { pluginBench, type PluginBench } from './support.ts'
 const HOLD_MS_MAX = 50
 const MIB = 1024 * 1024
 
-/** Repeats a part until a JSON list has about so many bytes. */
+/** Repeats a part until a JSON list has about this many bytes. */
 function listOf(part: (at: number) => string, bytes = MIB): string {
   const parts: string[] = []
   for (let length = 2; ;) {
@@ -37,7 +37,7 @@ function schemas<T>(count: number, make: (at: number) => T): T[] {
   return Array.from({ length: count }, (_, at) => make(at))
 }
 
-/** Sends a body, and measures from its last byte on: the thread is also that of the client, who has work with the others. */
+/** Sends a body, and measures from its last byte on, because the client shares this thread and is busy with the earlier bytes. */
 async function holdOf({ worker }: PluginBench, body: string): Promise<number> {
   const bytes = Buffer.from(body)
   const socket = await openRaw(worker.port)

@@ -2,7 +2,7 @@ import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { parseJsonBody } from '../../shared/text/json-body.ts'
 
-/** An object as its text has it: with names that may come twice. */
+/** An object as it appears in the text, where names may occur twice. */
 type Pairs = { readonly pairs: readonly (readonly [string, Tree])[] }
 type Tree = Pairs | readonly Tree[] | string | number | boolean | null
 
@@ -26,7 +26,7 @@ function textOf(value: Tree, space: string): string {
   return 'pairs' in value ? `{${inner}}` : `[${inner}]`
 }
 
-/** Leaves the first of each name. */
+/** Keeps only the first occurrence of each name. */
 function firstOnly(value: Tree): Tree {
   if (value === null || typeof value !== 'object') return value
   if (!('pairs' in value)) return value.map(firstOnly)

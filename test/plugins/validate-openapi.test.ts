@@ -1,4 +1,4 @@
-// Goal: each version of OpenAPI counts as it is written. Method: one operation at a time, through a real gateway.
+// Goal: each version of OpenAPI is interpreted as specified. Method: one operation at a time, through a real gateway.
 import { afterEach, describe, expect, test } from 'vitest'
 import { openRaw, readUntil } from '../gateway/support/raw-client.ts'
 import { connectHttp2, fetchHttp2 } from '../gateway/support/http2-client.ts'
@@ -103,7 +103,7 @@ describe('versions differ', () => {
     ['3.0.3', { minimum: 1, exclusiveMinimum: true }, '1', 400],
     ['3.1.0', { exclusiveMinimum: 1 }, '1', 400],
     ['3.1.0', { $ref: '#/components/schemas/Text', maxLength: 1 }, '"ab"', 400],
-    // Until 3.0, nothing beside `$ref` counts.
+    // Up to 3.0, siblings of `$ref` are ignored.
     ['3.0.3', { $ref: '#/components/schemas/Text', maxLength: 1 }, '"ab"', 200],
   ])('%s: %j', async (version, schema, body, status) => {
     const components = { schemas: { Text: { type: 'string' } } }

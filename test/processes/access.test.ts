@@ -1,7 +1,6 @@
-// Goal: a cluster with tokens admits nobody without one, on any node, after restarts and after a snapshot. No process
-// ever writes a secret or token. Method: real processes and the documented commands. At the end, search every byte that
-// they wrote.
-// Failing cases show the error message, which the lint rule does not recognize.
+// Goal: a cluster with tokens admits no caller without one, on any node, after restarts and after a snapshot. No process ever writes a
+// secret or token. Method: real processes and the documented commands. At the end, search every byte that they wrote. Failing cases
+// show the error message, which the lint rule does not recognize.
 /* oxlint-disable vitest/valid-expect */
 import { spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'

@@ -1,6 +1,6 @@
 /**
- * Goal: clients keep the keys that only an old gateway knows. Method: real nodes and gateways, and a server that answers as an
- * old gateway does.
+ * Goal: clients keep the keys that only an old gateway knows. Method: real nodes and gateways, and a server that responds like an old
+ * gateway.
  */
 import { createServer, type IncomingMessage, type Server } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -11,7 +11,7 @@ import { call, Fleet, until, type Json } from './processes.ts'
 const GOOD = ['good-key-0123456789-a', 'good-key-0123456789-b', 'good-key-0123456789-c']
 
 let fleet: Fleet
-/** What the old gateway was asked. */
+/** The requests that the old gateway received. */
 let asked: { method: string; url: string; key: unknown }[]
 let old: Server
 let status: (request: IncomingMessage) => number
@@ -87,7 +87,7 @@ test('the old gateway is queried once, and then every gateway knows the key', as
   )
   expect(asked.length).toBeLessThanOrEqual(2)
 
-  // The same new key at both gateways at once is one Consumer.
+  // The same new key, used at both gateways concurrently, creates one Consumer.
   asked = []
   const both = await Promise.all([one, two].map((traffic) => call(`${traffic}/?api_key=${second}`)))
   expect(both.map((response) => response.status)).toEqual([200, 200])
@@ -111,7 +111,7 @@ test('a rejection is cached, and an inconclusive response is not a rejection', a
   status = answers
   expect((await get(traffic, GOOD[0] ?? '')).status).toBe(200)
 
-  // Without a node, the answer of the old gateway is kept until the key can be stored.
+  // Without a node, the old gateway's response is cached until the key can be stored.
   asked = []
   await fleet.nodes[0]?.kill('SIGKILL')
   for (const _ of [1, 2]) expect((await get(traffic, GOOD[1] ?? '')).status).toBe(503)
@@ -129,7 +129,7 @@ test('a rejection is cached, and an inconclusive response is not a rejection', a
     expect([key, (await get(traffic, key ?? '')).status]).toEqual([key, 401])
   }
 
-  // A key that was revoked here stays revoked, whatever the old gateway says.
+  // A key that was revoked here stays revoked, whatever the old gateway responds.
   const name = `adopted-${hashApiKey(GOOD[0] ?? '').slice(0, 32)}`
   expect((await call(`${node}/v1/consumers/${name}/keys/adopted`, 'DELETE')).status).toBe(200)
   await until('it is refused', async () =>

@@ -1,7 +1,6 @@
-// Simulates machines with namespaces for network, processes and mounts, on a private bridge. Each has its own address,
-// /var/lib and `raftway` command.
-// So tests can type the commands of docs/operate/ for three machines unchanged. When the holder process of a box ends,
-// everything in the box ends with it.
+// Simulates machines with namespaces for network, processes and mounts, on a private bridge. Each has its own address, /var/lib and
+// `raftway` command. So tests can run the commands of docs/operate/ for three machines unchanged. When the holder process of a box
+// ends, everything in the box ends with it.
 import { execFileSync, spawn, type ChildProcess } from 'node:child_process'
 import { once } from 'node:events'
 import { readFileSync } from 'node:fs'
@@ -10,7 +9,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { Command, LAUNCHER, until } from './command.ts'
 
-/** Longer than any test. Boxes of a killed test end by themselves. */
+/** Longer than any test. Boxes of a killed test end automatically. */
 const HOLD_SECONDS = 900
 
 /** A process that keeps namespaces alive. */

@@ -1,6 +1,6 @@
-// Goal: a newcomer can operate a cluster with only the pages in docs/operate/. Method: type their commands unchanged,
-// in order, each on the machine that its block names. Every machine has its own address and disk.
-// This test does what the text around the commands says: it copies files between machines, and waits for servers.
+// Goal: a newcomer can operate a cluster with only the pages in docs/operate/. Method: run their commands unchanged, in order, each on
+// the machine that its block names. Every machine has its own address and disk. This test does what the text around the commands says:
+// it copies files between machines, and waits for servers.
 import { copyFile, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
@@ -10,7 +10,7 @@ import { blocksOf, PAGES, type Block } from '../pages.ts'
 import { until, type Command } from './command.ts'
 
 const NAMES = ['n1', 'n2', 'n3', 'n4', 'gw', 'spare', 'admin']
-/** In the order in which their commands are typed. */
+/** In the order in which their commands are run. */
 const TYPED = [
   'docs/operate/three-boxes.md',
   'docs/operate/upgrade.md',
@@ -38,7 +38,7 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     await boxes.close()
   })
 
-  /** Types the next block, which must be for this box and contain these words. Returns its output if it ends. */
+  /** Runs the next block, which must be for this box and contain these words. Returns its output if it ends. */
   async function type(name: string, words: string, env: Readonly<Record<string, string>> = {}) {
     const block = blocks.shift()
     expect(block).toMatchObject({ mark: name, text: expect.stringContaining(words) as string })
@@ -192,7 +192,7 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
   })
 
   test('after a lost majority, a new cluster grows from the survivor', async () => {
-    // Boxes 2 and 3 are gone for good.
+    // Boxes 2 and 3 are permanently lost.
     for (const name of ['n2', 'n3']) {
       await boxes.box(name).run('pkill -KILL -o -f "server start"')
       await node(name).ended
@@ -205,7 +205,7 @@ describe('operating a cluster as the documentation describes', needs('root', 'ip
     await type('admin', '--role node --ttl 1h > again.token')
     await type('n2', 'rm -r /var/lib/raftway')
     await votersUp(['n1', 'n2'])
-    // The gateway finds the new cluster by itself, and keeps serving.
+    // The gateway finds the new cluster automatically, and keeps serving.
     await until(
       async () =>
         (await onAdmin('raftway gateways -o json')).includes('"connected": true') ? true : null,

@@ -42,7 +42,7 @@ test('a definition written to a follower is served by every gateway, and stored 
     )
   }
 
-  // With `wait=applied`: the write returns once all gateways have it, and says so.
+  // With `wait=applied`: the write returns once all gateways have it, and reports that.
   const waited = await call(
     `${follower.url}/v1/apis/waited?wait=applied`,
     'PUT',

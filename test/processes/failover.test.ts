@@ -1,5 +1,5 @@
-// Goal: after a leader's process is killed, the next election starts at once, without an election timeout. Method: real
-// nodes with a timeout longer than the test.
+// Goal: after a leader's process is killed, the next election starts immediately, without an election timeout. Method: real nodes with
+// a timeout longer than the test.
 import { afterEach, expect, test } from 'vitest'
 import { call, Fleet } from './processes.ts'
 

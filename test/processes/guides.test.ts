@@ -1,8 +1,8 @@
-// Goal: every command in the guides works as written, and prints what the guide shows.
-// Method: one local cluster from `npm start`. The blocks of a page are typed from top to bottom in one folder:
-// ```yaml pets.yaml: saved as a file with this name.
-// ```sh dev: typed. A server that it starts runs until the end of the page.
-// ```text right after it: lines that must appear in the output, in this order. `…` matches any text.
+// Goal: every command in the guides works as written, and prints what the guide shows. Method: one local cluster from `npm start`. The
+// blocks of a page run from top to bottom in one folder:
+// - ```yaml pets.yaml: saved as a file with this name.
+// - ```sh dev: executed. A server that it starts runs until the end of the page.
+// - ```text right after it: lines that must appear in the output, in this order. `…` matches any text.
 // @module-tag smoke
 import { mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -64,7 +64,7 @@ describe('the commands of', () => {
     return text.replaceAll(/\b\d{4}\b/g, (port) => ports.get(port) ?? port)
   }
 
-  /** Types commands, and returns all of their output. */
+  /** Runs commands, and returns all of their output. */
   async function type(block: Block): Promise<string> {
     // A gateway that serves files must have no control plane.
     const control = block.text.includes('--definitions')

@@ -140,7 +140,7 @@ async function startService(pods: readonly (Process & { port: number })[]): Prom
   return `http://127.0.0.1:${(server.address() as AddressInfo).port}`
 }
 
-/** The API of Kubernetes, as far as `leave.js` asks it. */
+/** The parts of the Kubernetes API that `leave.js` calls. */
 async function startKubernetes(set: {
   replicas: number
   failures: number
@@ -266,7 +266,7 @@ test('a rolling update loses no request, and only a smaller StatefulSet removes 
   expect(await members()).toEqual(['raftway-0'])
   await raftway('delete api a')
 
-  // raftway-2 has not heard of its removal.
+  // raftway-2 has not learned of its removal.
   set.replicas = 3
   await Promise.all([1, 2].map((ordinal) => ready(startNode(ordinal, `127.0.4.${ordinal + 1}`))))
   expect(await members()).toEqual(all)

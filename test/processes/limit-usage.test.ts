@@ -41,7 +41,7 @@ test('the remaining count of each limit is shown per gateway or in total, whiche
     upstream: { targets: [{ url: await fleet.target('a') }] },
     plugins: { 'key-auth': {}, 'rate-limit': { limits: [shop] } },
   })
-  // Each gateway knows one node. Two that met on the same node would be spread, and one would be away for a moment.
+  // Each gateway knows one node. Two gateways on the same node would be rebalanced, and one would be disconnected briefly.
   const gateways = [
     await fleet.gateway([], fleet.nodes.slice(0, 1)),
     await fleet.gateway([], fleet.nodes.slice(1, 2)),

@@ -101,7 +101,7 @@ export class Process {
     })
     const take = (chunk: Buffer) => {
       this.output += chunk.toString()
-      // A busy node logs much. Old output is dropped from time to time, not with every line.
+      // A busy node logs a lot. Old output is dropped from time to time, not with every line.
       if (this.output.length > 400_000) this.output = this.output.slice(-200_000)
     }
     child.stdout.on('data', take)
@@ -146,7 +146,7 @@ export type NodePlan = {
   readonly apiPort: number
   /** HOST:PORT of its peer port. */
   readonly peer: string
-  /** Options beside its name, directory and addresses. */
+  /** Options other than its name, directory and addresses. */
   readonly options: readonly string[]
   readonly scheme?: 'http' | 'https'
   /** Default: a folder of the fleet. */

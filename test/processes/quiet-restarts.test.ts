@@ -1,6 +1,5 @@
-// Goal: warnings are only for problems that people must solve. Planned restarts and leadership transfers log none.
-// Method: restart a cluster with gateways and writes node by node, as in an upgrade. Then search the logs of all
-// processes.
+// Goal: warnings are only for problems that an operator must solve. Planned restarts and leadership transfers log none. Method:
+// restart a cluster with gateways and writes node by node, as in an upgrade. Then search the logs of all processes.
 import { afterEach, expect, test } from 'vitest'
 import { call, Fleet, until } from './processes.ts'
 

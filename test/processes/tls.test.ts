@@ -140,7 +140,7 @@ describe('three machines with TLS', () => {
     expect(await answer.json()).toMatchObject({ target: 'a', path: '/x' })
     expect((await stat(join(gateway.dataDir, 'gateway.pem'))).mode & 0o777).toBe(0o600)
 
-    // After its token is revoked, the gateway continues with its saved config, even after a restart, and says why.
+    // After its token is revoked, the gateway continues with its saved config, even after a restart, and reports why.
     const revoked = await raftway('token', 'revoke', 'gw', '--reason', 'lost')
     expect(revoked.out).toBe('token gw revoked\ncut off: gw1\n')
     const connection = async () => {

@@ -59,7 +59,7 @@ export class Checkout {
   }
 }
 
-/** Adds an Api, and sends a request through the gateway. Returns the status. */
+/** Adds an API, and sends a request through the gateway. Returns the status. */
 export async function proxyOnce(fleet: Fleet): Promise<number> {
   const spec = {
     routes: [{ path: '/' }],

@@ -55,7 +55,7 @@ function parse() {
   }
 }
 
-/** Runs the server until a signal or the end of standard input. Throws if it does not start, or ends by itself. */
+/** Runs the server until a signal or the end of standard input. Throws if it does not start, or exits unexpectedly. */
 async function run(server: Server, options: Options): Promise<void> {
   const { name } = server
   const dir = resolve(options.dir ?? mkdtempSync(join(tmpdir(), `raftway-${name}-`)))

@@ -51,7 +51,7 @@ export class Processes {
     this.#log = join(dir, 'output.log')
   }
 
-  /** Resolves to a message when a server ends by itself. */
+  /** Resolves to a message when a server exits unexpectedly. */
   get ended(): Promise<string> {
     return this.#ended.promise
   }

@@ -1,4 +1,4 @@
-// A busy node keeps the leader in office, and a silent or ended leader is still replaced.
+// A busy node does not unseat the leader, but a silent or dead leader is still replaced.
 import { expect, test } from 'vitest'
 import { calmWorld, isolate, leaderOf, outcome, put, until } from './directed.ts'
 import { ELECTION_MS, type Machine } from './machine.ts'
@@ -25,7 +25,7 @@ function termOf(world: World): number {
   return Math.max(...world.machines.map(({ node }) => node?.status().term ?? 0))
 }
 
-/** Counts the elections during `work` and after it. Checks that the cluster then takes writes. */
+/** Counts the elections during `work` and after it. Checks that the cluster then accepts writes. */
 async function electionsIn(work: (world: World) => Promise<void>): Promise<number> {
   const world = await calmWorld(3)
   const before = termOf(world)

@@ -56,7 +56,7 @@ export type Surroundings = {
 export type Witness = {
   onMessage(machine: Machine, message: Message): void
   onStart(machine: Machine, node: Node): void
-  /** The process ended by itself. */
+  /** The process exited on its own. */
   onExit(machine: Machine, error: unknown): void
   /** A log line reports damaged data. */
   onDamage(machine: Machine): void

@@ -123,7 +123,7 @@ test('a voter that never got its invitation gets it from a member that does not 
   expect(joining.store?.identity).toBeNull()
   leader.crash('power')
   world.network.heal()
-  // Two voters of four are no majority.
+  // Two voters of four are not a majority.
   await until(world, 'the rest has a leader with it', () => world.leader !== null)
   expect((await put(world, 'after')).status).toBe(200)
 })

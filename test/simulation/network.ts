@@ -24,7 +24,7 @@ type Parcel = {
   readonly arrive: () => void
 }
 
-/** Held messages are lost after this time, because the connection is given up. Same as PEER_SILENT_MS_MAX. */
+/** Held messages are lost after this time, because the connection is dropped. Same as PEER_SILENT_MS_MAX. */
 const HELD_MS_MAX = 5_000
 
 /**

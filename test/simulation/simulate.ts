@@ -1,10 +1,12 @@
 // npm run simulate -- SEED [--trace FILE] [--history FILE]
-//                                              replays one seed, with a readable trace; what clients asked and were told
-//                                              goes to the history file, one JSON operation a line
-// npm run simulate -- --seeds N [--from SEED]  runs N seeds one after another
+//   Replays one seed, with a readable trace. The history file gets the requests and responses of clients, one JSON operation per line.
+//
+// npm run simulate -- --seeds N [--from SEED]
+//   Runs N seeds one after another.
+//
 // npm run simulate -- --minutes N [--from SEED]
 //
-// Exit codes: 0 nothing is wrong, 1 a seed failed, 2 usage.
+// Exit codes: 0 no failures, 1 a seed failed, 2 usage error.
 import { createWriteStream } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { simulate, type Outcome } from './simulation.ts'

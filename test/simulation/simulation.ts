@@ -142,7 +142,7 @@ class Run {
       }
       return isWritten && this.#disagreement() === null
     }
-    // Pending requests end by themselves.
+    // Pending requests end on their own.
     await world.pass(5_000)
     await world.pass(CALM_MS_MAX, isCalm)
     if (!isWritten) throw new Error('liveness: no write succeeds after the storm')

@@ -6,7 +6,7 @@ import type { Life } from './life.ts'
 import type { Network } from './network.ts'
 import type { Listener } from './virtual-transport.ts'
 
-/** A stream is given up after this time without data. */
+/** A stream is abandoned after this time without data. */
 const SILENT_MS_MAX = 5_000
 
 /** One end of a stream that was closed, and the reason. */
@@ -17,7 +17,7 @@ class Inbox {
   #wake: () => void = () => {}
   #cancel: () => void = () => {}
 
-  /** The receiver gives up a silent stream. */
+  /** The receiver abandons a silent stream. */
   expectMore(life: Life): void {
     this.#cancel()
     this.#cancel = life.in(SILENT_MS_MAX, '', () =>

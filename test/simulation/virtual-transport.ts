@@ -54,7 +54,7 @@ export class VirtualTransport implements Transport {
   readonly #learned = new Map<NodeId, NodeAddress>()
   /** The newest process of each known node. Messages of older processes arrive late. */
   readonly #lives = new Map<NodeId, string>()
-  /** Nodes that contact this one and are not members to its knowledge. */
+  /** Nodes that contact this one and, as far as it knows, are not members. */
   readonly #guests = new Map<NodeId, NodeAddress>()
   readonly #heardMs = new Map<NodeId, number>()
   /** The announced identity of each node, and the number of failed attempts in a row at its address. */

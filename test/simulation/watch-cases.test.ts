@@ -145,7 +145,7 @@ test('watches that start continuously during writes miss nothing', async () => {
   await putMany(world, 3)
   const watches: DirectedWatch[] = []
   for (let at = 0; at < 60; at++) {
-    // Sends the write first, so that the watch starts while the change is on its way.
+    // Sends the write first, so that the watch starts while the change is in flight.
     const written = send(world, leaderOf(world), putRequest(`k${at % 3}`))
     for (const machine of world.machines) {
       const from = at % 2 === 0 ? undefined : (machine.node?.state.revision ?? 0)

@@ -280,7 +280,7 @@ export class Weather {
     } else if (dice < 8) {
       const node = leader?.node
       this.#note(`${machine.name} is to be promoted`)
-      // Nodes that already vote, or are no members, are refused. That is the expected response.
+      // Nodes that already vote, or are not members, are refused. That is the expected response.
       node?.membership.promote(machine.name).catch(() => {})
     } else {
       this.#move(machine)

@@ -104,7 +104,7 @@ export class World implements Surroundings {
     return added
   }
 
-  /** A machine whose disk is lost restarts with an empty one and its old name, and asks for its place. */
+  /** A machine whose disk is lost restarts with an empty one and its old name, and asks to replace the old member. */
   replaceMachine(old: Machine): Machine {
     const { id: replaces, name } = old
     return this.#make({ type: 'join', peers: this.seeds(), replaces }, name)

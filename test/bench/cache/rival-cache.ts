@@ -24,7 +24,7 @@ export class RivalCache {
     this.#child = child
   }
 
-  /** Null: it is not on this machine, which is printed. */
+  /** Returns null and prints a notice if the server is not installed. */
   static async start(name: string, target: string): Promise<RivalCache | null> {
     const args = ['-c', '0', process.execPath, START, name, '--with-stdin', '--target', target]
     const child = spawn('taskset', args, { stdio: ['pipe', 'pipe', 'inherit'] })
@@ -59,7 +59,7 @@ function missing(server: string, reason: string): null {
   return null
 }
 
-/** A process and all that it has started. */
+/** A process and all its descendants. */
 function familyOf(pid: number): readonly number[] {
   const family = [pid]
   const parents = new Map<number, number>()

@@ -1,4 +1,4 @@
-// Compares Raftway with etcd for each load. They take turns in each round, so that both meet the same conditions.
+// Compares Raftway with etcd for each load. They take turns in each round, so that both run under the same conditions.
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as pause } from 'node:timers/promises'

@@ -1,6 +1,6 @@
-// Goal: the largest writes succeed, and cause no election. Method: three nodes get writes of 20,000 Apis through a
-// follower. A thread per node requests /healthz every 10 ms, and its longest wait shows how long the node was blocked.
-// BENCH_ROUTES sets the routes of each Api: 5 (the default) make a body of 14 MB.
+// Goal: the largest writes succeed, and cause no election. Method: three nodes get writes of 20,000 APIs through a follower. A thread
+// per node requests /healthz every 10 ms, and its longest wait shows how long the node was blocked. BENCH_ROUTES sets the routes of
+// each API: 5 (the default) make a body of 14 MB.
 import { setTimeout as pause } from 'node:timers/promises'
 import { Worker } from 'node:worker_threads'
 import { NODE_REST_MS } from '../../../cli/start/heap.ts'

@@ -19,7 +19,7 @@ export async function measureMemory(fleet: Fleet): Promise<void> {
   const port = Number(new URL(first?.url ?? '').port)
   const pids = fleet.nodes.map(({ pid }) => pid)
   const residentAfter = async (from: number, to: number): Promise<readonly number[]> => {
-    // Opened anew, because nodes close connections that are idle for this long.
+    // Reopened, because nodes close connections that are idle for this long.
     const client = await raftwayClient(port, requests)
     for (let at = from; at < to; at++) await client.call(at)
     client.close()

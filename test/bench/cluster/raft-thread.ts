@@ -1,7 +1,7 @@
-// Goal: the least that Raft in a worker thread would cost a single write. A leader would send the write to that thread
-// and hear of its commit. A follower would get the committed entry and report it as applied. That is one round trip
-// between threads on each node. Method: two real clusters take turns, and the nodes of one make this round trip to a
-// thread that does nothing else.
+// Goal: measure the minimum cost that running Raft in a worker thread would add to a single write. A leader would send the write to
+// that thread and be notified of its commit. A follower would get the committed entry and report it as applied. That is one round trip
+// between threads on each node. Method: two real clusters take turns, and the nodes of one make this round trip to a thread that does
+// nothing else.
 import { join } from 'node:path'
 import { Fleet } from '../../processes/processes.ts'
 import { percentile, printFigure } from '../figures.ts'

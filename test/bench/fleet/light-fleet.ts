@@ -4,7 +4,7 @@ import { until } from '../../processes/processes.ts'
 import { LightGateway, type Surroundings } from './light-gateway.ts'
 import type { Nodes } from './nodes.ts'
 
-/** Gateways that join at once while the fleet is set up. */
+/** Gateways that join concurrently while the fleet is set up. */
 const WAVE = 100
 const TICK_MS = 10
 /** Scenes give up after this time. */

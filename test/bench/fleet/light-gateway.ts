@@ -1,6 +1,6 @@
-// A gateway as its nodes see it, without workers and without a routing table. It speaks the real protocol: on a link if
-// the node offers one, and otherwise by POST. It chooses nodes and waits like a real one. It does
-// not unpack or parse the definitions of a snapshot: a real gateway does that on its own machine.
+// A gateway as its nodes see it, without workers and without a routing table. It speaks the real protocol: on a link if the node
+// offers one, and otherwise by POST. It chooses nodes and backs off like a real one. It does not unpack or parse the definitions of a
+// snapshot: a real gateway does that on its own machine.
 import type { Socket } from 'node:net'
 import type { SecureContext } from 'node:tls'
 import { nodeOrder } from '../../../gateway/control/node-order.ts'
@@ -25,7 +25,7 @@ const REST_OF_REPORT =
 
 type Call = (typeof CALLS)[number]
 
-/** What all gateways of a run share. */
+/** State shared by all gateways of a run. */
 export type Surroundings = {
   readonly ports: readonly number[]
   readonly routes: number
@@ -41,7 +41,7 @@ export type Surroundings = {
   >
 }
 
-/** One gateway. `connect` starts it, and it reconnects by itself until `stop`. */
+/** One gateway. `connect` starts it, and it reconnects automatically until `stop`. */
 export class LightGateway {
   readonly name: string
   /** Null: it has no config. */
@@ -80,7 +80,7 @@ export class LightGateway {
       streamReader(onHead, (bytes) => this.#read(bytes)),
     )
     this.#socket = socket
-    // This thread may be late. A real gateway would have seen the events that wait.
+    // This thread may lag. A real gateway would already have seen the pending events.
     const leave = () => setImmediate(() => socket.connecting && socket.destroy())
     this.#timer = setTimeout(leave, WATCH_CONNECT_MS_MAX)
     socket.once('connect', () => {
@@ -117,7 +117,7 @@ export class LightGateway {
     else if (this.port !== null) this.#socket?.write(`{"link":"counts","body":${body}}\n`)
   }
 
-  /** Reports the use of quotas, given as JSON, unless the last report is still under way. */
+  /** Reports the use of quotas, given as JSON, unless the last report is still in flight. */
   sendUsage(counts: string): void {
     const source = `"source":"source-${this.name}"`
     this.#call('usage', `{${source},"sequence":${++this.#sequence},"counts":${counts}}`)
@@ -154,14 +154,14 @@ export class LightGateway {
     this.#posters = status === '101' ? null : new Map(CALLS.map((call) => [call, posterOf(call)]))
     this.#failures = 0
     this.report()
-    // A gateway asks for the seed of shared counts on each new connection.
+    // A gateway requests the seed of shared counts on each new connection.
     this.sendCounts('[]')
   }
 
   #read(bytes: Buffer): void {
     const end = bytes.lastIndexOf(10) + 1
     const lastAt = end < 2 ? 0 : bytes.lastIndexOf(10, end - 2) + 1
-    // Most pieces of a snapshot hold only definitions. Their lines are not looked at.
+    // Most chunks of a snapshot contain only definitions. Their lines are not inspected.
     if (lastAt > 0 && bytes.toString('latin1', lastAt, lastAt + DEFINITION.length) === DEFINITION)
       this.#rest = NO_BYTES
     else {

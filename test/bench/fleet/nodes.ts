@@ -70,7 +70,7 @@ export class Nodes {
     return JSON.parse(text) as Json
   }
 
-  /** Writes Apis with one route each, and waits until the nodes have written their files. Returns the revision. */
+  /** Writes APIs with one route each, and waits until the nodes have written their files. Returns the revision. */
   async writeRoutes(count: number): Promise<number> {
     let revision = 0
     for (let from = 0; from < count; from += APIS_A_TRANSACTION) {
@@ -89,7 +89,7 @@ export class Nodes {
     return revision
   }
 
-  /** Changes one Api. */
+  /** Changes one API. */
   change(query = ''): Promise<Json> {
     return this.call(`PUT /v1/apis/service-0${query}`, { spec: specOf(0, ++this.#changes) })
   }

@@ -1,4 +1,4 @@
-// What happens to a fleet. Each scene returns its figures.
+// Scenarios for a fleet. Each scene returns its figures.
 import { setTimeout as pause } from 'node:timers/promises'
 import { describeError } from '../../../shared/errors.ts'
 import { USAGE_ASK_MS } from '../../../gateway/callers/quotas/usage-book.ts'
@@ -34,7 +34,7 @@ export const SCENES: Readonly<Record<string, (stage: Stage) => Promise<Figures>>
   cold,
 }
 
-/** Processor time of all nodes for each gateway and change: to deliver it, and to take and pass on the report. */
+/** Processor time of all nodes for each gateway and change: to deliver it, and to receive and forward the report. */
 async function report({ nodes, fleet }: Stage): Promise<Figures> {
   // A small fleet needs more changes, for the compiler to warm up and to rise above the noise.
   const count = fleet.gateways.length > 1_000 ? 10 : 25
@@ -54,7 +54,7 @@ async function report({ nodes, fleet }: Stage): Promise<Figures> {
   }
 }
 
-/** A change a second. */
+/** One change per second. */
 async function changes({ nodes, fleet, seconds }: Stage): Promise<Figures> {
   const { written, failed } = await paced(seconds, 1_000, () => nodes.change())
   await fleet.followed(Math.max(...written.map(({ revision }) => revision)))
@@ -102,7 +102,7 @@ async function limits({ nodes, fleet }: Stage): Promise<Figures> {
   }
 }
 
-/** Every gateway asks for the total of a quota, or reports its use. */
+/** Every gateway requests the total of a quota, or reports its use. */
 async function quotas(
   { nodes, fleet }: Stage,
   { used, everyMs }: { readonly used: number; readonly everyMs: number },
@@ -140,7 +140,7 @@ async function failover({ nodes, fleet }: Stage): Promise<Figures> {
   return { 'next write ms': writtenMs, 'all follow ms': followedMs }
 }
 
-/** All gateways start at once without a config, while there is a change a second. */
+/** All gateways start at the same time without a config, during one change per second. */
 async function cold({ nodes, fleet }: Stage): Promise<Figures> {
   const { revision } = await until('a write', () => nodes.change(), PATIENCE_MS)
   for (const gateway of fleet.gateways) gateway.stop()

@@ -21,13 +21,13 @@ export function dial({ port, context }: Address, onBytes: (bytes: Buffer) => voi
   return socket.setNoDelay(true).on('error', () => {})
 }
 
-/** Returns a function that takes the bytes of one endless response, and passes on its head and the bytes of its body. */
+/** Returns a function that accepts the bytes of one endless response, and passes on its head and the bytes of its body. */
 export function streamReader(
   onHead: (head: string) => void,
   onBody: (bytes: Buffer) => void,
 ): (bytes: Buffer) => void {
   let read = (bytes: Buffer): void => {
-    // Nodes write a head at once.
+    // Nodes send a head in one write.
     const end = bytes.indexOf('\r\n\r\n')
     const head = bytes.toString('latin1', 0, end)
     read = /transfer-encoding: chunked/i.test(head) ? chunkReader(onBody) : onBody

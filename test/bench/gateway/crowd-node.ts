@@ -31,7 +31,7 @@ export class CrowdNode {
     this.#server = createServer((request, response) => this.#answer(request, response))
   }
 
-  /** Creates a config with one Api that requires a key, a Plan, and Consumers with one key each. */
+  /** Creates a config with one API that requires a key, a Plan, and Consumers with one key each. */
   static async open(consumers: number, targetUrl: string): Promise<CrowdNode> {
     const node = new CrowdNode(consumers, targetUrl)
     node.#server.listen(0, '127.0.0.1')

@@ -47,7 +47,7 @@ export class BareTarget {
   }
 }
 
-/** The Api of the bench: `ROUTES` routes to one target. */
+/** The API of the bench: `ROUTES` routes to one target. */
 export function benchApi(targetUrl: string, plugins: PluginSet = {}) {
   const routes = Array.from({ length: ROUTES }, (_, at) => ({ path: `/route-${at}/` }))
   const spec = { routes, upstream: { targets: [{ url: targetUrl }] }, plugins }
@@ -73,7 +73,7 @@ export class BenchGateway {
     this.statusUrl = parts.statusUrl
   }
 
-  /** `env`: variables beside those of this process. `plugins`: those of all routes. */
+  /** `env`: variables in addition to those of this process. `plugins`: those of all routes. */
   static async open(
     targetUrl: string,
     options: readonly string[],

@@ -24,7 +24,7 @@ const FULL: Kind = { name: 'full', groups: 'X25519', resumes: false }
 const KINDS: readonly Kind[] = [
   FULL,
   { name: 'resumed', groups: 'X25519', resumes: true },
-  // Browsers offer this. A server with an older OpenSSL takes X25519.
+  // Browsers offer this. A server with an older OpenSSL picks X25519.
   { name: 'full, ML-KEM offered', groups: '*X25519MLKEM768:*X25519', resumes: false },
 ]
 

@@ -32,7 +32,7 @@ export type Peer = {
   /** The required program. Null: nothing beyond npm packages. */
   readonly program: string | null
   readonly speaksHttp2: boolean
-  /** Most routes for this server. Some have no router, or search routes linearly. */
+  /** Maximum number of routes for this server. Some have no router, or search routes linearly. */
   readonly routesMax: number
   prepare(site: Site, place: Place, program: string): Promise<readonly string[]>
 }

@@ -19,7 +19,7 @@ const VALUES = ['a', 'x y', '7', '007', '1e3', '0x10', 'true', 'a=b', '.', 'é',
 const ODD = ['', '-', '-1', '--', '--help', '-h', '"q"', "'q'", '`', '--no-such', '1.5', '--x=1']
 
 function pick<Value>(random: Random, values: readonly Value[]): Value {
-  return values[random.below(values.length)] as Value // Never of an empty list.
+  return values[random.below(values.length)] as Value // The list is never empty.
 }
 
 function valueOf(random: Random, { type, choices }: OptionSpec): string {

@@ -7,7 +7,7 @@ const EXPIRY = 4_102_444_800
 
 /**
  * Serves a request as an OAuth server that registers every client and logs in every user (RFC 8414, 7591, 8707). `issuer` is its
- * public URL. The audience of a token is the resource that the client has asked for.
+ * public URL. The audience of a token is the resource that the client requested.
  */
 export async function serveLogin(
   request: IncomingMessage,

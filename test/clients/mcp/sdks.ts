@@ -19,10 +19,10 @@ export type Version = typeof OLD | typeof NEW
 /**
  * Runs a command in a client, and returns its result. A failure is a result that begins with `error: `.
  *
- *     connect URL VERSION KEY   the version that was agreed on. KEY goes into X-Api-Key; `oauth` logs in
+ *     connect URL VERSION KEY   the version that was agreed on. KEY goes into X-API-Key; `oauth` logs in
  *     list                      the names of all tools, with spaces between them
  *     call TOOL                 the text of the result
- *     listen                    asks for notifications, where the SDK does not do so by itself
+ *     listen                    subscribes to notifications, if the SDK does not do so itself
  *     news                      waits for the notification that tools have changed
  *     close
  *

@@ -67,7 +67,7 @@ async function connect(url: URL, version: string, key: string): Promise<Client> 
   }
 }
 
-/** Keeps what a login brings, and plays the user's browser. `callback` has the query that the browser comes back with. */
+/** Stores the results of a login, and simulates the user's browser. `callback` has the query that the browser returns with. */
 function newLogin(): {
   readonly provider: OAuthClientProvider
   readonly callback: Promise<URLSearchParams>

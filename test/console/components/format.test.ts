@@ -1,4 +1,4 @@
-// Goal: people read numbers in the same form everywhere.
+// Goal: numbers are formatted consistently everywhere.
 import { expect, test } from 'vitest'
 import { formatCounted, formatFound, formatShort } from '../../../console/components/format.ts'
 

@@ -22,7 +22,7 @@ test('a page uses no classes that only another page styles', () => {
 })
 
 test('a page does not restyle the classes of others', () => {
-  // Whole rules such as `.facts {`. Longer selectors name the place where they apply.
+  // Whole rules such as `.facts {`. Longer selectors are scoped to where they apply.
   const styledIn = foldersOf('**/*.css', /^\.([a-z][\w-]*)(?=,| \{)/gm)
   const twice = [...styledIn].filter(([, folders]) => folders.size > 1).map(([name]) => name)
   expect(twice).toEqual([])

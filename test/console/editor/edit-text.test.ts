@@ -1,4 +1,4 @@
-// Goal: an edit in the form changes one value, and nothing else that somebody wrote. Method: tables of texts, then random
+// Goal: an edit in the form changes one value, and leaves the rest of the text unchanged. Method: tables of texts, then random
 // definitions against plain objects.
 import * as fc from 'fast-check'
 import { describe, expect, test } from 'vitest'

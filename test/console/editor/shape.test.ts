@@ -1,4 +1,4 @@
-// Goal: every field of every kind has an input that a person can use. Method: walk through all real schemas.
+// Goal: every field of every kind has a usable input. Method: walk through all real schemas.
 import { expect, test } from 'vitest'
 import { formsOf, type Schema } from '../../../console/editor/schema/schema.ts'
 import { alternativesOf, firstValue, shapeOf } from '../../../console/editor/schema/shape.ts'

@@ -1,4 +1,4 @@
-// Goal: the editor suggests what can stand at the cursor. Method: texts of Apis with the cursor as `|`, and the real schemas.
+// Goal: the editor suggests what is valid at the cursor. Method: texts of APIs with the cursor as `|`, and the real schemas.
 import { expect, test } from 'vitest'
 import { suggest } from '../../../console/editor/text/suggestions.ts'
 import { API, SCHEMAS } from './schemas.ts'

@@ -56,9 +56,9 @@ export function errorsOf(page: Page): string[] {
   return errors
 }
 
-/** Fails if axe finds a serious fault of accessibility in the page. */
+/** Fails if axe finds a serious accessibility violation in the page. */
 export async function expectAccessible(page: Page): Promise<void> {
-  // The page's policy allows no scripts of others. Playwright's own evaluation is not bound by it.
+  // The page's policy allows no third-party scripts. Playwright's own evaluation is not bound by it.
   const { default: axe } = await import('axe-core')
   await page.evaluate(axe.source)
   const found = await page.evaluate<readonly Violation[]>(
@@ -77,10 +77,7 @@ type Violation = {
   readonly nodes: readonly { readonly html: string }[]
 }
 
-/**
- * Writes screenshots of the page at both widths and in both themes into the folder that SCREENSHOTS names. Does nothing
- * without it.
- */
+/** Writes screenshots of the page at both widths and in both themes into the folder given by SCREENSHOTS. Does nothing without it. */
 export async function shoot(page: Page, name: string): Promise<void> {
   const folder = process.env['SCREENSHOTS'] ?? ''
   if (folder === '') return

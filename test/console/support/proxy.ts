@@ -3,12 +3,12 @@ import type { AddressInfo } from 'node:net'
 
 export type Proxy = {
   readonly url: string
-  /** The paths that were asked for. */
+  /** The requested paths. */
   readonly paths: readonly string[]
   close(): void
 }
 
-/** Starts a reverse proxy that passes what is below `prefix` to a node, without the prefix. */
+/** Starts a reverse proxy that forwards requests under `prefix` to a node, without the prefix. */
 export async function startProxy(target: string, prefix = ''): Promise<Proxy> {
   const paths: string[] = []
   const server = createServer((incoming, response) => {

@@ -44,7 +44,7 @@ async function enrolledWith(token: string): Promise<readonly string[]> {
 }
 
 test('this test tries every call that names a gateway', () => {
-  // Only people forget gateways, not gateways themselves.
+  // Only operators can forget gateways; gateways themselves cannot.
   const calls = CALLS.filter(
     (line) => !['DELETE /v1/gateways/{name}', 'POST /v1/gateways/{name}/confirm'].includes(line),
   )

@@ -1,5 +1,5 @@
-// Goal: the console hears of every change at once, and somebody who may see little hears little. Method: read the stream
-// of real APIs that ask for tokens.
+// Goal: the console is notified of every change immediately, and a restricted caller receives only what it may see. Method: read the
+// stream of real APIs that require tokens.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { request } from 'undici'
 import { startCluster, type Cluster } from '../../nodes/cluster.ts'
@@ -21,7 +21,7 @@ type Line = {
   readonly isAll?: boolean
 }
 
-/** Opens the stream, and returns its lines that say something. */
+/** Opens the stream, and returns the lines that carry data. */
 async function* follow(token: string): AsyncGenerator<Line> {
   const { body } = await request(`${running.url(0)}/v1/live`, {
     headers: { authorization: `Bearer ${token}` },

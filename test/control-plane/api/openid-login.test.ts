@@ -1,5 +1,5 @@
-// Goal: somebody who logs in at an OpenID provider has the role that the node's options give him, on every node, and
-// nobody else has. Method: real APIs, a provider that enforces the protocol, and a browser's cookies by hand.
+// Goal: a user who logs in at an OpenID provider gets the role that the node's options assign, on every node, and no other user does.
+// Method: real APIs, a provider that enforces the protocol, and browser cookies handled by hand.
 import { afterAll, beforeAll, beforeEach, describe, expect, test } from 'vitest'
 import { request } from 'undici'
 import {
@@ -64,7 +64,7 @@ const pairOf = (cookies: readonly string[]): string => cookies.at(-1)?.split(';'
 
 const sessionOf = ({ cookies, location }: Step) => sessionOfLogin(pairOf(cookies), location)
 
-/** Goes to the provider and back. `change` tampers with the address that leads back. */
+/** Follows the redirects to the provider and back. `change` tampers with the callback URL. */
 async function logIn(change: (back: URL) => void = () => {}): Promise<Step> {
   const base = `${running.url(0)}/`
   const query = new URLSearchParams({ base, view: '#/history?kind=Api' }).toString()

@@ -1,6 +1,6 @@
 /**
- * Goal: no caller can send a Secret elsewhere by writing a definition, on any path into the API. Method: one token for
- * Apis and Webhooks, and one for all kinds. Each kind of write goes to a follower.
+ * Goal: no caller can send a Secret elsewhere by writing a definition, on any path into the API. Method: one token for APIs and
+ * Webhooks, and one for all kinds. Each kind of write goes to a follower.
  */
 // The rule does not know that an unexpected refusal is printed whole.
 /* oxlint-disable vitest/valid-expect */
@@ -277,7 +277,7 @@ test('a Secret in use cannot be deleted, and no team can create one that another
   const both = await callAs(a, running.url(1), 'POST /v1/transactions', { json: { operations } })
   expect(both.status).toBe(200)
 
-  // An admin may name a Secret before it exists.
+  // An admin may reference a Secret before it exists.
   await put(running.adminToken, 'apis/early', send('later', 'early.test'), { team: 'a' })
   const taken = await put(b, 'secrets/later', { value: 'of b' }, { team: 'b' })
   expect(taken.status).toBe(403)

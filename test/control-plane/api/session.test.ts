@@ -1,5 +1,5 @@
-// Goal: a session of the console has the rights of its token, for the console's own page alone. Method: real APIs that
-// ask for tokens, and the headers that browsers send.
+// Goal: a session of the console has the rights of its token, for the console's own page alone. Method: real APIs that require tokens,
+// and the headers that browsers send.
 import { Readable } from 'node:stream'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { request } from 'undici'

@@ -111,7 +111,7 @@ describe('hashes of credentials are', () => {
   })
 })
 
-/** The HMAC secrets of alice, by their places. */
+/** The HMAC secrets of alice, by position. */
 function secretAt(at: number): string | null {
   const alice = running.node(0).state.get('Consumer', 'alice')
   const secret = alice?.kind === 'Consumer' ? alice.spec.credentials?.hmac?.[at]?.secret : null
@@ -156,7 +156,7 @@ describe('the replacement of a hash', () => {
     expect(reply.status).toBe(200)
     const { keys, hmac } = (await stored()).credentials
     expect(keys).toEqual([{ name: 'spare', hash: SPARE }])
-    // The secret is sealed for its new place, so it has another fingerprint.
+    // The secret is sealed for its new position, so it has another fingerprint.
     expect(hmac).toEqual([{ keyId: 'al', secret: { redacted: expect.any(String) } }])
     expect(hmac[0].secret).not.toEqual(before.credentials.hmac[1].secret)
     expect(secretAt(0)).toBe('what she signs with elsewhere')

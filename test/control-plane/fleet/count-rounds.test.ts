@@ -1,5 +1,5 @@
-// Goal: each gateway hears each count of the others once, at a cost that grows with the fleet and not with its square.
-// Method: the exchange of one node without a cluster, on a manual clock.
+// Goal: each gateway receives each count of the others once, at a cost that grows with the fleet and not with its square. Method: the
+// exchange of one node without a cluster, on a manual clock.
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { COUNTS_ROUND_MS_MAX, CountExchange } from '../../../control-plane/fleet/count-exchange.ts'
 import { ControlPlaneProxy } from '../../../control-plane/node/control-plane-proxy.ts'

@@ -1,5 +1,5 @@
-// Goal: Webhooks hear what happens to the fleet, at least once, with the same id from every leader. Method: three
-// complete nodes, a real HTTP server that refuses calls when it should, and a gateway that watches and disappears.
+// Goal: Webhooks receive fleet events, at least once, with the same id from every leader. Method: three complete nodes, a real HTTP
+// server that refuses calls when it should, and a gateway that watches and disappears.
 import { once } from 'node:events'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'

@@ -4,7 +4,7 @@ import type { NodeAddress, PeerNote } from '../../../control-plane/ports.ts'
 
 /** The part of a node that a registry of gateways uses. */
 export type LinkedExchange = GatewayRegistryOptions['plane'] & {
-  /** Its notes are lost. */
+  /** Its messages are dropped. */
   isMute: boolean
 }
 

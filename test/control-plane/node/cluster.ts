@@ -140,7 +140,7 @@ async function openStore(
   })
 }
 
-/** Options of a node beside its name: a wrapper for its log files, and the program version that it announces. */
+/** Options of a node other than its name: a wrapper for its log files, and the program version that it announces. */
 export type Preparation = {
   readonly wrap?: ((files: SegmentFiles) => SegmentFiles) | undefined
   readonly release?: Release | undefined
@@ -224,7 +224,7 @@ export function leaderOf(nodes: readonly TestNode[]): Promise<TestNode> {
   )
 }
 
-/** A write of one Api with one route. */
+/** A write of one API with one route. */
 export function putApi(name: string, more: Partial<WriteRequest> = {}): WriteRequest {
   return {
     key: null,

@@ -1,5 +1,5 @@
-// Goal: a node without disk space writes nothing, acknowledges nothing, and recovers by itself. Method: nodes in one
-// process. The test decides the free space that they see; the real disks have enough.
+// Goal: a node without disk space writes nothing, acknowledges nothing, and recovers automatically. Method: nodes in one process. The
+// test decides the free space that they see; the real disks have enough.
 import { expect, onTestFinished, test } from 'vitest'
 import { eventually, foundCluster, leaderOf, putApi, type TestNode } from './cluster.ts'
 import { HeldLog } from './held-log.ts'
@@ -129,7 +129,7 @@ test('a node that waits for space can be stopped', async () => {
   const leader = await leaderOf(nodes)
   const [silent] = others(nodes, leader)
   if (silent === undefined) throw new Error('no node')
-  // An append that has begun still ends, so none may be under way when the disk fills up.
+  // An append that has started still completes, so none may be in flight when the disk fills up.
   await leader.node.write(putApi('first'))
   await silent.node.waitForRevision(1, 5_000)
   silent.space.become('none')

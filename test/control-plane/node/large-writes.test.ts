@@ -48,7 +48,7 @@ class WorkClock implements Clock {
   }
 }
 
-/** Apis that count the reads of their routes as work. */
+/** APIs that count the reads of their routes as work. */
 function apis(clock: WorkClock, version: string, count = COUNT): DefinitionInput[] {
   return Array.from({ length: count }, (_, at) => {
     const routes = [{ path: `/${version}/${at}` }]
@@ -127,7 +127,7 @@ test('a write of another leader voids a large plan in every turn, also while it 
     const action = { type: 'operations', operations: definitions.map((each) => put(each)) } as const
     const outcome = await proposals.write(request(action), null).catch((error: unknown) => error)
     if (clock.turns < turn) break
-    // Two Apis would have the same route.
+    // Two APIs would have the same route.
     expect(outcome).toMatchObject({ code: 'INVALID_DEFINITION' })
   }
   expect(turn).toBeGreaterThan(5)

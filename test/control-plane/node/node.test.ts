@@ -150,7 +150,7 @@ test('a leader that stops transfers leadership first, and the others continue im
   }
 })
 
-/** A leader of three whose messages reach nobody, and which does not know that yet. */
+/** The leader of three nodes, cut off from the others but not yet aware of it. */
 async function openCutOffLeader(): Promise<TestNode> {
   const nodes = await open(3)
   const leader = await leaderOf(nodes)
@@ -334,7 +334,7 @@ test('a new node joins as a learner, gets the state by snapshot, and is promoted
     Array.from({ length: 31 }, (_, at) => at + 1),
   )
 
-  // The node can be removed again. Then it ends by itself and gives the reason.
+  // The node can be removed again. It then exits and reports the reason.
   const leader = await leaderOf([one, two])
   const other = leader === one ? two : one
   await leader.node.membership.remove(other.name)

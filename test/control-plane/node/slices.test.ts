@@ -29,7 +29,7 @@ test('a long computation yields to the event loop after each time slice', async 
     const turn = new Promise<symbol>((resolve) => {
       setImmediate(() => resolve(over))
     })
-    // A result that is already there wins the race.
+    // An already resolved result wins the race.
     if ((await Promise.race([result, turn])) !== over) break
   }
   expect(await result).toBe('done')

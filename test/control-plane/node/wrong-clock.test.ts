@@ -37,7 +37,7 @@ test('a node with a certificate from the future is not ready, and renews it with
   await until('it leads', () => node.plane.notReadyReason() === null)
   const tls = join(node.dataDir, 'tls')
   const ca = await readFile(join(tls, 'authority.crt'), 'utf8')
-  // A file in place of the folder lets the renewal fail.
+  // A file in place of the folder makes the renewal fail.
   await rename(tls, `${tls}.away`)
   await writeFile(tls, '')
   vi.useRealTimers()

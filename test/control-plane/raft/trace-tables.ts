@@ -54,7 +54,7 @@ export class ConfChangeTable {
   }
 }
 
-/** Answers one question about a quorum, with the bar chart for commit indexes. */
+/** Answers one quorum query, with the bar chart for commit indexes. */
 export function runQuorum(trace: TraceCase): string {
   const listOf = (key: string): readonly string[] | undefined => {
     return trace.args.find((arg) => arg.key === key)?.values

@@ -148,7 +148,7 @@ test.each([
   ['a later type', encodeCommand({ ...COMMAND, type: 'later' } as never), /type later.*upgrade/],
   [
     'a later kind of definition',
-    // The leader of that version has worked the level out.
+    // The leader of that version has computed the level.
     encodeCommand({ ...write([put({ ...api('a'), kind: 'Site' } as never)]), level: 1 }),
     /kind Site.*upgrade this node/,
   ],

@@ -22,7 +22,7 @@ export function upstream(name: string, port = 9001): DefinitionInput {
   })
 }
 
-/** An Api on its own path, so that samples never conflict. `to` names its Upstream; without it the Api has its own. */
+/** An API on its own path, so that samples never conflict. `to` names its Upstream; without it the API has its own. */
 export function api(
   name: string,
   to: string | null = null,

@@ -1,5 +1,5 @@
-// Goal: a token for some hosts and paths can never take requests for other places, in any spelling. Method: a table
-// written by hand, then random routes and random requests, compared with the gateway's own matching.
+// Goal: a token for some hosts and paths can never capture requests for other hosts or paths, in any spelling. Method: a table written
+// by hand, then random routes and random requests, compared with the gateway's own matching.
 import * as fc from 'fast-check'
 import { beforeAll, describe, expect, test } from 'vitest'
 import { outsideOf, readPlaces } from '../../../control-plane/state-machine/served-places.ts'

@@ -1,5 +1,5 @@
-// Goal: a flipped bit in stored data is never mistaken for real content. It is found when it is read, or nobody reads
-// it. Method: every kind of record, and files at random places. The whole content is compared.
+// Goal: a flipped bit in stored data is never mistaken for real content. It is found when it is read, or it is never read. Method:
+// every kind of record, and files at random places. The whole content is compared.
 import { cp, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'

@@ -12,7 +12,7 @@ export async function storedKeys(path: string): Promise<Buffer[]> {
   return keys
 }
 
-/** Flips one bit of a stored value like a disk would. The checksums of LevelDB stay right. Bit 0 is the first. */
+/** Flips one bit of a stored value like a disk would. The checksums of LevelDB stay valid. Bit 0 is the first. */
 export async function flipStoredBit(path: string, key: Buffer, bit: number): Promise<void> {
   const db = new Level<Buffer, Buffer>(path, ENCODINGS)
   const value = Buffer.from((await db.get(key, ENCODINGS)) ?? [])

@@ -1,4 +1,4 @@
-// Goal: compacted data frees its disk space at once. Method: the size of the files.
+// Goal: compacted data frees its disk space immediately. Method: the size of the files.
 import { randomBytes } from 'node:crypto'
 import { readdir, stat } from 'node:fs/promises'
 import { join } from 'node:path'

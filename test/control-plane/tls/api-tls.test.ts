@@ -134,7 +134,7 @@ describe('with files of its own', () => {
     const second = await shown(node.server.apiUrl)
     expect(second).not.toBe(first)
     expect(await shown(node.server.apiUrl, 'node.raftway.internal')).not.toBe(second)
-    // A key that does not fit the certificate is ignored.
+    // A key that does not match the certificate is ignored.
     await copyFile(apiCert, join(dir, 'kept.crt'))
     await writeFile(apiKey, (await aPair(other)).key)
     await node.server.reload()

@@ -97,7 +97,7 @@ function hungUp(error: unknown): null {
 const callsOfRole = (role: Role): readonly string[] =>
   CALLS.filter((line) => MAY[line] !== 'open' && MAY[line]?.includes(role))
 
-/** Other calls for a viewer that is limited to Apis: they concern no kind, or show only its Apis. */
+/** Other calls for a viewer that is limited to APIs: they concern no kind, or show only its APIs. */
 const OF_NO_KIND = [
   'gateways',
   'config',
@@ -113,10 +113,10 @@ const OF_NO_KIND = [
   'analytics/export',
 ].map((name) => `GET /v1/${name}`)
 
-/** What they write decides. */
+/** Authorization depends on the kinds that they write. */
 const WRITES_OF_ANY_KIND = ['POST /v1/transactions', 'POST /v1/revert', 'POST /v1/cache/purge']
 
-/** Calls for a token of this role that is limited to Apis. An editor reads everything. */
+/** Calls for a token of this role that is limited to APIs. An editor reads everything. */
 const callsForApis = (role: 'editor' | 'viewer'): readonly string[] =>
   callsOfRole(role).filter((line) => {
     if (line.includes(' /v1/apis') || line === 'GET /metrics') return true
@@ -177,7 +177,7 @@ test.each(['editor', 'viewer'] as const)(
   'token of role %s for some labels: no calls about all definitions',
   async (role) => {
     const token = await tokenOf({ role, scope: { labels: { team: 'a' } } })
-    // Defaults concern every Api, and so does a purge that names none.
+    // Defaults concern every API, and so does a purge that names none.
     const ofAll = [
       'GET /v1/watch',
       'POST /v1/rollback',

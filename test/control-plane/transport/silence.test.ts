@@ -34,7 +34,7 @@ test.concurrent('an unknown peer that connects and sends nothing is disconnected
   const a = await nodes.open(1)
   const startMs = performance.now()
   const socket = connect(a.transport.port, '127.0.0.1')
-  // The end is reported only to a socket that reads.
+  // Only a socket that reads notices the close.
   socket.resume()
   await new Promise((resolve) => socket.on('close', resolve))
   expect(performance.now() - startMs).toBeGreaterThan(PEER_HELLO_MS_MAX - 100)

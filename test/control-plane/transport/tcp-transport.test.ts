@@ -124,7 +124,7 @@ describe('messages', () => {
     for (let i = 0; i < 5; i++) expect(a.transport.send(large)).toBe(true)
     a.transport.send(beat(a, b, 1))
     await until('the heartbeat arrived', () => commits(b).includes(1))
-    // The sender learns of the written bytes in a later turn than the receiver may.
+    // The sender may be notified of the written bytes in a later turn than the receiver.
     await until('a repeat arrived', () => a.transport.send(large) && commits(b).length > 2)
     expect(commits(b).slice(0, 3)).toEqual([-1, 1, -1])
   })

@@ -1,4 +1,4 @@
-// Reads the plain YAML of deploy/kubernetes/, as tests need it.
+// Reads the plain YAML of deploy/kubernetes/ for tests.
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { parseAllDocuments } from 'yaml'

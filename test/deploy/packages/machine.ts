@@ -15,7 +15,7 @@ export const MACHINE_NEEDS = [
   'nsenter',
   'ip',
 ]
-/** What a Debian server has that is not in the smallest one. */
+/** Packages that a typical Debian server has, and a minimal installation lacks. */
 const PROGRAMS = ['systemd-sysv', 'curl', 'openssl', 'libatomic1']
 
 /** Installs a fresh Debian into a tar file, from the sources of this machine. Takes most of a minute. */
@@ -47,7 +47,7 @@ export function unpackDisk(file: string, root: string): void {
   execFileSync('tar', ['-xf', file, '-C', root])
 }
 
-/** A Debian machine with a running systemd, made of namespaces. Its ports are its own. */
+/** A Debian machine with a running systemd, made of namespaces. It has its own ports. */
 export class Machine {
   /** Its disk. */
   readonly root: string
@@ -87,7 +87,7 @@ export class Machine {
     return machine
   }
 
-  /** Types commands as root, in /root. Returns the exit code and all output. */
+  /** Runs commands as root, in /root. Returns the exit code and all output. */
   async try(lines: string): Promise<{ readonly code: number | null; readonly text: string }> {
     const enter = ['-t', String(this.#pid), ...'-m -p -n -u -i -C -r -w'.split(' ')]
     const env = [
@@ -104,7 +104,7 @@ export class Machine {
     return { code, text: command.out }
   }
 
-  /** Types commands that must succeed. Returns their output. */
+  /** Runs commands that must succeed. Returns their output. */
   async type(lines: string): Promise<string> {
     const { code, text } = await this.try(lines)
     if (code === 0) return text

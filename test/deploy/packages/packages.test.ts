@@ -1,6 +1,6 @@
-// Goal: the packages install, run, upgrade and go as the page "Install" says. Method: make them, and use them on fresh
-// Debian machines with the real systemd, which are made of namespaces.
-// To save minutes: TEST_DISK=FILE is a tar file that `installDebian` made before, TEST_PACKAGES=DIR has finished packages.
+// Goal: the packages install, run, upgrade and uninstall as the page "Install" describes. Method: build them, and use them on fresh
+// Debian machines that are made of namespaces and run the real systemd. To save minutes: TEST_DISK=FILE is a tar file from an earlier
+// `installDebian`, and TEST_PACKAGES=DIR has prebuilt packages.
 import { execFileSync } from 'node:child_process'
 import { existsSync, globSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { copyFile, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
@@ -63,7 +63,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     return machine
   }
 
-  /** Puts the package for Debian into the home of root. */
+  /** Copies the Debian package into root's home directory. */
   async function bringDeb(root: string): Promise<void> {
     await copyFile(packageFile('*.deb'), join(root, 'root/raftway_1.deb'))
   }
@@ -78,7 +78,7 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
       if (mark.endsWith('.yaml')) await writeFile(join(machine.root, 'root', mark), text)
       if (mark !== 'machine') continue
       if (text.includes('consumer create')) await startService(machine)
-      // One shell types all of a page, so variables and functions last.
+      // One shell runs the whole page, so variables and functions persist.
       printed = await machine.type(`${context.join('\n')}\n${text}`)
       context.push(...(text.match(/^(export|call\(\)) .*$/gm) ?? []))
     }
@@ -98,19 +98,19 @@ describe('packages', needs(...MACHINE_NEEDS), () => {
     const installed = await machine.type('apt-get install -y ./raftway_1.deb')
     expect(installed).toContain('/var/lib/raftway/admin.token')
 
-    // What systemd thinks of the services.
+    // systemd's own assessment of the services.
     expect(await machine.type(`systemd-analyze verify ${UNITS.join(' ')}`)).toBe('')
     const security = 'systemd-analyze security --offline=true --threshold=29 --no-pager'
     for (const unit of UNITS) await machine.type(`${security} /usr/lib/systemd/system/${unit}`)
     expect(await stateOf(machine)).toEqual(['enabled active', 'disabled inactive'])
 
-    // Other users of the machine are not admins, and cannot become ones.
+    // Other users of the machine are not admins, and cannot become admins.
     const asNobody = 'runuser -u nobody -- '
     expect((await machine.try(`${asNobody} raftway get apis`)).code).toBe(7)
     expect((await machine.try(`${asNobody} cat /var/lib/raftway/admin.token`)).code).not.toBe(0)
     expect((await machine.try(`${asNobody} cat /etc/raftway/seal.key`)).code).not.toBe(0)
 
-    // A hole in the gateway does not open the node's data.
+    // A compromised gateway cannot read the node's data.
     const gatewayUser = (await machine.type('systemctl show -P User raftway-gateway')).trim()
     const asGateway = `runuser -u ${gatewayUser} -G raftway -- `
     expect((await machine.try(`${asGateway} ls /var/lib/raftway`)).code).not.toBe(0)

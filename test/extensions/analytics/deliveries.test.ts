@@ -36,7 +36,7 @@ afterEach(async () => {
 
 type Batch = { readonly id: string; readonly sentTo: string; readonly paths: readonly string[] }
 
-/** A node, and the batches that it has accepted. While `losesResponses`, gateways do not hear of that. */
+/** A node, and the batches that it has accepted. While `losesResponses`, gateways get no acknowledgement. */
 type Receiver = WatchedNode & { readonly batches: Batch[]; losesResponses: boolean }
 
 async function startNode(options: NodeOptions = { analytics: ANALYTICS }): Promise<Receiver> {
@@ -127,7 +127,7 @@ test('nodes without analytics get nothing, until one keeps them', async () => {
   const seen = await ask(gateway, 'seen')
   await until('all records', () => pathsAt(node).length >= seen.length)
   expect(pathsAt(node)).toEqual(seen.toSorted())
-  // A restart would make the gateway ask at once, before it has records to send.
+  // A restart would make the gateway probe immediately, before it has records to send.
   node.refusals.set('records', 501)
   await ask(gateway, 'late')
   await until('the gateway notices', async () => (await statusOf(gateway)).length === 0)

@@ -70,7 +70,7 @@ test(
     for (const node of fleet.nodes) expect(await send(node)).toBe(204)
     const pid = Number(await readFile(`/proc/${frozen.pid}/task/${frozen.pid}/children`, 'utf8'))
     expect(pid).toBeGreaterThan(0)
-    // The first time it continues by itself. The second time, the node has to replace it.
+    // The first time it resumes on its own. The second time, the node has to replace it.
     for (const resume of [() => process.kill(pid, 'SIGCONT'), () => {}]) {
       process.kill(pid, 'SIGSTOP')
       expect(await totals(frozen)).toMatchObject({ rows: [{ requests: 1 }], missing: ['n1'] })

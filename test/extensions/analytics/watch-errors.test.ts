@@ -19,7 +19,7 @@ const api = (path: string): string =>
     spec: { routes: [{ path }], upstream: { targets: [{ url: 'http://127.0.0.1:1' }] } },
   })
 
-/** A node with analytics and the Api `shop`. */
+/** A node with analytics and the API `shop`. */
 async function startShop(context: TestContext) {
   const cluster = clusterForTest(context)
   await cluster.found(1, { analytics: ANALYTICS })

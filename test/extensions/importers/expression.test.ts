@@ -1,5 +1,5 @@
-// Goal: below each prefix an expression takes just the paths that nginx gives it. Method: random expressions, prefixes and paths,
-// against JavaScript's own expressions.
+// Goal: under each prefix, an expression matches exactly the paths that it matches in nginx. Method: random expressions, prefixes and
+// paths, against JavaScript's own regular expressions.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import {

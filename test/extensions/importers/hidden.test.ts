@@ -1,4 +1,4 @@
-// What the old gateway overwrote, filtered or hid stays so after an import, also with `--partial`.
+// Whatever the old gateway overwrote, filtered or hid is treated the same way after an import, even with `--partial`.
 import { expect, test } from 'vitest'
 import { importApiUmbrella } from '../../../extensions/importers/api-umbrella/import.ts'
 import { importKong } from '../../../extensions/importers/kong/import.ts'

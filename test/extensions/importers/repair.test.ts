@@ -1,5 +1,5 @@
-// Goal: whatever a node would refuse becomes a loss, and no request gets less protection. Method: invalid definitions next to an
-// open Api for all paths, and requests to a gateway with the repaired result.
+// Goal: whatever a node would refuse becomes a loss, and no request gets less protection. Method: invalid definitions next to an open
+// API for all paths, and requests to a gateway with the repaired result.
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { checkImported } from '../../../extensions/importers/command.ts'
 import { importKong } from '../../../extensions/importers/kong/import.ts'

@@ -1,5 +1,5 @@
-// Goal: a gateway never gives up its config for that of an unrelated cluster, unless an operator confirms it. Method: a
-// whole gateway, and real clusters that take turns at its addresses.
+// Goal: a gateway never replaces its config with that of an unrelated cluster, unless an operator confirms it. Method: a whole
+// gateway, and real clusters that take turns at its addresses.
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -28,7 +28,7 @@ afterEach(async () => {
   await rm(dataDir, { recursive: true })
 })
 
-/** A cluster whose Api has responded with each of `bodies` in turn: one revision each. */
+/** A cluster whose API has responded with each of `bodies` in turn: one revision each. */
 async function clusterWith(nodes: number, ...bodies: readonly string[]): Promise<Cluster> {
   const cluster = await startCluster(nodes)
   closing.push(() => cluster.close())
@@ -107,7 +107,7 @@ test('a cluster with a lower revision is followed only after a confirmation, eve
   expect(await listed(empty)).toMatchObject({ otherCluster: null, behind: 0, alarms: [] })
   expect((await put(empty, 'newer', '?wait=applied')).rollout).toMatchObject({ applied: 1 })
 
-  // The cluster that the operator has given up returns, and is ahead.
+  // The cluster that the operator abandoned returns, and is ahead.
   await ready(await old.node(0).start())
   for (const body of ['3', '4', '5']) await put(old, body)
   toEmpty.close()

@@ -207,7 +207,7 @@ test('does not follow an older node, unless the node says that it was restored',
   const replica = new ConfigReplica()
   replica.restore({ revision: 40, hash: '0'.repeat(64), texts: new Map() })
   follow([node.url], replica)
-  // Revision 40 does not exist in this cluster, so the node says `compacted`.
+  // Revision 40 does not exist in this cluster, so the node responds with `compacted`.
   await caughtUp(replica)
   expect(replica.revision).toBe(1)
 })
@@ -272,7 +272,7 @@ test('leaves a node that may miss changes for one that follows the cluster', asy
   const stale = { type: 'bookmark', revision: 1, stale: 'no leader is known' } as const
   node.inject(stale)
   await until('the other node to be asked', () => other.readinessChecks > 1)
-  // No node follows the cluster: the gateway stays, and takes what there is.
+  // No node follows the cluster: the gateway stays, and accepts what this node has.
   await node.put(B)
   await caughtUp(replica)
   expect(node.watches).toHaveLength(1)

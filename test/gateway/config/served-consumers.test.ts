@@ -10,7 +10,7 @@ import { readSealKeys, type SealKeys } from '../../../shared/definitions/secrets
 import { ConfigHash } from '../../../shared/config-hash.ts'
 import { consumerText, hashOf } from '../callers/consumers/consumer-texts.ts'
 
-/** A gateway's config, and one worker that follows at once. */
+/** A gateway's config, and one worker that follows immediately. */
 class Served {
   readonly config: ServedConfig
   readonly consumers: Consumers
@@ -180,7 +180,7 @@ test('a Consumer with a secret that cannot be decrypted is reported while it is 
   expect(served.config.quarantined).toEqual([closed('a', 'does not have')])
   served.move([B])
   expect(served.config.quarantined).toEqual([])
-  // From an export by somebody who may not see hashes.
+  // From an export by a caller who may not see hashes.
   const shown = (text: string): string =>
     text.replaceAll(/"hash":"[^"]+"/g, `"hash":{"redacted":"${'0'.repeat(32)}"}`)
   served.move([shown(consumerText('d', { keys: ['k'] }))])

@@ -156,7 +156,7 @@ describe('with a token to enrol', () => {
     await until('its watch has ended', () => gateway.ended > 0)
     await until('it hears why', () => gateway.log.has('its certificate is revoked: stolen'))
     expect(gateway.opened).toBe(1)
-    // After the revocation is undone, the gateway returns by itself.
+    // After the revocation is undone, the gateway reconnects automatically.
     expect((await write(cluster, '/v1/revocations/gw1', 'DELETE')).status).toBe(200)
     await until('it watches again', () => gateway.opened === 2)
   })

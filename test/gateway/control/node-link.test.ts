@@ -1,5 +1,5 @@
-// Goal: a gateway needs one connection to its node, and works as well behind a proxy that lets no upgrade pass. Method:
-// the follower and the reporters of a gateway, the real API of a node, and small proxies between them.
+// Goal: a gateway needs one connection to its node, and works as well behind a proxy that blocks upgrades. Method: the follower and
+// the reporters of a gateway, the real API of a node, and small proxies between them.
 import { once } from 'node:events'
 import { createServer, request, type Server } from 'node:http'
 import { connect, createServer as createRelay, type AddressInfo, type Socket } from 'node:net'
@@ -127,7 +127,7 @@ test('a large config arrives whole in a fraction of its bytes', async () => {
 test('watch, reports and counts share one connection, and changes are reported in short lines', async () => {
   const { url, sent } = await startRelay()
   await startGateway('gw', url)
-  // Every few seconds a report is whole, so one of several changes is enough.
+  // Every few seconds a full report is sent, so one of several changes is enough.
   for (const name of ['a', 'b', 'c', 'd', 'e'])
     expect(await write(name)).toMatchObject({ applied: 1 })
   expect(sent).toHaveLength(1)

@@ -1,6 +1,6 @@
 /**
- * Goal: connections read into one shared buffer, and behave like ordinary sockets when no taker is set. The first test
- * also fails if a version of Node no longer supports this, which would only make the gateway slower.
+ * Goal: connections read into one shared buffer, and behave like ordinary sockets when no handler is set. The first test also fails if
+ * a version of Node no longer supports this, which would only make the gateway slower.
  */
 import { once } from 'node:events'
 import { connect, createServer, Socket, type AddressInfo, type Server } from 'node:net'

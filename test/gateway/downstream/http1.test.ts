@@ -92,7 +92,7 @@ test('the received part of a broken response arrives, then the connection is cut
   expect(answer).toMatch(/^HTTP\/1.1 200 OK\r\n[^]*\r\n\r\n2\r\nab\r\n$/)
 })
 
-/** Stops a gateway during a response whose client was not told. Returns how the response ended. */
+/** Stops a gateway during a response whose client was not notified. Returns how the response ended. */
 async function stopWhileResponding(quietMs: number): Promise<{
   readonly socket: Socket
   readonly stopped: Promise<void>

@@ -239,7 +239,7 @@ test.each(['read', 'cancelled'] as const)(
       return written === before
     })
     expect(last).toBeLessThan(32 * MIB)
-    // Meanwhile the connection has room for other streams.
+    // Meanwhile the connection can carry other streams.
     expect((await fetchHttp2(session, { ':method': 'OPTIONS', ':path': '*' })).status).toBe(204)
     if (end === 'cancelled') {
       stream.close(constants.NGHTTP2_CANCEL)

@@ -1,5 +1,5 @@
-// Goal: a busy worker takes a burst of connections in few turns, and a port that closes resets none that waits.
-// Method: another process connects while this event loop stands still.
+// Goal: a busy worker accepts a burst of connections in few turns, and a closing port resets no waiting connection. Method: another
+// process connects while this event loop is blocked.
 import { execFileSync } from 'node:child_process'
 import { once } from 'node:events'
 import { connect, createServer } from 'node:net'

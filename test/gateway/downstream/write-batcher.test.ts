@@ -118,7 +118,7 @@ test('a peer that does not read is reported at the end of the turn, and a drain 
 test('a quiet thread sends whole messages immediately, and batches them again when several come in a turn', async () => {
   const pairs = await openPairs(2)
   const outputs = pairs.map(({ near }) => ({ near, output: new WriteBatcher(near, never) }))
-  /** Returns how many messages of 64 turns left at once. */
+  /** Returns how many messages of 64 turns were sent immediately. */
   const sentAtOnce = async (sockets: number): Promise<number> => {
     let count = 0
     for (let at = 0; at < 64; at++) {

@@ -38,7 +38,7 @@ test('a deadline that is set again restarts; a cleared or removed one never fire
   removed.remove()
   await until('the deadline', () => passed.length === 1)
   expect(passed[0]! - startedAt).toBeGreaterThanOrEqual(200)
-  // Moved nearer again, it passes in time.
+  // When moved earlier again, it fires on time.
   later.set(60_000)
   later.set(30)
   await until('the deadline', () => passed.length === 2)
@@ -48,7 +48,7 @@ test('a deadline that is set again restarts; a cleared or removed one never fire
 test('an owner can postpone another deadline that is due in the same turn', async () => {
   const deadlines = new Deadlines(now)
   const order: string[] = []
-  // Either may pass first. The other one must then stay silent.
+  // Either may fire first. The other one must then not fire.
   const one = deadlines.create({
     onDeadline: () => {
       order.push('one')

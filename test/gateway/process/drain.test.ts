@@ -131,7 +131,7 @@ test('a response that its client reads slowly is aborted too', async () => {
   socket.pause()
   socket.write(OLD_GET)
   await until('the request', () => replies.length === 1)
-  // Far more than the buffers of the system hold. They take 4 MiB, and would deliver such a response whole.
+  // Far more than the system's buffers hold. They take 4 MiB, and would deliver a response of that size completely.
   replies[0]?.write(Buffer.alloc(32 * 1024 * 1024))
   replies[0]?.end()
   await gateway.stop({ drainMs: DRAIN_MS })

@@ -1,6 +1,6 @@
-// Goal: gRPC passes a gateway unharmed: unary calls and all kinds of streams, metadata, trailers, statuses and deadlines; and
-// what the gateway itself has to say, it says as gRPC does. Method: the client and server of @grpc/grpc-js, with messages of
-// plain bytes; heads by hand where the client would hide what came.
+// Goal: gRPC passes through a gateway intact: unary calls, all kinds of streams, metadata, trailers, statuses and deadlines. The
+// gateway reports its own errors in gRPC form. Method: the client and server of @grpc/grpc-js, with messages of plain bytes;
+// hand-written heads where the client would hide the response.
 import {
   Client,
   credentials,

@@ -23,7 +23,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-/** Changes the protocol for those who ask, and streams to the others; says `tick` to all of them again and again. */
+/** Upgrades clients that request it, streams to the others, and repeatedly sends `tick` to all of them. */
 async function tickingTarget(): Promise<TestTarget> {
   const target = await startRawTarget((socket, data) => {
     const isTunnel = data.includes('Upgrade: echo')
@@ -61,7 +61,7 @@ async function stage(
   return { gateway, clock, url }
 }
 
-/** A stream and a tunnel with some credentials, both under way. */
+/** A stream and a tunnel with some credentials, both open. */
 async function open(gateway: OneWorker, name: string, fields: string): Promise<readonly Socket[]> {
   const upgrade = 'Connection: Upgrade\r\nUpgrade: echo\r\n'
   const sockets = [await openRaw(gateway.port), await openRaw(gateway.port)]

@@ -1,5 +1,5 @@
-// Goal: what takes long goes on over every change of the config but one: that its route is taken away, which gives it a while
-// to end. Method: streams of events, uploads and calls over HTTP/2 through real sockets, while definitions come and go.
+// Goal: long-running requests survive every config change except the removal of their route, which gives them a drain time to finish.
+// Method: event streams, uploads and HTTP/2 calls through real sockets, while definitions are added and removed.
 import type { ServerResponse } from 'node:http'
 import { afterEach, expect, test } from 'vitest'
 import { SLOT } from '../../../gateway/base/metrics/slots.ts'
@@ -18,7 +18,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-/** A target that begins streams of events, which the test goes on with. */
+/** A target that starts event streams, which the test continues. */
 async function eventTarget(): Promise<{
   readonly url: string
   readonly streams: ServerResponse[]
@@ -57,7 +57,7 @@ test('an event stream survives changes of other definitions and of its own API',
   const socket = await openRaw(gateway.port)
   socket.write(EVENTS)
   await readUntil(socket, (text) => text.includes('data: first'))
-  // New target, new timeout, route moved within its Api, another Api deleted, a more specific route added.
+  // New target, new timeout, route moved within its API, another API deleted, a more specific route added.
   gateway.adopt({ kind: 'Upstream', name: 'events', spec: targets(other.url) })
   gateway.adopt({
     kind: 'Api',

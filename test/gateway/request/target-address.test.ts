@@ -1,5 +1,5 @@
-// Goal: targets get the address and method that a route says, and every byte that nobody edited as the client sent it.
-// Method: one worker and a raw target that keeps the heads. Each row has an Api of its own, told apart by its host.
+// Goal: targets get the address and method that a route specifies, and every unedited byte as the client sent it. Method: one worker
+// and a raw target that records the heads. Each row has its own API, distinguished by its host.
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import { hashApiKey } from '../../../shared/definitions/consumers/api-key.ts'
@@ -31,7 +31,7 @@ afterAll(async () => {
   await target.close()
 })
 
-/** Sends one request to an Api with this route. Returns the response and the head that the target got. */
+/** Sends one request to an API with this route. Returns the response and the head that the target got. */
 async function ask(
   route: Route,
   request: string,

@@ -2,7 +2,7 @@ import type { ApiSpec } from '../../../shared/definitions/api.ts'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '../../../shared/definitions/upstreams/upstream.ts'
 
-/** An Api that sends everything below a path to these targets. */
+/** An API that sends everything below a path to these targets. */
 export function api(
   name: string,
   path: string,

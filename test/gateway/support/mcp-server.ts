@@ -4,15 +4,15 @@ import { startTarget, type TestTarget } from './target.ts'
 
 /** An MCP server with sessions (version 2025-11-25), as far as a gateway sees it. */
 export type McpServer = TestTarget & {
-  /** Its own ids of the sessions that it has. */
+  /** The ids of its open sessions. */
   readonly sessions: ReadonlySet<string>
-  /** The JSON-RPC methods that it was asked for, in order. */
+  /** The JSON-RPC methods that it received, in order. */
   readonly methods: readonly string[]
   /** The next requests get these, in place of a response. `0`: the connection is cut. */
   failNext(...statuses: readonly number[]): void
 }
 
-/** Each response says the name of the server. */
+/** Each response contains the name of the server. */
 export async function startMcpServer(name: string): Promise<McpServer> {
   const sessions = new Set<string>()
   const methods: string[] = []

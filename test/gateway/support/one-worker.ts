@@ -81,7 +81,7 @@ export type OneWorker = {
   readonly allRecords: () => readonly AccessRecord[]
   /** Warnings for the operator. */
   readonly warnings: readonly object[]
-  /** Lines for the log that are written each time. */
+  /** Log lines that are written on every occurrence. */
   readonly logged: readonly object[]
   /** What the services of plugins share, by the name of the plugin. */
   readonly shared: Readonly<Record<string, unknown>>

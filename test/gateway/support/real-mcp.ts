@@ -23,11 +23,11 @@ function toolServer(name: string): McpServer {
 
 /** A server of the SDK for TypeScript. */
 export type RealMcpServer = TestTarget & {
-  /** Tells all clients that listen that the tools have changed. */
+  /** Notifies all listening clients that the tools have changed. */
   readonly announce: () => void
 }
 
-/** Sees a request before the server does. Returns true if it has taken the request. */
+/** Sees a request before the server does. Returns true if it has handled the request. */
 export type Intercept = (request: IncomingMessage, response: ServerResponse) => boolean
 
 /** Speaks version 2026-07-28, which has no sessions. */

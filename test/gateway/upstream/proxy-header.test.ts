@@ -28,7 +28,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-/** A worker behind a trusted proxy, with an Api on this upstream. */
+/** A worker behind a trusted proxy, with an API on this upstream. */
 async function worker(upstream: UpstreamSpec): Promise<OneWorker> {
   const trusted = { networks: new Networks(['127.0.0.0/8']), field: 'x-forwarded-for' } as const
   const started = await startImpatientWorker({ trusted }, api('shop', '/', upstream))

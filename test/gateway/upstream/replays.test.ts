@@ -48,7 +48,7 @@ async function cutting(protocol: (typeof PROTOCOLS)[number]): Promise<string> {
   return target.url
 }
 
-/** Forwards the first connection at once, and the others when it is opened. */
+/** Forwards the first connection immediately, and the others when it is opened. */
 async function relayTo(url: string) {
   const held: (() => void)[] = []
   let isOpen = true

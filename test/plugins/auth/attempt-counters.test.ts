@@ -1,4 +1,4 @@
-// Goal: guessing is limited even without room for more addresses. Method: a table of one page, in this thread.
+// Goal: guessing is limited even when the address table is full. Method: a table of one page, in this thread.
 import { expect, test } from 'vitest'
 import { Attempts } from '../../../plugins/auth/authentication/attempts.ts'
 import {
@@ -14,7 +14,7 @@ test('an attacker who fills the table blocks only their own network, and hardly 
     { limit: 3, windowMs: 3_600_000 },
     {
       counters: new Counters(makeCounterMemory(COUNTERS_PER_PAGE, 1, [1, 2]), 0),
-      // A lookup reserves its place for one millisecond.
+      // A lookup reserves its slot for one millisecond.
       steadyMs: () => (nowMs += 2),
       onFull: () => (full += 1),
     },
@@ -22,7 +22,7 @@ test('an attacker who fills the table blocks only their own network, and hardly 
   const networks = Array.from({ length: 200 }, (_, i) => `2001:db8:1:${i.toString(16)}::1`)
   for (const address of networks) attempts.failed(address)
   expect(full).toBe(200 - COUNTERS_PER_PAGE / 2)
-  // One failure for each address that found room, and far too many for the others.
+  // One failure for each address that got a counter, and far too many for the others.
   expect(networks.slice(0, 32).filter((each) => attempts.lockoutMs(each) > 0)).toEqual([])
   expect(networks.slice(32).filter((each) => attempts.lockoutMs(each) === 0)).toEqual([])
   const others = Array.from({ length: 100 }, (_, i) => `198.51.100.${i}`)

@@ -1,6 +1,6 @@
 /**
- * Goal: clients authenticate by user name and password. Passwords are verified off the event loop, a few at once, and
- * results are cached. Method: real argon2id with its minimum of memory, and a worker with a real socket.
+ * Goal: clients authenticate by user name and password. Passwords are verified off the event loop, a few at a time, and results are
+ * cached. Method: real argon2id with its minimum of memory, and a worker with a real socket.
  */
 import { argon2Sync } from 'node:crypto'
 import { describe, expect, test } from 'vitest'

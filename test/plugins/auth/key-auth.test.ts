@@ -1,6 +1,6 @@
 /**
- * Goal: key-auth authenticates clients by keys in any supported place, and no key reaches a target. Method: a worker
- * with a real socket, a target that keeps the received bytes, and a test clock.
+ * Goal: key-auth authenticates clients by keys in any supported location, and no key reaches a target. Method: a worker with a real
+ * socket, a target that keeps the received bytes, and a test clock.
  */
 import { describe, expect, test } from 'vitest'
 import { api, targets } from '../../gateway/support/definitions.ts'

@@ -149,7 +149,7 @@ test('without a node a logout applies here, even after a restart, and elsewhere 
   await ask(one, '/out', copy)
   expect(await statuses(one, copy)).toEqual([302])
   await one.stop()
-  // The remaining node has never heard of this logout.
+  // The remaining node never received this logout.
   expect(await statuses(await start('one', 1), copy)).toEqual([302])
   const other = await start('other', 1)
   await until('the other gateway to hear of it', () => isOutAt(other, copy))

@@ -1,6 +1,6 @@
 /**
- * Goal: MCP clients find the login server from a 401 alone, and come in with its tokens. Method: functions of the SDK for TypeScript that do
- * this for its clients, and a server of the SDK.
+ * Goal: MCP clients discover the authorization server from a 401 alone, and gain access with its tokens. Method: the TypeScript SDK's
+ * own discovery functions, and a server of the SDK.
  */
 import {
   discoverOAuthProtectedResourceMetadata,

@@ -71,7 +71,7 @@ test('a replayed request on other connections passes only once', async () => {
   const signature = createHmac('sha256', secret).update(base).digest('base64')
   const fields = `Signature-Input: s=${input}\r\nSignature: s=:${signature}:\r\n`
   const request = `GET / HTTP/1.1\r\nHost: a\r\nConnection: close\r\n${fields}\r\n`
-  // Fewer than the failed attempts that an address has.
+  // Fewer than the failed attempts allowed per address.
   const answers = await Promise.all(
     Array.from({ length: 16 }, () => sendRaw(gateway.httpPort, request)),
   )

@@ -1,6 +1,6 @@
 /**
- * Goal: a stored response names addresses as its client calls them, like one that comes straight from the target. Method: a route with
- * another prefix than its target.
+ * Goal: addresses in a stored response are translated for each client, as in a response straight from the target. Method: a route
+ * whose prefix differs from that of its target.
  */
 import { expect, test } from 'vitest'
 import { api, targets } from '../../gateway/support/definitions.ts'

@@ -1,4 +1,4 @@
-/** Goal: bodies above 64 KiB are stored in files, and come to clients as they were. Method: whole gateways, and a real target. */
+/** Goal: bodies above 64 KiB are stored in files, and reach clients unchanged. Method: whole gateways, and a real target. */
 import { once } from 'node:events'
 import { readdirSync } from 'node:fs'
 import { rm, truncate, writeFile } from 'node:fs/promises'

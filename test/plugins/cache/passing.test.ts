@@ -75,7 +75,7 @@ test('a write while the target still answers a read: the late response is not st
     response.writeHead(200, PUBLIC).end(method === 'POST' ? 'written' : 'new')
   }
   await bench.get('/a', {}, 'POST')
-  // Who asks after the write does not get what was asked for before.
+  // A request after the write does not get a response that was requested before it.
   expect((await bench.get('/a')).body).toBe('new')
   void old.writeHead(200, PUBLIC).end('old')
   expect((await reading).body).toBe('old')

@@ -1,6 +1,7 @@
 /**
- * Goal: nothing private is ever shared, whatever directives a target sends, and whoever asks at the same moment. Method: a gateway with
- * two workers. The target says in each response for whom it is. Random callers ask for few URLs, many at once, with purges between.
+ * Goal: private responses are never shared, whatever directives a target sends and whichever requests are concurrent. Method: a
+ * gateway with two workers. The target marks each response with its intended caller. Random callers request a few URLs, many of them
+ * concurrently, with purges in between.
  */
 import { expect, test } from 'vitest'
 import { Random } from '../../../shared/random.ts'

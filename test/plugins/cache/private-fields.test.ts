@@ -1,6 +1,6 @@
 /**
- * Goal: a response may be for all, but single fields of it for one client. They reach no other client: not from the store, and not
- * those who wait for the same response. Method: a target that names its caller in a field, and two callers.
+ * Goal: a public response may have fields that are private to one client. They reach no other client, neither from the store nor while
+ * it waits for the same response. Method: a target that puts its caller's name in a field, and two callers.
  */
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import type { ClientRequest, ServerResponse } from 'node:http'
@@ -21,7 +21,7 @@ async function benchOfTwo(): Promise<CacheBench> {
   return bench
 }
 
-/** Alice asks, and Bob waits for the same response, which `respond` sends. */
+/** Alice sends a request, and Bob waits for the same response, which `respond` sends. */
 async function askTogether(
   bench: CacheBench,
   respond: (response: ServerResponse) => void,
@@ -31,7 +31,7 @@ async function askTogether(
   const alice = bench.get('/a', ALICE)
   const [response] = await until('the request', () => asked.length > 0 && asked)
   const bob = bench.get('/a', BOB)
-  // The gateway has Bob's request before this one.
+  // The gateway receives Bob's request before this one.
   await bench.get('/b', BOB)
   respond(response!)
   const both = await Promise.all([alice, bob])
@@ -77,7 +77,7 @@ test.each(['private', 'no-cache'])('%s="x-user" for waiting clients', async (dir
 test('interim responses are for the client whose request was sent', async () => {
   const bench = await benchOfTwo()
   const informed: unknown[] = []
-  // Node tells of interim responses by request only.
+  // Node reports interim responses only on the request object.
   const onCreated = (message: unknown): void => {
     const { request } = message as { readonly request: ClientRequest }
     request.on('information', () => informed.push(request.getHeader('x-api-key')))

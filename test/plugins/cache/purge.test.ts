@@ -1,4 +1,4 @@
-/** Goal: after a purge nobody gets an old response, whatever the gateway was doing. Method: whole gateways with two workers. */
+/** Goal: after a purge no client gets an old response, whatever the gateway was doing. Method: whole gateways with two workers. */
 import type { ServerResponse } from 'node:http'
 import { expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../shared/definitions/kinds.ts'

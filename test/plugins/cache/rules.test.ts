@@ -1,6 +1,6 @@
 /**
- * Goal: clients and targets see what HTTP says about a cache between them. Method: one gateway for all tests, each with a path of its
- * own. The target answers a path with the given responses, one after another, and the last one from then on.
+ * Goal: clients and targets see the behavior that HTTP specifies for a cache between them. Method: one gateway for all tests, each
+ * with a path of its own. The target answers a path with the given responses, one after another, and the last one from then on.
  */
 import type { IncomingMessage } from 'node:http'
 import { brotliDecompressSync, gunzipSync } from 'node:zlib'
@@ -19,7 +19,7 @@ const given = new Map<string, Given[]>()
 let bench: CacheBench
 let paths = 0
 
-/** The beginning of a path says which plugins it has. */
+/** The prefix of a path selects its plugins. */
 const PLUGINS: Readonly<Record<string, PluginSet>> = {
   '/plain/': { cache: {} },
   '/default/': { cache: { defaultSeconds: 60 } },

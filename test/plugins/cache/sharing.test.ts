@@ -1,6 +1,6 @@
 /**
- * Goal: equal requests reach the target once, whichever worker gets them, and nobody waits longer for it than alone. Method: whole
- * gateways with one worker and with two, and many connections at once.
+ * Goal: identical requests reach the target once, whichever worker gets them, and no client waits longer than it would alone. Method:
+ * whole gateways with one worker and with two, and many concurrent connections.
  */
 import type { ServerResponse } from 'node:http'
 import { once } from 'node:events'

@@ -1,8 +1,7 @@
 /**
- * Goal: schemas mean what they mean to everybody. Method: random schemas and values, judged by ajv as well. ajv turns
- * schemas into code, which is no way to treat those of strangers, but it is what most people compare with. `contains`
- * and `unevaluated…` are left to `schemas.test.ts`, because ajv is mistaken there: for `[]` beside `prefixItems`, and about
- * what forms have seen that do not fit.
+ * Goal: schemas have their standard meaning. Method: random schemas and values, also validated by ajv. ajv compiles schemas to code,
+ * which is unsafe for untrusted schemas, but it is the usual reference. `contains` and `unevaluated…` are left to `schemas.test.ts`,
+ * because ajv gets them wrong: for `[]` together with `prefixItems`, and for items evaluated by subschemas that do not match.
  */
 import { Ajv2020 } from 'ajv/dist/2020.js'
 import {
@@ -23,7 +22,7 @@ import { jsonSchema } from '../../../plugins/validate/json-schema/schema.ts'
 import { compileSchemas } from '../../../plugins/validate/json-schema/evaluation.ts'
 import { Run } from '../../../plugins/validate/json-schema/run.ts'
 
-/** Like objects of JSON. */
+/** Like objects parsed from JSON. */
 const object = <T extends object>(members: { [K in keyof T]: Arbitrary<T[K]> }): Arbitrary<T> =>
   recordOf<T>(members, { noNullPrototype: true })
 

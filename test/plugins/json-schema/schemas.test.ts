@@ -14,7 +14,7 @@ import { jsonSchema, SchemaSet } from '../../../plugins/validate/json-schema/sch
 
 type Schema = Readonly<Record<string, unknown>>
 
-/** What is wrong with a value: `path message`, or nothing. */
+/** The issues of a value as `path message`; empty if it is valid. */
 async function issuesOf(
   schema: Schema,
   value: unknown,
@@ -79,7 +79,7 @@ describe('keywords that depend on what other keywords evaluated', () => {
     [open, { a: 1 }, true],
     [open, { a: 'x' }, false],
     [items, [], true],
-    // The form that has seen the element does not fit.
+    // The subschema that evaluated the element does not match.
     [items, [1], false],
     [{ contains: { const: 1 }, unevaluatedItems: { type: 'string' } }, [1, 'a'], true],
     [{ contains: { const: 1 }, prefixItems: [true] }, [], false],

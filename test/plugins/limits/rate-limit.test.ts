@@ -358,7 +358,7 @@ describe('a limit of a caller for some requests only', () => {
 describe('where limits count', () => {
   const limit = { name: 'a', limit: 2, windowMs: HOUR, by: 'ip' as const }
 
-  /** Two routes of one Api, and another Api, with limits of the same name. */
+  /** Two routes of one API, and another API, with limits of the same name. */
   async function statuses(own: Partial<Limit>): Promise<Record<string, number>> {
     const bench = await pluginBench({ 'rate-limit': { limits: [{ ...limit, ...own }] } })
     const upstream = targets('http://127.0.0.1:1')
@@ -387,7 +387,7 @@ describe('where limits count', () => {
   })
 
   test('in a bucket that several limits name', async () => {
-    // One request of /search/ before, one more, and then the other Api.
+    // One request of /search/ before, one more, and then the other API.
     expect(await statuses({ bucket: 'shared' })).toEqual({
       '/one/': 429,
       '/search/': 502,

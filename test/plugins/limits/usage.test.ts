@@ -13,7 +13,7 @@ import { benchOf, consumer, plan, T0, withKey, type PluginBench } from '../suppo
 
 const MINUTE = { name: 'minute', limit: 10, windowMs: 60_000 }
 
-/** An Api with these plugins, whose clients can read their limits at /usage. */
+/** An API with these plugins, whose clients can read their limits at /usage. */
 function shop(
   plugins: PluginSet,
   definitions: readonly DefinitionInput[],

@@ -1,5 +1,5 @@
 /**
- * Goal: a session of an MCP client goes on at every gateway of the cluster, and at one that restarts without a node. Method: whole
+ * Goal: a session of an MCP client continues at every gateway of the cluster, and at one that restarts without a node. Method: whole
  * gateways at the real APIs of two nodes.
  */
 import { mkdtemp, rm } from 'node:fs/promises'

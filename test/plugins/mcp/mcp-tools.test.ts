@@ -54,7 +54,7 @@ async function gateway(url: string): Promise<OneWorker> {
   return worker
 }
 
-/** A gateway before a server that always gives this response. */
+/** A gateway in front of a server that always sends this response. */
 async function gatewayTo(
   headers: Readonly<Record<string, string>>,
   body: string | Buffer,
@@ -95,7 +95,7 @@ describe.each([
       expect.stringContaining(tools.includes(tool) ? `s ${tool} 7` : 'may not call this tool'),
     )
     expect(outcomes).toEqual(expected)
-    // The client goes on after a refusal.
+    // The client continues after a refusal.
     expect(await client.callTool({ name: 'search', arguments: {} })).toMatchObject({
       content: [{ text: 's search' }],
     })

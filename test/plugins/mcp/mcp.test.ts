@@ -1,6 +1,6 @@
 /**
- * Goal: clients of MCP servers work behind the gateway as they do without it, also with several servers and gateways. Method: one worker,
- * or two with the key of one cluster, before servers with sessions.
+ * Goal: clients of MCP servers work behind the gateway as they do without it, also with several servers and gateways. Method: one
+ * worker, or two with the key of one cluster, in front of servers with sessions.
  */
 import { afterEach, describe, expect, test } from 'vitest'
 import { makeAffinityMemory } from '../../../gateway/base/affinity-key.ts'
@@ -95,7 +95,7 @@ describe('a session', () => {
       }
     }
     expect([a.sessions.size, b.sessions.size]).toEqual([2, 2])
-    // The server sees only the id that it gave.
+    // The server sees only the id that it issued.
     for (const one of [a, b]) {
       const given = one.requests.map(({ headers }) => headers['mcp-session-id'])
       expect(new Set(given)).toEqual(new Set([undefined, ...one.sessions]))
@@ -252,7 +252,7 @@ describe('a call', () => {
       ).status
     expect(await send('')).toBe(429)
     expect(await send('{"method":"server/discover","Method":"tools/call"}')).toBe(400)
-    // This server takes the last of two members, as the gateway does. Others take the first.
+    // This server uses the last of two duplicate members, as the gateway does. Others use the first.
     expect(await send('{"method":"tools/call","method":"server/discover"}')).toBe(200)
     expect(a.requests.at(-1)?.headers['content-length']).toBe(
       String('{"method":"server/discover"}'.length),

@@ -123,7 +123,7 @@ export const STREAMS = {
   },
 }
 
-/** Makes a call with a real client, and returns the text of the answer. */
+/** Makes a call with a real client, and returns the text of the response. */
 export type Ask = (calling: Calling) => Promise<string>
 
 /** Calls without a stream. */

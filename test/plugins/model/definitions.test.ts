@@ -1,4 +1,4 @@
-/** Goal: definitions for models are refused with place and reason if they could not work, or would give a key away. */
+/** Goal: definitions for models are refused with a path and a reason if they could not work, or would leak a key. */
 import { expect, test } from 'vitest'
 import { secretRuleIssues } from '../../../control-plane/state-machine/secret-rules.ts'
 import { declaration } from '../../../plugins/model/options.ts'

@@ -1,6 +1,6 @@
 /**
- * Goal: limits and quotas count tokens. A call that begins within its limit ends, and what it used counts afterwards. Method: real
- * clients, a worker with a clock of its own, and a stand-in whose calls use 30 + 12 tokens.
+ * Goal: limits and quotas count tokens. A call that starts within its limit completes, and its usage is counted afterwards. Method:
+ * real clients, a worker with a clock of its own, and a stand-in whose calls use 30 + 12 tokens.
  */
 import { describe, expect, onTestFinished, test } from 'vitest'
 import type { PluginSet } from '../../../shared/plugins/schema.ts'

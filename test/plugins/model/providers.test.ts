@@ -1,6 +1,6 @@
 /**
- * Goal: own names of models lead to their providers, the next provider takes over after a failure, and keys go only where they
- * may. Method: real clients, a worker, and two stand-ins.
+ * Goal: model aliases route to their providers, the next provider takes over after a failure, and keys are sent only to allowed hosts.
+ * Method: real clients, a worker, and two stand-ins.
  */
 import { BadRequestError } from 'openai'
 import { expect, test } from 'vitest'

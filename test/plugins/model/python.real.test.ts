@@ -1,6 +1,6 @@
 /**
- * Goal: the clients of OpenAI and Anthropic for Python work through the plugin `model`. Method: one Python process makes the calls
- * that it is told, against a worker and a stand-in for the provider.
+ * Goal: the clients of OpenAI and Anthropic for Python work through the plugin `model`. Method: one Python process makes the requested
+ * calls, against a worker and a stand-in for the provider.
  */
 // @module-tag smoke
 import { spawn } from 'node:child_process'

@@ -1,4 +1,4 @@
-// A provider of models for tests. It speaks the formats as the types of the packages openai and @anthropic-ai/sdk have them.
+// A model provider for tests. It implements the formats as the types of the packages openai and @anthropic-ai/sdk define them.
 import { once } from 'node:events'
 import {
   createServer,
@@ -9,7 +9,7 @@ import {
 import type { AddressInfo } from 'node:net'
 import { json } from 'node:stream/consumers'
 
-/** Every answer is these pieces. */
+/** Every completion consists of these pieces. */
 export const WORDS = ['The ', 'sky ', 'is ', '"prompt_tokens": ', 'blü.'] as const
 export const TEXT = WORDS.join('')
 /** Every call uses these tokens. The input includes the cached ones. */
@@ -61,7 +61,7 @@ export function stopsEarly(then: (response: ServerResponse) => void): Respond {
   }
 }
 
-/** Stays open after the third word, and sends comments. The gateway notices at a write that a client has left. */
+/** Stays open after the third word, and sends comments. The gateway notices a disconnected client only when it writes. */
 export const thinksOn = stopsEarly((response) => {
   const timer = setInterval(() => response.write(': thinking\n\n'), 10)
   response.on('close', () => clearInterval(timer))
@@ -144,7 +144,7 @@ function chat(model: string): object {
   }
 }
 
-/** `words`: the pieces of the answer. */
+/** `words`: the pieces of the completion. */
 export function chatEvents(
   model: string,
   hasUsage: boolean,
@@ -242,7 +242,7 @@ function message(model: string) {
   }
 }
 
-/** `words`: the pieces of the answer. */
+/** `words`: the pieces of the completion. */
 export function messageEvents(model: string, words: readonly string[] = WORDS): Answer {
   const { usage, ...rest } = message(model)
   const begun = { ...rest, content: [], stop_reason: null, usage: { ...usage, output_tokens: 1 } }

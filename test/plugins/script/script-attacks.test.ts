@@ -1,4 +1,4 @@
-// Goal: a script harms only its own requests, whatever it does. Method: real workers with scripts that try.
+// Goal: a script harms only its own requests, whatever it does. Method: real workers with hostile scripts.
 import { expect, test } from 'vitest'
 import { benchOf, pluginBench } from '../support.ts'
 
@@ -21,7 +21,7 @@ test('nothing that one call leaves behind is there for the next', async () => {
   expect(bodies[0]).toMatch(/^\[0,"new","undefined",null,null,null,null,"[^"]*",null\]$/)
 })
 
-/** Results that would cost the gateway much, or that it cannot read. */
+/** Results that would be expensive for the gateway, or that it cannot read. */
 const RESULTS = {
   'too many headers': 'for (let at = 0; at < 1e4; at++) request.headers.append("X-" + at, "1")',
   'a long header': 'request.headers.set("X-Long", "a".repeat(1e6))',

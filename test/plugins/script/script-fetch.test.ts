@@ -11,7 +11,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-/** An Upstream `login` that keeps what it was asked, as `METHOD PATH HEADERS BODY`. */
+/** An Upstream `login` that records its requests, as `METHOD PATH HEADERS BODY`. */
 async function loginServer(
   answer = '{"token":"t0ken"}',
   ready = Promise.resolve(),

@@ -106,7 +106,7 @@ test('a script chooses the path by the body, changes the body, and signs it', as
   expect(lines(reached, 'x-signature')).toHaveLength(1)
 })
 
-/** Every way to outgrow a bound. None may reach the target. */
+/** Every way to exceed a limit. None may reach the target. */
 const MISBEHAVING = {
   'a loop without an end': 'while (true) {}',
   'a loop that catches its own end': 'while (true) { try { while (true) {} } catch {} }',

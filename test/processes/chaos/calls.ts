@@ -4,7 +4,7 @@ import { Agent, request } from 'undici'
 const RESPONSE_MS_MAX = 2_000
 const CONNECT_MS_MAX = 1_000
 
-/** A client's operation on one key: an Api whose label is the value. */
+/** A client's operation on one key: an API whose label is the value. */
 export type Call =
   | { readonly op: 'get'; readonly key: string }
   | {

@@ -1,9 +1,8 @@
-// Goal: whatever happens to nodes, links, clocks and disks, no acknowledged write is lost or reordered. Reads are
-// linearizable, watches have no gaps, and the cluster heals by itself.
-// Method: real nodes behind relays, clients, and watchers that record what they receive. A seed selects one fault after
-// another. Then the checkers of test/checkers judge the result.
-// SEED repeats a schedule, but not its timing. RAFTWAY_CHAOS_HISTORY names a directory for the histories,
-// one file per test. `node test/checkers/check-history.ts FILE` and other tools can read them.
+// Goal: whatever happens to nodes, links, clocks and disks, no acknowledged write is lost or reordered. Reads are linearizable,
+// watches have no gaps, and the cluster heals automatically. Method: real nodes behind relays, clients, and watchers that record what
+// they receive. A seed selects one fault after another. Then the checkers of test/checkers judge the result. SEED repeats a schedule,
+// but not its timing. RAFTWAY_CHAOS_HISTORY names a directory for the histories, one file per test. `node
+// test/checkers/check-history.ts FILE` and other tools can read them.
 import { mkdirSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'

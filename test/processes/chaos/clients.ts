@@ -24,7 +24,7 @@ export class Clients {
   readonly #runs: Promise<void>[]
   #isStopped = false
   #processes: number
-  /** Contradictions to the documentation that are visible at once. The checkers find the others in the history. */
+  /** Contradictions to the documentation that are visible immediately. The checkers find the others in the history. */
   readonly problems: string[] = []
   /** Times of acknowledged writes, from performance.now(). */
   readonly acknowledgedMs: number[] = []

@@ -111,7 +111,7 @@ export class Flow {
     if (this.#bytes <= QUEUE_BYTES_MAX / 2) this.#source.resume()
   }
 
-  /** Drops the receiver. The sender continues until it is told through the other direction. */
+  /** Drops the receiver. The sender continues until it is notified through the other direction. */
   #forget(): void {
     clearTimeout(this.#timer)
     this.#queue = []

@@ -61,7 +61,7 @@ export const NEMESES = {
     await field.pause(between(random, 800, 3_000))
     nodes.network.heal()
   },
-  /** The others hear the leader, but it does not hear them, or the reverse. */
+  /** The others receive messages from the leader, but it receives none from them, or the reverse. */
   'one-way': async ({ nodes, random, ...field }) => {
     const { name } = await nodes.leader()
     const fault = oneOf({ random }, BREAKS)
@@ -241,7 +241,7 @@ export const LONG_NEMESES = {
     await takeOut(field, victim)
     await votes(field, victim)
   },
-  /** A write interrupted by a crash was never acknowledged, so the node recovers by itself. */
+  /** A write interrupted by a crash was never acknowledged, so the node recovers automatically. */
   'tear-log': async (field) => {
     const victim = await follower(field)
     await victim.process.kill('SIGKILL')
@@ -262,10 +262,7 @@ async function somethingToDamage({ name, process }: ChaosNode): Promise<void> {
 /** Nemeses for a cluster whose node `name` keeps its data on `disk`. */
 export function diskNemeses(disk: SmallDisk, name: string): Readonly<Record<string, Nemesis>> {
   return {
-    /**
-     * Fills the leader's disk for some seconds. The node transfers leadership, still serves reads, and recovers by
-     * itself.
-     */
+    /** Fills the leader's disk for some seconds. The node transfers leadership, still serves reads, and recovers automatically. */
     'fill-disk': async ({ nodes, random, ...field }) => {
       const { process } = nodes.get(name)
       await until(

@@ -154,7 +154,7 @@ test('a slow link delivers late, in order, and within its rate', async () => {
   const sentMs = performance.now()
   for (let i = 0; i < 10; i++) a.socket.write(`${i}`.repeat(200))
   await until('all of it', () => b.text.endsWith('9'.repeat(200)) || null)
-  // 2,000 bytes at 10,000 a second, plus the delay of the first.
+  // 2,000 bytes at 10,000 per second, plus the delay of the first.
   expect(performance.now() - sentMs).toBeGreaterThan(290)
   const digits = Array.from({ length: 10 }, (_, i) => `${i}`.repeat(200)).join('')
   expect(b.text.endsWith(digits)).toBe(true)

@@ -14,7 +14,7 @@ type Connection = {
   readonly flows: { readonly there: Flow; readonly back: Flow }
 }
 
-/** Most bytes that may arrive before the dialler is known. */
+/** Maximum number of bytes that may arrive before the dialler is known. */
 const INTRODUCTION_BYTES_MAX = 64 * 1_024
 
 /**

@@ -41,8 +41,8 @@ export type RecoveryOptions = {
 }
 
 /**
- * Causes faults while clients send requests and write definitions. Then checks that status, certificates, quotas, cache,
- * records and backups are back to normal, without a restart. Returns the problems, in words.
+ * Causes faults while clients send requests and write definitions. Then checks that status, certificates, quotas, cache, records and
+ * backups are back to normal, without a restart. Returns a description of each problem.
  */
 export async function runRecovery(options: RecoveryOptions): Promise<readonly string[]> {
   const site = await Site.start()

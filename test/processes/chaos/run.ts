@@ -36,7 +36,7 @@ export type ChaosOptions = {
 
 export type ChaosReport = {
   readonly seed: number
-  /** All problems found, in words. */
+  /** A description of each problem found. */
   readonly problems: readonly string[]
   readonly revision: number
   readonly calls: number

@@ -6,7 +6,7 @@ import { checkWatch, type WatchEvent } from '../../checkers/watch-history.ts'
 import type { CommittedChange } from './watchers.ts'
 import type { Definition } from '../../../shared/definitions/kinds.ts'
 
-/** Most problems reported of each type. The first ones suffice. */
+/** Maximum number of problems reported per type. The first ones suffice. */
 const TOLD_MAX = 10
 
 /** The evidence of a run. */
@@ -19,7 +19,7 @@ export type Evidence = {
   readonly configs: ReadonlyMap<string, readonly Definition[]>
 }
 
-/** Returns all problems in the evidence, in words. */
+/** Returns a description of each problem in the evidence. */
 export function problemsOf({ history, watches, logs, configs }: Evidence): string[] {
   const [[first, log] = ['nobody', []]] = logs
   const problems: string[] = []

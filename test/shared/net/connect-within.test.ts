@@ -1,5 +1,5 @@
-// Goal: a server that is slow to begin the TLS handshake is left in time, but not too early.
-// Method: a server accepts connections, and begins their handshakes only when the test says so.
+// Goal: a server that is slow to begin the TLS handshake is abandoned in time, but not too early. Method: a server accepts
+// connections, and begins their handshakes only when the test says so.
 import { once } from 'node:events'
 import { createServer as createHttpsServer, get } from 'node:https'
 import { createServer, type AddressInfo, type Socket } from 'node:net'

@@ -6,7 +6,7 @@ import { until } from '../../gateway/support/until.ts'
 const LEFT_BEHIND = 300_000
 const THREADS = 4
 
-// A thread that creates some 10 MB of objects, drops them, and rests.
+// A thread that creates some 10 MB of objects, drops them, and goes idle.
 const RESTING = `
 import { parentPort, workerData } from 'node:worker_threads'
 import { getHeapStatistics } from 'node:v8'
@@ -39,7 +39,7 @@ test('idle threads free their startup garbage, even if they are idle at the same
   }
 })
 
-// A thread that collects after its start, then creates and drops as much again, and rests.
+// A thread that collects after its start, then creates and drops as much again, and goes idle.
 const WORKING_AGAIN = `
 import { parentPort, workerData } from 'node:worker_threads'
 import { getHeapStatistics } from 'node:v8'

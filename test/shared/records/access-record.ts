@@ -3,7 +3,7 @@ import type { AccessRecord } from '../../../shared/records/access-record.ts'
 /** Some fields of a record. Those of a plugin need no type, so that tests compile without the plugin. */
 export type WithFields<Fields> = Partial<Fields> & Readonly<Record<string, unknown>>
 
-/** Returns the record of a usual request, with the given fields. */
+/** Returns the record of a typical request, with the given fields. */
 export function accessRecord(fields: WithFields<AccessRecord>): AccessRecord {
   const usual = {
     time: Date.UTC(2026, 0, 31, 12),

@@ -61,7 +61,7 @@ test('a batch may have the blocks of several workers', () => {
   expect({ count, path: columns.path }).toEqual({ count: 2, path: ['a', 'b'] })
 })
 
-/** Renames a field in the head of a block, with as many letters. */
+/** Renames a field in the head of a block, to a name of the same length. */
 function renamed(from: string, to: string): Uint8Array {
   const block = zstdDecompressSync(encodeRecords([accessRecord({ path: '/a', upstreamMs: 3 })]))
   const lengthByte = String.fromCharCode(from.length)

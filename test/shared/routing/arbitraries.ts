@@ -79,7 +79,7 @@ const hosts = fc.option(
 
 const apiName = fc.constantFrom('a', 'b', 'b.c', 'd')
 
-/** An Api that may need the Upstreams `one` and `two`, and may conflict with others. */
+/** An API that may need the Upstreams `one` and `two`, and may conflict with others. */
 export const apiDefinition: fc.Arbitrary<Definition> = fc
   .record({ name: apiName, hosts, routes: fc.array(routeSpec, { minLength: 1, maxLength: 6 }) })
   .map(({ name, hosts, routes }) =>
@@ -90,7 +90,7 @@ export const apiDefinition: fc.Arbitrary<Definition> = fc
     }),
   )
 
-/** A valid or invalid change to Apis, or to the Upstreams that they may need. */
+/** A valid or invalid change to APIs, or to the Upstreams that they may need. */
 export const anyChange: fc.Arbitrary<DefinitionChange> = fc.oneof(
   { weight: 4, arbitrary: apiDefinition.map(put) },
   { weight: 1, arbitrary: apiName.map((name) => remove('Api', name)) },

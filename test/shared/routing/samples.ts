@@ -6,7 +6,7 @@ import type { DefinitionChange, RequestView } from '../../../shared/routing/type
 
 const UPSTREAM: UpstreamSpec = { targets: [{ url: 'http://127.0.0.1:9001' }] }
 
-/** An Api with an inline upstream, unless `spec` has one. */
+/** An API with an inline upstream, unless `spec` has one. */
 export function api(name: string, spec: ApiSpec): Definition {
   return {
     kind: 'Api',
@@ -17,7 +17,7 @@ export function api(name: string, spec: ApiSpec): Definition {
   }
 }
 
-/** An Api with exactly this spec. */
+/** An API with exactly this spec. */
 export function bareApi(name: string, spec: ApiSpec): Definition {
   return { kind: 'Api', name, spec, revision: 1, createdRevision: 1 }
 }
@@ -56,7 +56,7 @@ export function tableOf(...definitions: readonly Definition[]): RoutingTable {
   return result.table
 }
 
-/** A table of one Api with these routes, on any host. */
+/** A table of one API with these routes, on any host. */
 export function routes(...specs: readonly RouteSpec[]): RoutingTable {
   return tableOf(api('a', { routes: [...specs] }))
 }

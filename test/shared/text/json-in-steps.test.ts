@@ -34,7 +34,7 @@ function objectOf(values: readonly unknown[], names: readonly string[]): object 
   return JSON.parse(`{${members.join(',')}}`) as object
 }
 
-/** The place of the error in a text; null if there is none. */
+/** The position of the error in a text; null if there is none. */
 function faultOf(text: string): number | null {
   try {
     runToEnd(parseJsonInSteps(text))

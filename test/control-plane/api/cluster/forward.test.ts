@@ -121,7 +121,7 @@ test.each([
 test('a write that the leader refused because it lost leadership goes to the next leader', async () => {
   await start()
   const writes = running.nodes.map(({ plane }) => vi.spyOn(plane, 'write'))
-  // n3 does not hear of the transfer, so it forwards to the old leader.
+  // n3 is not notified of the transfer, so it forwards to the old leader.
   network.drops = (_, to) => to === 2
   await running.lead(1, running.nodes.slice(0, 2))
   const pending = put(2, 'a')
@@ -306,7 +306,7 @@ test('a committed write is not reported as failed by a node that stops before it
   const waits = vi.spyOn(running.node(1).plane, 'waitForRevision')
   const pending = put(1, 'a')
   await until(() => waits.mock.calls.length > 0)
-  // A member stops as soon as it hears of its removal.
+  // A member stops as soon as it learns of its removal.
   expect((await call(running.url(0), 'DELETE /v1/cluster/members/n2')).status).toBe(200)
   expect((await pending).body).toMatchObject({ status: 504, code: 'TIMEOUT', revision: 1 })
 })

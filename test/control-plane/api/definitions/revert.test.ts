@@ -1,4 +1,4 @@
-// Goal: a change can be undone without touching what others changed since. It lets nobody in again.
+// Goal: a change can be undone without touching what others changed since. It never restores access.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { call, type Reply } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'

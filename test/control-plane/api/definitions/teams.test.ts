@@ -1,4 +1,4 @@
-// Goal: a token for one team gets at nothing of other teams by way of internal Apis, names or reverts.
+// Goal: a token for one team cannot reach anything of other teams through internal APIs, names or reverts.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import type { Reply } from '../../../conformance/api-client.ts'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'

@@ -1,5 +1,4 @@
-// Goal: a token that a node has made works, and is told once. Method: a cluster without consensus whose APIs ask for
-// tokens.
+// Goal: a token that a node issues works, and is shown once. Method: a cluster without consensus whose APIs require tokens.
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { callAs } from '../../../nodes/tokens.ts'
@@ -14,7 +13,7 @@ afterAll(async () => {
   await running.close()
 })
 
-/** Asks the node that does not lead. */
+/** Calls the follower. */
 function issue(name: string, spec: object, query = ''): ReturnType<typeof callAs> {
   return callAs(running.adminToken, running.url(1), `POST /v1/tokens/${name}/issue${query}`, {
     json: { spec },

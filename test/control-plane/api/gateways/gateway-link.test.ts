@@ -21,7 +21,7 @@ beforeEach(async () => {
 
 afterEach(() => running.close())
 
-/** Asks the node that does not lead for an upgrade. */
+/** Requests an upgrade from the follower. */
 async function openLink(query: string, { protocol = LINK_PROTOCOL, bearer = token } = {}) {
   const port = Number(new URL(running.url(1)).port)
   const socket = connect({ port, host: '127.0.0.1' }).on('error', () => {})

@@ -1,5 +1,4 @@
-// Goal: usage over HTTP: reports of gateways, and reads and changes by people. Method: real APIs of nodes without
-// consensus.
+// Goal: usage over HTTP: reports of gateways, and reads and changes by operators. Method: real APIs of nodes without consensus.
 import { afterEach, beforeEach, expect, test } from 'vitest'
 import { NAME_CHARS_MAX, USERNAME_CHARS_MAX } from '../../../../shared/limits.ts'
 import { call, TestWatch } from '../../../conformance/api-client.ts'
@@ -125,7 +124,7 @@ test('a quota needs exactly one period', async () => {
   }
 })
 
-/** A gateway that sends no responses by itself. */
+/** A gateway that does not respond automatically. */
 async function gateway(name: string, at: number): Promise<TestWatch> {
   const watch = await TestWatch.open(running.url(at), `?gateway=${name}`)
   watches.push(watch)

@@ -14,7 +14,7 @@ import { accessRecord, type WithFields } from '../../../shared/records/access-re
 import { startCluster, type Cluster } from '../../../nodes/cluster.ts'
 import { addToken, callAs } from '../../../nodes/tokens.ts'
 
-// Three nodes with a store each, which are processes of their own.
+// Three nodes, each with a store in a separate process.
 
 let running: Cluster
 let ids = 0
@@ -88,7 +88,7 @@ test('individual requests of all nodes are listed newest first, page by page', a
   expect(next.body).toMatchObject({ items: [{ path: '/1' }], cursor: null })
 })
 
-/** Exports that this process has open. They have no name any more. */
+/** Export files that this process has open. They are already unlinked. */
 function openExports(): number {
   const paths = readdirSync('/proc/self/fd').map((name) => {
     try {
@@ -105,7 +105,7 @@ test('an export whose client disconnected leaks no open file, which would crash 
   const socket = connect(Number(port), hostname)
   await once(socket, 'connect')
   socket.write(`GET /v1/analytics/export HTTP/1.1\r\nHost: ${host}\r\n\r\n`, () => socket.destroy())
-  // The store writes one after another.
+  // The store writes exports sequentially.
   expect((await call(running.url(1), 'GET /v1/analytics/export')).status).toBe(200)
   await expect.poll(openExports).toBe(0)
 })
@@ -280,7 +280,7 @@ test('a batch that was sent to several nodes counts once', async () => {
   expect((await sendTo(1, '')).status).toBe(204)
   expect((await sendTo(1, 'n2')).status).toBe(204)
   expect((await sendTo(2, running.url(1))).status).toBe(204)
-  // n1 is gone, and may have the batch: it counts, and the doubt remains.
+  // n1 is down and may have the batch: it is counted, and stays marked as a possible duplicate.
   const other = { text: batch([{ host: 'once' }]), headers: { 'raftway-batch': 'other' } }
   await call(running.url(2), 'POST /v1/gateways/gw1/records', {
     ...other,

@@ -12,7 +12,7 @@ const REQUESTS_PER_ROUND = 8_000
 /** V8 is still optimizing before this many requests. */
 const WARM_UP = 80_000
 
-/** Prints the processor time a request with analytics on and off, and their ratio. */
+/** Prints the processor time per request with analytics on and off, and their ratio. */
 export async function run(): Promise<void> {
   printFigure({
     bench: 'analytics',

@@ -143,7 +143,7 @@ async function measured(
   })
 }
 
-/** Makes the files of a busy day in SQL. To send as many records would take minutes. */
+/** Generates the files of a busy day in SQL. Sending that many records would take minutes. */
 async function fill(dir: string, fromMs: number): Promise<void> {
   await (await RecordStore.open(storeOptions(dir))).close()
   const instance = await DuckDBInstance.create(join(dir, 'live.duckdb'), {

@@ -1,4 +1,4 @@
-// Goal: from a chart down to the one request that failed. Method: records as gateways send them, a real node and browser.
+// Goal: drill down from a chart to the one request that failed. Method: records as gateways send them, a real node and a real browser.
 import { request } from 'undici'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { encodeRecords } from '../../../../shared/records/codec.ts'

@@ -37,7 +37,7 @@ function insert(nodes: [Branch, Branch][], bits: readonly (0 | 1)[], country: st
   }
 }
 
-/** In a tree for IPv6, addresses of IPv4 begin with 96 zeros. */
+/** In an IPv6 tree, IPv4 addresses begin with 96 zeros. */
 function bitsOf(network: string, ipVersion: 4 | 6): readonly (0 | 1)[] {
   const [address = '', length] = network.split('/')
   const bytes = parseAddress(address) ?? new Uint8Array(0)
@@ -48,7 +48,7 @@ function bitsOf(network: string, ipVersion: 4 | 6): readonly (0 | 1)[] {
   return [...Array.from({ length: zeros }, () => 0 as const), ...bits.slice(0, Number(length))]
 }
 
-/** Texts and maps of less than 29 bytes or entries, and numbers of 32 bits. */
+/** Supports strings and maps with fewer than 29 bytes or entries, and 32-bit numbers. */
 function encode(value: Value): Buffer {
   if (typeof value === 'string') return Buffer.from([0x40 + value.length, ...Buffer.from(value)])
   if (typeof value === 'number') {

@@ -275,7 +275,7 @@ test('the queries of the console return the same results as a plain count of the
 test('a crash between a file and its table neither loses nor doubles records', async () => {
   await add([{}, {}])
   await store.close()
-  // What a crash leaves: a file that does not count yet, and one that is not complete.
+  // Leftovers of a crash: a file that is not registered yet, and an incomplete one.
   await writeFile(join(dir, 'records-1.parquet'), 'half')
   await writeFile(join(dir, 'records-2.parquet.part'), 'half')
   store = await RecordStore.open(storeOptions(dir))
@@ -355,7 +355,7 @@ test('records get the country of the client, from a database that is read again 
     return Object.fromEntries(rows.map(({ country, requests }) => [String(country), requests]))
   }
   expect(await byCountry()).toEqual({ DE: 1, FR: 1, null: 1 })
-  // An address of IPv6 begins like one of IPv4, which this database knows.
+  // An IPv6 address with the same leading bits as an IPv4 address in this database.
   await write(countryDatabase({ '10.0.0.0/8': 'AT', '32.0.0.0/8': 'US' }, 4), 2)
   await store.maintain(Date.now())
   await add(clients)

@@ -31,7 +31,7 @@ test('a batch that a crashed store may have written is not reported as rejected,
   const added = store.ask('add', { id: 'a', gateway: 'gw1', bytes, isRepeat: false, doubt: null })
   const asked = store.ask('doubts')
   process.kill(pid, 'SIGKILL')
-  // Gateways take OVERLOADED for a promise that nothing was stored.
+  // Gateways treat OVERLOADED as a guarantee that nothing was stored.
   await Promise.all([
     expect(added).rejects.toMatchObject({ code: 'INTERNAL' }),
     expect(asked).rejects.toMatchObject({ code: 'OVERLOADED' }),

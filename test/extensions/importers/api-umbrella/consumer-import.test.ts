@@ -76,7 +76,7 @@ test('imports users of API Umbrella, with their limits and whether their address
     limits: [{ name: 'ip-1s', by: 'ip', limit: 5, windowMs: 1_000 }],
     replaceLimits: true,
   })
-  // A mode without limits keeps those of the Apis.
+  // A mode without limits keeps those of the APIs.
   const empty = { id: 'empty', settings: { rate_limit_mode: 'custom', rate_limits: [] } }
   await importing(`${JSON.stringify(empty)}\n`, '--format api-umbrella')
   expect(await specOf('empty')).toEqual({})

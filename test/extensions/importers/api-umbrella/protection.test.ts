@@ -1,6 +1,6 @@
-// Goal: an imported Api never has less protection than its backend. Method: random backends, and a model of API Umbrella 1.6 that
-// says what happens to each request. A gateway with the import must refuse what the model refuses. Where the import names no loss,
-// it must also pass what the model passes, to the same address.
+// Goal: an imported API never has less protection than its backend. Method: random backends, and a model of API Umbrella 1.6 that says
+// what happens to each request. A gateway with the import must refuse what the model refuses. Where the import names no loss, it must
+// also pass what the model passes, to the same address.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { importApiUmbrella } from '../../../../extensions/importers/api-umbrella/import.ts'

@@ -1,5 +1,5 @@
 /**
- * Goal: `raftway import --check` finds what the old gateway does otherwise, and nothing else. Method: nginx and a server of our own
+ * Goal: `raftway import --check` finds what the old gateway does differently, and nothing else. Method: nginx and a server of our own
  * as old gateways, in front of the same target as the trial gateway.
  */
 import { writeFile, mkdtemp, rm } from 'node:fs/promises'

@@ -1,10 +1,10 @@
-// A small model of Kong: which route takes a request, whether its plugins refuse it, and what the target sees.
+// A small model of Kong: which route matches a request, whether its plugins refuse it, and what the target sees.
 
 type Options = {
   readonly anonymous?: string
   readonly allow?: readonly string[]
   readonly deny?: readonly string[]
-  /** What does not decide whether a request passes. */
+  /** Options that do not affect whether a request passes. */
   readonly [other: string]: unknown
 }
 
@@ -45,7 +45,7 @@ export type Call = {
 type Match = {
   readonly service: Service
   readonly route: Route
-  /** The part of the path that the route asked for. */
+  /** The part of the path that the route matched. */
   readonly taken: string
   readonly rank: readonly number[]
 }
@@ -55,7 +55,7 @@ type Decision =
   | 'unclear'
   | { readonly name: string; readonly url: string; readonly headers: {} }
 
-/** Unclear: several routes ask for the same, and ids decide. */
+/** Ambiguous: several routes match equally, and their ids decide. */
 export function decide(config: Config, call: Call): Decision {
   const matches = config.services.flatMap((service) =>
     service.routes.flatMap((route) => matchesOf(service, route, call)),
@@ -113,7 +113,7 @@ const GROUPS: Readonly<Record<string, string>> = {
   guest: 'guests',
 }
 
-/** Null: we are stricter, and say so. */
+/** Null: Raftway is stricter, and reports that. */
 function mayPass(plugins: ReadonlyMap<string, Options>, { key }: Call): boolean | null {
   if (plugins.has('own-check') || plugins.has('request-termination')) return false
   // Raftway cannot remove these fields of bodies, so such a request must not pass.

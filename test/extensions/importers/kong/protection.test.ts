@@ -86,7 +86,7 @@ const anyService: fc.Arbitrary<Omit<Service, 'url' | 'name'>> = fc.record(
 )
 const anyConfig = fc.record({
   services: fc.array(anyService, { minLength: 1, maxLength: 3 }),
-  // Groups count only behind a login.
+  // Groups apply only after authentication.
   plugins: fc.oneof(anyPlugins, fc.tuple(plugin('key-auth', {}), anyGroups)),
   ofAda: fc.subarray<Plugin>([
     { name: 'response-transformer', config: { remove: { json: ['a'] } } },

@@ -1,4 +1,4 @@
-/** Goal: OpenAPI documents are read as people write them, and what is wrong with one is said with its place. */
+/** Goal: real-world OpenAPI documents are accepted, and problems are reported with their location. */
 import { expect, test } from 'vitest'
 import { importOpenapi } from '../../../../extensions/importers/openapi/import.ts'
 import {
@@ -36,7 +36,7 @@ function specOf({ definitions }: ImportOutput, at = 0): ApiSpec {
   return definitions[at]?.spec as ApiSpec
 }
 
-/** The target and the path that clients call, or the place of what is lost. */
+/** The target and the path that clients call, or the location of the loss. */
 function addressOf(output: ImportOutput): string {
   const { routes, upstream } = specOf(output)
   const [loss] = output.losses

@@ -1,6 +1,6 @@
 /**
- * Goal: an imported gateway lets no request pass that Google's gateway refused. Method: random documents and requests, a small
- * model of what the document asks for, and a real gateway with what was imported.
+ * Goal: an imported gateway lets no request pass that Google's gateway refused. Method: random documents and requests, a small model
+ * of what the document requires, and a real gateway with what was imported.
  */
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -21,7 +21,7 @@ const ADA: ImportedDefinition = {
   spec: { credentials: { keys: [{ name: 'main', hash: hashApiKey(KEY) }] } },
 }
 
-/** Which credentials a request has for a scheme. Nobody here has a token. */
+/** Which credentials a request has for a scheme. No request has a token. */
 const SCHEMES = {
   key: { type: 'apiKey', in: 'header', name: 'x-api-key' },
   other: { type: 'apiKey', in: 'query', name: 'key' },
@@ -100,7 +100,7 @@ function refuses(document: Described, { method, path, hasKey }: Call): boolean {
       parts.length === segments.length && parts.every((part, at) => fitsPart(part, segments[at]))
     return isSame ? [{ template, operations: new Map(Object.entries(operations)) }] : []
   })
-  // Preflight requests pass if no operation takes them.
+  // Preflight requests pass if no operation matches them.
   const isPreflight = method === 'options' && document['x-google-endpoints'] !== undefined
   const found = fits.filter(({ operations }) => operations.has(method)).toSorted(bySpecificity)[0]
   if (found === undefined)
@@ -108,7 +108,7 @@ function refuses(document: Described, { method, path, hasKey }: Call): boolean {
   const isHidden = fits.toSorted(bySpecificity)[0]?.template !== found.template
   if (isPreflight && isHidden) return false
   const operation = found.operations.get(method)
-  // Nobody knows what an unknown extension did.
+  // The effect of an unknown extension cannot be determined.
   if (operation?.['x-google-new'] !== undefined) return true
   const security = operation?.security ?? document.security ?? []
   const holds = (name: string): boolean => hasKey && name === 'key'

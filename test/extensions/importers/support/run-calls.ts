@@ -25,7 +25,7 @@ export function importText(source: ImportSource, text: string): readonly Importe
   return source(input).definitions
 }
 
-/** Sends calls to a gateway with imported definitions, and returns where it did something else than the old gateway. */
+/** Sends calls to a gateway with imported definitions, and returns where it differed from the old gateway. */
 export async function runCalls(
   definitions: readonly ImportedDefinition[],
   targets: Readonly<Record<string, string>>,

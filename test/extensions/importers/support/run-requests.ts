@@ -20,13 +20,13 @@ export type Difference = {
   readonly why?: string
 }
 
-/** Requests that come through a trusted proxy begin here. All others come from 127.0.0.1. */
+/** Source address of requests through a trusted proxy. All others come from 127.0.0.1. */
 const PROXY = '127.0.0.2'
 const RESPONSE_MS_MAX = 20_000
 
 /**
- * Serves definitions as `raftway gateway start --definitions` does, sends the requests, and returns every difference. `yaml` is
- * what `raftway import` printed. `folder` is an empty one for the files of this run.
+ * Serves definitions as `raftway gateway start --definitions` does, sends the requests, and returns every difference. `yaml` is what
+ * `raftway import` printed. `folder` is an empty folder for the files of this run.
  */
 export async function runRequests(
   yaml: string,
@@ -99,7 +99,7 @@ function send(
       port,
       localAddress: isProxied ? PROXY : '127.0.0.1',
       method,
-      // Node refuses characters that are no bytes.
+      // Node rejects characters that do not fit into one byte.
       path: Buffer.from(path.startsWith('/') ? path : `/${path}`).toString('latin1'),
       headers: { host, ...given(headers), ...proxied },
       agent: false,

@@ -5,8 +5,8 @@ import { runRequests, type Difference } from './run-requests.ts'
 import { readRequestFile, type RequestFile, type Sample } from './sample.ts'
 
 /**
- * Imports a sample by `raftway import`, and sends its requests to a gateway with the result. Returns what went wrong as a text
- * for people, or an empty one. `folder` is an empty one for the files of this run.
+ * Imports a sample by `raftway import`, and sends its requests to a gateway with the result. Returns what went wrong as readable text,
+ * or an empty string. `folder` is an empty folder for the files of this run.
  */
 export async function runSample(sample: Sample, folder: string): Promise<string> {
   const file = readRequestFile(sample.requestFile)
@@ -50,7 +50,7 @@ async function importSample(
   }
 }
 
-/** Returns the place of a line such as `PLACE: lost: TEXT`. */
+/** Returns the location of a line such as `PLACE: lost: TEXT`. */
 function placeOf(line: string): string | undefined {
   return /^(.+?): (?:lost|changed): /.exec(line)?.[1]
 }

@@ -48,7 +48,7 @@ const requestSchema = z.strictObject({
   why: z.string().optional(),
 })
 
-/** A `NAME.requests.yaml`: what must happen to requests after the import of the file beside it. */
+/** A `NAME.requests.yaml`: what must happen to requests after the import of the file next to it. */
 const requestFileSchema = z.strictObject({
   about: z.string(),
   targets: z.record(z.url(), z.string()).default({}),
@@ -72,7 +72,7 @@ export type Sample = {
 
 const SUFFIX = '.requests.yaml'
 
-/** Finds the samples in `folder/SOURCE/`. Throws if a request file has no original beside it. */
+/** Finds the samples in `folder/SOURCE/`. Throws if a request file has no original next to it. */
 export function findSamples(folder: string): readonly Sample[] {
   if (!existsSync(folder)) return []
   const sources = readdirSync(folder, { withFileTypes: true }).filter((entry) =>
@@ -94,7 +94,7 @@ export function findSamples(folder: string): readonly Sample[] {
   })
 }
 
-/** Reads a request file. Throws with the places that do not have the format. */
+/** Reads a request file. Throws with the paths of all format errors. */
 export function readRequestFile(path: string): RequestFile {
   const read = requestFileSchema.safeParse(parse(readFileSync(path, 'utf8')))
   if (read.success) return read.data

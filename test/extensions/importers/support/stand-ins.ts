@@ -39,11 +39,9 @@ type Answered = ServerResponse | Http2ServerResponse
 const TLS_HANDSHAKE = 22
 const HTTP2_PREFACE = 'PRI '
 
-/**
- * Stand in for all targets of a sample. The gateway keeps the addresses of the original: only its connections lead here.
- */
+/** Stand-ins for all targets of a sample. The gateway keeps the original addresses; only its connections are redirected here. */
 export class StandIns {
-  /** What targets answer next. */
+  /** The next response of the targets. */
   reply: SampleRequest['reply'] = { status: 200, headers: {}, body: 'ok' }
   readonly guard: TargetGuard
   readonly #servers: Server[] = []
@@ -205,7 +203,7 @@ function accepting(
 
 let authority: Promise<TestAuthority> | null = null
 
-/** Issues a certificate for these hosts. This thread trusts it from now on, beside the usual authorities. */
+/** Issues a certificate for these hosts. This thread trusts it from now on, in addition to the usual authorities. */
 async function pairFor(urls: readonly URL[]): Promise<Pair> {
   authority ??= TestAuthority.make('stand-ins').then((made) => {
     setDefaultCACertificates([...getCACertificates('default'), made.pem])

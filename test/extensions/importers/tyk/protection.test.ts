@@ -1,7 +1,7 @@
 /**
- * Goal: what Tyk refuses, the imported Apis refuse too. Method: random definitions, policies and requests. A small model of Tyk says
- * what it refuses, and a real gateway gets the same request. The model reads paths as Tyk's source does.
- * Imports with losses are served as with `--partial`. IMPORT_RUNS=3000 tries more definitions.
+ * Goal: what Tyk refuses, the imported APIs refuse too. Method: random definitions, policies and requests. A small model of Tyk
+ * predicts what it refuses, and a real gateway gets the same request. The model reads paths as Tyk's source does. Imports with losses
+ * are served as with `--partial`. IMPORT_RUNS=3000 tries more definitions.
  */
 import * as fc from 'fast-check'
 import { exportJWK, generateKeyPair, SignJWT } from 'jose'
@@ -178,7 +178,7 @@ test('what Tyk refuses, the gateway refuses', async () => {
   expect(passed).toBeGreaterThan(refused / 10)
 })
 
-/** Requests in which a refused path stands beside another path of the definition. Random ones rarely have both. */
+/** Requests that combine a refused path with another path of the definition. Random ones rarely have both. */
 function combinations({
   black,
   internal,

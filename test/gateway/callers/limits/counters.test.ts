@@ -92,7 +92,7 @@ test.each(['sliding-window', 'fixed-window', 'token-bucket'] as const)(
   '%s: at ten times the limit, 60 s admit the configured rate within 2 %%',
   (algorithm) => {
     const perSecond = { a: rule(100, { algorithm, windowMs: 1_000 }) }
-    // From the start of a window, and so late in it that a whole limit is still used up.
+    // Both at the start of a window, and so late in it that a whole limit is still used up.
     const admitted = [NOW, NOW + 900].map((beganMs) => {
       const table = counters()
       const asked = Array.from({ length: 60_000 }, (_, ms) => ask(table, perSecond, beganMs + ms))
@@ -182,7 +182,7 @@ describe('client-chosen keys', () => {
     const known = Array.from({ length: MADE_UP_PER_PAGE }, (_, i) => ({ [`key ${i}`]: rule(1) }))
     for (const charges of known) expect([ask(table, charges), table.uncounted]).toEqual([-1, 0])
     for (const charges of known) expect(ask(table, charges)).toBe(0)
-    // The keys that found room still count too.
+    // The keys that already got a counter still count too.
     expect(askMadeUp(table, 'value 0')).toBe(0)
   })
 

@@ -1,4 +1,4 @@
-// Goal: streams pass through the states of RFC 9113 5.1, in both roles, and connections end as 5.4 and 6.8 say. Method:
+// Goal: streams pass through the states of RFC 9113 5.1, in both roles, and connections end as 5.4 and 6.8 specify. Method:
 // hand-written frames to an engine, without sockets.
 import { describe, expect, test } from 'vitest'
 import { ERROR, FLAG, FRAME, STREAM_ID_MAX } from '../../../../gateway/http/http2/frames.ts'

@@ -88,16 +88,16 @@ export class Peer {
     this.send(preface ?? Buffer.concat(role === 'server' ? [PREFACE, settings()] : [settings()]))
   }
 
-  /** Gives the engine these frames in one read, and takes its output. */
+  /** Feeds these frames to the engine in one read, and collects its output. */
   send(...frames: readonly Buffer[]): this {
     const bytes = Buffer.concat(frames)
     this.engine.receive(bytes, bytes.length)
-    // The engine may keep nothing of a read.
+    // The engine must not retain any part of a read buffer.
     bytes.fill(0xff)
     return this.collect()
   }
 
-  /** Takes the output until there is no more. */
+  /** Drains the output. */
   collect(): this {
     while (this.engine.writer.size > 0) {
       const bytes = Buffer.from(this.engine.writer.take())
@@ -174,7 +174,7 @@ export class Peer {
     return {
       onHeaders: (fields, isEnd) => note(`head ${fields.join(' ')}${isEnd ? ' end' : ''}`),
       onData: (bytes, from, to) => {
-        // Pieces in a row make one event. Filler makes none.
+        // Consecutive chunks form one event. Filler produces none.
         if (bytes[from] === 0) return true
         const isMore = this.events.at(-1)?.startsWith(`${id} data `) === true
         const before = isMore ? (this.events.pop() ?? '') : `${id} data `

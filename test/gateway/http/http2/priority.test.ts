@@ -1,4 +1,4 @@
-// Goal: responses share a connection as RFC 9218 says. Method: streams whose data waits for the connection's window.
+// Goal: responses share a connection as RFC 9218 specifies. Method: streams whose data waits for the connection's window.
 import { expect, test } from 'vitest'
 import { FRAME } from '../../../../gateway/http/http2/frames.ts'
 import { readPriority } from '../../../../gateway/http/http2/priority.ts'

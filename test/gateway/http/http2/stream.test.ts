@@ -1,5 +1,5 @@
-// Goal: whatever readers, writers and the network do, bodies arrive whole, nothing hangs, and all memory is given back.
-// Method: a client engine and a server engine, random steps, then both run until they rest.
+// Goal: whatever readers, writers and the network do, bodies arrive whole, nothing hangs, and all memory is released. Method: a client
+// engine and a server engine, random steps, then both run until they are idle.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { Http2Engine } from '../../../../gateway/http/http2/connection.ts'

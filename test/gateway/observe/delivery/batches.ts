@@ -1,6 +1,6 @@
 import type { Batch } from '../../../../gateway/observe/delivery/batch.ts'
 
-/** Returns a batch whose bytes follow from its id. */
+/** Returns a batch whose bytes are derived from its id. */
 export function batchOf(id: string, size = 100): Batch {
   return { id, records: 10, bytes: Buffer.alloc(size, id), sentTo: [] }
 }

@@ -29,14 +29,14 @@ afterEach(async () => {
   await rm(directory, { recursive: true })
 })
 
-/** A destination that remembers what it took. */
+/** A destination that records what it accepted. */
 class Destination implements BatchSender {
   readonly taken: string[] = []
   /** Number of batches in each attempt. */
   readonly sizes: number[] = []
   tries = 0
   warning: string | null = null
-  /** Null: it takes everything. */
+  /** Null: it accepts everything. */
   failure: Error | null = null
   /** Until it resolves, no batch gets a response. */
   hold: Promise<void> | null = null

@@ -29,7 +29,7 @@ async function opened(within = space, name = directory): Promise<Spool> {
   return spool
 }
 
-/** Opens the spool of a process that has just ended without a word. */
+/** Opens the spool of a process that has just crashed. */
 async function filled(...ids: readonly string[]): Promise<void> {
   const spool = await opened(new DiskSpace(1_000_000))
   for (const id of ids) await spool.append(batchOf(id))

@@ -71,7 +71,7 @@ afterEach(async () => {
   for (const close of closing.splice(0).toReversed()) await close()
 })
 
-/** Resolves when the gateway serves a revision with the Webhook and an Api that requires keys. */
+/** Resolves when the gateway serves a revision with the Webhook and an API that requires keys. */
 async function listen(
   spec: Omit<WebhookSpec, 'url'>,
   target = 'http://127.0.0.1:1',

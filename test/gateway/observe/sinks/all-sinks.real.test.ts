@@ -1,6 +1,6 @@
 /**
- * Goal: every place has the record of every request, although it was away and the gateway restarted. Method: one gateway with a
- * Sink for each real server that is installed, and the servers' own clients.
+ * Goal: every destination has the record of every request, even though it was down and the gateway restarted. Method: one gateway with
+ * a Sink for each real server that is installed, and the servers' own clients.
  */
 import { execFile } from 'node:child_process'
 import { mkdtemp, readFile, rm } from 'node:fs/promises'
@@ -25,13 +25,13 @@ type Info = Readonly<Record<string, string>>
 type Place = {
   readonly server: SharedServer
   readonly spec: (info: Info) => SinkSpec
-  /** The paths of all records that the place has. */
+  /** The paths of all records that the destination has. */
   readonly paths: (info: Info) => Promise<readonly string[]>
 }
 
 const run = promisify(execFile)
 const directory = await mkdtemp(join(tmpdir(), 'raftway-all-sinks-'))
-/** A server that keeps its data while it is away. */
+/** A server that keeps its data while it is down. */
 const keeping = (name: string) => sharedServer(name, ['--dir', join(directory, name)])
 const password = { secret: 'password' }
 

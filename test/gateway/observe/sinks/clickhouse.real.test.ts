@@ -1,4 +1,4 @@
-// Goal: ClickHouse has each record once. Method: its real engine, asked over HTTP.
+// Goal: ClickHouse has each record once. Method: its real engine, queried over HTTP.
 // @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import type { ClickhousePlace } from '../../../../shared/definitions/sinks/places.ts'

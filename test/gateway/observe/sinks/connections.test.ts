@@ -1,6 +1,6 @@
 /**
- * Goal: no Sink connects to a denied address, and each verifies its server. Method: a server that notes what it gets, and all
- * types.
+ * Goal: no Sink connects to a denied address, and each verifies its server. Method: a server that records what it receives, and all
+ * Sink types.
  */
 import { once } from 'node:events'
 import { createServer, type AddressInfo, type Socket } from 'node:net'
@@ -68,7 +68,7 @@ beforeAll(async () => {
       secure.on('secure', () => {
         const name: unknown = Reflect.get(secure, 'servername')
         handshakes.push(String(name))
-        // What follows is no matter of this test.
+        // The rest of the exchange is irrelevant to this test.
         setImmediate(() => secure.destroy())
       })
     }

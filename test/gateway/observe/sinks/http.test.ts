@@ -1,6 +1,6 @@
 /**
- * Goal: an HTTP server gets every record that a Sink selects, and no record holds up the others. Method: a real server that
- * refuses what the test says.
+ * Goal: an HTTP server gets every record that a Sink selects, and no record holds up the others. Method: a real server that rejects
+ * what the test selects.
  */
 import { gunzipSync, zstdDecompressSync } from 'node:zlib'
 import { afterEach, beforeEach, expect, test } from 'vitest'

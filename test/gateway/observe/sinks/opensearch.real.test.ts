@@ -1,4 +1,4 @@
-// Goal: OpenSearch has each record once. Method: a real node, asked over HTTP.
+// Goal: OpenSearch has each record once. Method: a real node, queried over HTTP.
 // @module-tag smoke
 import { afterEach, expect, test, type TestContext } from 'vitest'
 import { sharedServer } from '../../../servers/shared-server.ts'

@@ -1,4 +1,4 @@
-// Goal: PostgreSQL has each record once. Method: a real server, asked with its own client.
+// Goal: PostgreSQL has each record once. Method: a real server, queried with its own client.
 // @module-tag smoke
 import { Client } from 'pg'
 import { afterEach, expect, test, type TestContext } from 'vitest'

@@ -1,6 +1,6 @@
 /**
- * Goal: a Sink gets the record of every request, whatever stops in between. Method: a whole gateway with real worker threads, and
- * a receiver that can be away.
+ * Goal: a Sink gets the record of every request, whatever stops in between. Method: a whole gateway with real worker threads, and a
+ * receiver that can be taken down.
  */
 import { access, mkdtemp, rm } from 'node:fs/promises'
 import type { IncomingMessage, ServerResponse } from 'node:http'

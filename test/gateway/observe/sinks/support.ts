@@ -7,7 +7,7 @@ import { encodeRecords } from '../../../../shared/records/codec.ts'
 import { accessRecord, type WithFields } from '../../../shared/records/access-record.ts'
 import { OPEN_GUARD } from '../../support/open-guard.ts'
 
-/** A record as JSON lines have it. */
+/** A record in its JSON lines form. */
 export type LineRecord = Omit<AccessRecord, 'time'> & { readonly time: string }
 
 /** A batch with these records, each of which has its own request id. */
@@ -23,7 +23,7 @@ export function manyRecords(count: number): Batch {
   return batchOf(...Array.from({ length: count }, () => ({})))
 }
 
-/** A sender, and what its place refused. */
+/** A sender, and what its destination refused. */
 export type TestSender = {
   readonly refused: { readonly records: number; readonly reason: string }[]
   warning(): string | null
@@ -31,7 +31,7 @@ export type TestSender = {
   close(): Promise<void>
 }
 
-/** Opens the sender of a Sink with these Secrets, and these labels of Apis. */
+/** Opens the sender of a Sink with these Secrets, and these labels of APIs. */
 export async function openTestSink(
   spec: SinkSpec,
   secrets: Readonly<Record<string, string>> = {},

@@ -1,6 +1,6 @@
 /**
- * Goal: error responses are exact to the byte, in the format that the client asks for, with the templates of the Api.
- * Method: a worker with a real socket whose Api refuses callers without a key.
+ * Goal: error responses are exact to the byte, in the format that the client asks for, with the templates of the API. Method: a worker
+ * with a real socket whose API refuses callers without a key.
  */
 import { describe, expect, test } from 'vitest'
 import { compileErrors } from '../../../../gateway/request/errors/compile-errors.ts'

@@ -1,4 +1,4 @@
-// Goal: targets get the Host that their upstream says. Method: one worker, and real targets that keep the heads.
+// Goal: targets get the Host that their upstream specifies. Method: one worker, and real targets that keep the heads.
 import { afterEach, expect, test } from 'vitest'
 import type { DefinitionInput } from '../../../../shared/definitions/kinds.ts'
 import type { UpstreamSpec } from '../../../../shared/definitions/upstreams/upstream.ts'

@@ -15,7 +15,7 @@ import {
 const MOMENT = 'Tue, 15 Nov 1994 08:12:31 GMT'
 const httpDate = (): string => MOMENT
 
-/** Fields of name, value, name, value …, as they come out of a parsed head. */
+/** Builds fields from a list of name, value, name, value …, as a parsed head provides them. */
 function fieldsOf(list: readonly string[]): Fields {
   const head = new ResponseHead()
   let text = 'HTTP/1.1 200 OK\r\n'
@@ -25,7 +25,7 @@ function fieldsOf(list: readonly string[]): Fields {
   return head.fields
 }
 
-/** name, value, name, value … of field lines. */
+/** Converts field lines to a list of name, value, name, value …. */
 function listOf(lines: string): string[] {
   return lines
     .split('\r\n')

@@ -118,7 +118,7 @@ test.each([
 })
 
 test.each<[string, string, Asked]>([
-  // The target calls it as the client does: nothing is translated twice.
+  // The target uses the same path as the client: nothing is translated twice.
   [
     'Location: /back/api/x',
     '/back/api/x',
@@ -157,7 +157,7 @@ test.each<[string, string, Asked]>([
     '__Host-a=1; Path=/',
     { route: { path: '/front/', rewrite: { prefix: '/' } } },
   ],
-  // A prefix that goes must not leave the address of another host.
+  // Removing a prefix must not produce the address of another host.
   [
     'Location: /v2//evil.example/',
     'https://api.example//evil.example/',
@@ -176,7 +176,7 @@ test.each<[string, string, Asked]>([
     'https://api.example:8443/front/x',
     { upstream: {}, url: 'https://api.example:8443/front/y' },
   ],
-  // A target that wants https gets it, or the client would go round in circles.
+  // A redirect to https is kept, or the client would loop.
   [
     'Location: https://api.example/back/x',
     'https://api.example/front/x',

@@ -1,5 +1,5 @@
-// Goal: other protocols pass as they are, on the route that they began with. Method: raw sockets on both sides of a
-// gateway; the protocol in between is an echo, because the gateway must not care.
+// Goal: other protocols pass unchanged, on the route that they began with. Method: raw sockets on both sides of a gateway; the
+// protocol in between is an echo, because the gateway must not care.
 import { createHash, randomBytes } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { afterEach, expect, test } from 'vitest'
@@ -24,7 +24,7 @@ async function worker(...definitions: readonly DefinitionInput[]): Promise<OneWo
   return started
 }
 
-/** A target that changes to an echo, and keeps the heads that it saw. */
+/** A target that upgrades to an echo protocol, and records the request heads. */
 async function echoTarget(heads: string[] = []): Promise<TestTarget> {
   const changed = new WeakSet<Socket>()
   const started = await startRawTarget((socket, data) => {

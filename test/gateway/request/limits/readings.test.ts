@@ -1,6 +1,6 @@
 /**
- * Goal: a counter that is named without a request is the one that requests use. Method: a worker with real sockets
- * counts. The names follow from the definitions alone, as in a node.
+ * Goal: the counter name computed without a request is the one that requests use. Method: a worker with real sockets counts. The names
+ * are derived from the definitions alone, as in a node.
  */
 import { expect, test } from 'vitest'
 import { makeCounterMemory } from '../../../../gateway/callers/limits/counter-memory.ts'

@@ -1,4 +1,4 @@
-// Goal: a damaged TLS record from a target ends the connection at once. Method: the target writes one below its TLS.
+// Goal: a damaged TLS record from a target ends the connection immediately. Method: the target writes one below its TLS.
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
 import { Duplex } from 'node:stream'

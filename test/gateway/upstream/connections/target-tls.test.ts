@@ -1,6 +1,5 @@
-// Goal: definitions may name certificate files on the gateway's machine, but can use only client certificates that are
-// meant for them. Method: real files, as nodes and gateways keep them, and a whole worker with every protocol and
-// health checks.
+// Goal: definitions may reference certificate files on the gateway's machine, but can use only client certificates that are meant for
+// them. Method: real files, as nodes and gateways keep them, and a whole worker with every protocol and health checks.
 import { execFileSync } from 'node:child_process'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'

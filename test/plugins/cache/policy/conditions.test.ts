@@ -38,7 +38,7 @@ describe('a client that has a copy', () => {
     ['RFC 9110 13.1.3', 'If-Modified-Since: yesterday', `Last-Modified: ${MODIFIED}`, 'whole'],
     ['RFC 9111 4.3.2', `If-Modified-Since: ${LATER}`, `Date: ${MODIFIED}`, 'not-modified'],
     ['RFC 9111 4.3.2', `If-Modified-Since: ${EARLIER}`, `Date: ${MODIFIED}`, 'whole'],
-    // The tag counts alone where there is one.
+    // If there is an entity tag, only it counts.
     [
       'RFC 9110 13.2.2',
       `If-None-Match: "b" | If-Modified-Since: ${LATER}`,

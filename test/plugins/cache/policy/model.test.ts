@@ -1,5 +1,5 @@
-// Goal: no combination of directives and requests gives somebody a response that was not for them. Method: random responses and
-// requests, judged by the policy and by a second model that only looks at the text.
+// Goal: no combination of directives and requests gives a client a response that was meant for another. Method: random responses and
+// requests, evaluated by the policy and by a second model that works only on the text.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { reuse } from '../../../../plugins/cache/policy/reuse.ts'
@@ -43,7 +43,7 @@ const anyRequest = fc.record({
 type AnyResponse = typeof anyResponse extends fc.Arbitrary<infer T> ? T : never
 type AnyRequest = typeof anyRequest extends fc.Arbitrary<infer T> ? T : never
 
-/** Whether a stored response may answer at once after some seconds, by its text alone. */
+/** Whether a stored response may be served without validation after some seconds, judged by its text alone. */
 function model(
   { status, directives, more }: AnyResponse,
   first: AnyRequest,

@@ -27,7 +27,7 @@ describe('Vary', () => {
   test.each([
     ['Accept-Language', language, language, 'fresh'],
     ['Accept-Language', language, 'Accept-Language: en', 'none'],
-    // Absent fits absent only.
+    // An absent header matches only an absent header.
     ['Accept-Language', language, '', 'none'],
     ['Accept-Language', '', language, 'none'],
     ['Accept-Language', '', '', 'fresh'],

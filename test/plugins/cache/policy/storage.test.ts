@@ -3,7 +3,7 @@ import { settingsOf } from '../../../../plugins/cache/settings.ts'
 import { mayStore } from '../../../../plugins/cache/policy/storage.ts'
 import { DATE, fate, NOW, OPTIONS, request, response } from './support.ts'
 
-/** Section of a specification, the fields of a response, and what becomes of it. */
+/** Section of a specification, the fields of a response, and the expected outcome. */
 type Row = readonly [section: string, response: string, fate: string]
 
 function check(rows: readonly Row[]): void {

@@ -10,7 +10,7 @@ import type {
   TargetResponse,
 } from '../../../../plugins/cache/policy/types.ts'
 
-/** When responses come in these tests, on the clock of the store, and the same moment in milliseconds since 1970. */
+/** The arrival time of responses in these tests, on the store's clock and in milliseconds since 1970. */
 export const NOW = 5_000_000
 const EPOCH = Date.UTC(2026, 0, 1, 12)
 /** The same moment as a Date field. */
@@ -18,7 +18,7 @@ export const DATE = 'Thu, 01 Jan 2026 12:00:00 GMT'
 
 export const OPTIONS: PolicyOptions = settingsOf({})
 
-/** Fields as they stand in the tables: `ETag: "a" | Age: 5`. */
+/** Fields as written in the tables: `ETag: "a" | Age: 5`. */
 export function fields(text: string): FieldReader {
   return readerOf(linesOf(text))
 }
@@ -31,7 +31,7 @@ export function request(text = '', more: Partial<CacheRequest> = {}): CacheReque
   return { method: 'GET', hasBody: false, caller: null, get: fields(text), ...more }
 }
 
-/** A response that came at NOW, at once. */
+/** A response that arrived at NOW, with no delay. */
 export function response(text: string, status = 200): TargetResponse {
   return { status, get: fields(text), requestedAtMs: NOW, respondedAtMs: NOW, epochMs: EPOCH }
 }
@@ -53,8 +53,8 @@ export type Case = {
 }
 
 /**
- * What becomes of a response: `fresh for 60 s` from now on, `needs validation`, or why it is not stored. Asks for it again with
- * the same request to find out.
+ * Returns the outcome for a response: `fresh for 60 s` from now, `needs validation`, or the reason why it is not stored. Repeats the
+ * same request to find out.
  */
 export function fate({ request: asked = request(), response: given, options = {} }: Case): string {
   const all = { ...OPTIONS, ...options }

@@ -20,7 +20,7 @@ afterEach(async () => {
   await rm(dataDir, { recursive: true })
 })
 
-/** The files of two workers that may have three MiB. */
+/** The files of two workers, with a limit of 3 MiB. */
 function bench() {
   let nowMs = 0
   const files = filePlaceOf(dataDir, 3 * MIB)!

@@ -7,7 +7,7 @@ import { releaseCache } from '../../../../plugins/cache/service.ts'
 
 const MIB = 1_048_576
 
-/** What is stored under a key, or null. */
+/** The value stored under a key, or null. */
 function read(
   store: CacheStore,
   key: string,
@@ -91,7 +91,7 @@ test('entries that are read stay, and unread entries are evicted first', () => {
   const kept = Array.from({ length: 100 }, (_, at) => read(store, `kept ${at}`)).filter(
     (entry) => entry !== null,
   )
-  // The ring has gone round ten times. Each time the record at its end cannot be moved.
+  // The ring has wrapped ten times. Each time, the record at its end cannot be moved.
   expect(kept.length).toBeGreaterThanOrEqual(85)
   expect(read(store, 'new 0')).toBeNull()
   expect(read(store, 'new 9999')).not.toBeNull()

@@ -21,7 +21,7 @@ test.each([
   [{ prefix: '/products/7?a=1' }, true],
   [{ prefix: '/products/7?a=12' }, false],
   [{ prefix: '/product-' }, false],
-  // Escapes that mean the same do not save a response.
+  // Equivalent escapes do not protect a response from a purge.
   [{ prefix: '/%70roducts/' }, true],
   [{ prefix: 'http://shop.example/products/' }, true],
   [{ prefix: 'http://SHOP.example/' }, true],

@@ -1,7 +1,6 @@
-// Goal: what the plugin `model` costs for a streamed response of 500 events. Method: two gateways on one core take turns with the
-// same calls; one has no plugin. `one by one`: the provider sends the next event when the client has the last, as a model that
-// thinks does. `at once`: all events arrive in a few reads, which is the cheapest case for plain proxying.
-// BENCH_ROUNDS (default 9) changes the size.
+// Goal: what the plugin `model` costs for a streamed response of 500 events. Method: two gateways on one core take turns with the same
+// calls; one has no plugin. `one by one`: the provider sends the next event when the client has the last, like a slow model. `at
+// once`: all events arrive in a few reads, which is the cheapest case for plain proxying. BENCH_ROUNDS (default 9) changes the size.
 import { once } from 'node:events'
 import { connect, createServer, type AddressInfo, type Socket } from 'node:net'
 import { chatEvents, messageEvents } from '../stand-in.ts'

@@ -1,6 +1,6 @@
 // Goal: what a call of a script costs. Method: gateways on one core take turns with the same requests; one has no script. The
-// difference of their processor time is the cost of the calls, with all that passes between the threads.
-// BENCH_ROUNDS (default 5) and BENCH_REQUESTS (20,000) change the size.
+// difference of their processor time is the cost of the calls, including all messages between the threads. BENCH_ROUNDS (default 5)
+// and BENCH_REQUESTS (20,000) change the size.
 import type { PluginSet } from '../../../../shared/plugins/schema.ts'
 import { percentile, printFigure } from '../../../bench/figures.ts'
 import { BareTarget, BenchGateway, load } from '../../../bench/gateway/load.ts'

@@ -1,6 +1,6 @@
 /**
- * Goal: every field that names a Secret is covered by the rules on who may name it. Method: walk the schemas of all
- * kinds, so that new fields are found without changing this test.
+ * Goal: every field that references a Secret is covered by the rules on who may reference it. Method: walk the schemas of all kinds,
+ * so that new fields are found without changing this test.
  */
 import { expect, test } from 'vitest'
 import { z } from 'zod'

@@ -1,4 +1,4 @@
-// Goal: a Sink names exactly one place, and every mistake has a path. Method: a table of definitions.
+// Goal: a Sink specifies exactly one destination, and every error has a path. Method: a table of definitions.
 import { expect, test } from 'vitest'
 import { parseDefinition } from '../../../../shared/definitions/parse.ts'
 

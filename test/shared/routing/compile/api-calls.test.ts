@@ -8,7 +8,7 @@ const ROUTES = [{ path: '/' }]
 const first = bareApi('first', { routes: ROUTES, upstream: { api: 'second' } })
 const second = bareApi('second', { internal: true, routes: ROUTES, upstream: 'u' })
 
-/** The issues of these changes: `Api/first spec.upstream.api: no Api "second"`. */
+/** The issues of these changes: `Api/first spec.upstream.api: no API "second"`. */
 function issuesOf(table: ReturnType<typeof tableOf>, ...changes: DefinitionChange[]): string[] {
   const applied = applyChanges(table, changes)
   if (applied.ok) return []

@@ -1,5 +1,4 @@
-// Goal: every route has the plugins of Defaults that it and its Api do not replace, and a change of Defaults touches no
-// route.
+// Goal: every route has the plugins of Defaults that it and its API do not replace, and a change of Defaults touches no route.
 import { describe, expect, test } from 'vitest'
 import type { DefaultsSpec } from '../../../../shared/definitions/defaults.ts'
 import type { Definition } from '../../../../shared/definitions/kinds.ts'

@@ -41,7 +41,7 @@ test('a route without rewrite keeps the path', () => {
   )
 })
 
-// The first rows are those where a target seems to be called as the client called the gateway.
+// In the first rows, the target appears to be called with the same path that the client used.
 const BACK: readonly (readonly [Match, string, string, string, string, string])[] = [
   ['prefix', '/back/api/', '/back/', '/back/api/y', '/back/api/x', '/back/api/x'],
   ['prefix', '/api', '/', '/api/y', '/api/x', '/api/x'],
@@ -82,7 +82,7 @@ test('a path that went to the target is translated back to the path as the clien
       const route = matchRoute(routes({ path, match: kind, rewrite: { prefix } }), request(called))
       const sent = route?.traits.rewritePath(called) ?? ''
       const restored = route?.traits.restorePath(sent, called) ?? ''
-      // Below the client's own prefix it may be the client's address already, and stays.
+      // Under the client's own prefix, it may already be the client's address, so it stays unchanged.
       fc.pre(!normalPath(sent).startsWith(normalPath(path).replace(/\/$/, '')))
       expect(route?.traits.rewritePath(restored)).toBe(sent)
     }),

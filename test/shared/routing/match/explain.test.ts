@@ -46,7 +46,7 @@ test.each<[RouteSpec, string, object]>([
     '',
     { targetPath: '/1%2F2', targetQuery: 'b=1%2F2' },
   ],
-  // What only a gateway knows is shown by its name.
+  // Values that only a gateway knows are shown by name.
   [
     { path: '/', rewrite: { to: '/{{consumer.name}}/{{header.x-c}}' } },
     '',

@@ -1,4 +1,4 @@
-// Goal: edits of the query do what they say, and touch nothing else. Method: random queries and edits, against a second
+// Goal: edits of the query work as specified, and touch nothing else. Method: random queries and edits, against a second
 // implementation that works on decoded lists of names and values.
 import * as fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -41,7 +41,7 @@ function sorted(parameters: readonly Parameter[]): readonly Parameter[] {
   return parameters.toSorted(([a], [b]) => (a < b ? -1 : a > b ? 1 : 0))
 }
 
-// Few names, so that edits often meet what is there.
+// Few names, so that edits often hit existing parameters.
 const name = fc.constantFrom('a', 'b', 'c d', 'é', 'x[y]', '__proto__')
 const value = fc.string({ unit: 'binary', maxLength: 6 }).filter((text) => !text.includes('{{'))
 const values = fc.dictionary(name, value, { maxKeys: 3 })

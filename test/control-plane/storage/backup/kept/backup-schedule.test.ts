@@ -1,4 +1,4 @@
-// Goal: a wrong clock causes no extra backups, and costs no good ones. Method: a real node and folder, and a manual clock.
+// Goal: a wrong clock causes no extra backups, and deletes no good ones. Method: a real node and folder, and a manual clock.
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test, type TestContext } from 'vitest'

@@ -1,5 +1,5 @@
-// Goal: nodes make backups by themselves, which restore, and never lose a good one. Method: complete nodes with short
-// intervals, and a real folder.
+// Goal: nodes create restorable backups automatically, and never lose a good one. Method: complete nodes with short intervals, and a
+// real folder.
 import { copyFile, mkdir, readdir, rm, writeFile } from 'node:fs/promises'
 import { once } from 'node:events'
 import { createServer, type AddressInfo } from 'node:net'
@@ -36,7 +36,7 @@ test.concurrent('each node keeps its newest backups in a folder, touches no othe
   await copyFile(join(folder, (await backupOf(second, 'n1')).last.name), copy)
   const definitions = await definitionsOf(first)
   expect(await restored(cluster, copy)).toEqual(definitions)
-  // Between a new backup and the end of the oldest, a node has one more.
+  // Between a new backup and the deletion of the oldest, a node has one extra.
   await until(async () => {
     const files = (await readdir(folder)).filter((file) => !foreign.includes(file))
     const counts = names.map((name) => files.filter((file) => file.includes(`-${name}-2`)).length)

@@ -6,7 +6,7 @@ import { OurEndpoint, type Endpoint } from './endpoint.ts'
 import { pick, randomMessage, textOfMessage, type Message, type Tally } from './messages.ts'
 import { NodeEndpoint } from './node-endpoint.ts'
 
-/** Nothing waits for a clock or the system. After so many turns without a byte, the connection is stuck. */
+/** Nothing waits for a clock or the system. After this many turns without a byte, the connection is stuck. */
 const QUIET_TURNS = 10
 const BATCHES = 4
 const BODY_BYTES_MAX = 300_000

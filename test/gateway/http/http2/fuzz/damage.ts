@@ -1,5 +1,5 @@
-// Our engine and node:http2 read the same frames, of which the last message is damaged. Whatever we take, node:http2
-// must take in the same way, unless a rule of the RFC says otherwise.
+// Our engine and node:http2 read the same frames, of which the last message is damaged. Whatever we accept, node:http2 must accept in
+// the same way, unless the RFC allows a difference.
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import {
   FLAG,
@@ -108,7 +108,7 @@ function ruleOfFields({ head, trailers }: Message): string | null {
   return hasSpareLength ? 'RFC 9110 8.6: Content-Length of a 204 is dropped later' : null
 }
 
-/** Returns why we may take a message that node:http2 has not delivered, or null. */
+/** Returns why we may accept a message that node:http2 has not delivered, or null. */
 function ruleOfFrames(ours: Endpoint, frames: readonly Buffer[]): string | null {
   const has = (type: number, flags = 0): boolean =>
     frames.some((bytes) => bytes[3] === type && (bytes[4]! & flags) === flags)

@@ -67,13 +67,13 @@ export class OurEndpoint implements Endpoint {
     this.#engine.start()
   }
 
-  /** Streams that are open, and bytes that wait. Both must be 0 when all messages are through. */
+  /** Open streams and queued bytes. Both must be 0 when all messages are complete. */
   get leftovers(): number {
     return this.#engine.streamCount + this.#unread.held
   }
 
   feed(bytes: Buffer): void {
-    // The engine may keep nothing of a read buffer.
+    // The engine must not retain any part of a read buffer.
     const lent = Buffer.from(bytes)
     this.#engine.receive(lent, lent.length)
     lent.fill(0xee)

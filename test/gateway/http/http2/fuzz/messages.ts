@@ -13,9 +13,9 @@ export type Message = {
 export type Tally = {
   messages: number
   damaged: number
-  /** How often node:http2 took a damaged message that we refused, by our reason. */
+  /** How often node:http2 accepted a damaged message that we refused, by our reason. */
   readonly stricter: Map<string, number>
-  /** How often we took a damaged message that node:http2 refused, by the rule that allows it. */
+  /** How often we accepted a damaged message that node:http2 refused, by the rule that allows it. */
   readonly allowed: Map<string, number>
   readonly differences: string[]
 }
@@ -39,7 +39,7 @@ const TOKEN = "abcdefghijklmnopqrstuvwxyz0123456789-_.!#$%&'*+^`|~"
 const VISIBLE = Array.from({ length: 223 }, (_, n) => String.fromCharCode(n + 33))
   .join('')
   .replace('\x7f', '')
-/** Bodies are slices of this. Its period is a prime, so that bytes in a wrong place show. */
+/** Bodies are slices of this. Its period is a prime, so that misplaced bytes are detected. */
 const BYTES = Buffer.from(Array.from({ length: 400_000 }, (_, n) => n % 251))
 
 export function pick<T>(random: Random, choices: readonly T[]): T {

@@ -5,7 +5,7 @@ import type { Tally } from './messages.ts'
 
 const DAMAGED_PER_ROUND = 25
 
-/** Runs both methods in both roles: about 600 messages. A round follows from its seed, which each difference names. */
+/** Runs both methods in both roles: about 600 messages. A round is determined by its seed, which is reported with each difference. */
 export async function runRound(seed: number, tally: Tally): Promise<void> {
   const random = new Random(seed)
   const known = tally.differences.length

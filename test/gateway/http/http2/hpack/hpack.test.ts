@@ -15,7 +15,7 @@ const plain = (text: string) => text.length.toString(16).padStart(2, '0') + hex(
 const entering = (name: string, value: string) => `40${plain(name)}${plain(value)}`
 const broken = (reason: string) => ({ type: 'broken', reason: expect.stringContaining(reason) })
 
-/** Decodes a block that lies between other bytes. */
+/** Decodes a block that is embedded in other bytes. */
 function decode(block: string, decoder = fresh()) {
   const bytes = Buffer.from(`ff${block.replaceAll(' ', '')}0101`, 'hex')
   return decoder.decode(bytes, 1, bytes.length - 2)

@@ -10,12 +10,12 @@ export const CONTROL_OPTION = {
   control: {
     type: 'string',
     default: 'http://127.0.0.1:7400',
-    describe: 'API urls of control-plane nodes, separated by commas, tried in turn',
+    describe: 'API URLs of control-plane nodes, separated by commas and tried in order',
   },
   ca: {
     type: 'string',
     describe:
-      'PEM file with the authorities to trust for https; default: the one that the token names, or those of the system',
+      'PEM file with the CAs to trust for https; default: the CA pinned by the token, or the system CAs',
   },
   ...TOKEN_OPTIONS,
 } as const satisfies OptionSpecs
@@ -62,7 +62,7 @@ export function readControlUrls(text: string, given = '--control'): readonly str
     .map((part) => part.trim())
     .filter((part) => part !== '')
     .map((part) => (part.includes('://') ? part : `http://${part}`))
-  if (urls.length === 0) throw new UsageError(`${given} names no url`)
+  if (urls.length === 0) throw new UsageError(`${given} contains no URL`)
   return urls.map((part) => {
     const url = URL.parse(part)
     const isBare = url?.pathname === '/' && url.search === '' && url.hash === ''

@@ -244,7 +244,7 @@ export class ControlClient {
     const doubt = (): Promise<boolean> => pause(CLIENT_DOUBT_MS, false, { ref: false })
     while (!(await Promise.race([settled, doubt()]))) {
       if (!(await Promise.race([settled, this.#isAlive()])))
-        throw new Error('it took the call and fell silent')
+        throw new Error('it accepted the request but did not respond')
     }
   }
 
@@ -294,8 +294,8 @@ export class ControlClient {
 
   #disbelief(): string {
     return this.#ca === null
-      ? 'nobody here vouches for its certificate: give --ca FILE, or a --token that carries the fingerprint of the cluster authority'
-      : 'its certificate comes from another authority than that of --ca'
+      ? 'its certificate is not trusted: use --ca FILE, or a --token that contains the fingerprint of the cluster authority'
+      : 'its certificate was not issued by the authority in --ca'
   }
 
   #next(problem: ApiProblem): void {
@@ -323,7 +323,7 @@ function courseText({ last }: Course, what: string): string {
 
 /** Why the node cannot be reached, and what to do. */
 const AWAY: Readonly<Record<string, string>> = {
-  ECONNREFUSED: 'no node listens there. Start one, or name another with --control',
+  ECONNREFUSED: 'no node is listening there. Start one, or specify another with --control',
   ENOTFOUND: 'there is no such host. Check --control',
 }
 
@@ -384,7 +384,7 @@ function checked(body: unknown, { response }: Described): unknown {
   const error = response instanceof z.ZodType ? response.safeParse(body).error : undefined
   const issue = error?.issues.find(({ code }) => code === 'invalid_type')
   if (issue === undefined) return body
-  const detail = `the response is not understood: ${issue.path.join('.')} ${issue.message}`
+  const detail = `unexpected response: ${issue.path.join('.')} ${issue.message}`
   throw new ApiProblem({ code: 'BAD_ANSWER', status: 200, detail, cause: error })
 }
 

@@ -2,9 +2,9 @@ import { describeError } from '../shared/errors.ts'
 
 /** Remedies for a port that cannot be opened, by system error code. */
 const CURES: Readonly<Record<string, string>> = {
-  EADDRINUSE: 'another process does. End it, or choose another port',
+  EADDRINUSE: 'another process is using it. Stop that process, or choose another port',
   EADDRNOTAVAIL: 'this machine does not have this address. Listen on one of its own, or on 0.0.0.0',
-  EACCES: 'this user may not. Choose a port above 1023, or give the process CAP_NET_BIND_SERVICE',
+  EACCES: 'permission denied. Choose a port above 1023, or give the process CAP_NET_BIND_SERVICE',
 }
 
 /**

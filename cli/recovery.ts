@@ -29,7 +29,7 @@ export async function isTyped(
   terminal: Pick<Terminal, 'say' | 'stdin'>,
   word: string,
 ): Promise<boolean> {
-  terminal.say(`\nType "${word}" to go on:`)
+  terminal.say(`\nType "${word}" to continue:`)
   let text = ''
   for await (const piece of terminal.stdin) {
     text += piece.toString()

@@ -30,9 +30,9 @@ export async function readToken(args: TokenArguments): Promise<string | null> {
   if (parseToken(text) !== null) return text
   const place = file === undefined ? '--token' : file
   if (text.startsWith('rwt_'))
-    throw new UsageError(`${place} holds a part of a token, or a changed one: copy all of it`)
+    throw new UsageError(`${place} contains a truncated or altered token: copy the whole token`)
   throw new UsageError(
-    `${place} holds no token: one begins with "rwt_" and comes from "raftway token create"`,
+    `${place} does not contain a token: tokens begin with "rwt_" and come from "raftway token create"`,
   )
 }
 

@@ -20,7 +20,7 @@ export async function readTrust(given: {
   if (ca !== undefined) {
     const text = await textOf(ca)
     if (text.includes('-----BEGIN CERTIFICATE-----')) return text
-    throw new UsageError(`--ca ${ca} holds no certificate: a PEM file is wanted`)
+    throw new UsageError(`--ca ${ca} contains no certificate: expected a PEM file`)
   }
   const fingerprint = token === null ? '' : (parseToken(token)?.fingerprint ?? '')
   const secure = urls.filter((url) => url.startsWith('https:'))

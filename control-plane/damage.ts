@@ -40,7 +40,7 @@ export async function openOrReplace(options: {
     const aside = await moveAside(dataDir)
     logger.error(
       { reason: describeError(error), aside, member: card.name, nodeId: card.nodeId },
-      'the data of this node is DAMAGED: it is kept aside, and the cluster is asked to replace this member',
+      'the data of this node is DAMAGED: it is set aside, and the cluster is asked to replace this member',
     )
     store = await open()
   }
@@ -52,7 +52,7 @@ export async function openOrReplace(options: {
   }
   logger.warn(
     { clusterId: card.clusterId, member: card.name, nodeId: card.nodeId },
-    'this node was a member and has lost its data: it asks to replace that member',
+    'this node was a member and has lost its data: requesting to replace that member',
   )
   return { store, lost: card }
 }
@@ -71,7 +71,7 @@ async function openWhole(open: () => Promise<NodeStore>): Promise<NodeStore> {
 
 function withoutWayOut(error: RaftwayError, mayHeal: boolean): RaftwayError {
   const why = mayHeal
-    ? 'This node knows no other member to learn from: restore a backup into a fresh data directory'
+    ? 'This node knows no other member to recover from: restore a backup into a fresh data directory'
     : 'It is not healed because --heal-corrupt is off: empty the data directory, and let the node join again'
   return new RaftwayError('STORAGE_CORRUPT', `${error.message}. ${why}.`, {
     cause: error,

@@ -53,7 +53,7 @@ export async function restore(options: {
     .map((founder): NodeAddress => ({ id: founderId(clusterId, founder.name), ...founder }))
     .toSorted((a, b) => a.id - b.id)
   const self = founders.find((founder) => founder.name === name)
-  if (self === undefined) throw new RaftwayError('INVALID_REQUEST', `${name} is no founder`)
+  if (self === undefined) throw new RaftwayError('INVALID_REQUEST', `${name} is not a founder`)
   const { contents, refounding } = await restoreBackup({
     file,
     dataDir,

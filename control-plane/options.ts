@@ -34,7 +34,7 @@ const SERVICE = /^(srv\+[^:\s/]+|_[^:\s/]+)$/
 const ROLE_RULE = /^(?:\*|([^:=]+):(.+))=(admin|editor|viewer)$/
 const BACKUP_DESTINATION =
   'a folder or s3://BUCKET/PREFIX, with ?path-style=true if the server needs it. ' +
-  'The name of a bucket has 3 to 63 small letters, digits, "-" and "."'
+  'The name of a bucket has 3 to 63 lower-case letters, digits, "-" and "."'
 
 /** Addresses for all interfaces. A node can listen on them, but others cannot connect to them. */
 const WILDCARDS = ['0.0.0.0', '::', '[::]']
@@ -49,7 +49,7 @@ const OWN_OPTIONS = {
     type: 'text',
     default: nameOfHost,
     parse: mustBe(
-      '1 to 63 of a-z, 0-9, "." and "-", starting and ending with a letter or digit',
+      '1 to 63 characters of a-z, 0-9, "." and "-", starting and ending with a letter or digit',
       (name) => NAME_PATTERN.test(name),
     ),
     description: 'name of the node; default the host name',
@@ -85,17 +85,18 @@ const OWN_OPTIONS = {
       'an http:// or https:// URL',
       (url) => /^https?:\/\//.test(url) && URL.canParse(url),
     ),
-    description: 'URL under which others reach the API',
+    description: 'URL at which others reach the API',
   },
   advertisePeer: {
     type: 'text',
     parse: parseAddressText,
-    description: 'HOST:PORT under which other nodes reach the peer port',
+    description: 'HOST:PORT at which other nodes reach the peer port',
   },
   auth: {
     type: 'choice',
     choices: ['on', 'off'],
-    description: 'whether calls need a token; default on, but off if only this machine can connect',
+    description:
+      'whether requests need a token; default on, but off if only this machine can connect',
   },
   insecure: { type: 'boolean', description: 'allow options that are not safe in a network' },
   apiHosts: {
@@ -147,7 +148,7 @@ const OWN_OPTIONS = {
     type: 'duration',
     min: '1m',
     max: '30d',
-    description: 'remove members that were silent for this long, such as 24h; default never',
+    description: 'remove members that were unreachable for this long, such as 24h; default never',
   },
   removeDeadMin: {
     type: 'integer',
@@ -160,7 +161,7 @@ const OWN_OPTIONS = {
     type: 'text',
     parse: mustBe(BACKUP_DESTINATION, (to) => !isS3Address(to) || parseS3Address(to) !== null),
     description:
-      'make backups regularly: each node into this folder, or the leader to s3://BUCKET/PREFIX',
+      'create scheduled backups: each node into this folder, or the leader to s3://BUCKET/PREFIX',
   },
   backupEveryMs: {
     flag: 'backup-every',
@@ -225,7 +226,8 @@ const OWN_OPTIONS = {
     flag: 'scrub-rate',
     type: 'size',
     default: '2MiB',
-    description: 'bytes per second that the node reads from its disk to find damage; 0: none',
+    description:
+      'bytes per second that the node reads from its disk to check for damage; 0 disables the check',
   },
   scrubRestMs: {
     flag: null,
@@ -240,7 +242,7 @@ const OWN_OPTIONS = {
       type: 'text',
       parse: mustBe('a URL that begins with https://', isSafeIssuer),
       description:
-        'URL of an OpenID provider where people log in to the console; register URL/v1/openid of each node there',
+        'URL of an OpenID provider for console logins; register URL/v1/openid of each node there',
     },
     clientId: {
       flag: 'openid-client-id',
@@ -324,7 +326,7 @@ function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionR
       electionMs >= 3 * heartbeatMs,
       'must be at least three heartbeats, or one late packet starts an election',
     ],
-    ['join', (expect ?? 0) <= 1 || listed > 0, 'must name the peers when --expect is above 1'],
+    ['join', (expect ?? 0) <= 1 || listed > 0, 'must list the peers when --expect is above 1'],
     ['rejoin', !rejoin || listed > 0, 'requires --join, with the peer addresses of the cluster'],
     [
       'expect',
@@ -334,12 +336,12 @@ function clusterRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionR
     [
       'advertiseApi',
       advertiseApi !== null || !WILDCARDS.includes(api.host),
-      'is needed because --api listens on every address. Give the URL that others use',
+      'is required because --api listens on every address. Specify the URL that others use',
     ],
     [
       'advertisePeer',
       advertisePeer !== null || !WILDCARDS.includes(peer.host),
-      'is needed because --peer listens on every address. Give the HOST:PORT that other nodes use',
+      'is required because --peer listens on every address. Specify the HOST:PORT that other nodes use',
     ],
   ]
 }
@@ -352,14 +354,14 @@ function accessRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRu
     [
       'auth',
       auth !== 'off' || isOpenAllowed,
-      'off makes everybody an admin who reaches the node: give --insecure if that is meant',
+      'off makes anyone who can reach the node an admin: add --insecure if that is intended',
     ],
-    ['apiKey', (apiCert === null) === (apiKey === null), 'and --api-cert go together'],
-    ['tls', tls !== 'off' || apiCert === null, 'off and --api-cert exclude each other'],
+    ['apiKey', (apiCert === null) === (apiKey === null), 'and --api-cert must be used together'],
+    ['tls', tls !== 'off' || apiCert === null, 'off and --api-cert are mutually exclusive'],
     [
       'tls',
       hasTls || !needsTokens(options) || !isOpenAllowed,
-      'is off, but a node that asks for tokens needs TLS to recognize other nodes: remove --tls off, or give --auth off',
+      'is off, but a node that requires tokens needs TLS to recognize other nodes: remove --tls off, or use --auth off',
     ],
     [
       'joinToken',
@@ -369,14 +371,14 @@ function accessRules(options: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRu
     [
       'tls',
       hasTls || isOpenAllowed,
-      'is off, and the node can be reached from other machines. Three ways out: --tls on (certificates of a cluster ' +
+      'is off, and the node can be reached from other machines. Use one of: --tls on (certificates of a cluster ' +
         'authority, with --join-token where nodes join each other), addresses of this machine only (127.0.0.1), or ' +
-        '--insecure --auth off, if everybody in this network may read and change everything',
+        '--insecure --auth off, if everyone in this network may read and change everything',
     ],
     [
       'advertiseApi',
       advertiseApi === null || isSecure(advertiseApi) || servesPlainHttp(options),
-      'must begin with https://: this node speaks TLS',
+      'must begin with https://: this node uses TLS',
     ],
     [
       'openId.issuer',

@@ -65,11 +65,11 @@ async function replaceNode(context: ScrubbingContext, detail: string): Promise<v
   const { options, store, plane, logger, onFatal } = context
   if (!options.healCorrupt || !othersHaveQuorum(plane.status())) {
     const why = options.healCorrupt
-      ? 'without this node the other voters are no majority'
+      ? 'without this node, the other voters do not form a majority'
       : '--heal-corrupt is off'
     logger.error(
       { audit: true, detail, why },
-      'this node goes on from memory with DAMAGED data: save a snapshot, and replace its disk',
+      'this node keeps running from memory with DAMAGED data: save a snapshot, and replace its disk',
     )
     return
   }

@@ -27,12 +27,17 @@ export const ERROR_CODES = {
     retry: 'never',
     title: 'The content type is not supported',
   },
-  UNKNOWN_CALL: { status: 404, blame: 'client', retry: 'never', title: 'There is no such call' },
+  UNKNOWN_CALL: {
+    status: 404,
+    blame: 'client',
+    retry: 'never',
+    title: 'There is no such endpoint',
+  },
   METHOD_NOT_ALLOWED: {
     status: 405,
     blame: 'client',
     retry: 'never',
-    title: 'The call does not take this method',
+    title: 'The endpoint does not accept this method',
   },
   DEFINITION_NOT_FOUND: {
     status: 404,
@@ -44,7 +49,7 @@ export const ERROR_CODES = {
     status: 404,
     blame: 'client',
     retry: 'never',
-    title: 'The revision lies in the future',
+    title: 'The revision does not exist yet',
   },
   REVISION_COMPACTED: {
     status: 410,
@@ -56,7 +61,7 @@ export const ERROR_CODES = {
     status: 412,
     blame: 'client',
     retry: 'never',
-    title: 'The revision guard does not hold',
+    title: 'The revision guard failed',
   },
   IDEMPOTENCY_KEY_REUSED: {
     status: 422,
@@ -69,20 +74,20 @@ export const ERROR_CODES = {
     status: 401,
     blame: 'client',
     retry: 'never',
-    title: 'The caller is not known',
+    title: 'The caller is not authenticated',
   },
   FORBIDDEN: { status: 403, blame: 'client', retry: 'never', title: 'The caller may not do this' },
   TOKEN_USED_UP: {
     status: 403,
     blame: 'client',
     retry: 'never',
-    title: 'The token has been used as often as it may be',
+    title: 'The token has reached its usage limit',
   },
   TOO_MANY_ATTEMPTS: {
     status: 429,
     blame: 'client',
     retry: 'same',
-    title: 'Too many attempts with wrong credentials',
+    title: 'Too many attempts with invalid credentials',
   },
   SEAL_KEY_MISSING: {
     status: 422,
@@ -100,13 +105,13 @@ export const ERROR_CODES = {
     status: 409,
     blame: 'client',
     retry: 'never',
-    title: 'The Consumer has a credential of this name',
+    title: 'The Consumer already has a credential with this name',
   },
   SECRET_SHOWN_ONCE: {
     status: 409,
     blame: 'client',
     retry: 'never',
-    title: 'An earlier attempt of this call has made the credential',
+    title: 'An earlier attempt of this request created the credential',
   },
   // Admin API: the cluster
   NO_LEADER: { status: 503, blame: 'raftway', retry: 'elsewhere', title: 'No leader is known' },
@@ -114,13 +119,13 @@ export const ERROR_CODES = {
     status: 503,
     blame: 'raftway',
     retry: 'elsewhere',
-    title: 'This node does not lead',
+    title: 'This node is not the leader',
   },
   NOT_FORMED: {
     status: 503,
     blame: 'raftway',
     retry: 'same',
-    title: 'This node belongs to no cluster yet',
+    title: 'This node has not joined a cluster yet',
   },
   WRITE_UNCERTAIN: {
     status: 503,
@@ -177,7 +182,7 @@ export const ERROR_CODES = {
     status: 409,
     blame: 'client',
     retry: 'same',
-    title: 'Another membership change is under way',
+    title: 'Another membership change is in progress',
   },
   MEMBERSHIP_REFUSED: {
     status: 409,
@@ -189,7 +194,7 @@ export const ERROR_CODES = {
     status: 403,
     blame: 'client',
     retry: 'never',
-    title: 'The node is not let into the cluster',
+    title: 'The node is not admitted to the cluster',
   },
   PEER_UNREACHABLE: {
     status: 502,
@@ -231,7 +236,7 @@ export const ERROR_CODES = {
     status: 500,
     blame: 'client',
     retry: 'never',
-    title: 'This node has no certificate that it could start with',
+    title: 'This node has no usable certificate',
   },
   STORAGE_CORRUPT: {
     status: 500,
@@ -243,13 +248,13 @@ export const ERROR_CODES = {
     status: 500,
     blame: 'raftway',
     retry: 'never',
-    title: 'The disk failed a write',
+    title: 'A write to the disk failed',
   },
   BACKUP_DAMAGED: {
     status: 422,
     blame: 'client',
     retry: 'never',
-    title: 'The backup is damaged or cut off',
+    title: 'The backup is damaged or truncated',
   },
   STORAGE_FULL: {
     status: 507,
@@ -261,7 +266,7 @@ export const ERROR_CODES = {
     status: 409,
     blame: 'client',
     retry: 'never',
-    title: 'The data directory holds data already',
+    title: 'The data directory already contains data',
   },
   DATA_DIRECTORY_IN_USE: {
     status: 500,

@@ -65,7 +65,7 @@ function versionsText(
   }
   if (named.size < 2) return null
   const parts = [...named].map(([version, names]) => `${version} on ${names.join(', ')}`)
-  return `versions differ: ${parts.join('; ')}. What is new is usable once every member has it`
+  return `versions differ: ${parts.join('; ')}. New features become available once every member is upgraded`
 }
 
 /** Warns if only some members require tokens. Null if all do the same. */
@@ -74,7 +74,7 @@ function openText(
 ): string | null {
   const open = members.filter(({ auth }) => auth === 'off').map(({ name }) => name)
   if (open.length === 0 || !members.some(({ auth }) => auth === 'on')) return null
-  return `open to everybody who reaches them: ${open.join(', ')}. The others ask for tokens: start these with --auth on too`
+  return `open without authentication: ${open.join(', ')}. The others require tokens: start these with --auth on too`
 }
 
 /** When each destination last received a backup, and which members fail to take one. */
@@ -87,7 +87,9 @@ function backupLines(members: readonly InspectedMember[], red: Colours['red']): 
     const at = last?.at ?? ''
     if (at >= (newest.get(to)?.at ?? '')) newest.set(to, { at, by: name })
     if (failure != null) {
-      failures.push(red(`${name} makes no backups since ${failure.since}: ${failure.reason}`))
+      failures.push(
+        red(`${name} has failed to create backups since ${failure.since}: ${failure.reason}`),
+      )
     }
   }
   const lines = [...newest].map(([to, { at, by }]) =>

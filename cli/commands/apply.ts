@@ -37,10 +37,13 @@ export const APPLY_COMMANDS = [
     usage: 'apply',
     summary: 'Push definitions from files, in one transaction',
     examples: [
-      ['raftway apply -f petstore.yaml --wait', 'Push, and return when gateways serve it'],
-      ['raftway apply -f definitions/ --prune --dry-run', 'What would a whole folder change?'],
+      ['raftway apply -f petstore.yaml --wait', 'Push, and wait until gateways serve it'],
+      ['raftway apply -f definitions/ --prune --dry-run', 'Preview the changes for a whole folder'],
       ...APPLY_CHECKS.flatMap(({ examples }) => examples),
-      ['raftway export | raftway apply -f -', 'Nothing to do: an export is what stands'],
+      [
+        'raftway export | raftway apply -f -',
+        'Changes nothing: an export matches the current config',
+      ],
     ],
     positionals: {},
     options: {
@@ -69,7 +72,7 @@ export const APPLY_COMMANDS = [
     run: async (args, terminal) => {
       if (args.prune !== true && (args.kinds ?? args.label) !== undefined) {
         throw new UsageError(
-          '--kinds and --label say what --prune may delete, not what is applied: add --prune, or leave them out',
+          '--kinds and --label select what --prune may delete, not what is applied: add --prune, or omit them',
         )
       }
       const loaded = await loadDefinitions(requireFiles(args.file), terminal, args)
@@ -93,7 +96,7 @@ export const APPLY_COMMANDS = [
 function assertNoAccess(changing: readonly PlacedDefinition[]): void {
   const issues = changing.flatMap(({ definition: { kind, name }, place }) => {
     if (!isAccessKind(kind)) return []
-    const message = `${kind} "${name}" says who may administer the cluster: give --access, or leave it out`
+    const message = `${kind} "${name}" controls access to the cluster: add --access, or omit it`
     return [{ place: place(''), path: '', message }]
   })
   if (issues.length > 0) throw new InvalidInput(issues)
@@ -133,7 +136,9 @@ async function apply(
       if (isLate && mayPlan && plans < PLANS_MAX) continue
       const { size } = context.written
       if (size > 0)
-        context.terminal.say(`${size} definitions are written; the same command writes the rest`)
+        context.terminal.say(
+          `${size} definitions were written; run the same command again to write the rest`,
+        )
       throw error
     }
   }
@@ -342,8 +347,9 @@ function printReport(report: {
       `${printable(`${kind}/${name}`)} ${paint[change](change)}${isDry ? ' (dry run)' : ''}\n`,
     )
   }
-  for (const each of plan.flatMap(letInBy)) terminal.say(`lets in ${regainedText(each)}`)
-  for (const each of plan.flatMap(shutOutBy)) terminal.say(`shuts out ${regainedText(each)}`)
+  for (const each of plan.flatMap(letInBy)) terminal.say(`grants access to ${regainedText(each)}`)
+  for (const each of plan.flatMap(shutOutBy))
+    terminal.say(`removes access for ${regainedText(each)}`)
   const counts = countWords(plan.map(({ change }) => change))
   if (plan.every(({ change }) => change === 'unchanged')) {
     terminal.say(`nothing to do: ${counts}, revision ${answer.revision}`)

@@ -9,24 +9,24 @@ import { reportRollout, WAIT_OPTIONS, writeOnce } from '../rollout.ts'
 export const CACHE_COMMANDS = [
   defineCommand({
     usage: 'cache purge',
-    summary: 'Drop stored responses from the HTTP caches of all gateways',
+    summary: 'Purge cached responses on all gateways',
     examples: [
       [
         'raftway cache purge --api shop --wait',
-        'All responses of one Api; returns when they are gone',
+        'All responses of one API; waits until they are purged',
       ],
-      ['raftway cache purge --prefix /products/', 'URLs that begin so, as clients call them'],
+      ['raftway cache purge --prefix /products/', 'URLs with this prefix, as clients request them'],
       ['raftway cache purge --tag product-7', 'Responses whose Cache-Tag header has this tag'],
     ],
     positionals: {},
     options: {
-      api: { type: 'string', describe: 'only responses of this Api' },
+      api: { type: 'string', describe: 'only responses of this API' },
       prefix: {
         type: 'string',
-        describe: 'only URLs that begin so: /products/, or https://shop.example/products/',
+        describe: 'only URLs with this prefix: /products/, or https://shop.example/products/',
       },
       tag: { type: 'string', describe: 'only responses with this tag in their Cache-Tag header' },
-      all: { type: 'boolean', describe: 'everything; needed if no other option says what' },
+      all: { type: 'boolean', describe: 'everything; required if no filter is given' },
       ...WAIT_OPTIONS,
       ...CONTROL_OPTION,
       ...OUTPUT_OPTION,
@@ -35,7 +35,7 @@ export const CACHE_COMMANDS = [
       const { api, prefix, tag } = args
       const isNamed = [api, prefix, tag].some((each) => each !== undefined)
       if (isNamed === (args.all === true)) {
-        throw new UsageError('say what to purge: --api, --prefix and --tag, or --all')
+        throw new UsageError('specify what to purge: --api, --prefix and --tag, or --all')
       }
       const done = await writeOnce(args, terminal, CONFIG.purgeCache, {
         body: { api, prefix, tag },

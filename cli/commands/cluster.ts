@@ -22,7 +22,7 @@ const STATUS = defineCommand({
     ['raftway cluster status', 'At a glance'],
     [
       'raftway cluster status -o json --control http://10.0.0.1:7400,http://10.0.0.2:7400',
-      'For a program, by any node that responds',
+      'As JSON, from any node that responds',
     ],
   ],
   positionals: {},
@@ -67,12 +67,13 @@ const MEMBERS = defineCommand({
 const LEADER = defineCommand({
   usage: 'cluster leader',
   summary: 'Print the leader; exit 6 if there is none',
-  examples: [['raftway cluster leader', 'Name and API url of the leader']],
+  examples: [['raftway cluster leader', 'Name and API URL of the leader']],
   positionals: {},
   options: OPTIONS,
   run: async (args, terminal) => {
     const { leader, members, term } = await callOnce(args, terminal, CLUSTER.getCluster)
-    if (leader === null) throw new CommandFailure(EXIT.unavailable, 'NO_LEADER: nobody leads now')
+    if (leader === null)
+      throw new CommandFailure(EXIT.unavailable, 'NO_LEADER: the cluster has no leader')
     const api = members.find(({ name }) => name === leader)?.api ?? null
     if (args.output === 'json') printJson(terminal, { leader, api, term })
     else terminal.out(`${leader} ${api ?? ''}\n`)
@@ -100,9 +101,12 @@ const ADD = defineCommand({
 
 const REMOVE = defineCommand({
   usage: 'cluster remove <name>',
-  summary: 'Remove a member for good',
+  summary: 'Remove a member permanently',
   examples: [
-    ['raftway cluster remove n3', 'It stops counting at once; stop it and keep or delete its data'],
+    [
+      'raftway cluster remove n3',
+      'It leaves the quorum immediately; then stop it, and keep or delete its data',
+    ],
   ],
   positionals: { name: { describe: 'the member', required: true } },
   options: OPTIONS,
@@ -118,9 +122,9 @@ const REMOVE = defineCommand({
 
 const PROMOTE = defineCommand({
   usage: 'cluster promote <name>',
-  summary: 'Make a learner a voter now',
+  summary: 'Promote a learner to voter now',
   examples: [
-    ['raftway cluster promote n4', 'Usually not needed: learners are promoted by themselves'],
+    ['raftway cluster promote n4', 'Usually not needed: learners are promoted automatically'],
   ],
   positionals: { name: { describe: 'the learner', required: true } },
   options: OPTIONS,
@@ -139,14 +143,14 @@ const TRANSFER = defineCommand({
   summary: 'Transfer leadership without interrupting writes',
   examples: [
     ['raftway cluster transfer-leader', 'To the most up-to-date voter'],
-    ['raftway cluster transfer-leader n2', 'To this one'],
+    ['raftway cluster transfer-leader n2', 'To a specific voter'],
   ],
   positionals: {
-    name: { describe: 'the next leader; default: the voter that has caught up most' },
+    name: { describe: 'the next leader; default: the most up-to-date voter' },
   },
   options: OPTIONS,
   run: async (args, terminal) => {
-    if (args.name === '') throw new UsageError('name a voter, or leave the name out')
+    if (args.name === '') throw new UsageError('specify a voter, or omit the name')
     const answer = await callOnce(args, terminal, CLUSTER.transferLeadership, {
       body: { name: args.name },
       waitingFor: `${args.name ?? 'another voter'} to lead`,

@@ -30,8 +30,8 @@ export const GET_COMMANDS = [
     usage: 'get <kind> [name]',
     summary: 'Show definitions',
     examples: [
-      ['raftway get apis', 'A table of every Api'],
-      ['raftway get api petstore -o yaml', 'One Api, as it can be edited and applied'],
+      ['raftway get apis', 'A table of all APIs'],
+      ['raftway get api petstore -o yaml', 'One API, in a form that can be edited and applied'],
     ],
     positionals: {
       kind: { describe: 'api, upstream …; the plural works too', required: true },
@@ -45,7 +45,7 @@ export const GET_COMMANDS = [
       },
       stale: {
         type: 'boolean',
-        describe: 'read from this node at once, without asking the leader',
+        describe: 'read from this node without contacting the leader',
       },
       ...CONTROL_OPTION,
       ...SHOW_OPTIONS,
@@ -59,9 +59,7 @@ export const DELETE_COMMANDS = [
   defineCommand({
     usage: 'delete <kind> <name>',
     summary: 'Delete a definition',
-    examples: [
-      ['raftway delete api petstore --wait', 'Return when gateways no longer route to it'],
-    ],
+    examples: [['raftway delete api petstore --wait', 'Wait until gateways no longer route to it']],
     positionals: {
       kind: { describe: 'api, upstream …', required: true },
       name: { describe: 'the definition', required: true },
@@ -93,7 +91,7 @@ export const EXPORT_COMMANDS = [
     summary: 'Print all definitions, ready for `raftway apply`',
     examples: [
       ['raftway export > config.yaml', 'All but Tokens and Revocations, as YAML documents'],
-      ['raftway export --revision 12 -o json', 'The same as it was at revision 12'],
+      ['raftway export --revision 12 -o json', 'The config at revision 12'],
     ],
     positionals: {},
     options: {
@@ -101,7 +99,8 @@ export const EXPORT_COMMANDS = [
       ...SELECTION_OPTIONS,
       all: {
         type: 'boolean',
-        describe: 'include Tokens and Revocations; applying them elsewhere admits the same people',
+        describe:
+          'include Tokens and Revocations; applying them elsewhere grants the same access there',
       },
       ...CONTROL_OPTION,
       output: {

@@ -14,14 +14,17 @@ export const DEV_COMMANDS = [
     usage: 'dev',
     summary: 'Run a whole local cluster: nodes, a gateway and a sample target, on loopback',
     examples: [
-      ['raftway dev', 'Three nodes and a gateway; what was there before goes on'],
-      ['raftway dev --nodes 1 --reset', 'One node, from nothing'],
-      ['raftway dev --ports auto', 'On free ports, where the usual ones are taken'],
+      ['raftway dev', 'Three nodes and a gateway; resumes with the data of the last run'],
+      ['raftway dev --nodes 1 --reset', 'One node, with empty data'],
+      ['raftway dev --ports auto', 'On free ports, if the default ports are in use'],
     ],
     positionals: {},
     options: {
-      nodes: { type: 'number', describe: 'control-plane nodes; default 3, or what the data holds' },
-      gateways: { type: 'number', describe: 'gateways; default 1, or what ran last time' },
+      nodes: {
+        type: 'number',
+        describe: 'control-plane nodes; default 3, or as many as in the last run',
+      },
+      gateways: { type: 'number', describe: 'gateways; default 1, or as many as in the last run' },
       'data-dir': {
         type: 'string',
         default: '.raftway',

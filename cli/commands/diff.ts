@@ -27,7 +27,7 @@ export const DIFF_COMMANDS = [
     summary: 'Compare files with the cluster, or two revisions; exit 3 if they differ',
     examples: [
       ['raftway diff -f definitions/', 'What would "raftway apply -f definitions/" change?'],
-      ['raftway diff 12 15', 'What changed after revision 12, up to 15?'],
+      ['raftway diff 12 15', 'What changed between revisions 12 and 15?'],
     ],
     positionals: {
       from: { describe: 'a revision' },
@@ -52,7 +52,7 @@ export const DIFF_COMMANDS = [
     run: async (args, terminal) => {
       const { file = [], env, from, to, prune } = args
       if ((file.length === 0) === (from === undefined)) {
-        throw new UsageError('name files with -f, or revisions, but not both')
+        throw new UsageError('specify either files with -f or revisions, not both')
       }
       const all = await withClient(args, terminal, (client) =>
         from === undefined

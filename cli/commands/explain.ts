@@ -30,12 +30,12 @@ const EXPLAIN_STREAM = { ...CONFIG.explain, response: streamExplanationSchema }
 export const EXPLAIN_COMMANDS = [
   defineCommand({
     usage: 'explain <method> <url>',
-    summary: 'Show which route takes a request, and why the others do not; exit 5 if none does',
+    summary: 'Show which route matches a request, and why the others do not; exit 5 if none does',
     examples: [
-      ['raftway explain GET http://api.example.com/pets/7', 'As gateways decide it now'],
+      ['raftway explain GET http://api.example.com/pets/7', 'With the current config'],
       ["raftway explain GET /pets -H 'x-canary: yes'", 'With a header, for any host'],
-      ['raftway explain GET /pets -f petstore.yaml', 'As these files alone would have it'],
-      ['raftway explain CONNECT tls://shop.example.com:8443', 'Which Stream takes a TLS client'],
+      ['raftway explain GET /pets -f petstore.yaml', 'With only the definitions in these files'],
+      ['raftway explain CONNECT tls://shop.example.com:8443', 'Which Stream handles a TLS client'],
     ],
     positionals: {
       method: { describe: 'GET, POST …', required: true },
@@ -100,7 +100,7 @@ function renderStream(
   { bold, green, red, dim }: Colours,
 ): string {
   const lines = [bold(printable(url))]
-  if (hidden === true) lines.push(red('a Stream takes it that this token may not see'))
+  if (hidden === true) lines.push(red('a Stream matches that this token may not see'))
   else if (matched === null) lines.push(red('no Stream matches: a gateway closes the connection'))
   else {
     lines.push(
@@ -137,7 +137,7 @@ function readRequest(method: string, url: string, headers: readonly string[]): A
   const { origin, path = '', query = '' } = URL_PARTS.exec(url)?.groups ?? {}
   const parsed = origin === undefined ? null : URL.parse(origin)
   if (origin === undefined ? !url.startsWith('/') : parsed === null) {
-    throw new UsageError(`"${url}" is neither an http url nor a path`)
+    throw new UsageError(`"${url}" is neither an http URL nor a path`)
   }
   const byName = new Map<string, string>()
   for (const header of headers) {
@@ -191,7 +191,7 @@ function decision(explanation: RouteExplanation, colours: Colours): readonly str
   const { green, red, dim } = colours
   const lines: string[] = []
   if (hidden === true) {
-    lines.push(red('an Api takes it that this token may not see'))
+    lines.push(red('an API matches that this token may not see'))
   } else if (matched === null) {
     lines.push(red('no route matches: a gateway responds with 404 NOT_FOUND'))
   } else {
@@ -206,7 +206,7 @@ function decision(explanation: RouteExplanation, colours: Colours): readonly str
       const { api, route, path } = stricter
       const other =
         api === undefined
-          ? 'an Api that this token may not see'
+          ? 'an API that this token may not see'
           : `Api/${api} route ${route}: ${path}`
       const outcome =
         stricter.ambiguousPaths === 'refuse'
@@ -216,7 +216,7 @@ function decision(explanation: RouteExplanation, colours: Colours): readonly str
     }
   }
   const order =
-    matched === null ? 'what came closest:' : 'candidates that lost, in the order they were tried:'
+    matched === null ? 'closest candidates:' : 'candidates that lost, in the order they were tried:'
   if (candidates.length > 0) lines.push('', dim(order))
   for (const candidate of candidates) {
     lines.push(
@@ -236,16 +236,16 @@ function destination(matched: Matched): string {
 
 function mcpText({ method, name, repeatable, allowed }: NonNullable<Matched['mcp']>): string {
   const call = name === undefined ? method : `${method} ${name}`
-  const retries = repeatable ? 'sent again after a failure' : 'never sent twice'
+  const retries = repeatable ? 'retried after a failure' : 'never retried'
   if (allowed === undefined) return `MCP ${call}: ${retries}`
   return `MCP ${call}: ${retries}, allowed for ${allowed.join(', ') || 'nobody'}`
 }
 
 function settingText({ name, from, off }: Matched['settings'][number]): string {
   if (name === 'https')
-    return 'https: requests without TLS are redirected or refused, as the Api says'
+    return 'https: requests without TLS are redirected or refused, as the API specifies'
   const places = from.map((place) => (place === 'Defaults' ? place : `the ${place}`)).join(' and ')
-  return off === true ? `${name}: switched off by ${places}` : `${name}: from ${places}`
+  return off === true ? `${name}: disabled by ${places}` : `${name}: from ${places}`
 }
 
 /** `POST /v2/orders?full=1`, with the method only if it has changed. */

@@ -19,11 +19,11 @@ export const GATEWAY_COMMANDS = [
     examples: [
       [
         'raftway gateway start --name gw1',
-        'Follow the control plane on this machine, serve port 8080',
+        'Connect to the control plane on this machine, and serve port 8080',
       ],
       [
         'raftway gateway start --name edge1 --control http://10.0.0.1:7400,http://10.0.0.2:7400 --http 0.0.0.0:80',
-        'Follow either of two nodes',
+        'Connect to either of two nodes',
       ],
       [
         'raftway gateway start --name gw1 --control http://10.0.0.1:7400 --token @gw1.token',
@@ -38,7 +38,7 @@ export const GATEWAY_COMMANDS = [
       ca: {
         type: 'string',
         describe:
-          'PEM file with the authorities to trust for https; default: the one that the token names, or those of the system',
+          'PEM file with the CAs to trust for https; default: the CA pinned by the token, or the system CAs',
       },
       ...PLUGINS_OPTION,
       ...SEAL_KEY_OPTION,

@@ -15,7 +15,7 @@ export const GATEWAYS_CONFIRM = defineCommand({
   summary: 'Switch gateways that serve the config of another cluster to this cluster',
   examples: [
     ['raftway gateways confirm gw1', 'One gateway first, after you have applied your definitions'],
-    ['raftway gateways confirm --all', 'Every gateway that waits for a confirmation'],
+    ['raftway gateways confirm --all', 'Every gateway that is waiting for confirmation'],
   ],
   positionals: { name: { describe: 'the gateway' } },
   options: {
@@ -30,7 +30,7 @@ export const GATEWAYS_CONFIRM = defineCommand({
   },
   run: async (args, terminal) => {
     if ((args.name === undefined) !== (args.all === true))
-      throw new UsageError('name one gateway, or give --all')
+      throw new UsageError('specify one gateway, or use --all')
     const { confirmed, pending } = await withClient(args, terminal, async (client) => {
       const unconfirmed = (await listGateways(client)).filter(isUnconfirmed)
       const names = args.name === undefined ? unconfirmed.map(({ name }) => name) : [args.name]

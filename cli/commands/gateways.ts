@@ -17,7 +17,7 @@ export const GATEWAYS_COMMANDS = [
     usage: 'gateways forget <name>',
     summary: 'Remove a lost gateway from the list, and free its name for other tokens',
     examples: [
-      ['raftway gateways forget gw3', 'Its machine is lost, and it could not say that it stops'],
+      ['raftway gateways forget gw3', 'After its machine was lost without a clean shutdown'],
     ],
     positionals: { name: { describe: 'the gateway', required: true } },
     options: OPTIONS,

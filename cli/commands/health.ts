@@ -15,13 +15,16 @@ const BODY_BYTES_MAX = 64 * 1024
 export const HEALTH_COMMANDS = [
   defineCommand({
     usage: 'health [url]',
-    summary: 'Check a node or a gateway; exit 6 if it is not well',
+    summary: 'Check a node or a gateway; exit 6 if it is unhealthy',
     examples: [
       ['raftway health', 'Is the node on this machine up?'],
-      ['raftway health --ready https://127.0.0.1:7400', 'Has it a leader, and all data?'],
+      [
+        'raftway health --ready https://127.0.0.1:7400',
+        'Does it have a leader, and is it up to date?',
+      ],
       [
         'raftway health --ready http://127.0.0.1:8081',
-        'Has the gateway with this status port a config?',
+        'Does the gateway with this status port have a config?',
       ],
     ],
     positionals: {
@@ -32,14 +35,14 @@ export const HEALTH_COMMANDS = [
     options: {
       ready: {
         type: 'boolean',
-        describe: 'also check that it can do its work, not only that it is up',
+        describe: 'check readiness, not only liveness',
       },
       'timeout-ms': { type: 'number', default: 5_000, describe: 'how long to wait for a response' },
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
       const [url = '', ...others] = readControlUrls(args.url ?? 'http://127.0.0.1:7400', 'the url')
-      if (others.length > 0) throw new UsageError('raftway health checks one url at a time')
+      if (others.length > 0) throw new UsageError('raftway health checks one URL at a time')
       if (args['timeout-ms'] < 1) throw new UsageError('--timeout-ms must be at least 1')
       const path = args.ready === true ? '/readyz' : '/healthz'
       const found = await look(`${url}${path}`, args['timeout-ms'])

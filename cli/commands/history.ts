@@ -17,7 +17,7 @@ export const HISTORY_COMMANDS = [
     summary: 'Show who changed what and when, newest first',
     examples: [
       ['raftway history --limit 5', 'The last five revisions'],
-      ['raftway history api petstore', 'The life of one definition'],
+      ['raftway history api petstore', 'The history of one definition'],
     ],
     positionals: {
       kind: { describe: 'only changes of this kind' },
@@ -58,16 +58,19 @@ export const ROLLBACK_COMMANDS = [
     usage: 'rollback <revision>',
     summary: 'Restore the config of an earlier revision, as a new revision',
     examples: [
-      ['raftway rollback 12 --wait -m "prices were wrong"', 'Back to revision 12, everywhere'],
+      [
+        'raftway rollback 12 --wait -m "prices were wrong"',
+        'Roll back to revision 12, and wait for all gateways',
+      ],
       ['raftway rollback 12 --access --dry-run', 'Which keys would work again?'],
     ],
-    positionals: { revision: { describe: 'the revision to go back to', required: true } },
+    positionals: { revision: { describe: 'the revision to restore', required: true } },
     options: {
       access: {
         type: 'boolean',
         describe:
           'also restore keys that were revoked since, Consumers that were disabled or deleted, and earlier Secrets; ' +
-          'each is listed. Keys and Consumers made since are deleted',
+          'each is listed. Keys and Consumers created since are deleted',
       },
       message: {
         type: 'string',
@@ -106,8 +109,7 @@ export const ROLLBACK_COMMANDS = [
           terminal.out(`${regainedText(each)} no longer works\n`)
         sayWithheld(answer.withheld ?? [], terminal)
         const nothing = answer.results.length === 0
-        if (nothing)
-          terminal.say(`nothing to do: the config is what it was at revision ${revision}`)
+        if (nothing) terminal.say(`nothing to do: the config already matches revision ${revision}`)
         else if (isDry) terminal.say('dry run: nothing was changed')
         else terminal.say(`as at revision ${revision}, in revision ${answer.revision}`)
       }
@@ -119,7 +121,7 @@ export const ROLLBACK_COMMANDS = [
 /** Parses a revision argument. Throws UsageError. */
 export function readRevision(text: string): number {
   if (/^\d{1,15}$/.test(text)) return Number(text)
-  throw new UsageError(`"${text}" is not a revision: a whole number is wanted`)
+  throw new UsageError(`"${text}" is not a revision: expected a whole number`)
 }
 
 const WITHHELD_SHOWN = 5
@@ -129,7 +131,7 @@ function sayWithheld(withheld: readonly Regained[], terminal: Terminal): void {
   const shown = withheld.slice(0, WITHHELD_SHOWN).map(regainedText)
   const more = withheld.length - shown.length
   const rest = more > 0 ? ` and ${more} more` : ''
-  terminal.say(`not brought back: ${shown.join(', ')}${rest}; --access does that`)
+  terminal.say(`not restored: ${shown.join(', ')}${rest}; use --access to restore them`)
 }
 
 const CHANGES_SHOWN = 3

@@ -18,14 +18,14 @@ const LOOK_MS_MAX = 1_000
 export const PROXY_COMMANDS = [
   defineCommand({
     usage: 'proxy <port> <target>',
-    summary: 'Pass requests on to a target, without a cluster',
+    summary: 'Proxy requests to a target, without a cluster',
     examples: [
       ['raftway proxy 8080 http://localhost:3000', 'Serve it on port 8080 of this machine'],
       ['raftway proxy 0.0.0.0:8080 https://api.example.com', 'Let other machines connect too'],
     ],
     positionals: {
       port: { describe: 'port on loopback, or HOST:PORT', required: true },
-      target: { describe: 'URL that gets the requests', required: true },
+      target: { describe: 'URL to forward requests to', required: true },
     },
     options: OUTPUT_OPTION,
     run: async (args, terminal) => {
@@ -64,7 +64,9 @@ async function introduce(plan: ProxyPlan, yaml: string, terminal: Terminal): Pro
   const { bold } = colours(terminal)
   terminal.out(`${bold(urlOf(plan, listen.port))} serves ${target.href}. Ctrl-C stops it.\n`)
   if (!(await takesConnections(target)))
-    terminal.say(`${target.host} takes no connections yet. Until it does, requests get 502.`)
+    terminal.say(
+      `${target.host} is not accepting connections yet. Until it does, requests get 502.`,
+    )
   const command = `${commandPrefix(terminal)} gateway start --definitions api.yaml --http ${hostPortText(listen)}`
   terminal.out(`\nTo add keys, limits and more, save this as api.yaml:\n\n${yaml}\n`)
   terminal.out(`Then run: ${command}\n`)

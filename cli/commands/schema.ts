@@ -17,9 +17,9 @@ export const SCHEMA_COMMANDS = [
     summary: 'Show the fields of definitions, or their JSON Schema',
     examples: [
       ['raftway schema', 'Every kind, with one sentence each'],
-      ['raftway schema api spec.routes', 'The fields of one part, a line each'],
+      ['raftway schema api spec.routes', 'The fields of one part, one per line'],
       ['raftway schema cache', 'The options of a plugin'],
-      ['raftway schema api > api.schema.json', 'For an editor that checks while you type'],
+      ['raftway schema api > api.schema.json', 'For validation in your editor'],
     ],
     positionals: {
       kind: { describe: 'api, upstream …, or a plugin; without it, all kinds' },
@@ -45,7 +45,7 @@ export const SCHEMA_COMMANDS = [
       if (kind === null && args.output === 'text') {
         terminal.out(
           renderTable(
-            ['KIND', 'PLURAL', 'WHAT IT IS'],
+            ['KIND', 'PLURAL', 'DESCRIPTION'],
             KIND_NAMES.map((name) => [name, KINDS[name].plural, KINDS[name].summary]),
           ),
         )

@@ -8,13 +8,16 @@ import { printJson, OUTPUT_OPTION } from '../../shared/command/output.ts'
 export const SECRET_COMMANDS = [
   defineCommand({
     usage: 'secret rotate',
-    summary: 'Encrypt all secrets again with the first key of --seal-key',
+    summary: 'Re-encrypt all secrets with the first key of --seal-key',
     examples: [
-      ['raftway secret rotate', 'Once every node was started with the new key in front of the old'],
+      [
+        'raftway secret rotate',
+        'After restarting every node with the new key listed before the old one',
+      ],
     ],
     positionals: {},
     options: {
-      'dry-run': { type: 'boolean', describe: 'only say which secrets would be encrypted again' },
+      'dry-run': { type: 'boolean', describe: 'only list the secrets that would be re-encrypted' },
       ...CONTROL_OPTION,
       ...OUTPUT_OPTION,
     },
@@ -26,9 +29,10 @@ export const SECRET_COMMANDS = [
       })
       const count = answer.results.length
       if (args.output === 'json') printJson(terminal, answer)
-      else if (count === 0) terminal.out(`nothing to do: all is sealed with key ${answer.keyId}\n`)
+      else if (count === 0)
+        terminal.out(`nothing to do: all secrets are sealed with key ${answer.keyId}\n`)
       else {
-        const done = isDry ? 'would be sealed anew' : `sealed anew, revision ${answer.revision}`
+        const done = isDry ? 'would be resealed' : `resealed, revision ${answer.revision}`
         terminal.out(`${count} with key ${answer.keyId} ${done}\n`)
       }
       return EXIT.ok

@@ -85,11 +85,11 @@ async function startNode(options: ServerOptions): Promise<Server> {
 
 const RECOVER = defineCommand({
   usage: 'server recover',
-  summary: 'Make a new cluster from one surviving node, after the majority is lost for good',
+  summary: 'Create a new cluster from one surviving node, after the majority is permanently lost',
   examples: [
     [
       'raftway server recover --force-new-cluster',
-      'Explains what may be lost, and asks; the node must not run',
+      'Explains what may be lost, and asks for confirmation; the node must be stopped',
     ],
   ],
   positionals: {},
@@ -113,7 +113,7 @@ const RECOVER = defineCommand({
   },
   run: async (args, terminal) => {
     if (!args['force-new-cluster']) {
-      throw new UsageError('--force-new-cluster must be given: there is no other way to recover')
+      throw new UsageError('--force-new-cluster is required: there is no other way to recover')
     }
     const { forceNewCluster } = await import('../../control-plane/offline.ts')
     const { survivor, refounded } = await offline(() =>

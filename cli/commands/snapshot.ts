@@ -22,7 +22,7 @@ const SAVE = defineCommand({
     ['raftway snapshot save raftway.backup', 'From the first node that responds'],
     [
       'raftway snapshot save raftway.backup --stale --control http://10.0.0.2:7400',
-      'What this node has, although no leader is known',
+      'The local data of this node, even without a leader',
     ],
   ],
   positionals: { file: FILE },
@@ -30,7 +30,7 @@ const SAVE = defineCommand({
     stale: {
       type: 'boolean',
       default: false,
-      describe: 'read from this node at once, even if its data is not the newest',
+      describe: 'read from this node directly, even if its data is stale',
     },
     ...CONTROL_OPTION,
     ...OUTPUT_OPTION,
@@ -59,7 +59,12 @@ const SAVE = defineCommand({
 const INSPECT = defineCommand({
   usage: 'snapshot inspect <file>',
   summary: 'Verify a backup and print what it contains',
-  examples: [['raftway snapshot inspect raftway.backup', 'Exit 8 when it is damaged, and where']],
+  examples: [
+    [
+      'raftway snapshot inspect raftway.backup',
+      'Exits with 8 and reports the location if it is damaged',
+    ],
+  ],
   positionals: { file: SOURCE },
   options: OUTPUT_OPTION,
   run: async (args, terminal) => {
@@ -100,7 +105,8 @@ const RESTORE = defineCommand({
     'advertise-api': {
       type: 'string',
       default: '',
-      describe: 'URL of its API, for a cluster of one; default: the node says it when it starts',
+      describe:
+        'URL of its API, for a cluster of one; default: announced by the node when it starts',
     },
     members: {
       type: 'string',
@@ -127,7 +133,7 @@ const RESTORE = defineCommand({
     const listed = readFounders(args.members)
     const founders = listed.length > 0 ? listed : [{ name, peer, api: args['advertise-api'] }]
     if (!founders.some((founder) => founder.name === name)) {
-      throw new UsageError(`--members must name ${name}, which --name says this node is`)
+      throw new UsageError(`--members must include ${name}, the --name of this node`)
     }
     const { newClusterId, restore } = await import('../../control-plane/offline.ts')
     const clusterId = clusterIdGiven ?? newClusterId()
@@ -151,7 +157,7 @@ const RESTORE = defineCommand({
       terminal.out(`new cluster ${refounded.clusterId}, beginning at ${refounded.revision}\n`)
     }
     terminal.say(
-      `who gets in is as it was on ${contents.header.createdAt}: revoke again what was revoked since`,
+      `credentials were restored as of ${contents.header.createdAt}: repeat any revocations made since then`,
     )
     if (others.length > 0 && clusterIdGiven === null) {
       const same = `the same file and members, and --cluster-id ${clusterId}`
@@ -176,7 +182,7 @@ export function readFounders(text: string): readonly Founder[] {
     .map(readFounder)
   for (const part of ['name', 'peer'] as const) {
     if (new Set(founders.map((founder) => founder[part])).size < founders.length) {
-      throw new UsageError(`--members names a ${part} twice`)
+      throw new UsageError(`--members lists a ${part} twice`)
     }
   }
   return founders

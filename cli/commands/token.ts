@@ -36,11 +36,11 @@ const CREATE = defineCommand({
     ['raftway token create --role editor --name ci', 'For a pipeline that pushes'],
     [
       'raftway token create --role viewer --kinds Api,Upstream --description "status page"',
-      'For somebody who may see some kinds only',
+      'For a viewer restricted to some kinds',
     ],
     [
       'raftway token create --only-label team=a --hosts b.example/shop/',
-      'For a team: it writes and sees only what has the label, and serves only these paths',
+      'For a team: limited to definitions with this label, and to these paths',
     ],
     ['raftway token create --role node --founding > founding.token', 'For the first nodes'],
     ['raftway token create --role gateway --ttl 90d > gw1.token', 'For one gateway, in a file'],
@@ -54,8 +54,8 @@ const CREATE = defineCommand({
       describe:
         'admin: everything; editor: read and write; viewer: read; gateway, node: join; default editor with --only-label',
     },
-    name: { type: 'string', describe: 'name of the token; default one made up from the role' },
-    ttl: { type: 'string', describe: 'how long it works: 90d, 12h, 30m; default forever' },
+    name: { type: 'string', describe: 'name of the token; default: generated from the role' },
+    ttl: { type: 'string', describe: 'how long it is valid: 90d, 12h, 30m; default forever' },
     kinds: {
       type: 'string',
       describe: 'the only kinds that an editor may write or a viewer may read, separated by commas',
@@ -88,7 +88,7 @@ const CREATE = defineCommand({
     const role = args.role ?? (args['only-label'] === undefined ? null : 'editor')
     if (role === null) throw new UsageError(`--role is required: ${ROLES.join(', ')}`)
     if (args.founding === true) {
-      if (role !== 'node') throw new UsageError('--founding goes with --role node')
+      if (role !== 'node') throw new UsageError('--founding requires --role node')
       const { makeFoundingToken } = await import('../../control-plane/founding-token.ts')
       return tell(terminal, args.output, { token: await makeFoundingToken(), role })
     }
@@ -132,7 +132,7 @@ function tell(
   else {
     terminal.out(`${made.token}\n`)
     const name = made.name ?? 'for founding'
-    terminal.say(`token ${name} (${made.role}): keep it now, it cannot be shown again`)
+    terminal.say(`token ${name} (${made.role}): store it now, it cannot be shown again`)
   }
   return EXIT.ok
 }
@@ -155,7 +155,7 @@ async function create(client: ControlClient, name: string, spec: TokenSpec): Pro
   // Revocations outlive their token. A new token of the same name would be refused without a visible reason.
   const revocations = await listAll(client, 'Revocation', {})
   if (revocations.items.some((each) => memberOf(each, 'token') === name)) {
-    const detail = `a token ${name} was revoked once; choose another name`
+    const detail = `a token named ${name} was revoked earlier; choose another name`
     throw new CommandFailure(EXIT.conflict, detail)
   }
   try {
@@ -166,14 +166,16 @@ async function create(client: ControlClient, name: string, spec: TokenSpec): Pro
     })
   } catch (error) {
     if (!(error instanceof ApiProblem) || error.code !== 'REVISION_CONFLICT') throw error
-    throw new CommandFailure(EXIT.conflict, `there is a token ${name} already`, error)
+    throw new CommandFailure(EXIT.conflict, `a token named ${name} already exists`, error)
   }
 }
 
 const LIST = defineCommand({
   usage: 'token list',
   summary: 'List tokens with their roles and states',
-  examples: [['raftway token list', 'Names, roles and ends; a token itself is never shown']],
+  examples: [
+    ['raftway token list', 'Names, roles and expiry times; the tokens themselves are never shown'],
+  ],
   positionals: {},
   options: OPTIONS,
   run: async (args, terminal) => {
@@ -206,7 +208,7 @@ const LIST = defineCommand({
     terminal.out(
       renderTable(
         ['NAME', 'ROLE', 'STATE', 'EXPIRES', 'LAST FOUR', 'FOR', 'DESCRIPTION'],
-        [[...bootstrap, '', '', 'made by the first leader'], ...rows],
+        [[...bootstrap, '', '', 'created by the first leader'], ...rows],
       ),
     )
     return EXIT.ok
@@ -215,16 +217,16 @@ const LIST = defineCommand({
 
 const REVOKE = defineCommand({
   usage: 'token revoke <name>',
-  summary: 'Revoke a token at once, on every node',
+  summary: 'Revoke a token immediately, on every node',
   examples: [
-    ['raftway token revoke ci --reason "laptop lost"', 'Open watches of it end as well'],
+    ['raftway token revoke ci --reason "laptop lost"', 'Also closes its open watches'],
     ['raftway token revoke edge --dry-run', 'Which gateways would lose the control plane?'],
-    ['raftway token revoke bootstrap', 'Once there is another admin'],
+    ['raftway token revoke bootstrap', 'After creating another admin token'],
   ],
   positionals: { name: { describe: 'the token', required: true } },
   options: {
-    reason: { type: 'string', describe: 'why, for whoever looks later' },
-    'dry-run': { type: 'boolean', describe: 'only say which gateways would lose access' },
+    reason: { type: 'string', describe: 'reason for the revocation, for the record' },
+    'dry-run': { type: 'boolean', describe: 'only list the gateways that would lose access' },
     ...OPTIONS,
   },
   run: async (args, terminal) => {
@@ -254,7 +256,7 @@ const REVOKE = defineCommand({
     if (gateways.length > 0) {
       terminal.out(`${isDry ? 'would cut off' : 'cut off'}: ${gateways.join(', ')}\n`)
       terminal.say(
-        'they serve on with the config that they have; to let one in again, start it with another token',
+        'they keep serving their current config; to reconnect one, start it with another token',
       )
     }
     return EXIT.ok
@@ -273,7 +275,7 @@ async function assertOtherAdmin(client: ControlClient, name: string): Promise<vo
   const admins = made.map((each) => each.name)
   if (!revoked.has(BOOTSTRAP_NAME)) admins.push(BOOTSTRAP_NAME)
   if (admins.join() !== name) return
-  const text = `${name} is the last token of an admin: make another one first, raftway token create --role admin`
+  const text = `${name} is the last admin token: create another one first with raftway token create --role admin`
   throw new CommandFailure(EXIT.conflict, text)
 }
 
@@ -330,7 +332,9 @@ function scopeOf(
 ): TokenScope | undefined {
   if (labels === undefined) {
     if (hosts === undefined) return undefined
-    throw new UsageError('--hosts goes with --only-label, which says whose definitions they are')
+    throw new UsageError(
+      '--hosts requires --only-label, which selects the definitions that the token owns',
+    )
   }
   const pairs = labels.map((text) => {
     const [, key = '', value = ''] = /^([^=]+)=(.*)$/.exec(text) ?? []

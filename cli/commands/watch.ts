@@ -21,10 +21,7 @@ export const WATCH_COMMANDS = [
     summary: 'Print changes as they are committed, until Ctrl-C',
     examples: [
       ['raftway watch', 'From now on'],
-      [
-        'raftway watch --from 12 -o json',
-        'Every line of the stream since revision 12, for a program',
-      ],
+      ['raftway watch --from 12 -o json', 'The raw stream since revision 12, as JSON'],
     ],
     positionals: {},
     options: {
@@ -67,12 +64,12 @@ class Follower {
       try {
         const stream = await client.openWatch(this.#revision, stop)
         for await (const line of splitLines(stream, WATCH_LINE_BYTES_MAX)) this.#show(line)
-        if (!stop.aborted) this.#tellAway(`${client.url} ended the watch; opening it again`)
+        if (!stop.aborted) this.#tellAway(`${client.url} ended the watch; reconnecting`)
       } catch (error) {
         if (stop.aborted) return
         if (error instanceof CommandFailure) throw error
         if (error instanceof ApiProblem && error.status >= 400 && error.status < 500) throw error
-        this.#tellAway(`the watch broke: ${(error as Error).message}; opening it again`)
+        this.#tellAway(`the watch failed: ${(error as Error).message}; reconnecting`)
       }
       client.moveOn()
       await pause(CLIENT_RETRY_MS, undefined, { signal: stop }).catch(() => {})
@@ -105,7 +102,7 @@ class Follower {
         this.#terminal.say(`changes up to revision ${line.revision} are no longer kept`)
         return
       case 'closed':
-        this.#terminal.say(`the node closes the watch: ${line.reason}`)
+        this.#terminal.say(`the node closed the watch: ${line.reason}`)
         return
       case 'change': {
         const changes = line.changes.map((change) => {

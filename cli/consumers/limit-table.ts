@@ -72,11 +72,11 @@ function byText(by: unknown): string {
 export function silenceText(limits: readonly Limit[], silent: ConsumerUsage['silent']): string {
   if (silent.length === 0) {
     const isUntold = limits.some(({ usage }) => usage?.length === 0)
-    return isUntold ? 'no gateway is there to say what is left\n' : ''
+    return isUntold ? 'no gateway is connected to report the remaining limits\n' : ''
   }
   const names = silent.map(
     ({ gateway, connected, version }) =>
       `${gateway} (${connected ? `release ${version ?? 'unknown'}` : 'not connected'})`,
   )
-  return `no response from ${names.join(', ')}: what was counted there is not in here\n`
+  return `no response from ${names.join(', ')}: their counts are not included\n`
 }

@@ -37,5 +37,5 @@ export function readSeconds(option: string, text: string): number {
  */
 export function tellSecret(terminal: Terminal, secret: string, what: string): void {
   terminal.out(`${secret}\n`)
-  terminal.say(`${what}: keep it now, it cannot be shown again`)
+  terminal.say(`${what}: store it now, it cannot be shown again`)
 }

@@ -41,7 +41,7 @@ export class DevChild {
       }
       child.once('error', (error) => end(`could not be started: ${error.message}`))
       child.once('exit', (code, signal) =>
-        end(signal === null ? `ended with exit code ${code}` : `was killed by ${signal}`),
+        end(signal === null ? `exited with code ${code}` : `was killed by ${signal}`),
       )
     })
   }

@@ -49,7 +49,7 @@ export async function makePlan(
   if (saved !== null && nodes < saved.nodes.length) {
     throw new UsageError(
       `${request.dataDir} holds a cluster of ${saved.nodes.length} nodes; remove nodes with ` +
-        '"raftway cluster remove", or begin anew with --reset',
+        '"raftway cluster remove", or start over with --reset',
     )
   }
   const ports = await portsFor(request.ports, { nodes, gateways }, saved)
@@ -72,7 +72,7 @@ export async function resetData(dataDir: string): Promise<void> {
   const names = await readdir(dataDir).catch((): string[] => [])
   if (names.length === 0) return
   if (!names.includes(PLAN_FILE)) {
-    const reason = `${dataDir} was not made by "raftway dev": it has no ${PLAN_FILE}; delete it yourself`
+    const reason = `${dataDir} was not created by "raftway dev": it has no ${PLAN_FILE}; delete it yourself`
     throw new CommandFailure(EXIT.error, reason)
   }
   await rm(dataDir, { recursive: true, force: true })
@@ -85,7 +85,7 @@ async function readPlan(dataDir: string): Promise<DevPlan | null> {
   try {
     return planSchema.parse(JSON.parse(text))
   } catch (error) {
-    throw new CommandFailure(EXIT.error, `${file} is damaged; begin anew with --reset`, error)
+    throw new CommandFailure(EXIT.error, `${file} is damaged; start over with --reset`, error)
   }
 }
 
@@ -148,11 +148,11 @@ async function checkPorts(plan: DevPlan, isSaved: boolean): Promise<void> {
   const free = await Promise.all(wanted.map(({ port: each }) => isPortFree('127.0.0.1', each)))
   const taken = wanted.filter((_, at) => free[at] !== true)
   if (taken.length === 0) return
-  const list = taken.map(({ port: each, use }) => `  port ${each}, wanted for ${use}`).join('\n')
+  const list = taken.map(({ port: each, use }) => `  port ${each}, needed for ${use}`).join('\n')
   const way = isSaved
-    ? 'The data remembers these ports. Stop what uses them, or begin anew on free ones with\n  --reset --ports auto'
-    : 'Stop what uses them, or take free ports with\n  --ports auto'
-  throw new CommandFailure(EXIT.error, `Somebody else listens on:\n${list}\n${way}`)
+    ? 'These ports are saved from the last run. Free them, or start over on other ports with\n  --reset --ports auto'
+    : 'Free them, or use other ports with\n  --ports auto'
+  throw new CommandFailure(EXIT.error, `These ports are already in use:\n${list}\n${way}`)
 }
 
 /** Whether this process could listen on a port now. */

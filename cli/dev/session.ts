@@ -177,10 +177,10 @@ export class DevSession {
       const dead = this.#children.find((child) => !child.isRunning)
       if (dead !== undefined) {
         const tail = await dead.logTail()
-        const text = `${dead.name} ${await dead.ended} while it started; its log (${dead.logFile}) ends with:\n${tail}`
+        const text = `${dead.name} ${await dead.ended} during startup; its log (${dead.logFile}) ends with:\n${tail}`
         throw new CommandFailure(EXIT.error, text)
       }
-      if (this.#stop.aborted) throw new CommandFailure(EXIT.ok, 'stopped while it started')
+      if (this.#stop.aborted) throw new CommandFailure(EXIT.ok, 'stopped during startup')
       if (deadline.aborted) {
         const text = `waited ${START_MS_MAX / 1_000} s until ${what}; logs are in ${join(this.#dataDir, 'logs')}`
         throw new CommandFailure(EXIT.unavailable, text)

@@ -53,34 +53,37 @@ export function suggestCommands(
   const leader = state.children.find(({ name }) => name === state.leader)
   const apply = raftway('apply', '-f', join(samples, 'canary.yaml'), '--wait')
   return [
-    { what: 'Who leads, who lags, who is down', line: raftway('cluster', 'status') },
-    { what: 'What is defined', line: raftway('get', 'apis') },
+    { what: 'Show the leader and the state of each node', line: raftway('cluster', 'status') },
+    { what: 'List the definitions', line: raftway('get', 'apis') },
     ...when(gateway !== undefined, [
-      { what: 'Which revision gateways serve', line: raftway('gateways') },
-      { what: 'A request through the gateway', line: curl('/pets/7', 'Host: api.example.com') },
+      { what: 'Show the revision of each gateway', line: raftway('gateways') },
+      {
+        what: 'Send a request through the gateway',
+        line: curl('/pets/7', 'Host: api.example.com'),
+      },
     ]),
     {
-      what: 'Why it goes where it goes',
+      what: 'Explain how it is routed',
       line: raftway('explain', 'GET', 'http://api.example.com/pets/7'),
     },
-    { what: 'Push a canary, and return when gateways serve it', line: apply },
+    { what: 'Push a canary, and wait until gateways serve it', line: apply },
     ...when(gateway !== undefined, [
       {
-        what: 'Ask for the canary',
+        what: 'Call the canary',
         line: curl('/cart/', 'Host: cart.example.com', 'x-canary: yes'),
       },
     ]),
     { what: 'Who changed what', line: raftway('history') },
     ...when(state.isFresh, [
       {
-        what: 'Take the canary back',
+        what: 'Roll back the canary',
         line: raftway('rollback', '1', '--wait', '-m', 'no canary today'),
       },
     ]),
     ...when(leader !== undefined && plan.nodes.length >= 3, [
-      { what: `Pull the plug on the leader, ${leader?.name}`, line: `kill -9 ${leader?.pid}` },
+      { what: `Kill the leader, ${leader?.name}`, line: `kill -9 ${leader?.pid}` },
       {
-        what: 'See another one lead',
+        what: 'See the new leader',
         line: `${prefix} ${shellWords(['cluster', 'status', ...everywhere])}`,
       },
     ]),
@@ -114,7 +117,7 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
   return [
     bold('Raftway is running. Ctrl-C stops everything.'),
     '',
-    `Open ${bold(consoleUrl(plan))} to see what happens, and to change it.`,
+    `Open ${bold(consoleUrl(plan))} to monitor and configure it.`,
     '',
     renderTable(['NAME', 'WHAT', 'PID', 'WHERE'], rows),
     `Data and logs are in ${dataDir}`,

@@ -8,7 +8,7 @@ import type { OptionSpecs } from '../../shared/command/command.ts'
 export const ALLOW_FILES_OPTION = {
   'allow-files': {
     type: 'string',
-    describe: 'folders whose files the input may name, beside its own folder: DIR,…',
+    describe: 'folders whose files the input may reference, in addition to its own folder: DIR,…',
   },
 } as const satisfies OptionSpecs
 
@@ -29,7 +29,7 @@ export class AllowedFiles {
   check(path: string): void {
     if (allowedPath(path, this.#folders) !== null) return
     throw new UnreadableInput(
-      `${path} is not below ${this.#folders.join(' or ')}: move it there, or add --allow-files FOLDER`,
+      `${path} is not inside ${this.#folders.join(' or ')}: move it there, or add --allow-files FOLDER`,
     )
   }
 }

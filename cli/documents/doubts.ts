@@ -34,11 +34,11 @@ export function doubtsOf(definition: DefinitionInput): readonly Issue[] {
 
 function pathDoubt(path: string, match: string): string | null {
   if (/\/:[A-Za-z_]\w*/.test(path) && !path.includes('{'))
-    return '":" stands for itself: a parameter is written {name}'
+    return '":" is matched literally: write a parameter as {name}'
   if (/\.\*|\\[dws]|\[.-./.test(path))
-    return 'is no regular expression, unless `match: regex` says so'
+    return 'is not treated as a regular expression without `match: regex`'
   if (path.endsWith('*') && match === 'prefix')
-    return '"*" stands for itself: a prefix takes everything below it anyway'
+    return '"*" is matched literally: a prefix already matches everything below it'
   return null
 }
 
@@ -46,7 +46,7 @@ function findVariables(value: unknown, path: string, doubts: Issue[]): void {
   if (typeof value === 'string') {
     const name = VARIABLE.exec(value)?.[1]
     if (name !== undefined)
-      doubts.push({ path, message: `\${${name}} stays as it is: --env ${name} replaces it` })
+      doubts.push({ path, message: `\${${name}} is not substituted: --env ${name} replaces it` })
   } else if (value !== null && typeof value === 'object') {
     for (const [name, each] of Object.entries(value)) findVariables(each, `${path}.${name}`, doubts)
   }

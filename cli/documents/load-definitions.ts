@@ -135,5 +135,5 @@ export const FILE_OPTION = {
 /** Returns the files of `-f`, at least one. Throws UsageError. */
 export function requireFiles(files: readonly string[] | undefined): readonly string[] {
   if (files !== undefined && files.length > 0) return files
-  throw new UsageError('name a file with -f PATH, or -f - for standard input')
+  throw new UsageError('specify a file with -f PATH, or -f - for standard input')
 }

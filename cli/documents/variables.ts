@@ -68,7 +68,7 @@ export function withVariableCure(issue: Issue, value: unknown): Issue {
 }
 
 function standsForItself(name: string): string {
-  return `is the text \${${name}} itself: --env ${name} puts the variable in its place`
+  return `is the literal text \${${name}}: use --env ${name} to substitute the variable`
 }
 
 /** Reports secrets that consist only of `${NAME}`. The user probably expects them to be replaced. */

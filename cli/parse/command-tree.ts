@@ -50,7 +50,7 @@ const FAMILIES: Readonly<Record<string, Family>> = {
 const GROUPS: Readonly<Record<string, string>> = {
   server: 'Run a control-plane node',
   gateway: 'Run a gateway',
-  consumer: 'Manage who may call Apis',
+  consumer: 'Manage who may call APIs',
   key: 'Create, rotate and revoke API keys',
   password: 'Set and revoke passwords of consumers',
   hmac: 'Create and revoke secrets for signing requests',

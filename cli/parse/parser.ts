@@ -72,7 +72,7 @@ function rootParser(tree: CommandTree, argv: readonly string[]): Argv {
         'Exit codes: 0 ok, 1 error, 2 usage, 3 differences found, 4 conflict, 5 not found, ' +
         '6 no leader or timeout, 7 denied, 8 invalid',
     )
-    .demandCommand(1, `name a command: ${wordsAt(tree, null).join(', ')}`)
+    .demandCommand(1, `specify a command: ${wordsAt(tree, null).join(', ')}`)
 }
 
 type Level = {
@@ -112,7 +112,7 @@ function addGroup(parser: Argv, level: Level & { readonly group: string }, choos
     const first = level.tree.commands.find((command) => command.path.startsWith(`${level.group} `))
     if (first !== undefined) inner.example(...first.examples[0])
     const words = wordsAt(level.tree, level.group).join(', ')
-    return inner.demandCommand(1, `say what of "${level.group}": ${words}`)
+    return inner.demandCommand(1, `specify a subcommand of "${level.group}": ${words}`)
   })
 }
 
@@ -175,7 +175,7 @@ function fromEnvironment(command: Command, env: Terminal['env']): Record<string,
 }
 
 function unexpectedText(word: string, { options }: Command): string {
-  const cure = 'file' in options ? `: a file is named with -f ${word}` : ''
+  const cure = 'file' in options ? `: specify a file with -f ${word}` : ''
   return `unexpected argument "${word}"${cure}`
 }
 

@@ -20,7 +20,7 @@ export function planProxy(port: string, target: string): ProxyPlan {
   const listen = readHostPort('the port', /^\d+$/.test(port) ? `127.0.0.1:${port}` : port)
   const url = readTarget(target)
   if (isOwn(url) && portOf(url) === listen.port)
-    throw new UsageError(`port ${listen.port} cannot pass requests on to itself`)
+    throw new UsageError(`port ${listen.port} cannot forward requests to itself`)
   return { listen, target: url, definition: definitionOf(url) }
 }
 

@@ -37,7 +37,7 @@ export function schemaAt(schema: Schema, path: string): Schema {
         meant === null
           ? `known: ${[...fields.keys()].join(', ') || 'none'}`
           : `did you mean "${meant}"?`
-      throw new UsageError(`${[...walked, step].join('.')} is no field; ${hint}`)
+      throw new UsageError(`${[...walked, step].join('.')} is not a field; ${hint}`)
     }
     walked.push(step)
     part = next
@@ -56,7 +56,7 @@ export function renderFields(schema: Schema): string {
     shortened(typeOf(field)),
     field.description ?? '',
   ])
-  return `${kind}\n${renderTable(['FIELD', 'TYPE', 'WHAT IT IS'], rows)}`
+  return `${kind}\n${renderTable(['FIELD', 'TYPE', 'DESCRIPTION'], rows)}`
 }
 
 type Field = { readonly schema: Schema; readonly isRequired: boolean }

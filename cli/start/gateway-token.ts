@@ -23,7 +23,7 @@ export async function readGatewayToken(
     if (!hasConfig) throw error
     logger.error(
       { reason: describeError(error), cure: 'start it with a token: raftway token create' },
-      'this gateway has no token: it serves the config that it has, and gets no other',
+      'this gateway has no token: it serves its current config, and receives no updates',
     )
     return null
   }

@@ -33,7 +33,7 @@ export async function runUntilStopped(
   const ended = running.ended?.then((reason) => ({ reason }))
   const outcome = await (ended === undefined ? asked : Promise.race([asked, ended]))
   if (outcome === null) logger.info({}, 'stopping')
-  else logger.error(wordsOf(outcome.reason), 'ended by itself')
+  else logger.error(wordsOf(outcome.reason), 'stopped unexpectedly')
   try {
     await running.stop()
     logger.info({}, 'stopped')

@@ -22,7 +22,7 @@ export async function warnOfReaders(
   for (const given of files) {
     const file = resolve(given?.replace(/^@/, '') ?? '')
     if (!given || !(await isOpenToAll(file))) continue
-    logger.warn({ file, cure: `chmod 600 ${file}` }, 'OTHER USERS can read this file, a secret')
+    logger.warn({ file, cure: `chmod 600 ${file}` }, 'this secret file is readable by OTHER USERS')
   }
 }
 
@@ -98,5 +98,7 @@ export async function readJoinToken(given: string, dataDir: string): Promise<str
   }
   const token = (await readSecret('--join-token', given)).trim()
   if (parseToken(token) !== null) return token
-  throw new UsageError('--join-token holds no token: one comes from "raftway token create"')
+  throw new UsageError(
+    '--join-token does not contain a token: create one with "raftway token create"',
+  )
 }

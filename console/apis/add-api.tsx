@@ -48,14 +48,14 @@ export function AddApi() {
   }
   const onConflict = (): void => {
     setReviewed(false)
-    toast('Somebody else has just added an Api of this name. Nothing was saved.')
+    toast('Someone else has just added an API with this name. Nothing was saved.')
   }
   return (
     <>
       <nav aria-label="Place" class="place">
-        <a href={href(['apis'])}>Apis</a>
+        <a href={href(['apis'])}>APIs</a>
       </nav>
-      <h1 tabIndex={-1}>Add an Api</h1>
+      <h1 tabIndex={-1}>Add an API</h1>
       <NewApiForm {...{ api, set, issueOf, isBusy, save }}>
         {error === null || isPlaced ? null : <Problem error={error} />}
       </NewApiForm>
@@ -97,7 +97,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
       />
       <TextField
         label="Reached at"
-        hint="Host and path that clients call. A path alone is for any host."
+        hint="Host and path that clients call. A path without a host matches any host."
         value={api.address}
         error={issueOf('address')}
         placeholder={`/${api.name === '' ? 'petstore' : api.name}/`}
@@ -105,7 +105,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
       />
       <TextField
         label="Target"
-        hint="Where the requests go. With a path, it takes the place of yours."
+        hint="Where requests are forwarded. If the URL has a path, it replaces the public path."
         value={api.target}
         error={issueOf('target')}
         placeholder="http://10.0.0.7:9000"
@@ -129,7 +129,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
       {children}
       <div class="actions">
         <button type="submit" class="primary" disabled={isBusy}>
-          Add the Api
+          Add the API
         </button>
       </div>
     </form>

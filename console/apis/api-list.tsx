@@ -48,14 +48,14 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
   return (
     <>
       <div class="title">
-        <h1 tabIndex={-1}>Apis</h1>
+        <h1 tabIndex={-1}>APIs</h1>
         <div class="actions">
           <a class="button" href={href(['apis', TEST])}>
             Test a request
           </a>
           {mayWrite ? (
             <a class="button primary" href={href(['apis', ADD])}>
-              Add an Api
+              Add an API
             </a>
           ) : null}
         </div>
@@ -66,7 +66,7 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
       )}
       {isEmpty ? (
         <div class="empty">
-          <p>There are no Apis yet. Put your first one behind the gateway: it takes a minute.</p>
+          <p>There are no APIs yet. Put your first one behind the gateway: it takes a minute.</p>
         </div>
       ) : (
         <Table
@@ -74,7 +74,7 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
           rows={shown}
           columns={traffic.isOff ? COLUMNS : [...COLUMNS, ...TRAFFIC_COLUMNS]}
           keyOf={({ name }) => name}
-          empty={isComplete ? 'No Api fits the search.' : 'Loading …'}
+          empty={isComplete ? 'No API matches the search.' : 'Loading …'}
         />
       )}
       {traffic.notice === undefined ? null : <Notice type="info">{traffic.notice}</Notice>}
@@ -100,7 +100,7 @@ function Filters({ q, access, count }: FiltersProps) {
         onChange={({ currentTarget }) => setQuery({ access: currentTarget.value })}
       >
         <option value="">Open and protected</option>
-        <option value="open">Open to everybody</option>
+        <option value="open">Open to everyone</option>
         <option value="partly">Partly open</option>
         <option value="protected">Protected</option>
       </select>

@@ -31,14 +31,14 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
             {access.type === 'open' ? <ProtectButton api={api} /> : null}
             {'by' in access && access.by.includes('key-auth') ? (
               <a class="button" href={href(['consumers'], { new: 'key' })}>
-                Make a key
+                Create key
               </a>
             ) : null}
           </div>
         </div>
         {isInternal ? (
           <p>
-            Clients cannot call this Api. Other Apis reach it with{' '}
+            Clients cannot call this API. Other APIs reach it with{' '}
             <code>{`upstream: { api: ${api.name} }`}</code>.
           </p>
         ) : (
@@ -159,7 +159,7 @@ function Changes({ name }: { readonly name: string }) {
     <section class="panel">
       <div class="title">
         <h2>Changes</h2>
-        <a href={href(['history'], { kind: 'Api', name })}>All, and going back</a>
+        <a href={href(['history'], { kind: 'Api', name })}>Full history and rollback</a>
       </div>
       <ul class="changes">
         {data?.items.map(({ revision, at, author, message }) => (

@@ -14,7 +14,7 @@ export function ApiProblems({ api }: { readonly api: DefinitionResponse<ApiSpec>
   return (
     <>
       {refused === undefined ? null : (
-        <Notice type="error">Gateways refuse this Api: {refused.reason}</Notice>
+        <Notice type="error">Gateways reject this API: {refused.reason}</Notice>
       )}
       <FailingTargets api={api} gateways={gateways} />
     </>

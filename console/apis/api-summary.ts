@@ -56,7 +56,7 @@ export function upstreamText(upstream: NonNullable<RouteSpec['upstream']>): stri
 
 /** Hosts and paths in a few words: `api.example.com/pets/ and 2 more`. */
 export function addressText({ hosts = [], internal, routes }: ApiSpec): string {
-  if (internal === true) return 'from other Apis'
+  if (internal === true) return 'from other APIs'
   const [first] = routes
   const count = Math.max(1, hosts.length) * routes.length
   const address = `${hosts[0] ?? ''}${first?.path ?? ''}`

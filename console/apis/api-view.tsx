@@ -32,13 +32,13 @@ export function ApiView({ name, part, query }: ApiViewProps) {
   return (
     <>
       <nav aria-label="Place" class="place">
-        <a href={href(['apis'])}>Apis</a>
+        <a href={href(['apis'])}>APIs</a>
       </nav>
       <div class="title">
         <h1 tabIndex={-1}>{name}</h1>
         {data === null || isGone ? null : (
           <DeleteButton kind="Api" name={name} onDeleted={() => go(['apis'])}>
-            Gateways stop serving it at once. Its callers get 404.
+            Gateways stop serving it immediately. Its callers get 404.
           </DeleteButton>
         )}
       </div>
@@ -47,7 +47,7 @@ export function ApiView({ name, part, query }: ApiViewProps) {
       ) : (
         <>
           <Tabs
-            label="Parts of the Api"
+            label="Sections of the API"
             tabs={PARTS.map(({ id, title }) => ({
               title,
               href: href(['apis', name, ...(id === '' ? [] : [id])]),

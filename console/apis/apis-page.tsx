@@ -16,7 +16,7 @@ export function ApisPage({ path, query }: PageProps) {
     return (
       <>
         <nav aria-label="Place" class="place">
-          <a href={href(['apis'])}>Apis</a>
+          <a href={href(['apis'])}>APIs</a>
         </nav>
         <h1 tabIndex={-1}>Why does a request match?</h1>
         <ExplainForm query={query} example="" />

@@ -11,7 +11,7 @@ export function CurlLine({ spec }: { readonly spec: ApiSpec }) {
   const gateway = data?.items.find(({ connected, http }) => connected && http !== null)
   return (
     <Copy
-      label="Command that calls the Api"
+      label="Command that calls the API"
       text={curlText(spec, gateway?.http ?? 'GATEWAY:8080')}
     />
   )

@@ -13,7 +13,7 @@ export function Decision({ explained }: { readonly explained: RouteExplanation }
       {matched === null ? (
         <Notice type={hidden === true ? 'info' : 'warning'}>
           {hidden === true
-            ? 'An Api matches that you may not see.'
+            ? 'An API matches that you may not see.'
             : 'No route matches. The gateway responds with 404 NOT_FOUND.'}
         </Notice>
       ) : (
@@ -21,7 +21,7 @@ export function Decision({ explained }: { readonly explained: RouteExplanation }
       )}
       {candidates.length === 0 ? null : (
         <div class="panel">
-          <h2>{matched === null ? 'What came close' : 'What else could have matched'}</h2>
+          <h2>{matched === null ? 'Closest candidates' : 'Other candidates'}</h2>
           <ul class="candidates">
             {candidates.map((candidate) => (
               <li key={`${candidate.api}/${candidate.route}/${candidate.host}`}>
@@ -61,22 +61,22 @@ function Steps({ matched }: { readonly matched: Matched }) {
         <li>
           <strong>A target could read the path as that of a stricter route</strong>
           <div>
-            {stricter.api === undefined ? 'A hidden Api' : <ApiLink name={stricter.api} />}{' '}
+            {stricter.api === undefined ? 'A hidden API' : <ApiLink name={stricter.api} />}{' '}
             {stricter.path === undefined ? null : <code>{stricter.path}</code>}.{' '}
             {stricter.ambiguousPaths === 'refuse'
               ? 'So the gateway refuses it with 400 AMBIGUOUS_PATH.'
-              : 'That Api lets such requests pass.'}
+              : 'That API allows such requests.'}
           </div>
         </li>
       )}
       <li>
-        <strong>{active.length === 0 ? 'No plugin looks at it' : 'These settings apply'}</strong>
+        <strong>{active.length === 0 ? 'No plugins apply' : 'These settings apply'}</strong>
         <ul>
           {settings.map(({ name, from, off }) => (
             <li key={name}>
               <code>{name.replace(/^plugins\./, '')}</code>{' '}
               <span class="muted">
-                {off === true ? 'switched off by' : 'from'} {from.map(placeText).join(' and ')}
+                {off === true ? 'disabled by' : 'from'} {from.map(placeText).join(' and ')}
               </span>
             </li>
           ))}
@@ -89,8 +89,8 @@ function Steps({ matched }: { readonly matched: Matched }) {
           </strong>
           <div>
             {mcp.repeatable
-              ? 'The gateway sends it again after a failure.'
-              : 'The gateway never sends it twice.'}{' '}
+              ? 'The gateway retries it after a failure.'
+              : 'The gateway never retries it.'}{' '}
             {mcp.allowed === undefined
               ? null
               : `Allowed for ${mcp.allowed.join(', ') || 'nobody'}.`}

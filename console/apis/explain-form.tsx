@@ -50,7 +50,7 @@ export function ExplainForm({ query, example }: ExplainFormProps) {
           onInput={setUrl}
           isRequired
         />
-        <Field label="Headers" hint="One a line. Only needed for routes that look at them.">
+        <Field label="Headers" hint="One per line. Only needed for routes that match on headers.">
           {(input) => (
             <textarea
               {...input}

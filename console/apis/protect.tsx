@@ -26,9 +26,9 @@ export function ProtectButton({ api }: { readonly api: DefinitionResponse<ApiSpe
         <ReviewDialog
           stored={stored}
           value={{ ...userPart(stored), spec: withKeys(stored.spec) }}
-          why="Ask for API keys"
+          why="Require API keys"
           onSaved={(written) => end(savedText(written))}
-          onConflict={() => end('Somebody else changed this Api. Nothing was saved: try again.')}
+          onConflict={() => end('Someone else changed this API. Nothing was saved: try again.')}
           onClose={() => setStored(null)}
         >
           <p>

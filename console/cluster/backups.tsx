@@ -15,8 +15,8 @@ export function Backups() {
     <>
       {scheduled.length === 0 ? (
         <Notice type="info">
-          No node makes backups by itself. Start nodes with{' '}
-          <code>--backup-every 1h --backup-to DIR</code>, and they do.
+          Scheduled backups are off. Start nodes with <code>--backup-every 1h --backup-to DIR</code>
+          to enable them.
         </Notice>
       ) : (
         <ul class="rows panel">
@@ -34,9 +34,8 @@ export function Backups() {
         <section class="panel">
           <h2>Take a backup now</h2>
           <p>
-            One file with everything that the cluster holds: definitions, sealed Secrets, tokens as
-            hashes. Keep it where you keep keys. <code>raftway snapshot restore</code> brings it
-            back.
+            One file with all data of the cluster: definitions, sealed Secrets and token hashes.
+            Store it as securely as your keys. <code>raftway snapshot restore</code> restores it.
           </p>
           <Download />
         </section>
@@ -82,7 +81,7 @@ function BackupState({ member }: { readonly member: Member }) {
   if (failure !== null) {
     return (
       <span class="bad">
-        fails since <Ago time={failure.since} />: {failure.reason}
+        failing since <Ago time={failure.since} />: {failure.reason}
       </span>
     )
   }

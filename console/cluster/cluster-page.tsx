@@ -29,14 +29,14 @@ export function ClusterPage({ path }: PageProps) {
     <>
       <h1 tabIndex={-1}>Cluster</h1>
       <Tabs
-        label="Parts of the cluster"
+        label="Sections of the cluster"
         tabs={PARTS.map((each) => ({
           title: each.title,
           href: href(each.path === '' ? ['cluster'] : ['cluster', each.path]),
           isCurrent: each === current,
         }))}
       />
-      {current === undefined ? <p>There is no such part.</p> : <current.Content />}
+      {current === undefined ? <p>There is no such section.</p> : <current.Content />}
     </>
   )
 }

@@ -56,8 +56,8 @@ export function Gateways() {
           onClose={() => setForgotten(null)}
         >
           <p>
-            Do this when the gateway is gone for good. Then saves no longer wait for it. If it comes
-            back, it is in the list again.
+            Do this when the gateway is permanently gone, so that saves no longer wait for it. If it
+            reconnects, it is listed again.
           </p>
         </Confirm>
       )}
@@ -76,7 +76,7 @@ function Refused({ gateways }: { readonly gateways: readonly Gateway[] }) {
   if (refused.size === 0) return null
   return (
     <Notice type="error">
-      <p>Gateways refuse these definitions:</p>
+      <p>Gateways reject these definitions:</p>
       <ul>
         {[...refused].map(([text, found]) => (
           <li key={text}>

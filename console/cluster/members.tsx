@@ -34,7 +34,7 @@ export function Members() {
         rows={data.members}
         columns={columnsOf(data, mayOperate ? setAsked : null)}
         keyOf={({ name }) => name}
-        empty="This node belongs to no cluster yet."
+        empty="This node has not joined a cluster yet."
       />
       {mayOperate ? (
         <div class="actions">
@@ -54,8 +54,8 @@ function Health({ voters, lost }: { readonly voters: number; readonly lost: numb
   if (lost > spare) {
     return (
       <Notice type="error">
-        {lost} of {voters} nodes do not respond. Nothing can be changed until a majority is back.
-        Gateways go on serving.
+        {lost} of {voters} nodes are not responding. Nothing can be changed until a majority is
+        back. Gateways keep serving.
       </Notice>
     )
   }
@@ -63,15 +63,15 @@ function Health({ voters, lost }: { readonly voters: number; readonly lost: numb
     const left = spare - lost
     return (
       <Notice type="warning">
-        {lost} of {voters} nodes does not respond. The cluster can lose {left === 0 ? 'no' : left}{' '}
+        {lost} of {voters} nodes is not responding. The cluster can lose {left === 0 ? 'no' : left}{' '}
         more.
       </Notice>
     )
   }
   const text =
     spare === 0
-      ? 'A cluster of this size cannot lose a node. Three nodes can lose one.'
-      : `The cluster works on when ${spare === 1 ? 'one node is' : `${spare} nodes are`} lost.`
+      ? 'A cluster of this size cannot tolerate the loss of a node. A cluster of three can.'
+      : `The cluster tolerates the loss of ${spare === 1 ? 'one node' : `${spare} nodes`}.`
   return <p class="muted">{text}</p>
 }
 
@@ -99,7 +99,7 @@ function columnsOf(
     <>
       {name === cluster.leader ? null : (
         <button type="button" class="plain" onClick={() => ask({ what: 'lead', name })}>
-          Let it lead
+          Make leader
         </button>
       )}
       <button type="button" class="plain danger" onClick={() => ask({ what: 'remove', name })}>
@@ -122,8 +122,8 @@ function AskDialog({ asked: { what, name }, onClose }: AskProps) {
       toast(`${name} leads now.`)
     }
     return (
-      <Confirm title={`Let ${name} lead`} action="Let it lead" onConfirm={lead} onClose={onClose}>
-        <p>Writes pause for a moment. Gateways notice nothing.</p>
+      <Confirm title={`Let ${name} lead`} action="Make leader" onConfirm={lead} onClose={onClose}>
+        <p>Writes pause for a moment. Gateways are not affected.</p>
       </Confirm>
     )
   }
@@ -134,8 +134,8 @@ function AskDialog({ asked: { what, name }, onClose }: AskProps) {
   return (
     <Confirm title={`Remove ${name}`} action="Remove" isDanger onConfirm={remove} onClose={onClose}>
       <p>
-        The node leaves for good, and stops. To bring the machine back, start it with an empty data
-        directory.
+        The node is removed permanently, and stops. To bring the machine back, start it with an
+        empty data directory.
       </p>
     </Confirm>
   )
@@ -145,13 +145,13 @@ function AddDialog({ onClose }: { readonly onClose: () => void }) {
   const [peer, setPeer] = useState('')
   const add = async (): Promise<void> => {
     await call('POST v1/cluster/members', { json: { peer } })
-    toast(`The node at ${peer} joins.`)
+    toast(`The node at ${peer} is joining.`)
   }
   return (
     <Confirm title="Add a node" action="Add" onConfirm={add} onClose={onClose}>
       <p>
-        Start the node first, with <code>--join</code> and this cluster’s peer addresses. Then it
-        joins by itself. Only a node without <code>--join</code> is added here.
+        Start the node first, with <code>--join</code> and this cluster’s peer addresses. It then
+        joins automatically. Only a node without <code>--join</code> needs to be added here.
       </p>
       <TextField
         label="Its peer address"

@@ -54,7 +54,7 @@ export function NewToken({ onClose }: { readonly onClose: () => void }) {
   if (token !== null) {
     return (
       <Dialog title={`Token ${form.name}`} onClose={onClose}>
-        <Notice type="warning">Keep it now. It cannot be shown again.</Notice>
+        <Notice type="warning">Store it now. It cannot be shown again.</Notice>
         <Copy label="Token" text={token} />
       </Dialog>
     )
@@ -105,7 +105,7 @@ function Fields({ form, onChange, error }: FieldsProps) {
         <TextField
           label="Only for definitions with the label"
           placeholder="team=pets"
-          hint="Empty: for all. With a label, the token neither sees nor changes others."
+          hint="Leave empty for all definitions. With a label, the token can neither see nor change the others."
           value={form.label}
           onInput={set('label')}
           error={issueOf('spec.scope.labels')}

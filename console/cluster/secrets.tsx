@@ -61,7 +61,7 @@ export function Secrets() {
         rows={data.items}
         columns={mayWrite ? [...COLUMNS, action] : COLUMNS}
         keyOf={({ name }) => name}
-        empty="There are no Secrets. Definitions use them by name, so that no value stands in them."
+        empty="There are no Secrets. Definitions reference them by name, so that they contain no secret values."
       />
       {asked?.what === 'write' ? <WriteSecret secret={asked.secret} onClose={close} /> : null}
       {asked?.what === 'delete' ? <DeleteSecret name={asked.name} onClose={close} /> : null}
@@ -74,7 +74,7 @@ const COLUMNS: readonly Column<Secret>[] = [
   {
     id: 'hosts',
     title: 'May be sent to',
-    cell: ({ spec }) => spec.hosts?.join(', ') ?? 'any host that a definition names',
+    cell: ({ spec }) => spec.hosts?.join(', ') ?? 'any host that a definition specifies',
     isWide: true,
   },
   {
@@ -108,7 +108,7 @@ function WriteSecret({ secret, onClose }: WriteProps) {
       onConfirm={write}
       onClose={onClose}
     >
-      <p>The value is sealed before it is stored. Nobody can read it again, only replace it.</p>
+      <p>The value is encrypted before it is stored. It can be replaced, but never read again.</p>
       {secret === null ? (
         <TextField label="Name" value={name} onInput={setName} isRequired />
       ) : null}
@@ -124,7 +124,7 @@ function DeleteSecret({ name, onClose }: { readonly name: string; readonly onClo
   }
   return (
     <Confirm title={`Delete ${name}`} action="Delete" isDanger onConfirm={remove} onClose={onClose}>
-      <p>This is refused while a definition uses it.</p>
+      <p>A Secret cannot be deleted while a definition uses it.</p>
     </Confirm>
   )
 }

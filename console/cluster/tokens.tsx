@@ -70,7 +70,7 @@ function Revoke({ name, onClose }: { readonly name: string; readonly onClose: ()
   }
   return (
     <Confirm title={`Revoke ${name}`} action="Revoke" isDanger onConfirm={revoke} onClose={onClose}>
-      <p>Everybody who uses the token is refused at once, on every node. This cannot be undone.</p>
+      <p>Every node rejects the token immediately. This cannot be undone.</p>
       <TextField label="Why" value={reason} onInput={setReason} />
     </Confirm>
   )

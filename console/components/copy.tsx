@@ -11,7 +11,7 @@ export function Copy({ text, label }: { readonly text: string; readonly label: s
       () => true,
       () => false,
     )
-    setState(isDone ? 'Copied' : 'Select it, and copy it yourself')
+    setState(isDone ? 'Copied' : 'Select the text and copy it manually')
     setTimeout(() => setState('Copy'), SHOWN_MS)
   }
   return (

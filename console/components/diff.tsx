@@ -20,7 +20,7 @@ export type DefinitionDiffProps = {
 export function DefinitionDiff({ label, before, after }: DefinitionDiffProps) {
   const [old, next] = [before, after].map((each) => (each === null ? '' : definitionYaml(each)))
   const lines = withContext(diffLines(old ?? '', next ?? ''), CONTEXT_LINES)
-  if (lines.length === 0) return <p class="muted">Nothing differs.</p>
+  if (lines.length === 0) return <p class="muted">No differences.</p>
   return (
     <section class="diff" tabIndex={0} aria-label={label}>
       {lines.map((line, at) =>

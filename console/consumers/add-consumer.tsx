@@ -38,8 +38,8 @@ export function AddConsumer() {
       <h1 tabIndex={-1}>Add a Consumer</h1>
       <form class="panel narrow" onSubmit={(event) => void save(event)}>
         <p class="muted">
-          A Consumer is a person or program that calls your Apis. For another key of a Consumer that
-          exists, <a href={href(['consumers'])}>open it</a>.
+          A Consumer is a person or program that calls your APIs. To add a key to an existing
+          Consumer, <a href={href(['consumers'])}>open it</a>.
         </p>
         <TextField
           label="Name"
@@ -64,7 +64,7 @@ export function AddConsumer() {
         {error === null ? null : <Problem error={error} />}
         <div class="actions">
           <button type="submit" class="primary" disabled={isBusy}>
-            {isBusy ? 'Waiting for the gateways …' : 'Add the Consumer and make a key'}
+            {isBusy ? 'Waiting for the gateways …' : 'Add the Consumer and create a key'}
           </button>
         </div>
       </form>
@@ -82,5 +82,5 @@ export function AddConsumer() {
 /** The node reports a duplicate name as a revision conflict. Users need to see that the name is taken. */
 function taken(error: unknown, name: string): unknown {
   if (!(error instanceof ApiError) || error.code !== 'REVISION_CONFLICT') return error
-  return new Error(`There is a Consumer “${name}” already. Open it to make another key.`)
+  return new Error(`The Consumer “${name}” already exists. Open it to create another key.`)
 }

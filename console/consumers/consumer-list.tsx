@@ -52,8 +52,8 @@ export function ConsumerList({ query }: { readonly query: Readonly<Record<string
       {isComplete && items.length === 0 ? (
         <div class="empty">
           <p>
-            Consumers are the people and programs that call your Apis. Add one to make its first API
-            key.
+            Consumers are the people and programs that call your APIs. Add one to create its first
+            API key.
           </p>
         </div>
       ) : (
@@ -68,7 +68,7 @@ export function ConsumerList({ query }: { readonly query: Readonly<Record<string
             rows={shown}
             columns={traffic.isOff ? COLUMNS : [...COLUMNS, ...TRAFFIC_COLUMNS]}
             keyOf={({ name }) => name}
-            empty={isComplete ? 'No Consumer fits the search.' : 'Loading …'}
+            empty={isComplete ? 'No Consumer matches the search.' : 'Loading …'}
           />
         </>
       )}

@@ -43,7 +43,7 @@ export function ConsumerView({ name, part }: { readonly name: string; readonly p
       ) : (
         <>
           <Tabs
-            label="Parts of the Consumer"
+            label="Sections of the Consumer"
             tabs={PARTS.map(({ id, title }) => ({
               title,
               href: href(['consumers', name, ...(id === '' ? [] : [id])]),
@@ -116,7 +116,7 @@ function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
         {isEnabled ? 'Disable' : 'Enable'}
       </button>
       <DeleteButton kind="Consumer" name={name} onDeleted={() => go(['consumers'])}>
-        Its keys stop working at once.
+        Its keys stop working immediately.
       </DeleteButton>
       {isAsking ? (
         <Confirm
@@ -128,7 +128,7 @@ function Actions({ consumer }: { readonly consumer: StoredConsumer }) {
         >
           <p>
             {isEnabled
-              ? 'All its requests are refused until you enable it again. Its keys stay.'
+              ? 'All its requests are rejected until you enable it again. Its keys are kept.'
               : 'Its keys work again.'}
           </p>
         </Confirm>

@@ -31,7 +31,7 @@ export function Keys({
         <h2>API keys</h2>
         {mayWrite ? (
           <button type="button" onClick={() => setAsked({ action: 'make', key: '' })}>
-            Make a key
+            Create key
           </button>
         ) : null}
       </div>
@@ -56,7 +56,7 @@ export function Keys({
           }}
           onClose={props.onClose}
         >
-          <p>Requests with it get 401 at once. This cannot be undone.</p>
+          <p>Requests with this key get 401 immediately. This cannot be undone.</p>
         </Confirm>
       ) : null}
       {made?.secret === undefined ? null : (
@@ -142,10 +142,10 @@ function MakeKey({ consumer, onMade, onClose }: KeyDialogProps) {
     onMade(await changeCredential<MadeKey>(consumer, 'POST keys', json))
   }
   return (
-    <Confirm title="Make a key" action="Make it" onConfirm={make} onClose={onClose}>
+    <Confirm title="Create key" action="Make it" onConfirm={make} onClose={onClose}>
       <TextField
         label="Name"
-        hint="What it is for, such as “production”. Empty: a name is made up."
+        hint="What it is for, such as “production”. Leave empty to generate a name."
         value={name}
         onInput={setName}
       />
@@ -155,7 +155,7 @@ function MakeKey({ consumer, onMade, onClose }: KeyDialogProps) {
 }
 
 const OVERLAPS = [
-  { value: '0', title: 'Stops at once' },
+  { value: '0', title: 'Stops working immediately' },
   { value: '3600', title: 'Works for another hour' },
   { value: String(DAY_SECONDS), title: 'Works for another day' },
   { value: String(7 * DAY_SECONDS), title: 'Works for another week' },
@@ -175,7 +175,7 @@ function RotateKey({
   }
   return (
     <Confirm title={`Rotate the key ${name}`} action="Rotate" onConfirm={rotate} onClose={onClose}>
-      <p>A new key takes its place. Callers have time to change over.</p>
+      <p>A new key replaces it. Callers have time to switch.</p>
       <SelectField label="The old key" value={overlap} onInput={setOverlap} choices={OVERLAPS} />
     </Confirm>
   )

@@ -29,7 +29,7 @@ export function Passwords({ consumer, names }: PasswordsProps) {
         ) : null}
       </div>
       {names.length === 0 ? (
-        <p class="muted">None. Apis with the plugin basic-auth ask for them.</p>
+        <p class="muted">None. APIs with the basic-auth plugin require them.</p>
       ) : (
         <ul class="credentials">
           {names.map((name) => (
@@ -63,7 +63,7 @@ export function Passwords({ consumer, names }: PasswordsProps) {
           }}
           onClose={() => setRevoked(null)}
         >
-          <p>Requests with it get 401 at once.</p>
+          <p>Requests with this password get 401 immediately.</p>
         </Confirm>
       )}
       {made?.password === undefined ? null : (
@@ -89,7 +89,7 @@ function SetPassword({ consumer, onMade, onClose }: SetPasswordProps) {
   const set = async (): Promise<void> =>
     onMade(await changeCredential<Made>(consumer, 'POST passwords', { username }))
   return (
-    <Confirm title="Set a password" action="Make the password" onConfirm={set} onClose={onClose}>
+    <Confirm title="Set a password" action="Generate password" onConfirm={set} onClose={onClose}>
       <TextField
         label="User name"
         hint="If it exists, its password is replaced."

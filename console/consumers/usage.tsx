@@ -23,13 +23,13 @@ export function Usage({ consumer }: { readonly consumer: string }) {
 
 function Meters({ quotas, limits, silent }: ConsumerUsage) {
   if (quotas.length + limits.length === 0) {
-    return <p class="muted">Neither the Consumer, nor its Plans, nor its Apis limit it.</p>
+    return <p class="muted">No limits apply from the Consumer, its Plans or its APIs.</p>
   }
   return (
     <>
       {silent.length === 0 ? null : (
         <Notice type="warning">
-          Not counted here, because they do not respond:{' '}
+          Not included, because they are not responding:{' '}
           {silent.map(({ gateway }) => gateway).join(', ')}
         </Notice>
       )}
@@ -47,7 +47,7 @@ function Meters({ quotas, limits, silent }: ConsumerUsage) {
               </span>
               <span class="muted">
                 {sourceText(from)}
-                {first?.endsAt ? `, begins again ${formatAgo(first.endsAt)}` : ''}
+                {first?.endsAt ? `, resets ${formatAgo(first.endsAt)}` : ''}
               </span>
             </li>
           )

@@ -102,7 +102,8 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
         <h1 tabIndex={-1}>{isNew ? `Add ${withArticle(kind)}` : name}</h1>
         {data === null || isGone ? null : (
           <DeleteButton kind={kind} name={name} onDeleted={leave}>
-            Gateways do without it at once. What still needs it keeps it from being deleted.
+            Gateways stop using it immediately. It cannot be deleted while other definitions depend
+            on it.
           </DeleteButton>
         )}
       </div>

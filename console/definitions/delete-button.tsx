@@ -26,7 +26,7 @@ export function DeleteButton({ kind, name, children, onDeleted }: DeleteButtonPr
     const path = `v1/${KINDS[kind].plural}/${encodeURIComponent(name)}`
     const { revision } = await call<ResponseOf<DefinitionContracts['delete']>>(`DELETE ${path}`)
     announce({ revision, changes: [{ kind, name }] })
-    toast(`${name} was deleted. The history can bring it back.`)
+    toast(`${name} was deleted. You can restore it from the history.`)
     onDeleted()
   }
   return (

@@ -6,7 +6,7 @@ import { href } from '../shell/router.ts'
 export function Gone({ kind, name }: { readonly kind: Kind; readonly name: string }) {
   return (
     <Notice type="warning">
-      There is no {kind} “{name}”, or none that you may see. The history may tell what happened:{' '}
+      There is no {kind} “{name}”, or none that you may see. The history may show what happened:{' '}
       <a href={href(['history'], { kind, name })}>open it</a>
     </Notice>
   )

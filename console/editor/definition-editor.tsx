@@ -67,7 +67,7 @@ function Editor({ kind, name, template, schemas, current, onSaved }: EditorProps
     <div class="editor">
       {isOutdated && isChanged && dialog === null ? (
         <Notice type="warning">
-          Somebody else changed this meanwhile.{' '}
+          Someone else has changed this in the meantime.{' '}
           <button type="button" class="plain" onClick={() => setDialog('conflict')}>
             See both changes
           </button>
@@ -125,7 +125,7 @@ type FooterProps = {
 
 function Footer({ mayWrite, faults, isReady, onReview, onDiscard }: FooterProps) {
   if (!mayWrite) {
-    return <p class="muted">Your token may read definitions, and not change them.</p>
+    return <p class="muted">Your token can read definitions, but not change them.</p>
   }
   return (
     <div class="editor-actions">
@@ -147,7 +147,7 @@ function Footer({ mayWrite, faults, isReady, onReview, onDiscard }: FooterProps)
 function FaultCount({ count }: { readonly count: number }) {
   return (
     <p role="status" class="bad">
-      {count === 0 ? '' : count === 1 ? '1 thing needs a change' : `${count} things need a change`}
+      {count === 0 ? '' : count === 1 ? '1 issue to fix' : `${count} issues to fix`}
     </p>
   )
 }

@@ -45,9 +45,9 @@ function FormPart({ kind, isNew, schemas, draft, issues, onChange }: EditorViews
   if (draft.faults.length > 0) {
     return (
       <Notice type="warning">
-        The YAML has a mistake, so there is no form for it.{' '}
+        The YAML has an error, so the form cannot be shown.{' '}
         <button type="button" class="plain" onClick={() => setQuery({ as: 'yaml' })}>
-          Show the place
+          Go to the error
         </button>
       </Notice>
     )

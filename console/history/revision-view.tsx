@@ -28,11 +28,11 @@ export function RevisionView({ revision }: { readonly revision: number }) {
           <div class="actions">
             {revision < current ? (
               <button type="button" onClick={() => setTarget(revision)}>
-                Go back to this revision
+                Roll back to this revision
               </button>
             ) : null}
             <button type="button" onClick={() => setTarget(revision - 1)}>
-              Go back to before it
+              Roll back to before it
             </button>
           </div>
         ) : null}
@@ -49,7 +49,7 @@ export function RevisionView({ revision }: { readonly revision: number }) {
         <DifferenceList
           from={revision - 1}
           to={revision}
-          empty="Nothing differs in what you may see."
+          empty="No differences in the definitions that you may see."
         />
       )}
       {target === null ? null : (

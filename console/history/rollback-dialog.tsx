@@ -45,7 +45,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
       setStep('ask')
     }
   }
-  const title = `Go back to revision ${revision}`
+  const title = `Roll back to revision ${revision}`
   if (typeof step === 'object') {
     return (
       <Dialog title={title} onClose={onClose}>
@@ -72,7 +72,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
   return (
     <Dialog title={title} actions={actions} onClose={onClose} isLarge>
       <p>
-        The config becomes what it was, as a new revision. Keys that were revoked since stay
+        The earlier config is restored as a new revision. Keys that were revoked since then stay
         revoked.
       </p>
       {preview.data === null ? (
@@ -82,7 +82,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
           from={current}
           to={revision}
           only={new Set(preview.data.results.map(({ kind, name }) => `${kind}/${name}`))}
-          empty="Nothing to do: the config is what it was then."
+          empty="Nothing to do: the config already matches that revision."
         />
       )}
       {isEmpty ? null : <TextField label="Why" value={message} onInput={setMessage} />}

@@ -46,21 +46,21 @@ export function Fleet() {
 }
 
 function leaderText({ leader, revision }: Cluster): string {
-  if (leader === null) return 'Nobody leads: changes wait until a majority of the nodes is there.'
-  return `${leader} leads. The config is at revision ${revision}.`
+  if (leader === null) return 'No leader: changes wait until a majority of the nodes is available.'
+  return `${leader} is the leader. The config is at revision ${revision}.`
 }
 
 /** A badge with the state of a node. */
 export function MemberState({ member }: { readonly member: Member }) {
   const { state, healthy, role, alarms } = member
-  if (!healthy) return <span class="badge bad">does not respond</span>
+  if (!healthy) return <span class="badge bad">not responding</span>
   if (alarms.length > 0)
     return (
       <span class="badge bad">
         {state}, {formatCounted(alarms.length, 'alarm')}
       </span>
     )
-  if (role === 'learner') return <span class="badge warning">learns</span>
+  if (role === 'learner') return <span class="badge warning">learner</span>
   return <span class={state === 'leader' ? 'badge good' : 'badge'}>{state}</span>
 }
 

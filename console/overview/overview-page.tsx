@@ -30,16 +30,16 @@ function FirstSteps() {
     <section class="panel first-steps">
       <h2>Put your first API behind the gateway</h2>
       <ol>
-        <li>Say where it runs, and which addresses lead to it.</li>
-        <li>Protect it, and make a key for its first caller.</li>
-        <li>Call it. The calls stand on this page at once.</li>
+        <li>Enter its URL, and the addresses that route to it.</li>
+        <li>Protect it, and create a key for its first caller.</li>
+        <li>Call it. Requests appear on this page immediately.</li>
       </ol>
       {mayWrite ? (
         <a class="button primary" href={href(['apis', '+new'])}>
-          Add an Api
+          Add an API
         </a>
       ) : (
-        <p class="muted">You may read only. Somebody who may write can add an Api.</p>
+        <p class="muted">You have read-only access. Adding an API requires write access.</p>
       )}
     </section>
   )

@@ -62,7 +62,7 @@ export async function send(line: string, options: CallOptions = {}): Promise<Res
     ...(signal === undefined ? {} : { signal }),
   }).catch((error: unknown) => {
     if (signal?.aborted === true) throw error
-    const detail = 'The node does not respond. The page tries again by itself.'
+    const detail = 'The node is not responding. The page retries automatically.'
     throw new ApiError(0, { code: 'UNREACHABLE', detail })
   })
   if (response.ok) return response

@@ -109,9 +109,9 @@ function PageView({ page, route }: { readonly page: Page; readonly route: Route 
   if (error !== null) {
     return (
       <Notice type="error">
-        The page could not be loaded. The node may run another release now.{' '}
+        The page could not be loaded. The node may have been upgraded.{' '}
         <button type="button" onClick={() => location.reload()}>
-          Load again
+          Reload
         </button>
       </Notice>
     )

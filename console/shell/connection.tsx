@@ -29,7 +29,7 @@ export function ConnectionNotice() {
   if (connection.type === 'lost' && seconds >= 1) {
     return (
       <Notice type="warning">
-        {node} has not responded for {seconds} s. What you see may be old. Trying again
+        {node} has not responded for {seconds} s. The data shown may be out of date. Retrying
         {others.current.length === 0 ? '.' : ', and looking for another node.'}
         {others.current.map((api) => (
           <Fragment key={api}>

@@ -91,7 +91,7 @@ export function SignIn({ session, onDone }: SignInProps) {
           value={token}
           onInput={setToken}
           isRequired
-          hint="The first node of a cluster prints the first token. An admin makes others with “raftway token create”."
+          hint="The first node of a cluster prints the first token. An admin creates others with “raftway token create”."
         />
         {error === null ? null : <Problem error={error} />}
         <div class="actions">
@@ -119,7 +119,7 @@ function openIdHref(): string {
 }
 
 const NO_COOKIE =
-  'The token is right, but the browser did not keep the session. Allow cookies for this address, and sign in again.'
+  'The token is valid, but the browser did not keep the session. Allow cookies for this address, and sign in again.'
 
 /** The user in the menu, with a sign-out button. */
 export function Who({ session }: { readonly session: Session }) {

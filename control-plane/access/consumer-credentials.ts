@@ -142,7 +142,7 @@ function withCredentials(spec: ConsumerSpec, changed: Credentials): ConsumerSpec
 }
 
 function exists(what: string): RaftwayError {
-  return new RaftwayError('CREDENTIAL_EXISTS', `The Consumer has ${what} already.`)
+  return new RaftwayError('CREDENTIAL_EXISTS', `The Consumer already has ${what}.`)
 }
 
 function notFound(what: string): RaftwayError {

@@ -33,7 +33,8 @@ export function claimOf(
 ): GatewayClaim {
   if (role !== 'gateway') return GRANTED
   if (via === 'certificate') return name === gateway ? GRANTED : refused(otherName(name, gateway))
-  if (token === undefined) return refused(new RaftwayError('FORBIDDEN', 'the token is gone'))
+  if (token === undefined)
+    return refused(new RaftwayError('FORBIDDEN', 'the token no longer exists'))
   const answer = tokenResponse(token, useOfBearer(gateway, token))
   if (answer === 'known' || answer === 'free') return { refusal: null, isNew: answer === 'free' }
   return refused(refusalOfUse({ name, spec: token }, gateway, answer))
@@ -78,7 +79,7 @@ export function transfersOfName(
   heir: string | null,
 ) {
   const change = (current: Definition | undefined): DefinitionInput => {
-    if (current?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token is gone')
+    if (current?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
     const { kind, name, labels, spec } = current
     const uses = spec.enrolled ?? []
     const { key } = uses.find((use) => use.name === gateway) ?? useOfBearer(gateway, spec)

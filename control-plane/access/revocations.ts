@@ -95,7 +95,9 @@ export class RevocationList {
     const current = state.get('Token', token.name)
     if (current?.kind !== 'Token') return `its token ${token.name} was deleted`
     if (current.spec.hash !== token.hash) return `its token ${token.name} was replaced`
-    return isNamed(current.spec, holder) ? null : `its token ${token.name} is for other names now`
+    return isNamed(current.spec, holder)
+      ? null
+      : `its token ${token.name} is now restricted to other names`
   }
 
   #changed(): void {

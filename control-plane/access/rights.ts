@@ -40,7 +40,7 @@ export function missingRight(holder: RightsHolder, need: Need): string | null {
   const { role, kinds, scope } = holder
   const { right, kind } = need
   if (!ROLE_RIGHTS[role].includes(right))
-    return `the role ${role} has no right to ${wordsFor(need)}`
+    return `the role ${role} is not allowed to ${wordsFor(need)}`
   if (kind !== undefined && right === 'write' && isAccessKind(kind) && role !== 'admin')
     return `only an admin may write a ${kind}`
   const writer = kind === undefined || right !== 'write' ? null : writerOf(kind)
@@ -50,9 +50,9 @@ export function missingRight(holder: RightsHolder, need: Need): string | null {
   if (kinds === null) return null
   // With a scope, `replace` only replaces definitions within the scope.
   if (role === 'editor' && scope === undefined && (right === 'replace' || right === 'rollback'))
-    return 'this token may write some kinds only, and so cannot replace all of them'
+    return 'this token may write only some kinds, so it cannot replace all of them'
   if (role === 'viewer' && right === 'watch')
-    return 'this token may read some kinds only, and so cannot watch all of them'
+    return 'this token may read only some kinds, so it cannot watch all of them'
   const isLimited =
     (role === 'editor' && right === 'write') || (role === 'viewer' && right === 'read')
   if (!isLimited || kind === undefined || kinds.includes(kind)) return null
@@ -67,7 +67,7 @@ export function mayRead(holder: RightsHolder, kind: Kind): boolean {
 function outOfScope(right: 'watch' | 'rollback', scope: TokenScope): string {
   const only = `this token is for definitions with ${labelsText(scope)} only`
   if (right === 'watch') return `${only}, and so cannot watch all of them`
-  return `${only}, and so cannot roll back the whole config; \`raftway export --revision N | raftway apply --prune -f -\` brings back its own`
+  return `${only}, and so cannot roll back the whole config; \`raftway export --revision N | raftway apply --prune -f -\` restores its own definitions`
 }
 
 function wordsFor({ right, kind }: Exclude<Need, 'open'>): string {
@@ -83,7 +83,7 @@ function wordsFor({ right, kind }: Exclude<Need, 'open'>): string {
     enrol: 'enrol a gateway',
     write: `write ${kind === undefined ? 'definitions' : `a ${kind}`}`,
     replace: 'replace the whole config',
-    rollback: 'go back to an earlier config',
+    rollback: 'roll back to an earlier config',
     operate: 'operate the cluster',
   }
   return words[right]

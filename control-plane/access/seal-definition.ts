@@ -95,7 +95,7 @@ export function sealDefinition(
         `was sealed with key ${opened.keyId}, which this node does not have`,
         null,
       )
-    issues.push({ path, message: 'was sealed for another place, or is damaged' })
+    issues.push({ path, message: 'was sealed for another location, or is damaged' })
     return null
   })
   const whole = withHashes({ ...input, spec } as DefinitionInput, { current, mark, issues })
@@ -130,7 +130,7 @@ function findStoredSecret(
   return null
 }
 
-const OTHER_VALUE = 'stands for another value than is stored: give the value'
+const OTHER_VALUE = 'does not match the stored value: provide the value'
 
 /** Replaces each redacted hash by the stored hash, wherever it is in the same list. */
 function withHashes(

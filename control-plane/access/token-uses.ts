@@ -31,7 +31,7 @@ export function useOfToken(token: string, use: TokenUse) {
 }
 
 function withUse(current: Definition | undefined, use: TokenUse): DefinitionInput {
-  if (current?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token is gone')
+  if (current?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
   const { kind, name, labels, spec } = current
   const answer = tokenResponse(spec, use)
   if (answer === 'other-name' || answer === 'used-up') throw refusalOfUse(current, use.name, answer)

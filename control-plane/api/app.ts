@@ -69,7 +69,7 @@ function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void
       if (call !== undefined) return runCall(api, call, request, response)
       const allow = [...byMethod.keys()].join(', ')
       response.setHeader('Allow', allow)
-      const detail = `${path} does not take ${request.method}; it takes ${allow}.`
+      const detail = `${path} does not accept ${request.method}; it accepts ${allow}.`
       throw new RaftwayError('METHOD_NOT_ALLOWED', detail)
     })
   }
@@ -77,7 +77,7 @@ function mountCalls(app: Express, api: ApiContext, calls: readonly Call[]): void
     const meant = suggest(request.path, byPath.keys())
     const hint = meant === null ? '' : `; did you mean ${meant}?`
     const path = request.path.slice(0, PATH_CHARS_TOLD)
-    throw new RaftwayError('UNKNOWN_CALL', `There is no call ${path}${hint}`)
+    throw new RaftwayError('UNKNOWN_CALL', `There is no endpoint ${path}${hint}`)
   })
 }
 

@@ -103,7 +103,7 @@ const EVERYBODY: Omit<Caller, 'address'> = {
 }
 
 const NO_TOKEN =
-  'The call carries no token: give one with --token or in RAFTWAY_TOKEN, or as Authorization: Bearer.'
+  'The request has no token: provide one with --token, in RAFTWAY_TOKEN, or as Authorization: Bearer.'
 
 /** Whether the caller was identified. Some calls need no identification. */
 export function isIdentified({ caller }: Admitted): boolean {
@@ -218,7 +218,7 @@ export class Authenticator {
   admitted(request: RequestHead): Admitted {
     const admitted = this.admittedOrNull(request)
     if (admitted !== null) return admitted
-    throw new RaftwayError('INTERNAL', 'The call was not authenticated.')
+    throw new RaftwayError('INTERNAL', 'The request was not authenticated.')
   }
 
   /** Like `admitted`, for calls that may have been refused. Null if the caller is unknown. */
@@ -301,7 +301,7 @@ export class Authenticator {
     if (this.#plane.identity === null) {
       throw new RaftwayError(
         'NOT_FORMED',
-        'This node belongs to no cluster yet, and knows no token.',
+        'This node has not joined a cluster yet, so it cannot verify tokens.',
       )
     }
     const verified = verifyToken(this.#view, text, this.#clock.now(), null)
@@ -504,7 +504,7 @@ function wordsFor(reason: TokenRefusal, name: string | null): string {
     case 'expired':
       return `${token} has expired`
     case 'role':
-      return `${token} has other rights now`
+      return `the permissions of ${token} have changed`
     case 'malformed':
     case 'unknown':
       return `${token} is not known`

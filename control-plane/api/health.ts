@@ -69,7 +69,7 @@ function ready({ api, response }: Incoming): void {
 function reasonNotReady(api: ApiContext): string | null {
   const { plane } = api
   if (api.isStopping()) return 'the node is stopping'
-  if (plane.identity === null) return 'the node belongs to no cluster yet'
+  if (plane.identity === null) return 'the node has not joined a cluster yet'
   const fault = api.certificateService?.fault() ?? null
   return fault === null ? plane.notReadyReason() : `the node is unreachable: ${fault}`
 }

@@ -60,7 +60,7 @@ export class Metrics {
     })
     this.#watchersCutOff = new Counter({
       name: 'raftway_watchers_cut_off_total',
-      help: 'Watchers that were cut off because they did not keep up.',
+      help: 'Watchers disconnected for being too slow.',
       registers,
     })
     this.#forwarded = new Counter({
@@ -128,7 +128,7 @@ const GAUGES: Readonly<
   watcher_queue_bytes: ['Bytes waiting for watchers.', (source) => source.watcherBytesQueued],
   gateways_connected: ['Connected gateways of the cluster.', (source) => source.gatewaysConnected],
   gateways_behind: ['Connected gateways behind this node.', (source) => source.gatewaysBehind],
-  rollouts_waiting: ['Writes that wait for gateways.', (source) => source.rolloutsWaiting],
+  rollouts_waiting: ['Writes waiting for gateways.', (source) => source.rolloutsWaiting],
   alarms: ['Alarms that this node has raised.', (source) => source.alarms],
   members: ['Members of the cluster.', (source) => source.members.length],
   members_full: [
@@ -136,21 +136,21 @@ const GAUGES: Readonly<
     ({ members }) => members.filter(({ disk }) => disk === 'low' || disk === 'none').length,
   ],
   members_differ: [
-    'Members that have another config than this node at the same revision.',
+    'Members whose config differs from that of this node at the same revision.',
     ({ members }) => members.filter(({ sameConfig }) => sameConfig === false).length,
   ],
   dead_members_removed: [
-    'Members that this node took out by itself, for their silence, since it started.',
+    'Unresponsive members that this node has removed automatically since it started.',
     (source) => source.deadMembersRemoved,
   ],
   scrub_bytes: [
-    'Bytes at rest that were read to find damage, since the start.',
+    'Stored bytes read by integrity checks since the node started.',
     ({ scrub }) => scrub.bytes,
   ],
-  scrub_passes: ['Times that everything at rest was read.', ({ scrub }) => scrub.passes],
-  scrub_damages: ['Times that damage at rest was found.', ({ scrub }) => scrub.damages],
+  scrub_passes: ['Completed integrity checks of all stored data.', ({ scrub }) => scrub.passes],
+  scrub_damages: ['Times that stored data was found damaged.', ({ scrub }) => scrub.damages],
   scrub_damaged: [
-    '1 while something at rest is damaged and not healed.',
+    '1 while stored data is damaged and not yet repaired.',
     ({ scrub }) => scrub.isDamaged,
   ],
 }
@@ -158,7 +158,7 @@ const GAUGES: Readonly<
 function addLabelledGauges(registers: Registry[], read: () => MetricsSource): void {
   const healthy = new Gauge({
     name: 'raftway_member_healthy',
-    help: '1 for a member that this node hears.',
+    help: '1 for a member that this node can reach.',
     labelNames: ['member'],
     registers,
     collect() {
@@ -170,7 +170,7 @@ function addLabelledGauges(registers: Registry[], read: () => MetricsSource): vo
   })
   const silent = new Gauge({
     name: 'raftway_member_silent_seconds',
-    help: 'Time since this node last heard from a member; absent for itself and for one never heard.',
+    help: 'Time since this node last heard from a member; absent for itself and for members it has never heard from.',
     labelNames: ['member'],
     registers,
     collect() {
@@ -195,7 +195,7 @@ function addLabelledGauges(registers: Registry[], read: () => MetricsSource): vo
 function addBackupMetrics(registers: Registry[], read: () => MetricsSource): void {
   const last = new Gauge({
     name: 'raftway_backup_last_success_timestamp_seconds',
-    help: 'When the last good backup was made, since 1970; 0 if there is none. By the place that has it.',
+    help: 'Unix time of the last successful backup, by destination; 0 if there is none.',
     labelNames: ['to'],
     registers,
     collect() {
@@ -206,7 +206,7 @@ function addBackupMetrics(registers: Registry[], read: () => MetricsSource): voi
   })
   const every = new Gauge({
     name: 'raftway_backup_interval_seconds',
-    help: 'How often backups are made.',
+    help: 'Interval between backups.',
     labelNames: ['to'],
     registers,
     collect() {

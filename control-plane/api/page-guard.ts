@@ -29,7 +29,7 @@ export class PageGuard {
     const site = headers['sec-fetch-site'] ?? 'none'
     const isOtherPage = origin !== undefined && URL.parse(origin)?.host !== host?.toLowerCase()
     if (isOtherPage || (site !== 'none' && site !== 'same-origin')) {
-      return 'The call comes from a web page of another origin, which needs a token.'
+      return 'The request comes from a web page of another origin, which needs a token.'
     }
     if (host === undefined || this.#hosts.has(host, socket.localAddress)) return null
     // Other machines may use names that this node does not know. Only browsers send Accept-Language, and pages cannot
@@ -37,7 +37,7 @@ export class PageGuard {
     if (!this.#isLoopback && headers['accept-language'] === undefined) return null
     const name = host.replace(/:\d*$/, '')
     return (
-      `Without a token this node does not answer to the host "${name}". If that is a name of the node, start it with ` +
+      `Without a token this node does not accept requests for the host "${name}". If that is a name of the node, start it with ` +
       `--api-hosts ${name}.`
     )
   }

@@ -32,7 +32,7 @@ export type Problem = {
  */
 export function problemOf(error: unknown): Problem {
   if (!isRaftwayError(error)) {
-    return problem('INTERNAL', 'The node failed at this; its log says why.', [], {})
+    return problem('INTERNAL', 'Internal error; see the log of the node.', [], {})
   }
   return problem(error.code, error.message, error.issues, error.extra)
 }

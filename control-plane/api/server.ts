@@ -188,7 +188,7 @@ type Room = {
 function guardOf({ denied, logger }: ApiOptions, ownPorts: DeniedPlaces['ownPorts']): TargetGuard {
   const networks = denied?.networks ?? DENIED_NETWORKS
   return new TargetGuard({ networks, ownPorts }, (denial) => {
-    logger.warn(denial, 'a definition names a target that it may not have')
+    logger.warn(denial, 'a definition specifies a forbidden target')
   })
 }
 
@@ -366,7 +366,7 @@ function refusalOfMalformed(error: Error & { readonly code?: string }, revision:
 
 function malformed(code: string | undefined): RaftwayError {
   if (code === 'HPE_HEADER_OVERFLOW') {
-    const detail = `A request head may have ${API_HEAD_BYTES_MAX} bytes (API_HEAD_BYTES_MAX).`
+    const detail = `A request head must not exceed ${API_HEAD_BYTES_MAX} bytes (API_HEAD_BYTES_MAX).`
     return new RaftwayError('HEAD_TOO_LARGE', detail)
   }
   if (code === 'ERR_HTTP_REQUEST_TIMEOUT') {

@@ -137,7 +137,7 @@ export class ClientCertificates {
       const current = this.#recheck(proof)
       if (current.type !== 'refused') continue
       const { role, name } = proof.certificate
-      this.#logger.info({ role, name }, `closes a connection: ${current.reason}`)
+      this.#logger.info({ role, name }, `closing a connection: ${current.reason}`)
       socket.destroy()
     }
   }

@@ -66,7 +66,7 @@ export class Admission {
     const newcomer = { name, sealKeyIds: from.sealKeyIds }
     const difference = differenceOf(newcomer, { name: 'this cluster', sealKeyIds })
     if (difference === null) return
-    const cure = `start ${name} with the --seal-key file that the members have`
+    const cure = `start ${name} with the --seal-key file that the members use`
     throw new RaftwayError('JOIN_REFUSED', `${difference}: ${cure}`)
   }
 

@@ -220,7 +220,7 @@ export class Credentials implements NodeCredentials {
           this.fault() ?? `it expires at ${this.#held.certificate.validToDate.toISOString()}`
         this.#alarms.raise(
           'certificate',
-          `the certificate of this node is not renewed: ${describeError(error)}; ${state}`,
+          `the certificate of this node could not be renewed: ${describeError(error)}; ${state}`,
         )
       }
       this.#isChecking = false

@@ -66,11 +66,11 @@ export async function openCredentials(options: EnrolmentClientOptions): Promise<
   if (token?.letter === 'f') return foundWith(token, options)
   if (token !== null) return enrol(token, options)
   if (known !== null) {
-    const detail = `the certificate of this node is not valid any more, or not for the name ${subject.name}: start it with a new token: ${HOW_TO_JOIN}`
+    const detail = `the certificate of this node is no longer valid, or not valid for the name ${subject.name}: start it with a new token: ${HOW_TO_JOIN}`
     throw new RaftwayError('CERTIFICATE_MISSING', detail)
   }
   if (!isFresh && !options.mayCreateAuthority) {
-    const detail = `this node belongs to a cluster without TLS, which --tls on and --auth on need: to turn it on, make a founding token (${FOUNDING}), and start every node with --join-token and that same token`
+    const detail = `this node belongs to a cluster without TLS, which --tls on and --auth on require: to enable it, create a founding token (${FOUNDING}), and start every node with --join-token and that same token`
     throw new RaftwayError('CERTIFICATE_MISSING', detail)
   }
   if (isFresh && join.length > 0) throw new RaftwayError('CERTIFICATE_MISSING', NO_TOKEN)
@@ -91,7 +91,7 @@ export function readJoinToken(text: string | null): TokenText | null {
   if (token === null)
     throw new RaftwayError('INVALID_REQUEST', 'options: joinToken: is not a token')
   if (token.letter !== 't') return token
-  const detail = 'that token is for calls of the API; a node needs one of role node'
+  const detail = 'that token is for API requests; a node needs a token with the role node'
   throw new RaftwayError('CERTIFICATE_MISSING', detail)
 }
 
@@ -100,14 +100,14 @@ const HOW_TO_JOIN = 'raftway token create --role node --ttl 1h'
 const NO_TOKEN = [
   'to join others over TLS this node needs --join-token:',
   `to found a cluster with them, the same founding token on each (${FOUNDING});`,
-  `to join an existing cluster, one made there (${HOW_TO_JOIN});`,
-  'or --insecure --auth off, if everybody in this network may read and change everything',
+  `to join an existing cluster, a token created in that cluster (${HOW_TO_JOIN});`,
+  'or --insecure --auth off, if everyone in this network may read and change everything',
 ].join(' ')
 
 /** Throws unless the token belongs to the authority in the data directory. */
 function assertSame(token: TokenText | null, fingerprint: string): void {
   if (token === null || token.fingerprint === fingerprint) return
-  const detail = `the data directory belongs to the cluster authority ${fingerprint}, and the token is of ${token.fingerprint}`
+  const detail = `the data directory belongs to the cluster authority ${fingerprint}, but the token belongs to ${token.fingerprint}`
   throw new RaftwayError('CERTIFICATE_MISSING', detail)
 }
 
@@ -132,7 +132,7 @@ async function enrol(token: TokenText, options: EnrolmentClientOptions): Promise
   if (join.length === 0) {
     throw new RaftwayError(
       'CERTIFICATE_MISSING',
-      'with a join token, --join names the members to ask',
+      'a join token requires --join, with the members to contact',
     )
   }
   const { clock, files, logger } = credentialsOptions
@@ -189,7 +189,7 @@ async function requestFromMembers(
   join: readonly string[],
   body: unknown,
 ): Promise<EnrolmentResponse | RaftwayError> {
-  let last = new RaftwayError('PEER_UNREACHABLE', 'nobody was asked')
+  let last = new RaftwayError('PEER_UNREACHABLE', 'no member was contacted')
   let isHopeless = true
   const asked = [...join]
   // A follower returns the leader's address. Each member is queried once per round.

@@ -102,7 +102,10 @@ export class EnrolmentService {
   #check(request: EnrolmentRequest, right: EnrolmentRight): KeyObject {
     const { role, name, nodeId, hosts } = request
     if (right.role !== role) {
-      throw new RaftwayError('FORBIDDEN', `a ${right.type} of role ${right.role} enrols no ${role}`)
+      throw new RaftwayError(
+        'FORBIDDEN',
+        `a ${right.type} with the role ${right.role} cannot enrol a ${role}`,
+      )
     }
     if (right.type === 'certificate' && right.name !== name) {
       throw new RaftwayError(
@@ -132,7 +135,7 @@ export class EnrolmentService {
   #checkMember({ name, nodeId, key }: TokenUse & { readonly nodeId: number }): void {
     const { state } = this.#options.plane
     if (state.membershipOf(nodeId) === 'removed') {
-      const detail = `${name} was removed from this cluster: to take part again, start it with an empty data directory and a new token`
+      const detail = `${name} was removed from this cluster: to rejoin, start it with an empty data directory and a new token`
       throw new RaftwayError('MEMBER_REMOVED', detail)
     }
     const { members } = this.#options.plane.status()
@@ -142,7 +145,7 @@ export class EnrolmentService {
     if (isItself && hasEnrolled([...state.view('Token')], { name, key })) return
     const other = isItself ? ', and has another key' : ''
     const detail =
-      `${member.name} (${member.id}) is a member already${other}: choose another name, or take it out first, ` +
+      `${member.name} (${member.id}) is already a member${other}: choose another name, or remove it first, ` +
       `raftway cluster remove ${member.name}, and start with an empty data directory`
     throw new RaftwayError('MEMBER_EXISTS', detail)
   }
@@ -169,7 +172,7 @@ export function rightOf({ caller, enrolledWith = null }: Asker): EnrolmentRight 
   const { via, name, role } = caller
   if (via === 'token') return { type: via, name, role }
   if (via === 'certificate') return { type: via, name, role, enrolledWith }
-  throw new RaftwayError('FORBIDDEN', 'enrolling takes a token or a certificate')
+  throw new RaftwayError('FORBIDDEN', 'enrolment requires a token or a certificate')
 }
 
 type Asker = {

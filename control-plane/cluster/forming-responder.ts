@@ -173,7 +173,7 @@ export class FormingResponder {
       case 'invite':
         return this.#onInvite(from, this.openInvite(call.body))
       default:
-        throw new RaftwayError('NOT_FORMED', `${this.self.name} belongs to no cluster yet`)
+        throw new RaftwayError('NOT_FORMED', `${this.self.name} has not joined a cluster yet`)
     }
   }
 
@@ -283,9 +283,13 @@ export class FormingResponder {
     try {
       await this.#notes.put(KEY, next)
     } catch (cause) {
-      this.#failure = new RaftwayError('INTERNAL', 'a note about forming was not written', {
-        cause,
-      })
+      this.#failure = new RaftwayError(
+        'INTERNAL',
+        'the cluster formation state could not be written',
+        {
+          cause,
+        },
+      )
       throw this.#failure
     }
     this.#state = next
@@ -297,7 +301,7 @@ export class FormingResponder {
     const note = (await this.#notes.get(KEY)) ?? { type: 'fresh' }
     const parsed = formationStateSchema.safeParse(note)
     if (parsed.success) return parsed.data
-    throw new RaftwayError('STORAGE_CORRUPT', 'the note about forming a cluster is damaged', {
+    throw new RaftwayError('STORAGE_CORRUPT', 'the cluster formation state is damaged', {
       cause: parsed.error,
     })
   }

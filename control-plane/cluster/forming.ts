@@ -159,7 +159,7 @@ class Search {
       return this.#log(
         'error',
         { clusters: [...clusters] },
-        'the join list leads to more than one cluster: joins none of them',
+        'the join list leads to more than one cluster: not joining any of them',
       )
     }
     if (typeof clusterId === 'string') {
@@ -184,7 +184,7 @@ class Search {
     // Another proposal may have been faster. Then its proposer drives it.
     if (boundTo(state) !== proposal.clusterId || state.type !== 'promised') return
     const names = founders.map(({ name }) => name)
-    logger.info({ founders: names, listed: listSize(this.#survey.list) }, 'proposes a cluster')
+    logger.info({ founders: names, listed: listSize(this.#survey.list) }, 'proposing a cluster')
     await this.#drive(state)
   }
 
@@ -197,11 +197,15 @@ class Search {
     } else if (proposer === responder.self.id) {
       await this.#drive(promise)
     } else if (isGivenUp(promise, round, responder.self)) {
-      logger.info({ clusterId }, 'the proposed cluster was given up: accepts other proposals')
+      logger.info({ clusterId }, 'the proposed cluster was abandoned: accepting other proposals')
       await responder.release(promise)
     } else {
       const { name, peer } = founders.find(({ id }) => id === proposer) ?? responder.self
-      this.#log('info', { clusterId, proposer: name, peer }, 'waits for the proposer of a cluster')
+      this.#log(
+        'info',
+        { clusterId, proposer: name, peer },
+        'waiting for the proposer of a cluster',
+      )
     }
   }
 
@@ -220,7 +224,7 @@ class Search {
     }
     const isLate = clock.monotonic() - this.#proposedMs > FORM_PROPOSAL_MS_MAX
     if (!isLate && !answers.includes('refused')) return
-    logger.info({ clusterId, isLate }, 'gives its proposal up')
+    logger.info({ clusterId, isLate }, 'withdrawing the cluster proposal')
     await responder.release(promise)
     // A random delay, so that two competing proposers do not collide again.
     this.#rest(random.below(20 * FORM_POLL_MS))
@@ -267,7 +271,7 @@ class Search {
       return this.#log(
         'warn',
         { clusterId },
-        'no node of the cluster that this node is joining answers',
+        'no node of the cluster that this node is joining responds',
       )
     }
     if (this.#isResting()) return
@@ -289,7 +293,7 @@ class Search {
       : ''
     logger[isOurs ? 'error' : 'info'](
       { clusterId, by: by.name, err: error },
-      `was not taken in: ${describeError(error)}${hint}`,
+      `was not admitted: ${describeError(error)}${hint}`,
     )
     const delayMs = backoffMs(this.#joinFailures++, FORM_POLL_MS, FORM_RETRY_MS_MAX)
     this.#rest(delayMs / 2 + random.below(delayMs))
@@ -316,13 +320,13 @@ class Search {
   #logAlone(round: Round): void {
     if (this.#survey.isAlone) {
       const text =
-        'the join list names only this node: it waits for ever; name other nodes, or leave --join out'
+        'the join list contains only this node, so it will wait forever: add other nodes, or omit --join'
       return this.#log('error', {}, text)
     }
     this.#log(
       'info',
       { silent: Object.fromEntries(round.silent) },
-      'no cluster to join answers yet',
+      'no cluster to join has responded yet',
     )
   }
 

@@ -76,7 +76,10 @@ export function chooseFounders(view: {
   if (willing.length + 1 < expect) {
     const other = free.find((node) => !willing.includes(node))
     if (other === undefined) return missing(`sees ${willing.length + 1} of ${expect} nodes`)
-    return { ...missing(`${difference(other)}: start all founders with the same`), isMistake: true }
+    return {
+      ...missing(`${difference(other)}: start all founders with the same options`),
+      isMistake: true,
+    }
   }
   const named = new Set(view.fresh.flatMap((node) => node.lists))
   const rank = (node: NodeAddress) => (named.has(node.id) || isListed(node, list) ? 0 : 1)
@@ -86,17 +89,17 @@ export function chooseFounders(view: {
     .toSorted((a, b) => a.id - b.id)
   const [proposer] = founders
   if (proposer !== undefined && proposer.id !== self.id) {
-    return missing(`waits for ${proposer.name} to propose the cluster`)
+    return missing(`waiting for ${proposer.name} to propose the cluster`)
   }
   for (const { address, sees } of willing) {
     const blind = founders.find(({ id }) => id !== address.id && !sees.includes(id))
     if (!founders.includes(address) || blind === undefined) continue
-    return missing(`waits until ${address.name} sees ${blind.name}`)
+    return missing(`waiting until ${address.name} sees ${blind.name}`)
   }
   if (mayFound(founders, list, self.id)) return { ok: true, founders }
   return missing(
     `sees enough nodes, but too few of its join list, or ${expect} are at most half of the nodes that it names: two ` +
-      'clusters could come of it',
+      'clusters could form',
   )
 }
 

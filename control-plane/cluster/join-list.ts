@@ -36,7 +36,7 @@ export async function expandJoin(
         const found = lookup === null ? [entry] : await lookUp(entry, lookup)
         peers.set(entry, found.slice(0, FORM_CONTACTS_MAX))
       } catch (error) {
-        failed.set(entry, `it cannot be looked up: ${describeError(error)}`)
+        failed.set(entry, `it cannot be resolved: ${describeError(error)}`)
       }
     }),
   )

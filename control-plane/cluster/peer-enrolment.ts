@@ -34,13 +34,13 @@ export async function handleEnrolment(
 ): Promise<EnrolmentResponse | Referral> {
   const { plane, service, verify } = options
   if (call.type !== 'enrol') {
-    throw new RaftwayError('PEER_REFUSED', 'a node without a certificate may do nothing but enrol')
+    throw new RaftwayError('PEER_REFUSED', 'a node without a certificate may only enrol')
   }
   const parsed = enrolCallSchema.safeParse(call.body)
   if (!parsed.success)
     throw new RaftwayError('INVALID_REQUEST', 'the enrolment request is not valid')
   if (plane.identity === null) {
-    throw new RaftwayError('NOT_FORMED', `${plane.self.name} belongs to no cluster yet`)
+    throw new RaftwayError('NOT_FORMED', `${plane.self.name} has not joined a cluster yet`)
   }
   if (!plane.isLeader) {
     const leader = plane.leader()
@@ -74,10 +74,11 @@ export function handOverAuthority(
   if (!plane.status().members.some(({ id }) => id === from.id)) {
     throw new RaftwayError(
       'PEER_REFUSED',
-      `${from.name} is no member that ${plane.self.name} knows`,
+      `${from.name} is not a member known to ${plane.self.name}`,
     )
   }
   const { seed } = credentials
-  if (seed === null) throw new RaftwayError('NOT_FORMED', `${plane.self.name} waits for it as well`)
+  if (seed === null)
+    throw new RaftwayError('NOT_FORMED', `${plane.self.name} is also waiting for it`)
   return { seed: Buffer.from(seed).toString('base64url') }
 }

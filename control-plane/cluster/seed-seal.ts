@@ -22,7 +22,7 @@ export function seedSeal(keys: SealKeys): SeedSeal {
       const opened = openSecret(keys, PLACE, text)
       if (opened.ok) return Buffer.from(opened.value, 'base64url')
       if (opened.reason === 'damaged') return new Uint8Array(0)
-      const detail = `the cluster authority of this node is sealed with key ${opened.keyId}: give that key with --seal-key`
+      const detail = `the cluster authority of this node is sealed with key ${opened.keyId}: provide that key with --seal-key`
       throw new RaftwayError('SEAL_KEY_MISSING', detail)
     },
   }

@@ -15,7 +15,7 @@ export async function countUse(
 ): Promise<TokenMark> {
   await plane.write(useOfToken(token, use))
   const used = plane.state.get('Token', token)
-  if (used?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token is gone')
+  if (used?.kind !== 'Token') throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
   const clusterId = plane.identity?.clusterId ?? ''
   return { name: token, hash: used.spec.hash, clusterId, revision: used.revision }
 }

@@ -71,7 +71,7 @@ function adoptedSpec(
   const options = all.find(({ adopt: { url: known } }) => known === url)
   const { until, plans } = options?.adopt ?? {}
   if (until === undefined || Date.parse(until) <= nowMs) {
-    throw new RaftwayError('FORBIDDEN', `The Api ${api} adopts no keys from ${url}.`)
+    throw new RaftwayError('FORBIDDEN', `The API ${api} does not adopt keys from ${url}.`)
   }
   return {
     ...(plans === undefined ? {} : { plans }),
@@ -108,7 +108,7 @@ function checkRoom(state: Pick<StateReader, 'view'>): void {
   const consumers = state.view('Consumer')
   const count = placeOf(consumers, `${ADOPTED_PREFIX}~`) - placeOf(consumers, ADOPTED_PREFIX)
   if (count < ADOPTED_CONSUMERS_MAX) return
-  const detail = `The cluster has ${count} adopted Consumers, and takes no more (ADOPTED_CONSUMERS_MAX).`
+  const detail = `The cluster has ${count} adopted Consumers, which is the limit (ADOPTED_CONSUMERS_MAX).`
   throw new RaftwayError('FORBIDDEN', detail)
 }
 

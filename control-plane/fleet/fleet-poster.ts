@@ -97,7 +97,7 @@ export class FleetPoster {
       const pauseMs = webhookRetryMs(this.#failures++)
       this.#retryAtMs = clock.monotonic() + pauseMs
       const fields = { webhook: this.#name, reason: describeError(error), pauseMs }
-      logger.warn(fields, 'events of the fleet could not be sent; they are sent again')
+      logger.warn(fields, 'fleet events could not be sent; retrying')
     }
   }
 

@@ -284,7 +284,7 @@ export class GatewayRegistry {
     gateway.resyncedAt = now
     this.#options.logger.error(
       fields,
-      'a gateway has another config than this node: sends the config again',
+      'the config of a gateway differs from that of this node: resending the config',
     )
     for (const watcher of gateway.watchers) watcher.reset()
   }

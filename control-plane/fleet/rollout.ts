@@ -126,11 +126,11 @@ export class RolloutBoard {
     }
     const isOfOtherCluster = report?.otherCluster !== undefined
     const reason =
-      `not heard for ${Math.round(lastReportMs / 1_000)} s, and may still serve requests. ` +
+      `no report for ${Math.round(lastReportMs / 1_000)} s, and may still serve requests. ` +
       (isOfOtherCluster
         ? 'It serves the config of another cluster, and may need a token of this one. '
         : '') +
-      `If it is gone for good: raftway gateways forget ${name}`
+      `If it is permanently gone: raftway gateways forget ${name}`
     return behind(name, revision, reason, true)
   }
 

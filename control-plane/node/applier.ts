@@ -201,7 +201,7 @@ export class Applier {
           : `; the newest member, ${newest.name}, runs raftway ${newest.release.version}`
       throw new RaftwayError(
         'VERSION_TOO_OLD',
-        `log entry ${index}: ${error.message}${by}. Nothing of it was lost: a newer raftway continues from this data`,
+        `log entry ${index}: ${error.message}${by}. No data was lost: a newer raftway can continue from this data`,
         { cause: error },
       )
     }

@@ -62,6 +62,6 @@ export function keepBootstrapped(
     if (raw.propose([encodeCommand(command)]) !== 'ok') return
     gate.taken(command)
     proposedIn = raw.term
-    logger.info({ audit: true, action: 'bootstrap-token-made' }, 'the bootstrap token was made')
+    logger.info({ audit: true, action: 'bootstrap-token-made' }, 'the bootstrap token was created')
   })
 }

@@ -146,7 +146,9 @@ export class ControlPlaneProxy implements ControlPlane {
   }
 
   notReadyReason(): string | null {
-    return this.#node === null ? 'the node belongs to no cluster yet' : this.#node.notReadyReason()
+    return this.#node === null
+      ? 'the node has not joined a cluster yet'
+      : this.#node.notReadyReason()
   }
 
   get membership(): MembershipPort {

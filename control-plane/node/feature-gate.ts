@@ -48,7 +48,7 @@ export class FeatureGate {
     const behind = this.members.filter((member) => levelOf(member) < needed)
     if (behind.length === 0) return
     const who = behind.map((member) => `${member.name} (${programOf(member)})`).join(', ')
-    const detail = `the write needs feature level ${needed}, which not every member knows: upgrade ${who}`
+    const detail = `the write needs feature level ${needed}, which not every member supports: upgrade ${who}`
     throw new RaftwayError('FEATURE_UNAVAILABLE', detail, {
       extra: {
         featureLevel: needed,

@@ -50,7 +50,7 @@ export class Housekeeping {
         const nowMs = usageTime.read()
         if (nowMs !== null && options.space.look() !== 'none') options.usage.dropUnused(nowMs)
       }),
-      options.clock.every(STORE_REST_MS, () => this.#run('giving memory back', () => this.#rest())),
+      options.clock.every(STORE_REST_MS, () => this.#run('releasing memory', () => this.#rest())),
     ]
   }
 
@@ -63,7 +63,7 @@ export class Housekeeping {
   #run(what: string, work: () => Promise<void>): void {
     if (this.#space.look() === 'none') return
     this.#running = this.#running.then(work).catch((error: unknown) => {
-      this.#logger.warn({ err: error }, `${what} failed; it will be tried again`)
+      this.#logger.warn({ err: error }, `${what} failed; it will be retried`)
     })
   }
 

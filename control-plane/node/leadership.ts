@@ -96,7 +96,7 @@ export class Leadership {
     this.assertLeading()
     const { term } = this.#raw
     if (this.#appliedTerm >= term) return
-    throw new RaftwayError('NO_LEADER', `the leader of term ${term} cannot take writes yet`)
+    throw new RaftwayError('NO_LEADER', `the leader of term ${term} cannot accept writes yet`)
   }
 
   /**
@@ -114,7 +114,7 @@ export class Leadership {
       await this.#appliedTerms.wait(term, timeoutMs, `an applied entry of term ${term}`)
     } catch (error) {
       if (!isRaftwayError(error, 'TIMEOUT')) throw error
-      throw new RaftwayError('NO_LEADER', `the leader of term ${term} cannot take writes yet`, {
+      throw new RaftwayError('NO_LEADER', `the leader of term ${term} cannot accept writes yet`, {
         cause: error,
       })
     }
@@ -238,7 +238,9 @@ export class Leadership {
     this.#isLeading = softState.role === 'leader'
     // Callers that wait for this node to accept writes must retry on another node.
     if (!this.#isLeading)
-      this.#appliedTerms.rejectAll(new RaftwayError('NO_LEADER', 'this node no longer leads'))
+      this.#appliedTerms.rejectAll(
+        new RaftwayError('NO_LEADER', 'this node is no longer the leader'),
+      )
     if (softState.leader === this.#leader) return
     this.#leader = softState.leader
     const leader = this.leader()
@@ -252,7 +254,7 @@ export class Leadership {
   onGone(id: NodeId): void {
     this.succession.onGone(id)
     for (const { heir, reject } of this.#waiting) {
-      if (heir === id) reject(new RaftwayError('TIMEOUT', 'the chosen successor has ended'))
+      if (heir === id) reject(new RaftwayError('TIMEOUT', 'the chosen successor has stopped'))
     }
   }
 

@@ -380,7 +380,7 @@ export class Node implements ControlPlane, PeerHandler {
   #adopt(restored: RestoredState): void {
     this.#applier.reset(restored)
     this.#proposals.abandon(
-      new RaftwayError('NOT_LEADER', 'this node follows'),
+      new RaftwayError('NOT_LEADER', 'this node is a follower'),
       this.#applier.state,
     )
     this.#members.setPeers()

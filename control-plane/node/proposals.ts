@@ -236,7 +236,7 @@ export class Proposals {
     this.#assertWritable()
     const payload = encoded ?? encodeCommand(command)
     if (this.#bytes + payload.length > UNCOMMITTED_BYTES_MAX / 2) {
-      const detail = `more than ${UNCOMMITTED_BYTES_MAX / 2} bytes of writes wait to commit`
+      const detail = `more than ${UNCOMMITTED_BYTES_MAX / 2} bytes of writes are waiting to commit`
       throw new RaftwayError('OVERLOADED', detail)
     }
     this.#bytes += payload.length

@@ -16,15 +16,15 @@ export function changeIssue(view: QuorumView, next: readonly NodeId[]): string |
   const before = missingQuorum(view, voters)
   if (before !== null) {
     return (
-      `nothing can be decided while only ${before.heard} of ${voters.length} voters can be heard: bring ${before.silent} ` +
-      'back first. If a majority is lost for good, "raftway server recover --force-new-cluster" makes a new cluster of one'
+      `nothing can be decided while only ${before.heard} of ${voters.length} voters are reachable: bring ${before.silent} ` +
+      'back first. If a majority is permanently lost, "raftway server recover --force-new-cluster" creates a new cluster of one'
     )
   }
   const after = missingQuorum(view, next)
   if (after === null) return null
   return (
-    `afterwards only ${after.heard} of ${next.length} voters would be heard, and nothing could be written any more: ` +
-    `bring ${after.silent} back first, or take out what is silent instead`
+    `afterwards only ${after.heard} of ${next.length} voters would be reachable, and writes would be impossible: ` +
+    `bring ${after.silent} back first, or remove the unreachable members instead`
   )
 }
 

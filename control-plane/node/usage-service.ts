@@ -177,7 +177,7 @@ export class UsageService implements UsagePort {
 
   #assertLeading(): void {
     if (this.#options.raw.role !== 'leader') {
-      throw new RaftwayError('NOT_LEADER', 'this node does not lead')
+      throw new RaftwayError('NOT_LEADER', 'this node is not the leader')
     }
   }
 }

@@ -69,7 +69,7 @@ export function* encodeInSteps(command: Command): Generator<undefined, Uint8Arra
 
 function withinBound(data: Uint8Array): Uint8Array {
   if (data.length <= ENTRY_BYTES_MAX) return data
-  const detail = `the write takes ${data.length} bytes, ${ENTRY_BYTES_MAX} is the most (ENTRY_BYTES_MAX)`
+  const detail = `the write is ${data.length} bytes; the limit is ${ENTRY_BYTES_MAX} (ENTRY_BYTES_MAX)`
   throw new RaftwayError('BODY_TOO_LARGE', detail)
 }
 
@@ -105,7 +105,7 @@ export function* decodeInSteps(data: Uint8Array): Generator<undefined, Command> 
     throw new RaftwayError('VERSION_TOO_OLD', detail)
   }
   if (isCommand(command)) return command
-  throw new RaftwayError('STORAGE_CORRUPT', 'what stands where a command should be is none')
+  throw new RaftwayError('STORAGE_CORRUPT', 'the entry is not a command')
 }
 
 /**

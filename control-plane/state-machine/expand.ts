@@ -95,7 +95,7 @@ function withinBound(
   if (operations.length <= OPERATIONS_PER_TRANSACTION_MAX) return { operations, paths }
   const detail =
     `the write has ${operations.length} operations, ` +
-    `${OPERATIONS_PER_TRANSACTION_MAX} is the most (OPERATIONS_PER_TRANSACTION_MAX)`
+    `the limit is ${OPERATIONS_PER_TRANSACTION_MAX} (OPERATIONS_PER_TRANSACTION_MAX)`
   throw new RaftwayError('INVALID_REQUEST', detail)
 }
 
@@ -165,11 +165,11 @@ function* pathsOf(
     const path = `${root}.${at}`
     const first = paths.get(key)
     if (first === undefined) paths.set(key, path)
-    else issues.push({ path, message: `${kind} "${name}" is named twice, first in ${first}` })
+    else issues.push({ path, message: `${kind} "${name}" appears twice, first in ${first}` })
     yield
   }
   if (issues.length === 0) return paths
-  throw new RaftwayError('INVALID_REQUEST', 'a definition may be named once in a write', {
+  throw new RaftwayError('INVALID_REQUEST', 'a definition may appear only once in a write', {
     issues: issues.slice(0, ISSUES_MAX),
   })
 }

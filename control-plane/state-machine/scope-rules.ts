@@ -73,7 +73,7 @@ export function orphanedNameIssues(
   const written = new Set(changes.map(({ kind, name }) => definitionKey(kind, name)))
   return [...listOf('Sink'), ...listOf('Webhook')].flatMap((each) => {
     if (!isInScope(scope, each) || written.has(definitionKey(each.kind, each.name))) return []
-    const message = `is still named by ${each.kind} "${each.name}": take it out there first, or in the same call`
+    const message = `is still referenced by ${each.kind} "${each.name}": remove the reference first, or in the same request`
     const names = apisNamedBy(each, scope).filter((name) => deleted.has(name))
     return names.map((name) => ({ kind: 'Api', name, path: '', message }) as const)
   })
@@ -99,7 +99,7 @@ function subjectsOf(
     case 'replace':
       return action.definitions.map((each, at) => subjectOf(each, `definitions.${at}`))
     case 'rollback':
-      throw new RaftwayError('FORBIDDEN', 'A rollback is about all definitions.')
+      throw new RaftwayError('FORBIDDEN', 'A rollback affects all definitions.')
     default:
       return unreachable(action)
   }
@@ -138,7 +138,7 @@ function scopeChecker(
 }
 
 const FOR_ALL =
-  'changes the Apis of all teams, so this token may not write it: use one without `scope`, or write the settings into your Apis'
+  'changes the APIs of all teams, so this token may not write it: use one without `scope`, or write the settings into your APIs'
 
 function isOfOthers(current: Definition | undefined, scope: TokenScope): boolean {
   return current !== undefined && !isInScope(scope, current)
@@ -170,7 +170,7 @@ function issuesOfCalls(
   return placesOfCalls(spec).flatMap(({ path, api }) => {
     if (granted.has(api) || isOwnApi(api)) return []
     const message =
-      `calls the Api "${api}", which this token may not see, or which does not exist: ` +
+      `calls the API "${api}", which this token may not see, or which does not exist: ` +
       'have the call added once with a token for all definitions'
     return [{ path, message }]
   })
@@ -184,11 +184,12 @@ function issuesOfWebhook(
   const ofRequests = Object.keys(REQUEST_EVENTS)
   const issues = events.flatMap((event, at) => {
     if (ofRequests.includes(event)) return []
-    const message = `asks for ${event}, which tells of all teams: this token may ask for ${ofRequests.join(', ')}`
+    const message = `subscribes to ${event}, which covers all teams: this token may subscribe to ${ofRequests.join(', ')}`
     return [{ path: `spec.events.${at}`, message }]
   })
   if (apis === undefined) {
-    const message = 'must name Apis that this token may change: without `apis` it hears of all'
+    const message =
+      'must list APIs that this token may change: without `apis` it receives events of all APIs'
     return [...issues, { path: 'spec.apis', message }]
   }
   return [...issues, ...issuesOfApis(apis, 'spec.apis', isOwnApi)]
@@ -213,7 +214,7 @@ function issuesOfApis(
 ): readonly Issue[] {
   return apis.flatMap((name, at) => {
     if (isOwnApi(name)) return []
-    const message = `names the Api "${name}", which this token may not see, or which does not exist`
+    const message = `references the API "${name}", which this token may not see, or which does not exist`
     return [{ path: `${path}.${at}`, message }]
   })
 }

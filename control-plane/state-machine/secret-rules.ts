@@ -107,7 +107,7 @@ export function missingSecretIssues(
     const places = new Map(secretUsesOf(after.value).map(({ path, secret }) => [path, secret]))
     return [...places].flatMap(([path, secret]) => {
       if (exists(secret)) return []
-      const message = `names the Secret "${secret}", which does not exist: create it first, or in the same call`
+      const message = `references the Secret "${secret}", which does not exist: create it first, or in the same request`
       return [{ kind, name, path, message }]
     })
   })
@@ -177,14 +177,15 @@ function referrerIssue(
   const who = isOwn
     ? `${referrer.kind} "${referrer.name}" at ${use.path}`
     : 'a definition that this token may not see'
-  if (secret === null) return `is still used by ${who}: remove it there first, or in the same call`
+  if (secret === null)
+    return `is still used by ${who}: remove the reference first, or in the same request`
   const isShared = referenceIssue(secret, referrer) === null && !LOGIN_KEY.test(use.path)
   const writesOnly = (a: Definition, b: Definition): boolean =>
     teams.some((team) => isInScope(team, a) && !isInScope(team, b))
   const isOfOtherTeam =
     scope === undefined && writesOnly(secret, referrer) && writesOnly(referrer, secret)
   if ((isOwn && !isOfOtherTeam) || isShared) return null
-  return `is already named by ${who}, which would get its value: choose another name`
+  return `is already referenced by ${who}, which would get its value: choose another name`
 }
 
 type Fault = { readonly path: string; readonly message: string }
@@ -195,22 +196,22 @@ function faultOf(use: SecretUse, definition: Definition, rules: Rules): Fault | 
   const why = rules.mayWrite(found) ? null : referenceIssue(found, definition)
   if (why !== null) {
     const message =
-      `names the Secret "${secret}", ${why}: write this with a token that may write Secrets, or say in \`usableBy\` of the ` +
-      'Secret who else may name it'
+      `references the Secret "${secret}", ${why}: write this with a token that may write Secrets, or specify in \`usableBy\` of the ` +
+      'Secret who else may reference it'
     return { path, message }
   }
   const isForAll = definition.kind === 'Defaults' && path.startsWith('spec.plugins.headers.')
   if (isForAll && found?.spec.hosts === undefined) {
     const message =
-      `would send the Secret "${secret}" to the targets of every Api, also of those that others write: say in \`hosts\` of ` +
-      'the Secret who may get it'
+      `would send the Secret "${secret}" to the targets of every API, including those that others write: specify in \`hosts\` of ` +
+      'the Secret which hosts may receive it'
     return { path, message }
   }
   const url = sentTo === null ? null : rules.forbiddenUrl(found, sentTo.url)
   if (sentTo === null || url === null) return null
   const cure = url.startsWith('api:')
-    ? 'to another Api, but it is for some hosts only: name it in `headers` of the internal Api'
-    : `to a host that it is not for: name another one, or add "${secretHostOf(url)}" to \`hosts\` of the Secret`
+    ? 'to another API, but it is restricted to certain hosts: reference it in `headers` of the internal API'
+    : `to a host that it does not allow: use another Secret, or add "${secretHostOf(url)}" to \`hosts\` of the Secret`
   const message = `would send the Secret "${secret}" ${cure}`
   return { path: sentTo.path, message }
 }
@@ -220,7 +221,7 @@ function referenceIssue(secret: Secret | null, { kind, labels = {} }: Definition
   // The Secret might be created later, by a user who is unaware of this reference.
   if (secret === null) return 'which does not exist'
   const { usableBy } = secret.spec
-  if (usableBy === undefined) return 'which this caller may not name'
+  if (usableBy === undefined) return 'which this caller may not reference'
   const { kinds, labels: wanted = {} } = usableBy
   if (kinds?.some((each) => each === kind) === false) return `which no ${kind} may use`
   const missing = Object.entries(wanted).find(

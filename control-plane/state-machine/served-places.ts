@@ -47,7 +47,7 @@ export function outsideOf(definition: DefinitionInput, served: ServedPlaces): re
       const hosts = hostsOfCertificate(spec)
       const issues = hosts.flatMap((host, place) => wholeHost(`spec.${at(place)}`, host, served))
       if (spec.default !== true) return issues
-      const message = `would be shown for every host, but this token may serve only ${served.text}`
+      const message = `would be presented for every host, but this token may serve only ${served.text}`
       return [...issues, { path: 'spec.default', message }]
     }
     default:
@@ -112,18 +112,18 @@ function wholeHost(path: string, host: string, served: ServedPlaces): readonly I
   const beginnings = beginningsOn(host, served)
   if (beginnings.includes('')) return []
   if (beginnings.length === 0) return [otherHost(path, host, served)]
-  const message = `takes all of ${host}, but this token may serve only ${served.text}`
+  const message = `covers all of ${host}, but this token may serve only ${served.text}`
   return [{ path, message }]
 }
 
 function otherHost(path: string, host: string, { text }: ServedPlaces): Issue {
-  return { path, message: `names ${host}, but this token may serve only ${text}` }
+  return { path, message: `specifies ${host}, but this token may serve only ${text}` }
 }
 
 function required(path: string, { text }: ServedPlaces): Issue {
   return {
     path,
-    message: `must name hosts: without any it is for all, and this token may serve only ${text}`,
+    message: `must list hosts: otherwise it applies to all hosts, and this token may serve only ${text}`,
   }
 }
 

@@ -84,11 +84,11 @@ function checkGuard(
   if (operation.ifRevision === null || operation.ifRevision === current) return null
   const detail =
     before === null
-      ? `${kind} "${name}" does not exist, the guard asks for revision ${operation.ifRevision}`
+      ? `${kind} "${name}" does not exist, but the guard expects revision ${operation.ifRevision}`
       : `${kind} "${name}" is at revision ${current}, ` +
         (operation.ifRevision === 0
-          ? 'the guard asks that it does not exist'
-          : `the guard asks for ${operation.ifRevision}`)
+          ? 'the guard expects it not to exist'
+          : `the guard expects ${operation.ifRevision}`)
   return refuse('REVISION_CONFLICT', detail, at, current)
 }
 

@@ -124,9 +124,9 @@ export class DiskSpace implements DiskRoom {
     const before = this.#room
     this.#room = room
     const fields = { freeBytes: this.#free, reserveBytes: this.#reserveBytes, dir: this.#dir }
-    if (room === 'plenty') this.#logger.info(fields, 'the disk has room again')
+    if (room === 'plenty') this.#logger.info(fields, 'the disk has free space again')
     else if (before === 'plenty')
-      this.#logger.error(fields, 'the disk is full: no new writes are taken')
+      this.#logger.error(fields, 'the disk is full: new writes are rejected')
     else if (room === 'none') this.#logger.error(fields, 'the disk is full: nothing is written')
     else this.#logger.warn(fields, 'the disk is almost full')
     this.#listeners.emit(room)

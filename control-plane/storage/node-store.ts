@@ -128,7 +128,7 @@ export class NodeStore {
     try {
       await assertReadable(disk, release)
       const state = await StateStore.open(disk, clock, space)
-      assertKnown(state.mark, `what is stored in ${disk.path}`, await writerOf(disk), release)
+      assertKnown(state.mark, `the data stored in ${disk.path}`, await writerOf(disk), release)
       log = await LogStore.open({ disk, files, options: logOptions, logger }, state.mark)
       const identity = (await getMeta(disk, IDENTITY)) as Identity | null
       const restored = await loadState(disk, state.generation)

@@ -101,7 +101,7 @@ export class Scrub {
       if (error instanceof Ended) return
       this.#logger.warn(
         { what, reason: describeError(error) },
-        'data on disk could not be checked; it will be tried again',
+        'data on disk could not be checked; it will be retried',
       )
     }
   }

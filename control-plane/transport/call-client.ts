@@ -39,7 +39,10 @@ export class CallClient {
   async call(peer: string, note: PeerNote, timeoutMs: number): Promise<CallResponse> {
     if (this.#closed !== null) throw this.#closed
     if (this.#waiting >= PEER_CALLS_MAX) {
-      throw new RaftwayError('OVERLOADED', `${PEER_CALLS_MAX} requests already wait for responses`)
+      throw new RaftwayError(
+        'OVERLOADED',
+        `${PEER_CALLS_MAX} requests are already waiting for responses`,
+      )
     }
     this.#waiting++
     try {
@@ -146,7 +149,7 @@ class CallLink {
         reject(
           new RaftwayError(
             'TIMEOUT',
-            `${this.#peer} did not answer ${note.type} in ${timeoutMs} ms`,
+            `${this.#peer} did not respond to ${note.type} in ${timeoutMs} ms`,
           ),
         )
         this.#maybeClose()

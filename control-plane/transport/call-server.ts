@@ -24,7 +24,7 @@ export function serveCalls(options: {
       if (frame.type !== FRAME.call) throw malformed(`frame ${frame.type} among calls`)
       const call = decodeCall(frame.payload)
       if (running >= PEER_CALLS_MAX) {
-        const error = new RaftwayError('OVERLOADED', 'too many requests wait for responses')
+        const error = new RaftwayError('OVERLOADED', 'too many requests are waiting for responses')
         return connection.send(encodeError(FRAME.error, call.id, error))
       }
       running++

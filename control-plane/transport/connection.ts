@@ -106,7 +106,7 @@ export class Connection {
     // A paused connection reads nothing, so silence indicates nothing about the peer.
     if (this.#isPaused) return
     if (nowMs - this.#heardMs > PEER_SILENT_MS_MAX) {
-      this.close(unreachable(this.remote, `nothing came for ${PEER_SILENT_MS_MAX} ms`))
+      this.close(unreachable(this.remote, `no data received for ${PEER_SILENT_MS_MAX} ms`))
     } else if (this.#decoder.pendingBytes > 0 && nowMs - this.#frameMs > PEER_FRAME_MS_MAX) {
       this.close(unreachable(this.remote, `one frame took more than ${PEER_FRAME_MS_MAX} ms`))
     }

@@ -97,7 +97,10 @@ function refusalReason(
 }
 
 function unexpected(peer: string, name: string): RaftwayError {
-  return new RaftwayError('PEER_REFUSED', `at ${peer} is ${name}, another node than before`)
+  return new RaftwayError(
+    'PEER_REFUSED',
+    `the node at ${peer} is now ${name}, a different node than before`,
+  )
 }
 
 /**
@@ -160,7 +163,7 @@ function isHandshake(chunk: Uint8Array): boolean {
 
 const SPEAKS_TLS = new RaftwayError(
   'PEER_REFUSED',
-  'it speaks TLS, and this node does not: start both with --tls on, or neither',
+  'it uses TLS, but this node does not: start both with --tls on, or neither',
 )
 
 /** Why the peer's proof does not allow the purpose that it requests. */
@@ -168,7 +171,10 @@ function refuseUnproved(proof: Proof, hello: Hello): RaftwayError | null {
   if (hello.purpose !== 'enrol') return proofIssue(proof, hello)
   // Only a node without a certificate may enrol, and only over TLS. A plain connection would expose its token.
   if (proof.type === 'no-certificate') return null
-  return new RaftwayError('PEER_REFUSED', 'a node enrols over TLS, while it has no certificate')
+  return new RaftwayError(
+    'PEER_REFUSED',
+    'a node may enrol only over TLS, and only while it has no certificate',
+  )
 }
 
 /** Why the proof does not match the identity that the peer claims. */
@@ -183,7 +189,7 @@ function proofIssue(proof: Proof, other: PeerIdentity): RaftwayError | null {
   // A node gets its first certificate before it has a cluster, so either side may lack the cluster id.
   const isAtHome = clusterId === null || other.clusterId === null || clusterId === other.clusterId
   if (role === 'node' && nodeId === other.id && name === other.name && isAtHome) return null
-  const detail = `${other.name} (${other.id}) shows the certificate of ${role} ${name} (${nodeId ?? 'no node'})`
+  const detail = `${other.name} (${other.id}) presented the certificate of ${role} ${name} (${nodeId ?? 'no node'})`
   return new RaftwayError('PEER_REFUSED', detail)
 }
 

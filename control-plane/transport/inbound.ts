@@ -136,7 +136,8 @@ export class Inbound {
     }
     if (purpose === 'enrol') {
       const { onEnrol } = this.#options
-      if (onEnrol === undefined) return new RaftwayError('PEER_REFUSED', 'nobody enrols here')
+      if (onEnrol === undefined)
+        return new RaftwayError('PEER_REFUSED', 'this node does not accept enrolments')
       const onCall: PeerHandler['onCall'] = (_from, call) => onEnrol(call)
       return serveCalls({ connection, from, self, onCall, logger, onHeard: () => {} })
     }
@@ -145,7 +146,10 @@ export class Inbound {
     if (refusal !== null) return refusal
     if (purpose === 'messages') return this.#takeMessages(from, connection)
     if (this.#snapshots >= PEER_SNAPSHOTS_MAX) {
-      return new RaftwayError('OVERLOADED', `${PEER_SNAPSHOTS_MAX} snapshots are arriving already`)
+      return new RaftwayError(
+        'OVERLOADED',
+        `${PEER_SNAPSHOTS_MAX} snapshots are already being received`,
+      )
     }
     this.#snapshots++
     const onEnd = () => {
@@ -159,7 +163,7 @@ export class Inbound {
     const { clusterId, name } = this.#options.self()
     if (clusterId === null || from.clusterId === clusterId) return null
     if (OPEN_CALLS.includes(type)) return null
-    const detail = `${from.name} is no member of the cluster of ${name}: it may only ask to be taken in`
+    const detail = `${from.name} is not a member of the cluster of ${name}: it may only request to join`
     return new RaftwayError('PEER_REFUSED', detail)
   }
 
@@ -167,10 +171,10 @@ export class Inbound {
   #refusal(from: PeerIdentity): RaftwayError | null {
     const self = this.#options.self()
     if (self.clusterId === null) {
-      return new RaftwayError('NOT_FORMED', `${self.name} belongs to no cluster yet`)
+      return new RaftwayError('NOT_FORMED', `${self.name} has not joined a cluster yet`)
     }
     if (from.clusterId === null) {
-      return new RaftwayError('PEER_REFUSED', `${from.name} belongs to no cluster yet`)
+      return new RaftwayError('PEER_REFUSED', `${from.name} has not joined a cluster yet`)
     }
     if (from.id === self.id) {
       return new RaftwayError('PEER_REFUSED', `${from.name} has the id of ${self.name}`)
@@ -232,6 +236,6 @@ export class Inbound {
 function messageOf({ type, payload }: Frame): Message {
   if (type !== FRAME.message) throw malformed(`frame ${type} among messages`)
   const message = decodeMessage(payload)
-  if (message.type === 'snap') throw malformed('a snapshot among messages')
+  if (message.type === 'snap') throw malformed('unexpected snapshot among messages')
   return message
 }

@@ -77,7 +77,8 @@ export class SnapshotReceiver implements ConnectionOwner {
   #begin(type: number, payload: Uint8Array): void {
     if (type !== FRAME.message) throw malformed(`frame ${type} at the start of a snapshot`)
     const message = decodeMessage(payload)
-    if (message.type !== 'snap') throw malformed(`a ${message.type} message begins no snapshot`)
+    if (message.type !== 'snap')
+      throw malformed(`a ${message.type} message cannot begin a snapshot`)
     this.#message = message
     // Rejects only on a violated invariant, which ends the process.
     void this.#deliver(message)

@@ -34,7 +34,7 @@ export async function streamSnapshot(options: {
     await writeSnapshot(connection, message, snapshot)
     await outcome.promise
   } finally {
-    connection.close(unreachable(connection.remote, 'the snapshot is over'))
+    connection.close(unreachable(connection.remote, 'the snapshot transfer has ended'))
   }
 }
 
@@ -59,7 +59,7 @@ function awaitOutcome(
   return {
     onFrame({ type, payload }) {
       if (type === FRAME.done) return outcome.resolve()
-      if (type !== FRAME.error) throw malformed(`frame ${type} in answer to a snapshot`)
+      if (type !== FRAME.error) throw malformed(`frame ${type} in response to a snapshot`)
       connection.close(toRaftwayError(decodeError(payload)))
     },
     onClose: (reason) => outcome.reject(reason),

@@ -340,7 +340,7 @@ export class TcpTransport implements Transport {
   }
 
   #close(link: PeerLink): void {
-    link.close(unreachable(link.address.peer, 'no longer a member under this address'))
+    link.close(unreachable(link.address.peer, 'no longer a member at this address'))
   }
 
   #onBeat(): void {

@@ -96,9 +96,9 @@ function refusalReason(seen: {
   readonly nowMs: number
 }): string | null {
   const { certificate, authority, fingerprint, nowMs } = seen
-  if (certificate === undefined || authority === null) return 'it shows no cluster authority'
+  if (certificate === undefined || authority === null) return 'it presented no cluster authority'
   if (fingerprintOf(authority.raw) !== fingerprint) {
-    return 'its cluster authority is not the one that the token was made by: it is of another cluster'
+    return 'its cluster authority did not issue the token: it belongs to another cluster'
   }
   const judged = judgeCertificate(certificate, authority, nowMs)
   if (!judged.ok) return judged.reason
@@ -144,7 +144,7 @@ async function secure(
 function refusalOf(peer: string, error: unknown): unknown {
   const code = error instanceof Error && 'code' in error ? String(error.code) : ''
   if (code === 'ERR_SSL_WRONG_VERSION_NUMBER' || code === 'ERR_SSL_PACKET_LENGTH_TOO_LONG') {
-    const detail = `${peer}: it does not speak TLS on this port, and this node does: start both with --tls on, or neither`
+    const detail = `${peer}: it does not use TLS on this port, but this node does: start both with --tls on, or neither`
     return new RaftwayError('PEER_REFUSED', detail, { cause: error })
   }
   if (code.endsWith('NO_APPLICATION_PROTOCOL')) {
@@ -188,7 +188,7 @@ class OpenLinks {
       const level = revoked === null ? 'info' : 'warn'
       logger[level](
         { remote, name: of.name },
-        `closes a link: the certificate of ${of.name} ${reason}`,
+        `closing a link: the certificate of ${of.name} ${reason}`,
       )
       stream.destroy(new RaftwayError('PEER_REFUSED', `the certificate of ${of.name} ${reason}`))
     }
@@ -265,13 +265,13 @@ function refusalLogger(logger: Logger): (remote: string, reason: string) => void
   return (remote, reason) => {
     if (performance.now() - saidMs < REFUSAL_LOG_MS) return
     saidMs = performance.now()
-    logger.warn({ remote }, `refuses a TLS connection: ${reason}`)
+    logger.warn({ remote }, `rejecting a TLS connection: ${reason}`)
   }
 }
 
 const SPEAKS_PLAIN: Proof = {
   type: 'refused',
-  reason: 'this node speaks TLS on its peer port: start the other one with --tls on',
+  reason: 'this node uses TLS on its peer port: start the other one with --tls on',
 }
 
 /** Reads the first byte of a connection without consuming it. */

@@ -111,7 +111,7 @@ export function encodeError(type: number, id: number | null, error: unknown): Bu
   const known =
     error instanceof RaftwayError
       ? error
-      : new RaftwayError('INTERNAL', 'the peer failed; its log says why')
+      : new RaftwayError('INTERNAL', 'the peer failed; see its log')
   const { code, message: detail, issues, extra } = known
   return encodeJson(type, { id, code, detail, issues, extra })
 }

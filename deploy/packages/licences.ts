@@ -50,7 +50,7 @@ COPYRIGHT HOLDERS BE LIABLE FOR ANY CLAIM, DAMAGES OR OTHER LIABILITY, WHETHER I
 OTHERWISE, ARISING FROM, OUT OF OR IN CONNECTION WITH THE SOFTWARE OR THE USE OR OTHER DEALINGS IN THE SOFTWARE.`
 
 const STANDARD: Readonly<Record<string, string>> = {
-  'Apache-2.0': 'The text of the Apache License 2.0 is in the file LICENSE beside this one.',
+  'Apache-2.0': 'The text of the Apache License 2.0 is in the file LICENSE next to this one.',
   ISC: `Permission to use, copy, modify, and/or distribute this software for any purpose with or without fee is hereby
 granted, provided that the above copyright notice and this permission notice appear in all copies.
 

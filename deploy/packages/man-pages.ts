@@ -48,7 +48,7 @@ function mainPage(list: readonly string[], version: string): string {
 }
 
 const ENVIRONMENT =
-  'Every option can also be an environment variable: RAFTWAY_DATA_DIR for --data-dir. The command line wins.'
+  'Every option can also be an environment variable: RAFTWAY_DATA_DIR for --data-dir. The command line takes precedence.'
 
 /** Descriptions for exit codes whose name is not self-explanatory. */
 const CODES: Readonly<Record<string, string>> = {

@@ -26,7 +26,7 @@ export function commandTable(): string {
     `[${path}](commands/${wordOf(path)}.md)`,
     summary,
   ])
-  return table(['command', 'what it does'], rows)
+  return table(['command', 'description'], rows)
 }
 
 function wordOf(path: string): string {
@@ -36,7 +36,7 @@ function wordOf(path: string): string {
 function commonPage(): string {
   return page(
     '# Options that commands share',
-    'Every option of every command can also be an environment variable: `RAFTWAY_CONTROL` for `--control`. The command line wins.',
+    'Every option of every command can also be an environment variable: `RAFTWAY_CONTROL` for `--control`. The command line takes precedence.',
     optionTable(Object.entries(COMMON)),
   )
 }
@@ -64,9 +64,9 @@ function sectionOf(command: Command, isAlone: boolean): string {
     `${summary}.`,
     block('sh', examples.map(([line, what]) => `# ${what}\n${line}`).join('\n\n')),
     `Usage: ${code(`raftway ${usage}`)}`,
-    rows.length === 0 ? '' : table(['argument', 'what it is'], rows),
+    rows.length === 0 ? '' : table(['argument', 'description'], rows),
     own.length === 0 ? '' : optionTable(own),
-    shared === '' ? '' : `Also takes ${shared}: see [common options](common-options.md).`,
+    shared === '' ? '' : `Also accepts ${shared}: see [common options](common-options.md).`,
   )
 }
 
@@ -79,7 +79,7 @@ function optionTable(options: readonly (readonly [string, OptionSpec])[]): strin
     const alias = spec.alias === undefined ? '' : `, ${code(`-${spec.alias}`)}`
     return [`${code(`--${name}`)}${alias}`, valueOf(spec), describe(spec)]
   })
-  return table(['option', 'value', 'what it does'], rows)
+  return table(['option', 'value', 'description'], rows)
 }
 
 function valueOf({ type, choices }: OptionSpec): string {

@@ -2,152 +2,155 @@ import type { ErrorCode } from '../../shared/errors.ts'
 
 /** What to do about each error, for the reference. */
 export const CURES: Readonly<Record<ErrorCode, string>> = {
-  MALFORMED_BODY: 'Look at the line and column in `detail`; the body is neither JSON nor YAML.',
-  INVALID_REQUEST:
-    'Look at `issues`: a query parameter, header or body member is not as the call takes it.',
-  INVALID_DEFINITION: 'Look at `issues`: every fault with its path. Nothing was changed.',
-  BODY_TOO_LARGE: 'Send less at once; the bound is in `detail`.',
+  MALFORMED_BODY:
+    'Check the line and column in `detail`; the body is neither valid JSON nor valid YAML.',
+  INVALID_REQUEST: 'Check `issues`: a query parameter, header or body member is invalid.',
+  INVALID_DEFINITION:
+    'Check `issues`, which lists every problem with its path. Nothing was changed.',
+  BODY_TOO_LARGE: 'Send a smaller body; the limit is in `detail`.',
   UNSUPPORTED_MEDIA_TYPE:
-    'Nodes take `application/json` and `application/yaml`. Gateways name the types that a route takes.',
+    'Nodes accept `application/json` and `application/yaml`. Gateways list the types that the route accepts.',
   UNKNOWN_CALL: 'Compare the path with the API reference.',
-  METHOD_NOT_ALLOWED: 'The `Allow` header lists what the call takes.',
-  DEFINITION_NOT_FOUND: '`raftway get KIND` lists what there is.',
-  REVISION_NOT_FOUND: 'Ask for a revision up to the one in `Raftway-Revision`.',
-  REVISION_COMPACTED: 'History keeps 10,000 revisions and 24 hours; ask for a later one.',
+  METHOD_NOT_ALLOWED: 'The `Allow` header lists the supported methods.',
+  DEFINITION_NOT_FOUND: '`raftway get KIND` lists the existing definitions.',
+  REVISION_NOT_FOUND: 'Request a revision up to the one in `Raftway-Revision`.',
+  REVISION_COMPACTED: 'History keeps 10,000 revisions and 24 hours; request a later revision.',
   REVISION_CONFLICT:
-    'Somebody wrote in between: read again (`currentRevision`), decide, and repeat with the new revision.',
+    'Another write came first: read again (`currentRevision`), review the change, and retry with the new revision.',
   IDEMPOTENCY_KEY_REUSED: 'Use a new key for a new write.',
   UNAUTHENTICATED:
-    'Give a token that is good: `--token`, RAFTWAY_TOKEN or `Authorization: Bearer`. `detail` says whether it has expired or was revoked.',
+    'Provide a valid token: `--token`, RAFTWAY_TOKEN or `Authorization: Bearer`. `detail` reports whether it has expired or was revoked.',
   FORBIDDEN:
-    '`detail` says which right is missing: use a token with another role, or with more kinds. A token for some labels or hosts writes only those: `issues` name each place and what to change. A gateway acts under its own name only: `detail` says whose token or certificate it has shown. Where a definition may not name a Secret, or send it where it does, `issues` name the place and what to say in the Secret (`usableBy`, `hosts`).',
+    '`detail` reports the missing permission: use a token with another role, or with more kinds. A token limited to labels or hosts can write only those: `issues` lists each location and what to change. A gateway may act only under its own name: `detail` reports whose token or certificate it presented. If a definition may not reference a Secret, or send it to its destination, `issues` lists the location and what to set in the Secret (`usableBy`, `hosts`).',
   TOKEN_USED_UP:
-    'Make another one; `detail` says how. A token takes in one node or gateway, the first that comes, unless `names` or `maxUses` say more.',
+    'Create another token; `detail` explains how. A token admits only the first node or gateway that uses it, unless `names` or `maxUses` allow more.',
   TOO_MANY_ATTEMPTS:
-    'Stop using the token or credentials that are refused; more attempts from this address are taken after `Retry-After`.',
+    'Stop using the rejected token or credentials. Attempts from this address are accepted again after `Retry-After`.',
   SEAL_KEY_MISSING:
     'Start every node with the same `--seal-key` file; `detail` names the key that is missing.',
   CREDENTIAL_NOT_FOUND: '`raftway key list CONSUMER` lists its keys by name.',
-  CREDENTIAL_EXISTS: 'Choose another name, or leave it out; to replace a key, rotate it.',
+  CREDENTIAL_EXISTS: 'Choose another name, or omit it; to replace a key, rotate it.',
   SECRET_SHOWN_ONCE:
-    'Its response was lost, and what was made is stored as a hash: `raftway key list CONSUMER` names it. Revoke it, and repeat under a new `Idempotency-Key`.',
+    'Its response was lost, and only a hash of the credential is stored: find it with `raftway key list CONSUMER`. Revoke it, and retry with a new `Idempotency-Key`.',
   NO_LEADER:
-    'Less than a majority of the nodes is up, or an election is under way: repeat after `Retry-After`, on any node.',
-  NOT_LEADER: 'Repeat on the node that leads; nodes do so by themselves.',
-  NOT_FORMED: 'The node waits for its peers: compare `--join` and `--expect` of all nodes.',
-  WRITE_UNCERTAIN: 'Repeat with the same `Idempotency-Key`: it happens once.',
-  TIMEOUT: 'Repeat, or give it more time.',
-  OVERLOADED: 'Repeat later, with back-off.',
+    'No majority of the nodes is up, or an election is in progress: retry on any node after `Retry-After`.',
+  NOT_LEADER: 'Retry on the leader. Nodes forward requests to it automatically.',
+  NOT_FORMED: 'The node is waiting for its peers: compare `--join` and `--expect` of all nodes.',
+  WRITE_UNCERTAIN: 'Retry with the same `Idempotency-Key`: the write is applied only once.',
+  TIMEOUT: 'Retry, or increase the timeout.',
+  OVERLOADED: 'Retry later, with backoff.',
   ANALYTICS_OFF:
-    'Start the nodes with `--analytics on`. `detail` says so if a node lacks the package for it.',
-  STOPPING: 'Repeat on another node.',
-  MEMBER_NOT_FOUND: '`raftway cluster members` lists who there is.',
-  GATEWAY_NOT_FOUND: '`raftway gateways` lists those that the cluster knows.',
+    'Start the nodes with `--analytics on`. `detail` reports whether a node lacks the required package.',
+  STOPPING: 'Retry on another node.',
+  MEMBER_NOT_FOUND: '`raftway cluster members` lists the members.',
+  GATEWAY_NOT_FOUND: '`raftway gateways` lists the known gateways.',
   GATEWAY_NOT_CONNECTED:
     'The gateway gets a confirmation through its watch. Repeat the command when `raftway gateways` shows it as connected.',
   GATEWAY_CONNECTED:
-    'Only a gateway without a connection can be forgotten. Stop it, and it leaves the list by itself.',
+    'Only a disconnected gateway can be forgotten. A gateway that you stop is removed from the list automatically.',
   MEMBER_EXISTS:
-    "If the member's disk is lost, `raftway cluster remove NAME`: the newcomer is then taken in by itself. If it still runs, give the newcomer another `--name` and peer address.",
+    "If the member's disk is lost, run `raftway cluster remove NAME`: the new node then joins automatically. If the member is still running, give the new node another `--name` and peer address.",
   MEMBER_REMOVED:
-    'The process ends with exit code 7, and does so at every start with this data directory. To join again, start the node with `--rejoin`, or with an empty data directory.',
-  MEMBERSHIP_CHANGE_PENDING: 'One change at a time: repeat when the other is done.',
+    'The process exits with code 7 at every start with this data directory. To join again, start the node with `--rejoin`, or with an empty data directory.',
+  MEMBERSHIP_CHANGE_PENDING:
+    'Only one change can run at a time: retry when the other has finished.',
   MEMBERSHIP_REFUSED: '`detail` says why.',
   JOIN_REFUSED:
-    "Its `--auth` or `--seal-key` is another one than the cluster's. `detail` says which, and what to start it with.",
-  PEER_UNREACHABLE: 'Check the peer address and that the node runs.',
+    "Its `--auth` or `--seal-key` differs from the cluster's. `detail` reports which one, and the value to use.",
+  PEER_UNREACHABLE: 'Check the peer address, and that the node is running.',
   PEER_REFUSED:
-    'Read the detail: another cluster, another protocol version, or another node than expected answers at that peer address.',
+    'Check `detail`: the node at that peer address belongs to another cluster, uses another protocol version, or is not the expected node.',
   FRAME_CORRUPT:
-    'Nothing to do once: the link is opened anew. If it repeats, look at what stands between the nodes.',
-  WATCHER_TOO_SLOW: 'Connect again with `from`; read faster.',
+    'The link reconnects automatically. If the error recurs, check the network between the nodes.',
+  WATCHER_TOO_SLOW: 'Reconnect with `from`, and read faster.',
   FEATURE_UNAVAILABLE: 'Upgrade the members in `behind`, then write again.',
   VERSION_TOO_OLD:
-    'A newer version wrote what this node cannot read. Nothing is lost: start the newer version on the same data.',
+    'This node cannot read data written by a newer version. Nothing is lost: start the newer version on the same data.',
   CERTIFICATE_MISSING:
-    '`detail` says what it lacks: start it with `--join-token`, a founding token for nodes that found a cluster together, a token of role node for one that joins.',
+    '`detail` reports what is missing. Start it with `--join-token`: a founding token for nodes that found a cluster together, or a token with the role node to join an existing one.',
   STORAGE_CORRUPT:
-    'The node stopped rather than guess. One with other members heals by itself at its next start (`--heal-corrupt`); one that is alone needs a backup.',
+    'The node stopped to avoid using damaged data. A node with other members heals automatically at its next start (`--heal-corrupt`); a single node needs a backup.',
   STORAGE_FAILED:
-    'The node stopped, because nobody knows what the disk holds: look at the disk, then start it again.',
-  BACKUP_DAMAGED: '`detail` says at which byte: take another backup; nothing was changed.',
+    'The node stopped because the state of the disk is unknown: check the disk, then restart the node.',
+  BACKUP_DAMAGED: '`detail` reports the byte offset. Use another backup; nothing was changed.',
   STORAGE_FULL:
-    'Nothing was written. Make room on the disk of the leader, or of the node in `detail`: it goes on by itself.',
+    'Nothing was written. Free space on the disk of the leader, or of the node in `detail`: it resumes automatically.',
   DATA_DIRECTORY_NOT_EMPTY:
-    'A restore never writes over data: name a fresh `--data-dir`, or move the old one away.',
+    'A restore never overwrites data: specify an empty `--data-dir`, or move the old one.',
   DATA_DIRECTORY_IN_USE:
-    'One process a data directory: stop the other one, or choose another `--data-dir`.',
+    'Only one process can use a data directory: stop the other one, or choose another `--data-dir`.',
   INTERNAL: 'A bug: the log of the node has the details.',
-  NOT_FOUND: '`raftway explain METHOD URL` says why no route matched.',
-  BAD_REQUEST:
-    'The request is not HTTP as RFC 9112 has it, or ambiguous; the connection was closed.',
+  NOT_FOUND: '`raftway explain METHOD URL` explains why no route matched.',
+  BAD_REQUEST: 'The request violates RFC 9112, or is ambiguous; the connection was closed.',
   AMBIGUOUS_PATH:
-    'Write the path plainly: one slash between segments, letters as the route has them, no `;`, `%2F`, `%5C` or `\\` that could be a slash. `raftway explain` names the other route. `ambiguousPaths` of its Api lets such requests pass, or only counts them.',
+    'Use the canonical path: one slash between segments, the same letter case as the route, no `;`, `%2F`, `%5C` or `\\` that could be a slash. `raftway explain` shows the other route. `ambiguousPaths` of its API can allow such requests, or only count them.',
   MISDIRECTED_REQUEST:
-    'The host asks clients for certificates: connect over TLS, name this host in the handshake, and show one.',
+    'The host requires client certificates: connect over TLS, send this host name in the handshake (SNI), and present a certificate.',
   TARGET_LINE_TOO_LONG: 'Shorten path and query.',
   HEAD_TOO_LARGE: 'Send fewer or smaller headers.',
-  HTTP_VERSION_NOT_SUPPORTED: 'Speak HTTP/1.1 (or HTTP/1.0); the connection was closed.',
+  HTTP_VERSION_NOT_SUPPORTED: 'Use HTTP/1.1 (or HTTP/1.0); the connection was closed.',
   TRANSFER_CODING_NOT_SUPPORTED:
     'Send the body chunked or with a length, without a further transfer coding.',
   REQUEST_TIMEOUT: 'Send the request without long pauses.',
   ROUTE_REMOVED:
-    'The request had `--route-drain-ms` to end after its route was taken out of the config.',
+    'The request did not finish within `--route-drain-ms` after its route was removed from the config.',
   ACCESS_REVOKED:
     'Its Consumer, key, password or token was revoked, disabled, deleted or has expired. Connect with another credential.',
   GATEWAY_STOPPING:
-    'The request took longer than `--drain-ms` after the stop began. The target may have acted on it: repeat only what may happen twice.',
-  UPSTREAM_UNREACHABLE: 'Check that the target runs and that its url is right.',
+    'The request did not finish within `--drain-ms` after shutdown began. The target may have processed it: retry only if that is safe.',
+  UPSTREAM_UNREACHABLE: 'Check that the target is running and that its URL is correct.',
   UPSTREAM_DENIED:
-    '`GET /targets` on the status port says why. If the target is meant, start the gateway with other `--deny-targets`. A `clientCertificate` may not be that of a gateway or node.',
+    '`GET /targets` on the status port shows the reason. If the target is intended, change `--deny-targets` of the gateway. A `clientCertificate` must not be that of a gateway or node.',
   RESPONSE_TOO_LARGE:
-    'Raise `bodyBytesMax` of `script` or `transform`, or leave this type out of its `responseTypes`.',
-  UPSTREAM_BAD_RESPONSE: 'The target does not speak HTTP as RFC 9112 has it.',
+    'Raise `bodyBytesMax` of `script` or `transform`, or remove this type from its `responseTypes`.',
+  UPSTREAM_BAD_RESPONSE: 'The response of the target violates RFC 9112.',
   UPSTREAM_PROTOCOL:
-    'gRPC needs `protocol: http2` in the Upstream, and targets that speak it; an Upgrade needs `http1`.',
+    'gRPC needs `protocol: http2` in the Upstream, and targets that support it; an Upgrade needs `http1`.',
   UPSTREAM_TIMEOUT: 'Make the target faster, or raise `timeouts` of the Upstream.',
   UPSTREAM_BUSY: 'Raise `keepAlive.connectionsMax` of the Upstream, or add targets.',
   UPSTREAM_OPEN:
-    'Its circuit breaker is open: repeat after `Retry-After`. The responses before it say what is wrong.',
+    'Its circuit breaker is open: retry after `Retry-After`. Earlier responses show the cause.',
   UPSTREAM_UNHEALTHY:
-    '`GET /targets` on the status port says what the checks found. With `health.panicPercent` above 0 all targets are tried instead.',
+    '`GET /targets` on the status port shows the results of the health checks. With `health.panicPercent` above 0 all targets are tried instead.',
   NO_CONFIG:
     'The gateway has never reached a control plane and has no last-good file: check `--control`.',
-  CREDENTIALS_MISSING: '`WWW-Authenticate` says what the route takes.',
+  CREDENTIALS_MISSING: '`WWW-Authenticate` lists the schemes that the route accepts.',
   CREDENTIALS_INVALID: 'Compare them with those of the consumer; they may have been revoked.',
-  API_KEY_MISSING: 'Send the key where the route takes it, usually in `X-Api-Key`.',
+  API_KEY_MISSING: 'Send the key where the route expects it, usually in `X-Api-Key`.',
   API_KEY_INVALID:
-    'The key was mistyped, revoked or never made: `raftway get consumers` shows how the keys of a consumer begin.',
-  API_KEY_EXPIRED: 'Ask for another key, or for one with a later `expiresAt`.',
+    'The key was mistyped, revoked or never created: `raftway get consumers` shows how the keys of a consumer begin.',
+  API_KEY_EXPIRED: 'Request another key, or for one with a later `expiresAt`.',
   API_KEY_DISABLED: '`enabled` of the key is false.',
-  API_KEY_UNVERIFIED: 'Once it is, set `emailVerified` of the consumer.',
-  TOKEN_MISSING: 'Send `Authorization: Bearer TOKEN`, or the token where the route takes it.',
+  API_KEY_UNVERIFIED: 'Once it is verified, set `emailVerified` of the consumer.',
+  TOKEN_MISSING:
+    'Send `Authorization: Bearer TOKEN`, or send the token where the route expects it.',
   TOKEN_INVALID:
-    'It is none, was changed, was signed with a key or an algorithm that is not trusted here, is for another audience, or was revoked: get another one.',
-  TOKEN_EXPIRED: 'Get another one; if it should be good still, compare the clocks.',
+    'The token is malformed, altered, signed with an untrusted key or algorithm, intended for another audience, or revoked: get a new one.',
+  TOKEN_EXPIRED: 'Get a new token. If it should still be valid, compare the clocks.',
   SCOPE_INSUFFICIENT:
-    '`scope` of `WWW-Authenticate` says what it lacks: ask the issuer for a token with it.',
+    '`scope` in `WWW-Authenticate` lists the required scopes: request a token with them from the issuer.',
   IDENTITY_UNAVAILABLE:
-    'The keys of the issuer, or its response about the token, could not be had: repeat after `Retry-After`.',
+    "The issuer's keys, or its response about the token, could not be fetched: retry after `Retry-After`.",
   LOGIN_REQUIRED:
-    'Open the page in a browser, which is sent to the login; programs bring credentials of their own.',
+    'Open the page in a browser, which is redirected to the login. Programs must send their own credentials.',
   LOGIN_FAILED:
-    'Begin again at the page that was wanted: the login took too long, was begun in another browser, or was refused by the provider.',
+    'Start again from the original page: the login took too long, was started in another browser, or was rejected by the provider.',
   PLUGIN_UNUSABLE:
-    '`quarantined` in `/status` names the Secret that is missing, was sealed with another key or is not for a host, or the Consumer whose secret was; where it names none, the Secret has less than 32 bytes, its `hosts` lack the token endpoint of an OpenID provider, or the `anonymous` Consumer is not there.',
+    '`quarantined` in `/status` lists the Secret (or the Consumer with a secret) that is missing, was sealed with another key or is not allowed for a host. If it lists none, the Secret is shorter than 32 bytes, its `hosts` lack the token endpoint of an OpenID provider, or the `anonymous` Consumer does not exist.',
   CONSUMER_DISABLED: '`enabled` of the consumer is false.',
   CONSUMER_EXPIRED: '`expiresAt` of the consumer has passed.',
   ACCESS_DENIED:
-    'The consumer, its plans, its roles or the place that it calls from do not permit this request.',
+    'The consumer, its plans, its roles or its network location do not permit this request.',
   OVER_QUOTA:
-    'Wait for the next period (`Retry-After`), or ask for more: `raftway usage CONSUMER` shows what is left.',
-  LENGTH_REQUIRED: 'Send a `Content-Length`: the route takes no body without one.',
+    'Wait for the next period (`Retry-After`), or request a higher quota: `raftway usage CONSUMER` shows what is left.',
+  LENGTH_REQUIRED: 'Send a `Content-Length`: the route does not accept a body without one.',
   OVER_RATE_LIMIT:
-    'Wait as long as `Retry-After` says. `RateLimit` tells what is left of each limit; refused requests count nothing.',
-  SCHEDULED_BROWNOUT: 'Move to its successor; until then `Retry-After` says when it is back.',
-  HTTPS_REQUIRED: 'Call the https URL that the message names.',
-  BOT_DENIED: '`bot-deny` of the route refuses the User-Agent; `allow` there lets one through.',
+    'Wait for the time in `Retry-After`. `RateLimit` reports what remains of each limit; rejected requests are not counted.',
+  SCHEDULED_BROWNOUT: 'Migrate to its successor. `Retry-After` reports when it is available again.',
+  HTTPS_REQUIRED: 'Use the https URL in the message.',
+  BOT_DENIED:
+    '`bot-deny` on the route rejects the User-Agent; add it to `allow` to make an exception.',
   ORIGIN_DENIED: 'Add the origin to `origins` of `cors`.',
   REQUEST_INVALID:
-    '`issues` names each part of the request that is not as `validate` of the route demands, such as `body.age`.',
+    '`issues` lists each part of the request that fails `validate` on the route, such as `body.age`.',
 }

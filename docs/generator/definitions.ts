@@ -20,7 +20,7 @@ export function kindTable(): string {
     `[${kind}](definitions/${fileOf(kind)})`,
     KINDS[kind].summary,
   ])
-  return table(['kind', 'what it is'], rows)
+  return table(['kind', 'description'], rows)
 }
 
 function fileOf(kind: Kind): string {

@@ -17,16 +17,16 @@ export function errorsPage(): string {
   return page(
     '# Errors',
     'Every error has a stable `code`. Programs match on the code, never on the text.',
-    '**Fault** says who must change something. **Repeat** says whether the same request may be sent again.',
+    '**Fault** shows who must change something. **Repeat** shows whether the same request may be retried.',
     '- [Errors of gateways](#errors-of-gateways)\n- [Messages of gateways](#messages-of-gateways)\n- [Errors of nodes and commands](#errors-of-nodes-and-commands)',
     '## Errors of gateways',
-    'A gateway answers `{"error":{"code","message"}}`. An Api can choose another format and other words: see [Routing](../guides/route-traffic.md#custom-error-responses).',
+    'A gateway responds with `{"error":{"code","message"}}`. An API can choose another format and other messages: see [Routing](../guides/route-traffic.md#custom-error-responses).',
     codeTable(ofGateways),
     '## Messages of gateways',
-    'What clients are told. `{…}` stands for a value.',
+    'The messages that clients receive. `{…}` is a placeholder for a value.',
     messageTable(),
     '## Errors of nodes and commands',
-    'A node answers `application/problem+json` with `type`, `title`, `status`, `detail`, `code` and `issues`. `issues` names each fault with its path.',
+    'A node responds with `application/problem+json` with `type`, `title`, `status`, `detail`, `code` and `issues`. `issues` lists each problem with its path.',
     codeTable(codes.filter(([name]) => !GATEWAY_CODES.has(name))),
   )
 }

@@ -22,7 +22,7 @@ export function fieldTables(schema: Schema, path: string, elsewhere: Elsewhere):
         field.schema.description ?? '',
       ]
     })
-    parts.push(`## ${next.path}\n\n${table(['field', 'type', 'what it is'], rows)}`)
+    parts.push(`## ${next.path}\n\n${table(['field', 'type', 'description'], rows)}`)
     open.unshift(...inside)
   }
   return parts.join('\n')

@@ -15,12 +15,12 @@ export type Family = { readonly type: string; readonly help: string; readonly la
 export async function metricsPage(): Promise<string> {
   return page(
     '# Metrics',
-    'Nodes and gateways answer `GET /metrics` in the text format of Prometheus. Names that end in `_total` only grow. Histograms are in seconds.',
+    'Nodes and gateways serve `GET /metrics` in the Prometheus text format. Names that end in `_total` are counters. Histograms are in seconds.',
     '## Gateways',
     'On the status port, summed over the workers.',
     familyTable(gatewayText()),
     '## Nodes',
-    'On the API port. The usual metrics of a Node.js process (`process_…`, `nodejs_…`) are there too.',
+    'On the API port. The usual metrics of a Node.js process (`process_…`, `nodejs_…`) are included.',
     familyTable(await nodeText()),
   )
 }
@@ -39,7 +39,7 @@ function familyTable(text: string): string {
       [...labels].map((label) => code(label)).join(', '),
       help,
     ])
-  return table(['name', 'type', 'labels', 'what it is'], rows)
+  return table(['name', 'type', 'labels', 'description'], rows)
 }
 
 /** The families of a text in the exposition format, with the labels that their values have. */

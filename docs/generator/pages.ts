@@ -24,10 +24,10 @@ export async function referencePages(): Promise<ReadonlyMap<string, string>> {
 function indexPage(): string {
   return page(
     '# Reference',
-    'Made from the sources by `npm run docs`. The guides explain how to use it: start with [Concepts](../concepts.md).',
+    'Generated from the sources by `npm run docs`. The guides explain how to use it: start with [Concepts](../concepts.md).',
     [
       '- [Definitions](#definitions): what you write, field by field',
-      '- [Plugins](#plugins): what a route can be told to do',
+      '- [Plugins](#plugins): what you can add to a route',
       '- [Commands](#commands)',
       '- [Errors](errors.md), by code',
       '- [Limits](limits.md), by name',
@@ -38,10 +38,10 @@ function indexPage(): string {
     '## Definitions',
     kindTable(),
     '## Plugins',
-    'In the order in which they look at a request.',
+    'In the order in which they process a request.',
     pluginTable(),
     '## Commands',
-    'Options that most of them take: [common options](commands/common-options.md).',
+    'Options that most of them accept: [common options](commands/common-options.md).',
     commandTable(),
   )
 }

@@ -21,21 +21,21 @@ export function pluginPages(): ReadonlyMap<string, string> {
 /** The plugins in execution order, for the index. */
 export function pluginTable(): string {
   const rows = ALL.map(({ name, summary }) => [`[${name}](plugins/${name}.md)`, summary])
-  return table(['plugin', 'what it does'], rows)
+  return table(['plugin', 'description'], rows)
 }
 
 function pluginPage(plugin: PluginDeclaration): string {
   const { name, summary, example, options } = plugin
   const schema: object = z.toJSONSchema(options, { io: 'input', unrepresentable: 'any' })
   const ofRoute = MERGED.includes(name)
-    ? 'A route adds to what its Api says.'
-    : 'What a route says replaces the options of its Api.'
+    ? 'The options of a route are merged with those of its API.'
+    : 'The options of a route replace those of its API.'
   const hasOptions = fieldsOf(schema).size > 0
   return page(
     `# ${name}`,
     summary,
     block('yaml', stringify({ plugins: { [name]: example } })),
-    `Goes into \`plugins\` of an Api or a route. ${ofRoute} \`false\` switches the plugin off.`,
+    `Set it in \`plugins\` of an API or a route. ${ofRoute} \`false\` disables the plugin.`,
     hasOptions ? fieldTables(schema, 'options', () => null) : 'It has no options.',
     errorsOf(plugin),
   )
@@ -53,6 +53,8 @@ function errorsOf({ name, codes = [] }: PluginDeclaration): string {
   ]
   if (rows.length === 0) return ''
   const more =
-    codes.length === 0 ? '' : 'What to do about the codes of the gateway: [Errors](../errors.md).'
+    codes.length === 0
+      ? ''
+      : 'For the remedies for gateway error codes, see [Errors](../errors.md).'
   return `## Errors\n\n${table(['code', 'status', 'meaning'], rows)}\n${more}`
 }

@@ -8,9 +8,9 @@ export function recordsPage(): string {
   )
   return page(
     '# Access records',
-    'A gateway writes one JSON object a line. Every record has all fields, in this order. [Metrics, logs and traces](../guides/observe.md#access-records) says how to switch them on.',
+    'A gateway writes one JSON object per line. Every record has all fields, in this order. [Metrics, logs and traces](../guides/observe.md#access-records) explains how to enable them.',
     table(['field', 'description'], rows),
     'Records for [analytics](../guides/observe.md#records-for-analytics) have one more field, `stream`. It names the Stream of a finished TCP connection, and is null for a request. Such a record has the protocol `TCP`, the status 0, and the Stream with its port as `route`.',
-    'A template for `--access-log-format` takes each of them as `{name}`. It also takes `{clfTime}`, `{requestLine}` and `{header.NAME}`.',
+    'A template for `--access-log-format` accepts each of them as `{name}`. It also accepts `{clfTime}`, `{requestLine}` and `{header.NAME}`.',
   )
 }

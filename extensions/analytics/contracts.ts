@@ -17,16 +17,18 @@ const batchSchema = z
 const selection = {
   from: momentSchema
     .optional()
-    .describe('Start: a time in ISO format, or before now: `-90s`, `-1h`, `-7d`. Default `-1h`.'),
+    .describe(
+      'Start: a time in ISO format, or relative to now: `-90s`, `-1h`, `-7d`. Default `-1h`.',
+    ),
   to: momentSchema.optional().describe('End, in the same form. Default: now.'),
   filter: z
     .array(filterSchema)
     .max(FILTERS_MAX)
     .default([])
     .describe(
-      'Only records with this value: `api:petstore`. May be repeated; all must hold. `*` stands for any characters: `path:/v1/*`. ' +
-        'An empty value means that there is none: `consumer:`. Numbers take ranges: `status:5xx`, `durationMs:>=500`. ' +
-        '`client` takes networks: `client:10.0.0.0/8`. `!` turns a filter around: `!status:200`.',
+      'Only records with this value: `api:petstore`. May be repeated; all must match. `*` matches any characters: `path:/v1/*`. ' +
+        'An empty value means that there is none: `consumer:`. Numbers accept ranges: `status:5xx`, `durationMs:>=500`. ' +
+        '`client` accepts networks: `client:10.0.0.0/8`. `!` negates a filter: `!status:200`.',
     ),
 }
 
@@ -59,7 +61,7 @@ const rowSchema = z.strictObject({
   time: timeSchema.optional().describe('Start of the step, with `every`.'),
   ...Object.fromEntries(GROUP_FIELDS.map((field) => [field, value.optional()])),
   requests: z.int(),
-  errors: z.int().describe('Status 5xx, or a response that broke off.'),
+  errors: z.int().describe('Status 5xx, or an aborted response.'),
   requestBytes: z.int(),
   responseBytes: z.int(),
   p50Ms: z.number().describe('Half of the requests took at most this long, within 5 %.'),
@@ -139,7 +141,7 @@ export const ANALYTICS = defineContracts('Analytics', {
     route: 'GET /v1/analytics/partial',
     need: { right: 'observe' },
     isInternal: true,
-    summary: 'Nodes ask each other for counts that can be merged',
+    summary: 'Internal: nodes query each other for counts that can be merged',
     query: totals,
     response: partialSchema,
     errors: ['ANALYTICS_OFF', 'OVERLOADED'],
@@ -147,7 +149,7 @@ export const ANALYTICS = defineContracts('Analytics', {
   listRequests: {
     route: 'GET /v1/analytics/requests',
     need: { right: 'observe' },
-    summary: 'List single requests, newest first',
+    summary: 'List individual requests, newest first',
     query: {
       ...selection,
       limit: z.int().min(1).max(RECORDS_MAX).default(100).describe('Maximum number of items.'),
@@ -155,7 +157,7 @@ export const ANALYTICS = defineContracts('Analytics', {
         .string()
         .regex(/^\d{1,15}~/, 'must come from an earlier response')
         .optional()
-        .describe('`cursor` of the page before.'),
+        .describe('`cursor` of the previous page.'),
     },
     response: recordsSchema,
     errors: ['ANALYTICS_OFF', 'OVERLOADED'],
@@ -180,7 +182,7 @@ export const ANALYTICS = defineContracts('Analytics', {
     route: 'GET /v1/analytics/export',
     need: { right: 'observe' },
     isOpenEnded: true,
-    summary: 'Get all requests of a selection as one file, the oldest first',
+    summary: 'Get all requests of a selection as one file, oldest first',
     query: {
       ...selection,
       format: z.enum(['csv', 'jsonl', 'parquet']).default('csv'),
@@ -193,8 +195,7 @@ export const ANALYTICS = defineContracts('Analytics', {
   forgetConsumer: {
     route: 'DELETE /v1/analytics/consumers/{name}',
     need: { right: 'operate' },
-    summary:
-      'Delete the records of a Consumer on all nodes, also those that are still on their way',
+    summary: 'Delete the records of a Consumer on all nodes, including those still in transit',
     query: {
       until: momentSchema
         .optional()
@@ -203,7 +204,9 @@ export const ANALYTICS = defineContracts('Analytics', {
     response: z.strictObject({
       consumer: z.string(),
       until: timeSchema,
-      later: z.array(z.string()).describe('Nodes that were away. They do it when they are back.'),
+      later: z
+        .array(z.string())
+        .describe('Nodes that were unavailable. They delete the records when they return.'),
     }),
     errors: ['OVERLOADED'],
   },
@@ -211,7 +214,8 @@ export const ANALYTICS = defineContracts('Analytics', {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/records/{batch}/claim',
     params: { ...FROM_GATEWAY.params, batch: batchSchema },
-    summary: 'Nodes ask each other whether they have a batch. One that says no will never take it',
+    summary:
+      'Internal: check whether a node has a batch. A node that does not have it will never accept it',
     response: z.strictObject({ has: z.boolean() }),
     errors: ['ANALYTICS_OFF', 'OVERLOADED'],
   },

@@ -40,7 +40,7 @@ export const ANALYTICS_OPTIONS = {
     type: 'size',
     default: '10GiB',
     min: '16MiB',
-    description: 'most disk space for access records; the oldest are deleted first',
+    description: 'maximum disk space for access records; the oldest are deleted first',
   },
   shortensAddresses: {
     flag: 'analytics-addresses',
@@ -81,5 +81,5 @@ function parseField(name: string): string | Invalid {
   if (OMITTABLE_FIELDS.includes(name)) return name
   const meant = suggest(name, OMITTABLE_FIELDS)
   const hint = meant === null ? `choose from ${OMITTABLE_FIELDS.join(', ')}` : `use ${meant}`
-  return new Invalid(`cannot leave out "${name}": ${hint}`)
+  return new Invalid(`cannot omit "${name}": ${hint}`)
 }

@@ -33,13 +33,13 @@ import { counted, printJson, OUTPUT_OPTION } from '../../shared/command/output.t
 export const IMPORT_COMMANDS = [
   defineCommand({
     usage: 'import <source> <path>',
-    summary: 'Turn the configuration of another gateway into definitions',
+    summary: 'Convert the configuration of another gateway into definitions',
     examples: [
       ['raftway import kong kong.yml --out shop.yaml', 'Exit 8 if something does not carry over'],
-      ['raftway import nginx /etc/nginx/nginx.conf --partial', 'Without what does not carry over'],
+      ['raftway import nginx /etc/nginx/nginx.conf --partial', 'Skip whatever does not carry over'],
       [
         'raftway import kong kong.yml --out shop.yaml --check http://localhost:8000',
-        'Compare with the Kong that runs there',
+        'Compare with the Kong running at that URL',
       ],
     ],
     positionals: {
@@ -47,25 +47,25 @@ export const IMPORT_COMMANDS = [
       path: { describe: 'a file, a folder, or a URL', required: true },
     },
     options: {
-      out: { type: 'string', describe: 'write the definitions into this file, not on stdout' },
+      out: { type: 'string', describe: 'write the definitions to this file instead of stdout' },
       partial: {
         type: 'boolean',
         default: false,
         describe:
-          'go on although something does not carry over; paths that it may have protected respond with 503',
+          'continue even if something does not carry over; paths that it may have protected respond with 503',
       },
       defaults: {
         type: 'boolean',
         default: false,
         describe:
-          'put what holds for all Apis into Defaults, not into each Api; refused if the cluster has Defaults',
+          'put settings shared by all APIs into Defaults instead of each API; rejected if the cluster has Defaults',
       },
       'keep-errors': {
         type: 'boolean',
         default: false,
         describe: 'clients get the error bodies and statuses of the old gateway',
       },
-      target: { type: 'string', describe: 'the target, for documents that name none: a URL' },
+      target: { type: 'string', describe: 'the target URL, for documents that specify none' },
       check: {
         type: 'string',
         describe:
@@ -83,7 +83,7 @@ export const IMPORT_COMMANDS = [
       const source = SOURCES[args.source]
       if (source === undefined) {
         throw new UsageError(
-          `cannot import from "${args.source}": one of ${Object.keys(SOURCES).join(', ')} is wanted`,
+          `cannot import from "${args.source}": expected one of ${Object.keys(SOURCES).join(', ')}`,
         )
       }
       const old = args.check === undefined ? null : oldGateway(args.check)
@@ -100,7 +100,7 @@ export const IMPORT_COMMANDS = [
         const what = `${counted(losses.length, 'thing')} ${losses.length === 1 ? 'does' : 'do'}`
         throw new CommandFailure(
           EXIT.invalid,
-          `${what} not carry over, so no definition was written; --partial goes on without`,
+          `${what} not carry over, so no definition was written; use --partial to import the rest`,
         )
       }
       const parsed = checkImported(definitions)
@@ -178,13 +178,13 @@ async function refuseSecond(args: ClientArguments, terminal: Terminal): Promise<
     if (!(error instanceof ApiProblem)) throw error
     if (error.status === 404) return
     terminal.say(
-      `note: the cluster was not asked whether it has Defaults: ${error.message}. These would replace them`,
+      `note: could not check whether the cluster has Defaults: ${error.message}. These would replace them`,
     )
     return
   }
   throw new CommandFailure(
     EXIT.conflict,
-    'the cluster has Defaults, which these would replace; leave out --defaults, and each Api gets its own',
+    'the cluster has Defaults, which these would replace; omit --defaults to write the settings into each API',
   )
 }
 

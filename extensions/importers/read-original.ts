@@ -59,7 +59,7 @@ export async function readOriginal(
       const name = isFolder ? relative(folder, file).split(sep).join('/') : basename(file)
       files.push({ name, text })
     }
-    if (files.length === 0) throw new UsageError(`${path} holds no file to import`)
+    if (files.length === 0) throw new UsageError(`${path} contains no file to import`)
     return {
       files,
       isFolder,

@@ -63,7 +63,7 @@ export class AffinityKey {
   }
 
   #failed(error: unknown): void {
-    const text = 'the key for sessions of clients is not kept: they end when this gateway restarts'
+    const text = 'the key for sticky sessions cannot be saved: they end when this gateway restarts'
     this.#logger.debug({ path: this.#path, reason: describeError(error) }, text)
   }
 }

@@ -96,7 +96,7 @@ export class CatchUp {
     this.#release()
     if (!wasHeld || this.#missing === null) return
     const fields = { revision: this.#served, newest: this.#missing.revision }
-    const text = 'a node has a newer config, but does not send it: serving the one from before'
+    const text = 'a node has a newer config, but has not sent it: serving the previous one'
     this.#parts.logger.warn(fields, text)
   }
 

@@ -28,8 +28,7 @@ export type Stepped = { readonly ok: true; readonly delta: Delta } | Refused
 export const EMPTY_HASH = '0'.repeat(64)
 
 const CONSUMER = 'Consumer/'
-const NO_ROOM =
-  'there is no room for so many Consumers (CONSUMER_RECORDS_MAX, CONSUMER_STORE_BYTES_MAX)'
+const NO_ROOM = 'too many Consumers (CONSUMER_RECORDS_MAX, CONSUMER_STORE_BYTES_MAX)'
 
 /** A complete config that is being received. Its Consumers are already in the consumer store. */
 type Incoming = { readonly hash: ConfigHash; readonly texts: Map<string, string> }
@@ -93,7 +92,7 @@ export class ConfigReplica {
     readonly hash: string
     readonly changes: readonly DefinitionChange[]
   }): Stepped | null {
-    if (this.#revision === null) return refused('a change came before any snapshot')
+    if (this.#revision === null) return refused('a change arrived before any snapshot')
     if (line.revision <= this.#revision) return null
     this.abandon()
     const hash = ConfigHash.fromHex(this.#hash)
@@ -132,14 +131,14 @@ export class ConfigReplica {
   /** Adds one definition, whose text is `bytes[from, to)`. Returns the error, or null. */
   take(bytes: Buffer, from: number, to: number): string | null {
     const incoming = this.#incoming
-    if (incoming === null) return 'a definition came outside a snapshot'
+    if (incoming === null) return 'a definition arrived outside a snapshot'
     incoming.hash.add(bytes.subarray(from, to))
     if (isConsumerText(bytes, from))
       return this.consumerStore.offer(bytes, from, to) ? null : NO_ROOM
     const text = bytes.toString('utf8', from, to)
-    if (text.startsWith('{"kind":"Consumer",')) return 'a Consumer is not written as nodes write it'
+    if (text.startsWith('{"kind":"Consumer",')) return 'a Consumer is not in canonical form'
     const name = nameOfText(text)
-    if (name === null) return 'a line of the snapshot is no definition'
+    if (name === null) return 'a line of the snapshot is not a definition'
     incoming.texts.set(keyOf(name), text)
     return null
   }

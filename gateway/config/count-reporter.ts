@@ -90,7 +90,7 @@ export class CountReporter {
     try {
       await this.#node.post('readings', { ask, readings }, BOUNDS)
     } catch (error) {
-      this.#logger.debug({ reason: describeError(error) }, 'readings of counters were not taken')
+      this.#logger.debug({ reason: describeError(error) }, 'counter readings were not accepted')
     }
   }
 
@@ -156,7 +156,11 @@ export class CountReporter {
       const response = await this.#node.post('counters', { counts }, BOUNDS)
       const read = readCountsResponse(response)
       if (read !== null) this.#hear(read)
-      else this.#logger.debug({ node: this.#node.origin }, 'the response to counts is none')
+      else
+        this.#logger.debug(
+          { node: this.#node.origin },
+          'the response to the count report is invalid',
+        )
     } catch (error) {
       for (const counted of counts) this.#sum.add(counted)
       this.#logger.debug({ reason: describeError(error) }, 'counts could not be reported')

@@ -67,7 +67,7 @@ export class DefinitionsDirectory {
       this.#watcher = watch(this.#path, { recursive: true }, () => this.#readSoon())
       this.#watcher.on('error', () => undefined)
     } catch (error) {
-      this.#logger.info({ error: describeError(error) }, 'the directory is looked at every 2 s')
+      this.#logger.info({ error: describeError(error) }, 'polling the directory every 2 s')
     }
   }
 

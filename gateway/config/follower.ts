@@ -302,7 +302,7 @@ export class ConfigFollower {
         this.#loadSnapshot()
         return true
       case 'closed':
-        this.#options.logger.info({ reason: result.reason }, 'the node closes the watch')
+        this.#options.logger.info({ reason: result.reason }, 'the node closed the watch')
         return true
       case 'broken':
         if (result.needsSnapshot) this.#needsSnapshot = true
@@ -320,10 +320,11 @@ export class ConfigFollower {
     const { url } = this.#status
     if (reason === null) {
       if (!this.#status.needsConfirmation) this.#search.end()
-      this.#options.logger.info({ url }, 'the node follows the cluster again')
+      this.#options.logger.info({ url }, 'the node is in sync with the cluster again')
       return
     }
-    const text = 'the node may miss changes: looking for one that follows the cluster; serving on'
+    const text =
+      'the node may be missing changes: looking for one that is in sync with the cluster; still serving'
     this.#options.logger.warn({ url, reason }, text)
     this.#search.begin(this.#at % this.#urls.length)
   }
@@ -351,7 +352,7 @@ export class ConfigFollower {
     }
     if (isConnected) {
       this.#reporter.follow(null)
-      this.#options.logger.info({ url, reason }, 'the watch ended; serving on')
+      this.#options.logger.info({ url, reason }, 'the watch ended; still serving')
       this.#sink.onConnection(this.#status, null)
     } else {
       this.#tellFailure(url, { reason, isRefused })
@@ -386,7 +387,7 @@ export class ConfigFollower {
     const awayMs = Date.now() - lastConnectedAtMs
     if (awayMs < AWAY_MS_MAX) return
     this.#absence = lastConnectedAtMs
-    this.#options.logger.warn({ awayMs, reason }, 'no node can be watched; serving on')
+    this.#options.logger.warn({ awayMs, reason }, 'no node can be watched; still serving')
   }
 
   #tellFailure(url: string, { reason, isRefused }: WatchEnd): void {
@@ -400,7 +401,7 @@ export class ConfigFollower {
     const cure = `raftway token create --role gateway --names ${name}`
     logger.warn(
       { url, reason },
-      `the control plane does not let this gateway in; it serves on with the config that it has. To let it in again, ` +
+      `the control plane rejects this gateway; it keeps serving its current config. To reconnect it, ` +
         `start it with another token: ${cure}`,
     )
   }

@@ -51,7 +51,7 @@ export class WatchReader {
       return this.#definition(bytes, DEFINITION_HEAD.length, bytes.length - 1)
     }
     const line = parseLine(bytes.toString())
-    if (line === null) return broken('a line is not of the watch protocol')
+    if (line === null) return broken('a line does not follow the watch protocol')
     switch (line.type) {
       case 'snapshot':
         return this.#beginSnapshot(line)
@@ -100,8 +100,8 @@ export class WatchReader {
 
   #definition(bytes: Buffer, from: number, to: number): LineResult {
     const incoming = this.#incoming
-    if (incoming === null) return broken('a definition came outside a snapshot')
-    if (incoming.taken === incoming.count) return broken('a snapshot is longer than it said')
+    if (incoming === null) return broken('a definition arrived outside a snapshot')
+    if (incoming.taken === incoming.count) return broken('a snapshot is longer than announced')
     incoming.taken += 1
     const wrong = this.#replica.take(bytes, from, to)
     return wrong === null ? NOTHING : broken(wrong)

@@ -175,7 +175,7 @@ export class WatchStream {
         this.#end('a line of the watch is too long, or could not be followed')
     })
     lines.on('end', () => this.#end('the node ended the watch'))
-    lines.on('close', () => this.#end('the connection was cut'))
+    lines.on('close', () => this.#end('the connection was interrupted'))
   }
 
   #refused(response: IncomingMessage): void {

@@ -149,7 +149,7 @@ export class ControlAccess {
       const reason = describeError(error)
       this.#parts.logger.warn(
         { reason },
-        'the token gets no certificate: the one from before goes on',
+        'no certificate was issued for the token: keeping the previous one',
       )
     }
   }
@@ -179,11 +179,11 @@ export class ControlAccess {
       }
       if (this.#isDue())
         throw new Error(
-          'the new one does not fit this clock: compare the clocks of gateway and nodes',
+          'the new one is not valid at the local time: compare the clocks of the gateway and the nodes',
         )
       this.#alarms.clear('certificate')
     } catch (error) {
-      const reason = `the certificate of this gateway is not renewed: ${describeError(error)}`
+      const reason = `the certificate of this gateway could not be renewed: ${describeError(error)}`
       this.#alarms.raise('certificate', reason)
     }
     this.#schedule(this.#isDue() ? RETRY_MS : CERTIFICATE_CHECK_MS)

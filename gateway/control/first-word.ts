@@ -34,8 +34,8 @@ export class FirstWord {
     if (this.#told.has(fields.reason)) return
     this.#told.add(fields.reason)
     const text = parts.hasConfig()
-      ? 'no node has sent a config yet; serving the one from before'
-      : 'no config has come yet: every request gets 503'
+      ? 'no node has sent a config yet; serving the previous one'
+      : 'no config has been received yet: every request gets 503'
     parts.logger.warn(fields, text)
   }
 }

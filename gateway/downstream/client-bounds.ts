@@ -60,7 +60,7 @@ export const CLIENT_OPTIONS = {
     default: CLIENT_REQUESTS_PER_CONNECTION_MAX,
     min: 1,
     max: 1_000_000_000,
-    description: 'most requests on one connection',
+    description: 'maximum requests per connection',
   },
   connectionsMax: {
     flag: 'client-connections',
@@ -68,7 +68,7 @@ export const CLIENT_OPTIONS = {
     default: CLIENT_CONNECTIONS_MAX,
     min: 1,
     max: 1_000_000,
-    description: 'most connections to the gateway',
+    description: 'maximum connections to the gateway',
   },
   connectionsPerAddressMax: {
     flag: 'client-address-connections',
@@ -76,7 +76,7 @@ export const CLIENT_OPTIONS = {
     default: CLIENT_CONNECTIONS_PER_ADDRESS_MAX,
     min: 1,
     max: 1_000_000,
-    description: 'most connections from one address to one worker',
+    description: 'maximum connections from one address to one worker',
   },
   headBytesMax: {
     flag: 'client-head-bytes',
@@ -92,7 +92,7 @@ export const CLIENT_OPTIONS = {
     default: HEAD_FIELDS_MAX,
     min: 8,
     max: 1_000,
-    description: 'most headers of a request; more get 431',
+    description: 'maximum headers per request; more get 431',
   },
   targetBytesMax: {
     flag: 'client-target-bytes',

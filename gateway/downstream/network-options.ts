@@ -59,7 +59,7 @@ export const NETWORK_OPTIONS = {
   allowFiles: {
     type: 'list',
     description:
-      'folders whose files definitions may name, such as client certificates and lists of targets: DIR,…; default none',
+      'folders whose files definitions may reference, such as client certificates and lists of targets: DIR,…; default none',
   },
 } as const satisfies OptionTable
 

@@ -17,7 +17,7 @@ export type ResponseFault = { readonly message: string }
 
 const NO_LINE: ResponseFault = { message: 'the status line is malformed' }
 const OTHER_VERSION: ResponseFault = { message: 'the response is neither HTTP/1.1 nor HTTP/1.0' }
-const NO_STATUS: ResponseFault = { message: 'there is no such status' }
+const NO_STATUS: ResponseFault = { message: 'the status code is invalid' }
 const TOO_LONG: ResponseFault = { message: 'the status line is too long' }
 
 /** Which responses to accept from a target. */

@@ -153,7 +153,7 @@ export class RecordFile {
     for (const part of this.#isTorn ? [LINE_END, lines] : [lines]) {
       for (let at = 0; at < part.length;) {
         at += await this.#writePart(part.subarray(at))
-        if (at < part.length && this.#isClosing) throw new Error('the gateway stops')
+        if (at < part.length && this.#isClosing) throw new Error('the gateway is stopping')
       }
     }
   }

@@ -12,8 +12,8 @@ const FAMILIES = [
     'Attempts that a target failed: no response, or 5xx.',
     'failures',
   ],
-  ['target_in_flight', 'gauge', 'Calls to a target under way.', 'inFlight'],
-  ['target_workers_up', 'gauge', 'Workers in which a target takes requests.', 'workersUp'],
+  ['target_in_flight', 'gauge', 'Calls to a target in flight.', 'inFlight'],
+  ['target_workers_up', 'gauge', 'Workers in which a target is in rotation.', 'workersUp'],
 ] as const
 
 /** Returns the Prometheus text for targets. Beyond TARGET_SERIES_MAX, the rest is summed in one series with the label `other`. */

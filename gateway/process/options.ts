@@ -58,7 +58,7 @@ const OWN_OPTIONS = {
     type: 'list',
     max: 64,
     parse: mustBe('http:// or https://, a host and an optional port', originOf),
-    description: 'API urls of control-plane nodes; default http://127.0.0.1:7400',
+    description: 'API URLs of control-plane nodes; default http://127.0.0.1:7400',
   },
   http: {
     type: 'text',
@@ -104,13 +104,13 @@ const OWN_OPTIONS = {
     default: '0s',
     max: `${TIMEOUT_MS_MAX / 1_000}s`,
     description:
-      'when the gateway stops: how long it still accepts requests, while /readyz responds with 503, such as 10s',
+      'on shutdown: how long it still accepts requests, while /readyz responds with 503, such as 10s',
   },
   drainMs: {
     type: 'integer',
     default: 30_000,
     max: TIMEOUT_MS_MAX,
-    description: 'when the gateway stops: how long it waits for requests in flight',
+    description: 'on shutdown: how long it waits for requests in flight',
   },
   routeDrainMs: {
     type: 'integer',
@@ -135,7 +135,7 @@ const OWN_OPTIONS = {
     default: 0,
     max: TIMEOUT_MS_MAX,
     description:
-      'under overload, refuse requests with 503: when a worker is this late, those with the lowest priority first; default never',
+      'under overload, reject requests with 503 when a worker lags by this much, lowest priority first; default never',
   },
   // A counter takes 41 bytes.
   limitCounters: {
@@ -311,12 +311,12 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
     [
       'controlUrls',
       controlUrls.length > 0 || definitionsDir !== null,
-      'name at least one control-plane url, or a definitions directory',
+      'specify at least one control-plane URL, or a definitions directory',
     ],
     [
       'definitionsDir',
       controlUrls.length === 0 || definitionsDir === null,
-      'is for a gateway without a control plane; leave out --control, and unset RAFTWAY_CONTROL',
+      'is for a gateway without a control plane; omit --control, and unset RAFTWAY_CONTROL',
     ],
     [
       'labels',
@@ -326,7 +326,7 @@ function rulesOf(settings: SettingsOf<typeof OWN_OPTIONS>): readonly OptionRule[
     [
       'labels',
       !('' in labels) && texts.every((text) => text.length <= LABEL_CHARS_MAX),
-      `key and value may have ${LABEL_CHARS_MAX} characters (LABEL_CHARS_MAX)`,
+      `key and value may have at most ${LABEL_CHARS_MAX} characters (LABEL_CHARS_MAX)`,
     ],
     [
       'network.proxyProtocol',
@@ -352,7 +352,7 @@ function originOf(text: string): string | null {
 function parseCollectorUrl(text: string): string | Invalid {
   const url = httpUrlOf(text)
   if (url?.username !== '')
-    return new Invalid('must be an http:// or https:// url, such as http://127.0.0.1:4318')
+    return new Invalid('must be an http:// or https:// URL, such as http://127.0.0.1:4318')
   if (url.pathname === '/') url.pathname = '/v1/traces'
   return url.href
 }
@@ -364,7 +364,9 @@ function httpUrlOf(text: string): URL | null {
 
 function parseLogFormat(format: string): string | Invalid {
   const isLong = format.length > RECORD_FORMAT_CHARS_MAX
-  const fault = isLong ? `may have ${RECORD_FORMAT_CHARS_MAX} characters` : faultOfFormat(format)
+  const fault = isLong
+    ? `may have at most ${RECORD_FORMAT_CHARS_MAX} characters`
+    : faultOfFormat(format)
   return fault === null ? format : new Invalid(fault)
 }
 
@@ -375,7 +377,7 @@ function faultOfOption(
   if (!/^[a-z][a-z0-9]*(-[a-z0-9]+)+$/.test(key))
     return 'the flag must be in kebab-case, and start with the name of the plugin'
   const flags = [...rowsOf(OWN_OPTIONS).map(({ flag }) => flag), ...earlier.map((each) => each.key)]
-  if (flags.includes(key) || COMMAND_FLAGS.test(key)) return 'this flag exists already'
+  if (flags.includes(key) || COMMAND_FLAGS.test(key)) return 'this flag already exists'
   if (!isText(spec.type, /^(text|integer|boolean)$/)) return 'type must be text, integer or boolean'
   if (!isText(spec.description)) return 'description must be one line of text'
   const issues: Issue[] = []

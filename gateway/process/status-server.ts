@@ -84,7 +84,7 @@ export class StatusServer {
     try {
       await this.#send(path, response)
     } catch {
-      send(response, 500, problem('INTERNAL', 'something went wrong in the gateway'))
+      send(response, 500, problem('INTERNAL', 'internal error in the gateway'))
     }
   }
 
@@ -114,7 +114,10 @@ export class StatusServer {
         send(
           response,
           404,
-          problem('NOT_FOUND', 'there is /healthz, /readyz, /metrics, /status, /targets'),
+          problem(
+            'NOT_FOUND',
+            'the available paths are /healthz, /readyz, /metrics, /status, /targets',
+          ),
         )
     }
   }

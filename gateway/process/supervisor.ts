@@ -263,7 +263,7 @@ export class Supervisor {
     this.#isStopping = true
     const { stopDelayMs } = this.#settings
     if (stopDelayMs === 0) return
-    this.#logger.info({ stopDelayMs }, 'not ready any more, and still serving')
+    this.#logger.info({ stopDelayMs }, 'no longer ready, but still serving')
     await sleep(stopDelayMs)
   }
 

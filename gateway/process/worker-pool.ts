@@ -250,7 +250,7 @@ export class WorkerPool {
     const quietMs = Math.min(DRAIN_QUIET_MS_MAX, drainMs / DRAIN_QUIET_SHARE)
     for (const link of this.#links.values()) void this.#drain(link, quietMs)
     const telling = setTimeout(() => {
-      this.#parts.logger.warn({ drainMs }, 'requests under way are cut off')
+      this.#parts.logger.warn({ drainMs }, 'aborting requests in flight')
     }, drainMs)
     // Workers abort their requests themselves, so that no partial response looks complete. This is for a worker that
     // hangs.

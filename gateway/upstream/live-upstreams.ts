@@ -228,7 +228,7 @@ export class LiveUpstreams {
   #open(target: CompiledTarget, compiled: CompiledUpstream): UpstreamConnection {
     const { api } = compiled.spec
     if (api === undefined) return this.#connections.open(target, compiled)
-    assert(this.#openApi !== null, 'the worker serves Apis before it takes requests')
+    assert(this.#openApi !== null, 'the worker serves APIs before it accepts requests')
     return this.#openApi(api)
   }
 

@@ -23,7 +23,7 @@ const aclSchema = z
     allow: rulesSchema
       .optional()
       .describe(
-        'Only Consumers that match one of these rules may call. Omitted: all that `deny` does not refuse.',
+        'Only Consumers that match one of these rules may call. Omitted: all that `deny` does not reject.',
       ),
     deny: rulesSchema
       .optional()

@@ -9,13 +9,13 @@ const BROWNOUT_MESSAGE_CHARS_MAX = 1_024
 const periodSchema = z
   .strictObject({
     from: momentSchema,
-    until: momentSchema.describe('From this time on requests pass again.'),
+    until: momentSchema.describe('The time at which requests are allowed again.'),
     message: z
       .string()
       .min(1)
       .max(BROWNOUT_MESSAGE_CHARS_MAX)
       .optional()
-      .describe('The error message, such as the address of the new Api.'),
+      .describe('The error message, such as the address of the new API.'),
   })
   .refine(({ from, until }) => Date.parse(from) < Date.parse(until), {
     path: ['until'],
@@ -29,13 +29,14 @@ const brownoutSchema = z.strictObject({
     .min(1)
     .max(BROWNOUTS_MAX)
     .describe(
-      'When requests are refused with 410 SCHEDULED_BROWNOUT. If several overlap, the first counts.',
+      'When requests are refused with 410 SCHEDULED_BROWNOUT. If several overlap, the first applies.',
     ),
 })
 
 export const declaration = declarePlugin({
   name: 'brownout',
-  summary: 'Refuses requests for some hours before an Api ends, so that its users notice in time.',
+  summary:
+    'Rejects requests for a few hours before an API is retired, so that its users notice in time.',
   example: {
     periods: [{ from: '2027-03-01T08:00:00Z', until: '2027-03-01T10:00:00Z', message: 'use /v2' }],
   },

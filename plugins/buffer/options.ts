@@ -9,13 +9,13 @@ const bufferSchema = z.strictObject({
     .int()
     .min(1)
     .max(BUFFERED_BYTES_MAX)
-    .describe('A larger body is 413 BODY_TOO_LARGE, before the target hears of the request.'),
+    .describe('A larger body gets 413 BODY_TOO_LARGE, and the request never reaches the target.'),
 })
 
 export const declaration = declarePlugin({
   name: 'buffer',
   summary:
-    'Gathers the body of a request first, so that the target gets Content-Length. Some targets read no body without it.',
+    'Buffers the whole request body, so that the target gets Content-Length. Some targets cannot read a body without it.',
   example: { bytesMax: 1_048_576 },
   options: bufferSchema,
 })

@@ -6,7 +6,7 @@ export const manifest = {
     NOT_CACHED: {
       status: 504,
       message:
-        'There is no stored response, and the request wants no other one. Leave out "Cache-Control: only-if-cached"',
+        'The response is not cached, and the request allows only a cached one. Remove "Cache-Control: only-if-cached"',
     },
   },
   fields: {
@@ -26,7 +26,7 @@ export const manifest = {
     requests: {
       type: 'counter',
       name: 'cache_requests_total',
-      help: 'Requests to routes with `cache`, by what it did.',
+      help: 'Requests to routes with `cache`, by cache result.',
       // `validated`: the target confirmed a stored response. `joined`: the response to a concurrent, identical request. `miss`: the
       // target's response, which is stored. `pass`: one that is not stored.
       labels: { outcome: ['hit', 'stale', 'validated', 'joined', 'miss', 'pass'] },

@@ -37,37 +37,37 @@ const cacheSchema = z.strictObject({
     .max(3)
     .optional()
     .describe(
-      'Methods of requests that stored responses may answer. A request with a body always reaches the target. Default GET and HEAD.',
+      'Request methods that may be served from the cache. A request with a body always reaches the target. Default GET and HEAD.',
     ),
   key: z
     .array(openTemplateSchema)
     .max(CACHE_KEY_PARTS_MAX)
     .optional()
     .describe(
-      'Templates, such as "{{header.x-tenant}}". Requests share a response only if all values are equal, beside method, host and URL.',
+      'Templates, such as "{{header.x-tenant}}". Requests share a response only if all values are equal, in addition to method, host and URL.',
     ),
   bodyBytesMax: z
     .int()
     .min(0)
     .max(CACHED_BODY_BYTES_MAX)
     .optional()
-    .describe('A response with a larger body passes, and is not stored. Default 10 MiB.'),
+    .describe('A response with a larger body is forwarded, but not stored. Default 10 MiB.'),
   staleIfErrorSeconds: secondsSchema
     .optional()
     .describe(
-      'How long after its end a stored response may answer while the target fails. A response may say otherwise with stale-if-error, must-revalidate or s-maxage. Default 0.',
+      'How long an expired response may still be served while the target fails. A response can override this with stale-if-error, must-revalidate or s-maxage. Default 0.',
     ),
   perCaller: z
     .boolean()
     .optional()
     .describe(
-      'Where the target is told who calls, each caller has entries of its own, unless the response says public or s-maxage. false: only Vary decides. Default true.',
+      'If the target receives the identity of the caller, each caller has separate entries, unless the response is marked public or s-maxage. false: only Vary decides. Default true.',
     ),
 })
 
 export const declaration = declarePlugin({
   name: 'cache',
-  summary: 'Stores responses and answers from them, as their headers allow (RFC 9111).',
+  summary: 'Caches responses and serves them, as their headers allow (RFC 9111).',
   example: { defaultSeconds: 60, staleIfErrorSeconds: 600 },
   options: cacheSchema,
 })

@@ -16,12 +16,12 @@ const compressSchema = z.strictObject({
     .min(1)
     .max(COMPRESSED_BYTES_MIN_MAX)
     .optional()
-    .describe('Smaller bodies stay as they are. Default 1000.'),
+    .describe('Smaller bodies are not compressed. Default 1000.'),
 })
 
 export const declaration = declarePlugin({
   name: 'compress',
-  summary: 'Compresses responses with zstd, brotli or gzip, as each client accepts it.',
+  summary: 'Compresses responses with zstd, brotli or gzip, depending on what the client accepts.',
   example: { types: ['text/*', 'application/json'], bytesMin: 1_000 },
   codes: ['UPSTREAM_BAD_RESPONSE'],
   options: compressSchema,

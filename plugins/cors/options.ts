@@ -14,7 +14,7 @@ const originSchema = z.union([
     .max(URL_CHARS_MAX)
     .regex(
       /^(\*|null|[a-zA-Z][a-zA-Z0-9+.-]*:\/\/[^/\s,]+)$/,
-      'must be an origin such as https://app.example.com, without a path; `*` in it stands for any text',
+      'must be an origin such as https://app.example.com, without a path; `*` matches any text',
     ),
   z.strictObject({ regex: z.string().min(1).max(REGEX_CHARS_MAX) }),
 ])
@@ -59,7 +59,7 @@ const corsSchema = z
       .boolean()
       .optional()
       .describe(
-        'Pages from public networks may call this Api in a private network. Default false.',
+        'Pages from public networks may call this API in a private network. Default false.',
       ),
     others: z
       .enum(['pass', 'deny'])
@@ -71,7 +71,7 @@ const corsSchema = z
   })
   .refine(({ credentials, origins }) => credentials !== true || !origins.includes('*'), {
     path: ['credentials'],
-    message: 'excludes the origin "*": say which origins may come with credentials',
+    message: 'excludes the origin "*": list the origins that may send credentials',
   })
 
 export const declaration = declarePlugin({

@@ -6,7 +6,7 @@ export const manifest = {
   errors: {
     GONE: {
       status: 410,
-      message: 'This part of the API was switched off. See the Sunset and Link headers',
+      message: 'This part of the API has been retired. See the Sunset and Link headers',
     },
   },
   definition: {

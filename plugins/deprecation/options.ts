@@ -7,17 +7,19 @@ const deprecationSchema = z
   .strictObject({
     since: momentSchema
       .optional()
-      .describe('When it became deprecated, or will. Sent as `Deprecation` (RFC 9745).'),
+      .describe('When it was or will be deprecated. Sent as `Deprecation` (RFC 9745).'),
     sunset: momentSchema
       .optional()
-      .describe('When it will be switched off. Sent as `Sunset` (RFC 8594).'),
+      .describe('When it will be retired. Sent as `Sunset` (RFC 8594).'),
     link: z
       .url({ protocol: /^https?$/ })
       .max(URL_CHARS_MAX)
       .regex(/^[\x21-\x7e]*$/, 'must be ASCII')
       .refine((url) => !/[<>"]/.test(url), 'must not contain <, > or "')
       .optional()
-      .describe('A page that says what to use instead. Sent as `Link` with `rel="deprecation"`.'),
+      .describe(
+        'A page that explains what to use instead. Sent as `Link` with `rel="deprecation"`.',
+      ),
     refuse: z
       .boolean()
       .optional()
@@ -28,12 +30,12 @@ const deprecationSchema = z
   })
   .refine(({ refuse, sunset }) => refuse !== true || sunset !== undefined, {
     path: ['refuse'],
-    message: 'needs `sunset`: from when on?',
+    message: 'requires `sunset`, the time from which requests are rejected',
   })
 
 export const declaration = declarePlugin({
   name: 'deprecation',
-  summary: 'Tells clients that an Api or a route is deprecated, and when it ends.',
+  summary: 'Tells clients that an API or a route is deprecated, and when it will be retired.',
   example: {
     since: '2026-07-01T00:00:00Z',
     sunset: '2027-07-01T00:00:00Z',

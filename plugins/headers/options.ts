@@ -16,17 +16,17 @@ function editsOf(value: typeof valueTemplateSchema) {
       message: `at most ${EDITED_HEADERS_MAX} headers (EDITED_HEADERS_MAX)`,
     })
   return z.strictObject({
-    set: values.optional().describe('Sent in place of all headers of the name.'),
-    add: values.optional().describe('Sent beside others of the name.'),
-    default: values.optional().describe('Sent where there is none of the name.'),
+    set: values.optional().describe('Replaces all headers with this name.'),
+    add: values.optional().describe('Added to any existing headers with this name.'),
+    default: values.optional().describe('Set only if there is no header with this name.'),
     replace: values
       .optional()
-      .describe('Sent in place of all headers of the name, where there is one.'),
+      .describe('Replaces all headers with this name, only if there is one.'),
     remove: z
       .array(nameSchema)
       .max(EDITED_HEADERS_MAX)
       .optional()
-      .describe('Not sent on. Removed first.'),
+      .describe('Not forwarded. Applied first.'),
   })
 }
 
@@ -34,7 +34,7 @@ const headersSchema = z.strictObject({
   request: editsOf(valueTemplateSchema)
     .optional()
     .describe(
-      'What the target gets. Values may have {{client.address}}, {{consumer.name}}, {{consumer.labels.NAME}}, {{claims.NAME}}, ' +
+      'Headers for the target. Values may contain {{client.address}}, {{consumer.name}}, {{consumer.labels.NAME}}, {{claims.NAME}}, ' +
         '{{claims}} (all of them, as JSON in base64url), {{header.NAME}}, {{query.NAME}}, {{path.NAME}}, {{request.id}}, ' +
         '{{request.method}}, {{request.scheme}}, {{request.origin}} (scheme and host), {{request.path}}, {{request.uri}} (path and query) and {{secret.NAME}}. A header whose variables are all ' +
         'empty is not sent.',
@@ -42,11 +42,11 @@ const headersSchema = z.strictObject({
   response: editsOf(openTemplateSchema)
     .optional()
     .describe(
-      'What the client gets, also with responses of the gateway itself. No {{secret.NAME}}.',
+      'Headers for the client, including on responses from the gateway itself. No {{secret.NAME}}.',
     ),
   success: editsOf(openTemplateSchema)
     .optional()
-    .describe('Like `response`, but only for statuses below 400. Comes after `response`.'),
+    .describe('Like `response`, but only for statuses below 400. Applied after `response`.'),
 })
 
 export const declaration = declarePlugin({

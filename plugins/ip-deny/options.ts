@@ -6,7 +6,7 @@ import { declarePlugin } from '../../shared/plugins/declare.ts'
 const ipListSchema = z.strictObject({
   networks: networksSchema.describe(
     'Addresses, and networks in CIDR notation: 10.0.0.0/8, 2001:db8::/32. Behind trusted proxies, the address that ' +
-      'they report counts.',
+      'they report is used.',
   ),
 })
 

@@ -20,7 +20,7 @@ export const manifest = {
       type: 'text',
       title: 'Team',
       description:
-        "for calls to models: the Consumer's label `team`, or the one that `teamLabel` names; else null",
+        "for calls to models: the Consumer's label `team`, or the one that `teamLabel` specifies; else null",
     },
     inputTokens: {
       type: 'count',
@@ -65,7 +65,7 @@ export const manifest = {
     failovers: {
       type: 'counter',
       name: 'model_failovers_total',
-      help: 'Calls to models that went on to the next provider.',
+      help: 'Calls to models that failed over to the next provider.',
     },
   },
   definition: {
@@ -89,6 +89,6 @@ export const manifest = {
     ],
     countsTokens: true,
     notInDefaults:
-      'is for Apis and routes: in Defaults, it would refuse the requests of all other Apis',
+      'is for APIs and routes: in Defaults, it would reject the requests of all other APIs',
   },
 } as const satisfies PluginManifest

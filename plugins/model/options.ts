@@ -38,7 +38,9 @@ const providerSchema = z.strictObject({
     .max(URL_CHARS_MAX)
     .regex(/^(?:\/[\w~:@%+-][\w.~:@%+-]*)*\/?$/, 'must be a path such as /v1 or /openai/v1')
     .optional()
-    .describe('What stands before /chat/completions, /messages and the like. Default /v1.'),
+    .describe(
+      'The path prefix before /chat/completions, /messages and similar paths. Default /v1.',
+    ),
   key: secretNameSchema.optional().describe('The provider’s API key. Omitted: it gets none.'),
   keyHeader: keyHeaderSchema,
   streamOptions: streamOptionsSchema,
@@ -46,7 +48,7 @@ const providerSchema = z.strictObject({
     .enum(['openai', 'anthropic'])
     .optional()
     .describe(
-      'The only format that the provider speaks. Calls in the other one skip it: the gateway does not translate. Omitted: both.',
+      'The only format that the provider supports. Calls in the other one skip it: the gateway does not translate. Omitted: both.',
     ),
 })
 
@@ -94,7 +96,7 @@ const modelSchema = z
       .check(atMost(MODELS_MAX, 'MODELS_MAX'))
       .optional()
       .describe(
-        'The names that clients may send, and who serves each. The first in a list gets the call. If it says 429 or 5xx, or ' +
+        'The names that clients may send, and who serves each. The first in a list gets the call. If it returns 429 or 5xx, or ' +
           'does not respond, the next takes over. Omitted: all names go to the route’s upstream as they are.',
       ),
     prices: z
@@ -118,7 +120,7 @@ const modelSchema = z
   })
   .superRefine(({ models, providers }, context) => {
     if (providers !== undefined && models === undefined) {
-      const message = 'is required with `providers`: it says which provider serves which model'
+      const message = 'is required with `providers`: it specifies which provider serves which model'
       context.addIssue({ code: 'custom', path: ['models'], message })
     }
     const names = Object.keys(providers ?? {})

@@ -58,7 +58,7 @@ const HOSTILE = `a "b" 'c' <d> & \\ , ;\n{{e}}`
 export function bodyFault(text: string, headers: Headers): string | null {
   const parsed = parseValueTemplate(text)
   if (!parsed.ok) return parsed.reason
-  if (secretsIn(text).length > 0) return 'has a Secret, which only requests may have'
+  if (secretsIn(text).length > 0) return 'contains a Secret, which is allowed only in requests'
   const type = typeOf(text, headers)
   const hasVariables = parsed.template.some((part) => typeof part !== 'string')
   if (type.includes('{{')) return 'needs a Content-Type without variables, by which it is escaped'
@@ -66,10 +66,11 @@ export function bodyFault(text: string, headers: Headers): string | null {
   if (escaping === null)
     return hasVariables ? `has variables, which cannot be escaped in ${type}` : null
   const body = fillBody(parseBody(text, headers), () => HOSTILE)
-  if (body === null) return `becomes longer than ${REPLY_FILLED_CHARS_MAX} (REPLY_FILLED_CHARS_MAX)`
+  if (body === null)
+    return `expands to more than ${REPLY_FILLED_CHARS_MAX} (REPLY_FILLED_CHARS_MAX)`
   if (escaping === 'json' && !isJson(body)) {
     const when = hasVariables ? ' once its variables are filled in' : ''
-    return `is no JSON${when}: mend it, or write another Content-Type into \`headers\``
+    return `is not valid JSON${when}: fix it, or set another Content-Type in \`headers\``
   }
   return escaping === 'xml' ? xmlFault(body) : null
 }

@@ -33,19 +33,19 @@ const replySchema = z
         message: `at most ${EDITED_HEADERS_MAX} headers (EDITED_HEADERS_MAX)`,
       })
       .optional()
-      .describe('Values may have variables, as in the plugin `headers`, but no Secrets.'),
+      .describe('Values may contain variables, as in the plugin `headers`, but no Secrets.'),
     body: z
       .string()
       .max(REPLY_BODY_CHARS_MAX)
       .optional()
       .describe(
         'The text of the body. Values of variables are escaped for the Content-Type in `headers`. Without that header it is ' +
-          'JSON, HTML, XML or plain text, as the text begins.',
+          'JSON, HTML, XML or plain text, depending on how the text begins.',
       ),
     redirect: openTemplateSchema
       .optional()
       .describe(
-        'Where to send the client instead: a path, or an URL with http or https. Values of variables are percent-encoded. ' +
+        'Where to redirect the client: a path, or a URL with http or https. Values of variables are percent-encoded. ' +
           '`https://new.example{{request.uri}}` keeps path and query, with the changes of `rewrite`. {{request.origin}} is the ' +
           'scheme and host that the client called.',
       ),
@@ -54,7 +54,7 @@ const replySchema = z
       .optional()
       .describe(
         'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. The gateway responds with its examples, as a mock of ' +
-          'the Api. For the command line: {file: PATH}.',
+          'the API. For the command line: {file: PATH}.',
       ),
   })
   .superRefine((reply, context) => {
@@ -71,7 +71,7 @@ const replySchema = z
     if (openapi !== undefined) {
       for (const name of ['status', 'headers', 'body', 'redirect'] as const) {
         if (reply[name] !== undefined)
-          issue(name, 'is not for mocks: the document in `openapi` has it')
+          issue(name, 'cannot be used with `openapi`: the document defines it')
       }
       return
     }
@@ -84,7 +84,7 @@ const replySchema = z
       return
     }
     if (status !== undefined && REDIRECTS.includes(status))
-      issue('status', 'needs `redirect`, which says where to')
+      issue('status', 'requires `redirect` with the destination')
     if (body === undefined) return
     if (status !== undefined && BARE.includes(status)) issue('body', `is not sent with ${status}`)
     issue('body', bodyFault(body, headers))
@@ -93,7 +93,7 @@ const replySchema = z
 export const declaration = declarePlugin({
   name: 'reply',
   summary:
-    'Responds in place of the target, after all checks: with a fixed response, a redirect or a mock.',
+    'Responds instead of the target, after all checks: with a fixed response, a redirect or a mock.',
   example: {
     status: 503,
     headers: { 'Retry-After': '3600' },

@@ -12,16 +12,16 @@ export function redirectFault(text: string): string | null {
   if (!parsed.ok) return parsed.reason
   for (const part of parsed.template) {
     if (typeof part === 'object' && part.name === 'secret')
-      return 'has a Secret, which only requests may have'
+      return 'contains a Secret, which is allowed only in requests'
   }
   if (/.\{\{\s*request\.origin\b/s.test(text))
-    return 'has {{request.origin}}, which only the beginning may have'
+    return 'may contain {{request.origin}} only at the beginning'
   // A browser reads `/\` as `//`, and what follows as a host.
   if (/^\/(?![/\\])/.test(text)) return null
   const [host] = HOST.exec(text) ?? []
   if (host === undefined) {
     return /^https?:\/\//i.test(text)
-      ? 'must have a fixed host behind http:// or https://'
+      ? 'must have a fixed host after http:// or https://'
       : 'must begin with "/", http:// or https://'
   }
   const rest = text.slice(host.length)

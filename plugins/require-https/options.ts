@@ -13,7 +13,7 @@ const requireHttpsSchema = z.strictObject({
   from: momentSchema
     .optional()
     .describe(
-      'Only callers without credentials, or with credentials created from then on, must use https. Omitted: everybody.',
+      'Only callers without credentials, or with credentials created from then on, must use https. Omitted: everyone.',
     ),
 })
 

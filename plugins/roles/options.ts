@@ -22,11 +22,11 @@ const rolesOptionsSchema = z
       .enum(['append', 'override'])
       .optional()
       .describe(
-        'In a route. append (default): the roles of the Api are needed too. override: only these.',
+        'In a route. append (default): the roles of the API are also required. override: only these.',
       ),
   })
   .refine(({ all, any }) => all !== undefined || any !== undefined, {
-    message: 'must have `all` or `any`; `roles: false` on a route asks for none',
+    message: 'must have `all` or `any`; `roles: false` on a route requires none',
   })
 
 export const declaration = declarePlugin({

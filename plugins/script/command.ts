@@ -22,9 +22,12 @@ export const SCRIPT_COMMANDS = [
     summary:
       'Run a script for the plugin `script` on one request, and show what it changes; exit 8 if it fails',
     examples: [
-      ["raftway script test a.js --request 'GET /a?b=1'", 'What the target would get'],
+      [
+        "raftway script test a.js --request 'GET /a?b=1'",
+        'Show the request that the target would receive',
+      ],
       [`raftway script test a.js --body '{"id":7}'`, 'With a body'],
-      ['raftway script test a.js --response 404', 'With a response of the target'],
+      ['raftway script test a.js --response 404', 'With a response from the target'],
       ['raftway script test a.js --secret key=abc', 'With a Secret'],
       ['raftway script test a.js --upstream a=http://b', 'With an Upstream to fetch from'],
     ],
@@ -37,11 +40,17 @@ export const SCRIPT_COMMANDS = [
         describe: "a request header, 'name: value'; may be repeated",
       },
       body: { type: 'string', describe: 'the body of the request' },
-      consumer: { type: 'string', describe: 'the name of the Consumer who calls' },
-      response: { type: 'number', describe: 'the status of a response; runs its functions too' },
+      consumer: { type: 'string', describe: 'the name of the calling Consumer' },
+      response: {
+        type: 'number',
+        describe: 'the status of a response; also runs the response functions',
+      },
       'response-header': { type: 'list', describe: 'a header of the response; may be repeated' },
       'response-body': { type: 'string', describe: 'the body of the response' },
-      secret: { type: 'list', describe: 'NAME=VALUE of a Secret; the others have made-up values' },
+      secret: {
+        type: 'list',
+        describe: 'NAME=VALUE of a Secret; the others get placeholder values',
+      },
       upstream: { type: 'list', describe: 'NAME=URL of an Upstream to fetch from' },
       ...OUTPUT_OPTION,
     },
@@ -89,7 +98,9 @@ function readRequest(text: string): {
   const [, method, path, query = ''] =
     /^([A-Za-z-]+) +(\/[^?#\s]*)(?:\?([^#\s]*))?$/.exec(text.trim()) ?? []
   if (method === undefined || path === undefined) {
-    throw new UsageError(`--request is 'METHOD PATH', such as 'GET /orders?page=2', not "${text}"`)
+    throw new UsageError(
+      `--request must be 'METHOD PATH', such as 'GET /orders?page=2', not "${text}"`,
+    )
   }
   return { method: method.toUpperCase(), path, query }
 }
@@ -113,7 +124,7 @@ function pairsOf(
   return new Map(
     (given ?? []).map((text): [string, string] => {
       const equals = text.indexOf('=')
-      if (equals < 1) throw new UsageError(`--${option} is NAME=VALUE, not "${text}"`)
+      if (equals < 1) throw new UsageError(`--${option} must be NAME=VALUE, not "${text}"`)
       return [text.slice(0, equals), text.slice(equals + 1)]
     }),
   )
@@ -141,7 +152,7 @@ async function fetchDirectly(
     body: null,
   })
   if (base === undefined)
-    return refused(`say where "${name}" is: --upstream ${name}=http://HOST:PORT`)
+    return refused(`specify the URL of "${name}": --upstream ${name}=http://HOST:PORT`)
   try {
     const response = await httpRequest({
       url: new URL(path, base).href,

@@ -5,7 +5,7 @@ import { secretsInScript, upstreamsInScript } from './names.ts'
 export const manifest = {
   errors: {
     SCRIPT_FAILED: { status: 500, message: 'the plugin `script` of this route failed' },
-    SCRIPT_BUSY: { status: 503, message: 'too many requests wait for the plugin `script`' },
+    SCRIPT_BUSY: { status: 503, message: 'too many requests are waiting for the plugin `script`' },
   },
   definition: {
     upstreams: ({ source }: { readonly source: string }) =>

@@ -14,18 +14,18 @@ const scriptSchema = z.strictObject({
     .superRefine((source, context) => {
       const fault = syntaxFault(source)
       if (fault !== null)
-        context.addIssue({ code: 'custom', message: `is no JavaScript: ${fault}` })
+        context.addIssue({ code: 'custom', message: `is not valid JavaScript: ${fault}` })
     })
     .describe(
       'JavaScript with functions named request, requestHead, requestBody, responseHead, responseBody or done. ' +
-        'It runs in a sandbox, with bounds on its time and memory.',
+        'It runs in a sandbox, with time and memory limits.',
     ),
   ...bodyOptions,
 })
 
 export const declaration = declarePlugin({
   name: 'script',
-  summary: 'Runs JavaScript of yours on requests and responses.',
+  summary: 'Runs your JavaScript on requests and responses.',
   example: {
     source: [
       'function requestHead(request) {',

@@ -61,9 +61,9 @@ export class Scripts {
       log: ({ script, api, level, text }) => {
         const line = this.#lineOf(script)
         const more =
-          line === SCRIPT_LOG_LINES_MAX ? { note: 'the rest of this second is left out' } : {}
+          line === SCRIPT_LOG_LINES_MAX ? { note: 'further lines in this second are dropped' } : {}
         if (line <= SCRIPT_LOG_LINES_MAX)
-          services.log(level === 'warn' ? 'warn' : 'info', { api, text, ...more }, 'a script says')
+          services.log(level === 'warn' ? 'warn' : 'info', { api, text, ...more }, 'script output')
       },
       warn: services.warn,
     }
@@ -143,7 +143,7 @@ async function fetchForScript(request: ScriptRequest, services: PluginServices):
   const upstream = namedUpstream(services, name)
   if (upstream === null)
     return refused(`there is no Upstream "${name}": scripts reach only Upstreams, by name`)
-  if (tcpTargetAt(upstream.spec) !== -1) return refused(`"${name}" speaks no HTTP`)
+  if (tcpTargetAt(upstream.spec) !== -1) return refused(`"${name}" is not an HTTP upstream`)
   const secrets = new RequestSecrets(services)
   for (const [placeholder, value] of request.secrets) secrets.add(value, SCRIPT, placeholder)
   const response = await services.subrequest({

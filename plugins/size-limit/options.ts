@@ -14,7 +14,7 @@ const sizeLimitSchema = z.strictObject({
       message: `at most ${EXEMPT_CONSUMERS_MAX} consumers (EXEMPT_CONSUMERS_MAX)`,
     })
     .optional()
-    .describe('Other limits by the name of the Consumer.'),
+    .describe('Limits for individual Consumers, by name.'),
   requireLength: z
     .boolean()
     .optional()

@@ -15,7 +15,7 @@ const bodySchema = z
       .max(BODY_TEMPLATE_CHARS_MAX)
       .describe(
         'The new body. {{.name}} is a field of the old one, {{range .items}} … {{end}} a loop, {{if .name}} … {{else}} … {{end}} a condition. ' +
-          'The guide "Change what passes" has the rest. Values are escaped as `contentType` needs it.',
+          'The guide "Change what passes" describes the rest. Values are escaped for `contentType`.',
       ),
     contentType: z
       .string()
@@ -32,7 +32,9 @@ const bodySchema = z
 const transformSchema = z.strictObject({
   request: bodySchema
     .optional()
-    .describe('Changes request bodies that are JSON, XML or forms. Others pass as they are.'),
+    .describe(
+      'Changes request bodies that are JSON, XML or forms. Others are forwarded unchanged.',
+    ),
   response: bodySchema
     .optional()
     .describe('The same for responses of the target with a status of 200 to 299.'),
@@ -41,7 +43,7 @@ const transformSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'transform',
-  summary: 'Writes bodies anew by a template: from JSON, XML or forms to any of them.',
+  summary: 'Rewrites bodies with a template: from JSON, XML or forms to any of them.',
   example: {
     response: {
       template:

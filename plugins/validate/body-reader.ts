@@ -44,7 +44,7 @@ export function bodyReaderFor(
     const boundary = parameters.get('boundary') ?? ''
     const read: BodyReader['read'] = (bytes, run) => {
       const parts = splitMultipart(bytes, boundary)
-      if (parts === null) return { fault: 'is not a well-formed multipart/form-data' }
+      if (parts === null) return { fault: 'is not well-formed multipart/form-data' }
       return { values: [formValue(parts, media, false, run)] }
     }
     return { bytesMax: VALIDATED_FORM_BYTES_MAX, read }
@@ -71,7 +71,7 @@ function readLines(bytes: Buffer): JsonBody {
     if (line.trim() === '') continue
     const parsed = parseJsonBody(Buffer.from(line, 'latin1'))
     if ('fault' in parsed) return { fault: `has a line that ${parsed.fault}` }
-    if (parsed.values.length > 1) return { fault: 'has a line with a name that comes twice' }
+    if (parsed.values.length > 1) return { fault: 'has a line with a duplicate name' }
     items.push(parsed.values[0])
     if (items.length > VALIDATED_LISTS_MAX) {
       return { fault: `has more than ${VALIDATED_LISTS_MAX} lines (VALIDATED_LISTS_MAX)` }

@@ -12,7 +12,7 @@ const validateSchema = z
       .string()
       .optional()
       .describe(
-        'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. Requests must be as it describes them. For the ' +
+        'An OpenAPI document, version 3.0 to 3.2, as JSON or YAML text. Requests must conform to it. For the ' +
           'command line: {file: PATH}.',
       ),
     body: jsonSchemaSchema
@@ -23,13 +23,11 @@ const validateSchema = z
     query: jsonSchemaSchema
       .optional()
       .describe(
-        'JSON Schema of an object with the query parameters. Numbers and lists are read from their text.',
+        'JSON Schema of an object with the query parameters. Numbers and lists are parsed from their text.',
       ),
     headers: jsonSchemaSchema
       .optional()
-      .describe(
-        'JSON Schema of an object with the headers. The case of their names does not count.',
-      ),
+      .describe('JSON Schema of an object with the headers. Their names are case-insensitive.'),
     formats: z
       .boolean()
       .optional()
@@ -45,7 +43,7 @@ const validateSchema = z
 
 export const declaration = declarePlugin({
   name: 'validate',
-  summary: 'Refuses requests that are not as an OpenAPI document or a JSON Schema describes them.',
+  summary: 'Rejects requests that do not conform to an OpenAPI document or a JSON Schema.',
   example: {
     body: {
       type: 'object',

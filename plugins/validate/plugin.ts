@@ -141,7 +141,7 @@ async function checkBody(
   if (refusal !== null) return refusal
   const body = coding === null ? bytes : await unpacked(bytes, coding, reader.bytesMax)
   if (body === null) {
-    return invalidReply([{ path: 'body', message: `cannot be unpacked as ${coding}` }])
+    return invalidReply([{ path: 'body', message: `cannot be decompressed as ${coding}` }])
   }
   let values: readonly unknown[] = []
   const faults = issuesOf(['body'], place, (run) => {
@@ -193,9 +193,11 @@ function issuesOf(
   const { api } = site
   services.warn(
     { plugin: 'validate', api },
-    'a request was refused, because its check takes too long',
+    'a request was rejected because validating it takes too long',
   )
-  return [{ path: path.join('.') || 'query', message: 'takes too long to check: send less of it' }]
+  return [
+    { path: path.join('.') || 'query', message: 'takes too long to validate: send less data' },
+  ]
 }
 
 /** Null: the check takes too long. */

@@ -187,7 +187,10 @@ function operationOf(
     // Some servers read `%2F` as a slash, or merge slashes.
     const other = isOdd(each) ? findOperation(openApi, method, mostLenient(each)) : null
     if (other === null || other.operation === found.operation) return found
-    return { path: 'path', message: `could be read as ${other.operation.path}: write it plainly` }
+    return {
+      path: 'path',
+      message: `could be read as ${other.operation.path}: use the canonical path`,
+    }
   }
   const methods = [...paths].flatMap((each) => methodsOf(openApi, each))
   if (methods.length > 0 && method === 'OPTIONS') return null

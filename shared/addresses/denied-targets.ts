@@ -75,7 +75,7 @@ export class DeniedTargets {
     const own = this.#ownPorts.find((each) => each.port === port && this.#leadsTo(address, each))
     if (own !== undefined) return `${address}:${port} is ${own.name}`
     if (!this.#networks.hasText(address)) return null
-    return `${address} is an address that definitions may not name here (--deny-targets)`
+    return `${address} is an address that definitions may not use (--deny-targets)`
   }
 
   #leadsTo(address: string, { host }: OwnPort): boolean {

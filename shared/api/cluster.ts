@@ -26,8 +26,8 @@ const clusterSchema = z.strictObject({
       matchIndex: z.int(),
       healthy: z.boolean(),
       lastHeardMs: z.number().nullable(),
-      auth: z.enum(['on', 'off']).nullable().describe('Whether its API asks for tokens.'),
-      disk: z.string().nullable().describe('How much room its disk has.'),
+      auth: z.enum(['on', 'off']).nullable().describe('Whether its API requires tokens.'),
+      disk: z.string().nullable().describe('The free space on its disk.'),
       sameConfig: z.boolean().nullable(),
       backup: z
         .object({
@@ -36,12 +36,12 @@ const clusterSchema = z.strictObject({
           last: z
             .object({ name: z.string(), at: z.iso.datetime(), revision: z.int() })
             .nullable()
-            .describe('The last good one.'),
+            .describe('The last successful one.'),
           failure: z.object({ since: z.iso.datetime(), reason: z.string() }).nullable(),
         })
         .nullable()
-        .describe('The backups that the member makes by itself (--backup-to).'),
-      alarms: alarmsSchema.describe('Its lasting faults, such as a full disk.'),
+        .describe('The scheduled backups of the member (--backup-to).'),
+      alarms: alarmsSchema.describe('Its ongoing faults, such as a full disk.'),
       version: z.string().nullable(),
       featureLevel: z.int(),
     }),
@@ -81,7 +81,7 @@ const sessionSchema = z.strictObject({
     .string()
     .optional()
     .describe('After signing in: send it in Raftway-Session-Key, with the cookie.'),
-  openId: z.string().nullable().describe('The host where people can log in by OpenID.'),
+  openId: z.string().nullable().describe('The host where users can log in with OpenID.'),
 })
 
 /** Calls for members, leadership, certificates and tokens. */
@@ -89,7 +89,7 @@ export const CLUSTER = defineContracts('Cluster', {
   getCluster: {
     route: 'GET /v1/cluster',
     need: { right: 'discover' },
-    summary: 'See the members, who leads, and who lags',
+    summary: 'Get the members, the leader and the replication state',
     response: clusterSchema,
   },
   addMember: {
@@ -118,28 +118,28 @@ export const CLUSTER = defineContracts('Cluster', {
   removeMember: {
     route: 'DELETE /v1/cluster/members/{name}',
     need: { right: 'operate' },
-    summary: 'Remove a member for good',
+    summary: 'Remove a member permanently',
     response: nameSchema,
     errors: MEMBER_ERRORS,
   },
   promoteMember: {
     route: 'POST /v1/cluster/members/{name}/promote',
     need: { right: 'operate' },
-    summary: 'Make a learner a voter now',
+    summary: 'Promote a learner to voter now',
     response: nameSchema,
     errors: MEMBER_ERRORS,
   },
   transferLeadership: {
     route: 'POST /v1/cluster/leader',
     need: { right: 'operate' },
-    summary: 'Hand leadership over',
+    summary: 'Transfer leadership',
     body: z.strictObject({
       name: z
         .string()
         .min(1)
         .max(NAME_CHARS_MAX)
         .nullish()
-        .describe('Default: the member that has caught up most.'),
+        .describe('Default: the most up-to-date member.'),
     }),
     response: z.strictObject({ leader: z.string() }),
     errors: MEMBER_ERRORS,
@@ -154,7 +154,7 @@ export const CLUSTER = defineContracts('Cluster', {
     route: 'POST /v1/enrolments',
     need: { right: 'enrol' },
     isInternal: true,
-    summary: 'Gateways get a certificate, or renew theirs',
+    summary: 'Issue or renew the certificate of a gateway',
     // The certificate authority validates it, as it does for nodes on the peer port.
     body: z.unknown(),
     status: 201,
@@ -165,7 +165,7 @@ export const CLUSTER = defineContracts('Cluster', {
     route: 'GET /v1/snapshot',
     need: { right: 'operate' },
     isOpenEnded: true,
-    summary: 'Save everything that the cluster holds in one file',
+    summary: 'Save all data of the cluster in one file',
     query: READ_QUERY,
     response: { mediaTypes: ['application/octet-stream'] },
     errors: ['OVERLOADED'],
@@ -174,7 +174,7 @@ export const CLUSTER = defineContracts('Cluster', {
     ...WRITE,
     route: 'POST /v1/tokens/{name}/issue',
     need: { right: 'write', kind: 'Token' },
-    summary: 'Create a token and see it once',
+    summary: 'Create a token, and return it once',
     body: z.strictObject({
       spec: documentedAs(
         'TokenRequest',
@@ -198,7 +198,7 @@ export const NODE = defineContracts('Node', {
   getSession: {
     route: 'GET /v1/session',
     need: 'open',
-    summary: 'See who you are, and what you may do',
+    summary: 'Get the identity and permissions of the caller',
     response: sessionSchema,
   },
   signIn: {
@@ -217,7 +217,7 @@ export const NODE = defineContracts('Node', {
   startLogin: {
     route: 'GET /v1/openid/start',
     need: 'open',
-    summary: 'Log in to the console by OpenID',
+    summary: 'Log in to the console with OpenID',
     query: {
       base: z
         .string()
@@ -237,7 +237,7 @@ export const NODE = defineContracts('Node', {
     route: 'GET /v1/openid',
     need: 'open',
     isLenient: true,
-    summary: 'The OpenID provider sends people back here',
+    summary: 'The redirect endpoint for the OpenID provider',
     status: 303,
     response: null,
     errors: ['LOGIN_FAILED', 'IDENTITY_UNAVAILABLE'],
@@ -246,7 +246,7 @@ export const NODE = defineContracts('Node', {
     route: 'GET /v1/live',
     need: { right: 'read' },
     isOpenEnded: true,
-    summary: 'Hear what has changed, as a stream of JSON lines',
+    summary: 'Get change notifications as a stream of JSON lines',
     response: { mediaTypes: ['application/x-ndjson'] },
     errors: ['OVERLOADED'],
   },
@@ -254,14 +254,14 @@ export const NODE = defineContracts('Node', {
     route: 'GET /healthz',
     need: 'open',
     isLenient: true,
-    summary: 'See whether the process runs',
+    summary: 'Check whether the process is running',
     response: z.strictObject({ status: z.literal('up'), version: z.string() }),
   },
   getReadiness: {
     route: 'GET /readyz',
     need: 'open',
     isLenient: true,
-    summary: 'See whether the node follows the cluster',
+    summary: 'Check whether the node is in sync with the cluster',
     response: z.strictObject({ status: z.literal('ready'), revision: revisionSchema }),
     otherResponses: {
       503: z.strictObject({

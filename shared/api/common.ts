@@ -97,7 +97,7 @@ export const READ_QUERY = {
   consistency: z
     .enum(['linearizable', 'stale'])
     .optional()
-    .describe('`stale` responds at once, from the data of this node. Default linearizable.'),
+    .describe('`stale` responds immediately, from the data of this node. Default linearizable.'),
 }
 
 /** The errors of every write of definitions. */
@@ -137,6 +137,6 @@ function headerSchema(charsMax: number) {
     .string()
     .min(1)
     .max(charsMax)
-    .regex(/^[\x20-\x7e\x80-\xff]*$/, 'must not have control characters')
+    .regex(/^[\x20-\x7e\x80-\xff]*$/, 'must not contain control characters')
     .optional()
 }

@@ -62,7 +62,7 @@ const transactionSchema = z.strictObject({
 
 const configSchema = z.strictObject({
   revision: revisionSchema,
-  hash: z.string().optional().describe('The same on all nodes. Only of the current revision.'),
+  hash: z.string().optional().describe('The same on all nodes. Only for the current revision.'),
   definitions: z.array(anyDefinitionSchema),
 })
 
@@ -131,12 +131,12 @@ const rolledBackSchema = writtenManySchema.extend({
   access: z
     .array(regainedSchema)
     .nullish()
-    .describe('Credentials and Secrets that are good again.'),
-  shutOut: z.array(regainedSchema).optional().describe('Credentials that are good no more.'),
+    .describe('Credentials and Secrets that are valid again.'),
+  shutOut: z.array(regainedSchema).optional().describe('Credentials that are no longer valid.'),
   withheld: z
     .array(regainedSchema)
     .optional()
-    .describe('Credentials and Secrets that would be good again with `access`.'),
+    .describe('Credentials and Secrets that would be valid again with `access`.'),
 })
 
 /** One line of a watch. Gateways receive additional line types. */
@@ -194,17 +194,17 @@ const matchedSchema = z.strictObject({
       z.strictObject({
         name: z.string().describe('`errors`, `https` or `plugins.NAME`.'),
         from: z.array(z.enum(['Defaults', 'Api', 'route'])),
-        off: z.literal(true).optional().describe('The plugin is switched off there.'),
+        off: z.literal(true).optional().describe('The plugin is disabled there.'),
       }),
     )
     .describe(
-      'Who configures the plugins and errors of the route. Several: their options are merged.',
+      'Where the plugins and errors of the route are configured. If there are several, their options are merged.',
     ),
   mcp: z
     .strictObject({
       method: z.string(),
       name: z.string().optional().describe('The tool, prompt or resource.'),
-      repeatable: z.boolean().describe('The gateway sends it again after a failure.'),
+      repeatable: z.boolean().describe('The gateway retries it after a failure.'),
       allowed: z.array(z.string()).optional().describe('Who may call the tool, by `mcp-tools`.'),
     })
     .optional()
@@ -240,7 +240,7 @@ export const CONFIG = defineContracts('Config', {
     route: 'POST /v1/transactions',
     need: { right: 'write' },
     isFrequent: true,
-    summary: 'Write many definitions at once: all or none, as one revision',
+    summary: 'Write many definitions atomically, as one revision',
     body: transactionSchema,
     response: writtenManySchema,
     errors: ['DEFINITION_NOT_FOUND', ...WRITE_ERRORS],
@@ -257,14 +257,14 @@ export const CONFIG = defineContracts('Config', {
     ...WRITE,
     route: 'PUT /v1/config',
     need: { right: 'replace' },
-    summary: 'Replace all definitions at once: what the body leaves out is deleted',
+    summary: 'Replace all definitions atomically: those missing from the body are deleted',
     body: replacementSchema,
     response: writtenManySchema,
   },
   getHistory: {
     route: 'GET /v1/history',
     need: needOfHistory,
-    summary: 'See who changed what and when, newest first',
+    summary: 'List who changed what and when, newest first',
     query: {
       kind: z
         .string()
@@ -277,7 +277,7 @@ export const CONFIG = defineContracts('Config', {
         .optional()
         .describe('Only changes of this definition. Needs `kind`.'),
       limit: limitSchema,
-      before: revisionSchema.optional().describe('`cursor` of the page before.'),
+      before: revisionSchema.optional().describe('`cursor` of the previous page.'),
       ...READ_QUERY,
     },
     response: historySchema,
@@ -298,13 +298,13 @@ export const CONFIG = defineContracts('Config', {
     ...WRITE,
     route: 'POST /v1/rollback',
     need: { right: 'rollback' },
-    summary: 'Make the config what it was at a revision, as a new revision',
+    summary: 'Restore the config of an earlier revision, as a new revision',
     body: z.strictObject({
       revision: revisionSchema,
       access: z
         .boolean()
         .nullish()
-        .describe('Bring back credentials and Secrets too. Default false.'),
+        .describe('Also restore credentials and Secrets. Default false.'),
       message: messageSchema,
       ifConfigRevision: ifConfigRevisionSchema,
     }),
@@ -327,7 +327,7 @@ export const CONFIG = defineContracts('Config', {
     ...WRITE,
     route: 'POST /v1/cache/purge',
     need: { right: 'write', kind: 'Api' },
-    summary: 'Drop responses from the HTTP caches of all gateways. An empty object drops all',
+    summary: 'Purge responses from the HTTP caches of all gateways. An empty object purges all',
     body: purgeSelectionSchema,
     response: z.strictObject({ revision: revisionSchema, ...ROLLOUT }),
     errors: ['DEFINITION_NOT_FOUND', 'WRITE_UNCERTAIN', 'IDEMPOTENCY_KEY_REUSED'],
@@ -345,7 +345,7 @@ export const CONFIG = defineContracts('Config', {
     route: 'GET /v1/watch',
     need: needOfWatch,
     isOpenEnded: true,
-    summary: 'Get every change as it is committed: one line of JSON each, without end',
+    summary: 'Stream every change as it is committed, one line of JSON each',
     query: {
       from: revisionSchema
         .optional()
@@ -359,7 +359,7 @@ export const CONFIG = defineContracts('Config', {
   explain: {
     route: 'GET /v1/explain',
     need: { right: 'read', kind: 'Api' },
-    summary: 'See which route matches a request, and why the others do not',
+    summary: 'Explain which route matches a request, and why the others do not',
     query: {
       url: z
         .string()

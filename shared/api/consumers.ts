@@ -46,7 +46,7 @@ const newKey = {
     .min(1)
     .max(KEY_SECONDS_MAX)
     .optional()
-    .describe('In place of `expiresAt`: good for so long from now on.'),
+    .describe('Instead of `expiresAt`: how long it is valid from now.'),
 }
 
 /** A call that changes the credentials of a Consumer. */
@@ -72,8 +72,8 @@ const quotaSchema = planSpecSchema.shape.quotas.unwrap().element
 const rateLimitSchema = planSpecSchema.shape.limits.unwrap().element
 
 const quotaUsageSchema = z.strictObject({
-  key: z.string().optional().describe('Where keys are counted apart.'),
-  group: z.string().optional().describe('Where Consumers share the quota: by which label value.'),
+  key: z.string().optional().describe('The key, if keys are counted separately.'),
+  group: z.string().optional().describe('The label value, if Consumers share the quota.'),
   used: z.int(),
   left: z.int(),
   startedAt: timeSchema.nullable(),
@@ -83,7 +83,7 @@ const quotaUsageSchema = z.strictObject({
 
 const limitUsageSchema = z.strictObject({
   key: z.string().optional(),
-  gateway: z.string().optional().describe('Who counts it. Left out: all gateways together.'),
+  gateway: z.string().optional().describe('Where it is counted. Omitted: across all gateways.'),
   worker: z.int().optional(),
   used: z.int(),
   left: z.int(),
@@ -100,7 +100,7 @@ const usageSchema = z.strictObject({
     z.strictObject({
       ...rateLimitSchema.shape,
       from: sourceSchema,
-      usage: z.array(limitUsageSchema).nullable().describe('Null: only a request can tell.'),
+      usage: z.array(limitUsageSchema).nullable().describe('Null: it depends on the request.'),
     }),
   ),
   silent: z
@@ -135,7 +135,7 @@ export const CONSUMERS = defineContracts('Consumers', {
   createKey: {
     ...EDIT,
     route: 'POST /v1/consumers/{name}/keys',
-    summary: 'Make an API key, and show it once',
+    summary: 'Create an API key, and return it once',
     body: z.strictObject(newKey),
     status: 201,
     response: z.strictObject(madeKey),
@@ -144,13 +144,13 @@ export const CONSUMERS = defineContracts('Consumers', {
   revokeKey: {
     ...EDIT,
     route: 'DELETE /v1/consumers/{name}/keys/{key}',
-    summary: 'Take an API key out of use',
+    summary: 'Revoke an API key',
     response: z.strictObject({ ...edited, key: z.strictObject({ name: z.string() }) }),
   },
   rotateKey: {
     ...EDIT,
     route: 'POST /v1/consumers/{name}/keys/{key}/rotate',
-    summary: 'Make an API key in place of another, which goes on for a while',
+    summary: 'Rotate an API key; the old one stays valid for a grace period',
     body: z.strictObject({
       ...newKey,
       overlapSeconds: z
@@ -167,7 +167,7 @@ export const CONSUMERS = defineContracts('Consumers', {
   setPassword: {
     ...EDIT,
     route: 'POST /v1/consumers/{name}/passwords',
-    summary: 'Set a password for `basic-auth`. Without one in the body, the node makes it',
+    summary: 'Set a password for `basic-auth`. Without one in the body, the node generates it',
     body: z.strictObject({
       username: z.string().min(1).max(USERNAME_CHARS_MAX),
       password: z.string().min(PASSWORD_CHARS_MIN).max(PASSWORD_CHARS_MAX).nullish(),
@@ -179,13 +179,13 @@ export const CONSUMERS = defineContracts('Consumers', {
   revokePassword: {
     ...EDIT,
     route: 'DELETE /v1/consumers/{name}/passwords/{username}',
-    summary: 'Take a user name and its password out of use',
+    summary: 'Revoke a user name and its password',
     response: passwordSchema,
   },
   createHmacSecret: {
     ...EDIT,
     route: 'POST /v1/consumers/{name}/hmac',
-    summary: 'Make a secret that a Consumer signs requests with, and show it once',
+    summary: 'Create a secret for signing requests, and return it once',
     body: z.strictObject({
       keyId: z.string().min(1).max(USERNAME_CHARS_MAX).nullish(),
       secret: z.string().min(1).max(SECRET_CHARS_MAX).nullish(),
@@ -197,27 +197,27 @@ export const CONSUMERS = defineContracts('Consumers', {
   revokeHmacSecret: {
     ...EDIT,
     route: 'DELETE /v1/consumers/{name}/hmac/{keyId}',
-    summary: 'Take a secret for signatures out of use',
+    summary: 'Revoke a secret for signing requests',
     response: hmacSchema,
   },
   getUsage: {
     route: 'GET /v1/consumers/{name}/usage',
     need: { right: 'read', kind: 'Consumer' },
-    summary: 'See which limits and quotas a Consumer has, and what is left of them',
+    summary: 'Get the limits and quotas of a Consumer, and what remains of them',
     response: usageSchema,
     errors: ['DEFINITION_NOT_FOUND'],
   },
   resetQuota: {
     route: 'POST /v1/consumers/{name}/quotas/{quota}/reset',
     need: { right: 'write', kind: 'Consumer' },
-    summary: 'Set what was used of a quota to 0',
+    summary: 'Reset the usage of a quota to 0',
     response: quotaStandSchema,
     errors: ['DEFINITION_NOT_FOUND'],
   },
   topUpQuota: {
     route: 'POST /v1/consumers/{name}/quotas/{quota}/top-up',
     need: { right: 'write', kind: 'Consumer' },
-    summary: 'Allow more of a quota in this period',
+    summary: 'Increase a quota for the current period',
     body: z.strictObject({ amount: z.int().min(1).max(LIMIT_MAX) }),
     response: quotaStandSchema,
     errors: ['DEFINITION_NOT_FOUND'],

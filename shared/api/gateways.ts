@@ -14,7 +14,7 @@ const gatewaysSchema = z.strictObject({
     z.strictObject({
       name: z.string(),
       node: z.string().describe('The node that it watches.'),
-      token: z.string().nullable().describe('Name of the token that it came with.'),
+      token: z.string().nullable().describe('Name of the token that it connected with.'),
       connected: z.boolean(),
       revision: revisionSchema.nullable().describe('What it serves.'),
       hash: z.string().nullable(),
@@ -23,7 +23,7 @@ const gatewaysSchema = z.strictObject({
         .nullable()
         .describe('The id of the cluster whose config it serves, if that is not this cluster.'),
       behind: z.int().nullable().describe('How many revisions it is behind this node.'),
-      lastReportMs: z.number().describe('How long ago it last said something.'),
+      lastReportMs: z.number().describe('Time since its last report.'),
       version: z.string().nullable(),
       workers: z.int().nullable(),
       routes: z.int().nullable(),
@@ -35,12 +35,12 @@ const gatewaysSchema = z.strictObject({
       failing: gatewayReportSchema.shape.failing
         .unwrap()
         .describe('Targets that get no requests from it because they failed.'),
-      alarms: alarmsSchema.describe('Its lasting faults, such as a full disk or a failing Sink.'),
+      alarms: alarmsSchema.describe('Its ongoing faults, such as a full disk or a failing Sink.'),
       labels: z.record(z.string(), z.string()),
       http: z
         .string()
         .nullable()
-        .describe('Host and port on which it takes requests, as this cluster sees it.'),
+        .describe('Host and port on which it accepts requests, as this cluster sees it.'),
     }),
   ),
 })
@@ -95,14 +95,14 @@ export const GATEWAYS = defineContracts('Gateways', {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/report',
     isFrequent: true,
-    summary: 'Gateways say which revision they serve',
+    summary: 'Report the revision that a gateway serves',
     body: gatewayReportSchema,
     response: null,
   },
   enrolGateway: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/enrolment',
-    summary: 'Tie the token of a gateway to its name',
+    summary: 'Bind the token of a gateway to its name',
     response: z.strictObject({ gateway: z.string() }),
     errors: ['TOKEN_USED_UP'],
   },
@@ -110,7 +110,7 @@ export const GATEWAYS = defineContracts('Gateways', {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/usage',
     isFrequent: true,
-    summary: 'Gateways say what was used of quotas, and get the totals',
+    summary: 'Report the quota usage of a gateway, and get the totals',
     body: usageReportSchema,
     response: usageResponseSchema,
     errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
@@ -120,7 +120,7 @@ export const GATEWAYS = defineContracts('Gateways', {
     need: { right: 'relay' },
     isInternal: true,
     isFrequent: true,
-    summary: 'Nodes pass the usage reports of many gateways to the leader',
+    summary: 'Internal: forward the usage reports of many gateways to the leader',
     body: z.strictObject({ reports: z.array(usageReportSchema).max(GATEWAYS_MAX) }),
     response: z.strictObject({ responses: z.array(usageResponseSchema) }),
     errors: ['WRITE_UNCERTAIN', 'FEATURE_UNAVAILABLE'],
@@ -128,8 +128,7 @@ export const GATEWAYS = defineContracts('Gateways', {
   adoptKey: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/adoptions',
-    summary:
-      'Gateways have a key stored that an old gateway accepts: see `adopt` of the plugin key-auth',
+    summary: 'Store a key that an old gateway accepts: see `adopt` of the plugin key-auth',
     body: adoptionSchema,
     response: z.strictObject({
       revision: z
@@ -142,7 +141,7 @@ export const GATEWAYS = defineContracts('Gateways', {
   renewSession: {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/renewals',
-    summary: 'Gateways agree on which of them renews a session of the plugin oidc',
+    summary: 'Decide which gateway renews a session of the plugin oidc',
     body: renewalCallSchema,
     response: renewalStateSchema,
     errors: ['WRITE_UNCERTAIN'],
@@ -151,7 +150,7 @@ export const GATEWAYS = defineContracts('Gateways', {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/counters',
     isFrequent: true,
-    summary: 'Gateways tell each other what they counted of shared rate limits',
+    summary: 'Exchange the counts of shared rate limits between gateways',
     body: countsReportSchema,
     response: countsSchema,
   },
@@ -159,7 +158,7 @@ export const GATEWAYS = defineContracts('Gateways', {
     ...FROM_GATEWAY,
     route: 'POST /v1/gateways/{name}/readings',
     isFrequent: true,
-    summary: 'Gateways answer how counters of rate limits stand',
+    summary: 'Report the current values of a gateway’s rate limit counters',
     body: readingsResponseSchema,
     response: z.strictObject({}),
   },

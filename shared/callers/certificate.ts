@@ -71,7 +71,7 @@ export function validityFault(
   if (nowMs > validToDate.getTime())
     return `its certificate expired at ${validToDate.toISOString()}`
   if (nowMs >= validFromDate.getTime()) return null
-  return `its certificate is valid from ${validFromDate.toISOString()} on`
+  return `its certificate is not valid before ${validFromDate.toISOString()}`
 }
 
 /** Parses PEM or DER. Returns null for anything else. */

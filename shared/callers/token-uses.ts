@@ -49,7 +49,7 @@ export function namesOfToken(spec: TokenSpec): string {
   if (usesMax === null) return `any ${role}`
   const known = [...new Set(enrolled.map(({ name }) => name))]
   const left = usesMax - known.length
-  const next = left === 1 ? `the next ${role} that comes` : `the next ${left} ${role}s that come`
+  const next = left === 1 ? `the next ${role} that joins` : `the next ${left} ${role}s that join`
   return [...known, ...(left > 0 ? [next] : [])].join(', ')
 }
 

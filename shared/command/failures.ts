@@ -90,7 +90,7 @@ function isSystemError(error: unknown): error is Error & { code: string; path: s
 export function readHeader(text: string): readonly [name: string, value: string] {
   const [, name, value = ''] = /^([!#$%&'*+.^_`|~0-9A-Za-z-]+):\s*(.*?)\s*$/.exec(text) ?? []
   if (name === undefined) {
-    throw new UsageError(`"${text}" is not a header: 'name: value' is wanted`)
+    throw new UsageError(`"${text}" is not a header: expected 'name: value'`)
   }
   return [name, value]
 }

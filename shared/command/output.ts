@@ -35,7 +35,8 @@ export const OUTPUT_OPTION = {
     alias: 'o',
     choices: ['text', 'json'],
     default: 'text',
-    describe: 'text for people; json prints machine-readable output on stdout and nothing else',
+    describe:
+      'text is human-readable; json prints machine-readable output on stdout and nothing else',
   },
 } as const satisfies OptionSpecs
 

@@ -33,7 +33,7 @@ export const apiErrorsSchema = z
       ),
     headers: z
       .record(
-        headerNameSchema.refine((name) => !OWN_HEADERS.test(name), 'is set by the gateway alone'),
+        headerNameSchema.refine((name) => !OWN_HEADERS.test(name), 'is set only by the gateway'),
         z
           .string()
           .max(ERROR_DATA_CHARS_MAX)
@@ -44,7 +44,7 @@ export const apiErrorsSchema = z
       })
       .optional()
       .describe(
-        'Headers for errors that have none of the name: {"Access-Control-Allow-Origin": "*"}.',
+        'Headers added to errors that do not already have them: {"Access-Control-Allow-Origin": "*"}.',
       ),
     templates: z
       .strictObject({
@@ -57,7 +57,7 @@ export const apiErrorsSchema = z
       .describe(
         'Error bodies by format. They may contain {{code}}, {{message}}, {{status}}, {{request_id}}, {{base_url}}, ' +
           '{{https_url}}, {{signup_url}}, {{contact_url}} and the variables of `data`. Values are escaped for the format, ' +
-          'and quoted in JSON and CSV if they are not in quotation marks (but for the status in JSON). Unknown variables stay as they are.',
+          'and quoted in JSON and CSV if they are not in quotation marks (except for the status in JSON). Unknown variables are left unchanged.',
       ),
     data: z
       .record(

@@ -45,18 +45,18 @@ const querySchema = z.strictObject({
   set: parametersSchema
     .optional()
     .describe(
-      'Sent in place of all parameters of the name. Values are plain text with variables. A parameter whose variables are ' +
+      'Replaces all parameters with this name. Values are plain text with variables. A parameter whose variables are ' +
         'all empty is not sent.',
     ),
-  default: parametersSchema.optional().describe('Sent where there is none of the name.'),
+  default: parametersSchema.optional().describe('Set only if there is no header with this name.'),
   replace: parametersSchema
     .optional()
-    .describe('Sent in place of all parameters of the name, where there is one.'),
+    .describe('Replaces all parameters with this name, only if there is one.'),
   remove: z
     .array(parameterNameSchema)
     .max(EDITED_PARAMETERS_MAX)
     .optional()
-    .describe('Not sent on. Removed first. `*`: all parameters of the client.'),
+    .describe('Not forwarded. Applied first. `*`: all parameters of the client.'),
 })
 
 /** Methods whose responses a client of another method would misread, or that gateways refuse. */
@@ -81,7 +81,7 @@ const rewriteSchema = z
       .optional()
       .describe(
         'An expression (RE2). `to` replaces its first match in the path. The query is not searched. A path without a match ' +
-          'stays as it is.',
+          'is left unchanged.',
       ),
     to: z
       .string()
@@ -90,10 +90,10 @@ const rewriteSchema = z
       .describe(
         'The new path: `/new/$1` with groups of `regex`, or `/users?id={{path.id}}` with a parameter of a template path. ' +
           'Also {{query.NAME}}, {{header.NAME}}, {{client.address}}, {{consumer.name}}, {{consumer.labels.NAME}}, ' +
-          '{{claims.NAME}} and {{request.id}}. Values are percent-encoded. Parameters behind "?" replace those of the client ' +
+          '{{claims.NAME}} and {{request.id}}. Values are percent-encoded. Parameters after "?" replace those of the client ' +
           'with the same name; the others follow.',
       ),
-    query: querySchema.optional().describe('Changes parameters of the query. All others stay.'),
+    query: querySchema.optional().describe('Changes query parameters. All others are kept.'),
     method: methodSchema
       .refine((method) => !NOT_FOR_TARGETS.includes(method), {
         message: `must not be ${NOT_FOR_TARGETS.join(', ')}`,
@@ -101,18 +101,18 @@ const rewriteSchema = z
       .optional()
       .describe('The method for the target. WebSocket handshakes keep theirs.'),
   })
-  .refine((rewrite) => Object.keys(rewrite).length > 0, 'must say what changes')
+  .refine((rewrite) => Object.keys(rewrite).length > 0, 'must specify at least one change')
   .refine(({ prefix, to }) => prefix === undefined || to === undefined, {
     path: ['to'],
-    message: 'excludes `prefix`: both replace the path',
+    message: 'cannot be combined with `prefix`: both replace the path',
   })
   .refine(({ regex, to }) => regex === undefined || to !== undefined, {
     path: ['to'],
-    message: 'is required with `regex`: what its match is replaced by',
+    message: 'is required with `regex`: it replaces the match',
   })
   .refine(({ regex, to }) => regex !== undefined || to === undefined || to.startsWith('/'), {
     path: ['to'],
-    message: 'must begin with "/": the host follows from `upstream`',
+    message: 'must begin with "/": the host comes from `upstream`',
   })
 
 const routeSchema = z
@@ -123,7 +123,7 @@ const routeSchema = z
       .max(PATH_CHARS_MAX)
       .describe(
         'Depends on `match`: `/pets/` (prefix), `/pets/{id}/toys` (template), `^/v[0-9]+/` (regex, RE2 syntax). The ' +
-          'query does not count. Plain characters are decoded first: `/%61` is `/a`.',
+          'query is ignored. Unreserved characters are decoded first: `/%61` is `/a`.',
       ),
     match: z
       .enum(MATCHES)
@@ -158,10 +158,8 @@ const routeSchema = z
       .describe('If two routes are equally specific, the higher priority wins. Default 0.'),
     rewrite: rewriteSchema
       .optional()
-      .describe(
-        'Changes the address and the method for the target. Omitted: both stay as they are.',
-      ),
-    upstream: upstreamSchema.optional().describe('Replaces the setting of the Api for this route.'),
+      .describe('Changes the address and the method for the target. Omitted: both are unchanged.'),
+    upstream: upstreamSchema.optional().describe('Replaces the setting of the API for this route.'),
     split: splitSchema
       .optional()
       .describe(
@@ -170,11 +168,11 @@ const routeSchema = z
     mirror: mirrorSchema
       .optional()
       .describe('Sends a copy of requests to another upstream. Its responses are dropped.'),
-    records: recordsSchema.optional().describe('Replaces the setting of the Api for this route.'),
+    records: recordsSchema.optional().describe('Replaces the setting of the API for this route.'),
     ambiguousPaths: z
       .enum(AMBIGUOUS_PATHS)
       .optional()
-      .describe('Replaces the setting of the Api for this route.'),
+      .describe('Replaces the setting of the API for this route.'),
     dotSegments: z
       .enum(['refuse', 'allow'])
       .optional()
@@ -193,10 +191,10 @@ const routeSchema = z
       .strictObject({
         requestMs: millisecondsSchema
           .optional()
-          .describe('The longest wait for the response, with all retries.'),
+          .describe('The timeout for the response, including all retries.'),
         firstByteMs: millisecondsSchema
           .optional()
-          .describe('The longest wait for the head of the response.'),
+          .describe('The timeout for the head of the response.'),
         idleMs: millisecondsSchema.optional().describe('The longest pause within a body.'),
       })
       .optional()
@@ -204,12 +202,12 @@ const routeSchema = z
     plugins: pluginsOrOffSchema
       .optional()
       .describe(
-        'Plugins by name. They replace those of the Api and of Defaults with the same name. false switches a plugin off.',
+        'Plugins by name. They replace those of the API and of Defaults with the same name. false disables a plugin.',
       ),
   })
   .refine(({ upstream, split }) => upstream === undefined || split === undefined, {
     path: ['split'],
-    message: 'excludes `upstream`: a branch may have all of the weight',
+    message: 'cannot be combined with `upstream`: give one branch all of the weight instead',
   })
 
 const versionSchema = z
@@ -218,18 +216,18 @@ const versionSchema = z
       .string()
       .min(1)
       .max(PREDICATE_CHARS_MAX)
-      .describe('What requests say to get this version, such as `v2` or `2026-07-01`.'),
-    header: headerNameSchema.optional().describe('The header that names the version.'),
+      .describe('The value that selects this version, such as `v2` or `2026-07-01`.'),
+    header: headerNameSchema.optional().describe('The header that specifies the version.'),
     query: z
       .string()
       .min(1)
       .max(256)
       .optional()
-      .describe('The query parameter that names the version.'),
+      .describe('The query parameter that specifies the version.'),
     default: z
       .boolean()
       .optional()
-      .describe('true: this Api also gets requests that name no version.'),
+      .describe('true: this API also gets requests that specify no version.'),
   })
   .refine(({ header, query }) => (header === undefined) !== (query === undefined), {
     message: 'needs either `header` or `query`',
@@ -242,7 +240,7 @@ export const apiSpecSchema = z
       .boolean()
       .optional()
       .describe(
-        'true: no request from outside reaches this Api. Only other Apis do, by `upstream: {api: NAME}`. Default false.',
+        'true: no request from outside reaches this API. Only other APIs do, through `upstream: {api: NAME}`. Default false.',
       ),
     hosts: z
       .array(hostSchema)
@@ -257,13 +255,11 @@ export const apiSpecSchema = z
       .array(routeSchema)
       .min(1)
       .max(ROUTES_PER_API_MAX)
-      .describe(
-        'Paths and conditions. The most specific route wins, in whatever order they stand.',
-      ),
+      .describe('Paths and conditions. The most specific route wins, regardless of their order.'),
     version: versionSchema
       .optional()
       .describe(
-        'Makes this Api one of several versions that share hosts and paths. Each version is an Api with settings of its ' +
+        'Makes this API one of several versions that share hosts and paths. Each version is an API with settings of its ' +
           'own. Every route gets the condition.',
       ),
     upstream: upstreamSchema
@@ -278,8 +274,8 @@ export const apiSpecSchema = z
       .optional()
       .describe(
         'What to do with a request to another route if a target could read its path as that of a protected route here: ' +
-          '`//admin`, `/Admin`, `/admin%2Fx`. refuse (default): 400 AMBIGUOUS_PATH. count: let it pass, and count it in a ' +
-          'metric. allow: let it pass.',
+          '`//admin`, `/Admin`, `/admin%2Fx`. refuse (default): 400 AMBIGUOUS_PATH. count: forward it, and count it in a ' +
+          'metric. allow: forward it.',
       ),
     records: recordsSchema
       .optional()
@@ -287,8 +283,8 @@ export const apiSpecSchema = z
     plugins: pluginsOrOffSchema
       .optional()
       .describe(
-        'Plugins by name. They replace those of Defaults with the same name, and a route can replace them. false switches ' +
-          'a plugin off.',
+        'Plugins by name. They replace those of Defaults with the same name, and a route can replace them. false disables ' +
+          'a plugin.',
       ),
     errors: apiErrorsSchema
       .optional()
@@ -296,11 +292,11 @@ export const apiSpecSchema = z
   })
   .refine(({ internal, hosts }) => internal !== true || hosts === undefined, {
     path: ['hosts'],
-    message: 'is for Apis that clients reach, and this one is `internal`',
+    message: 'is for APIs that clients reach, but this one is `internal`',
   })
   .refine(({ internal, https }) => internal !== true || https === undefined, {
     path: ['https'],
-    message: 'is for Apis that clients reach, and this one is `internal`',
+    message: 'is for APIs that clients reach, but this one is `internal`',
   })
 
 export type ApiSpec = z.infer<typeof apiSpecSchema>

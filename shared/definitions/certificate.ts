@@ -36,7 +36,7 @@ export const certificateSpecSchema = z
     default: z
       .boolean()
       .optional()
-      .describe('Also use it for clients that name no host, or a host without a certificate.'),
+      .describe('Also use it for clients that send no host name, or a host without a certificate.'),
     minVersion: z.enum(['1.2', '1.3']).optional().describe('The oldest TLS version. Default 1.2.'),
     ocsp: z
       .string()
@@ -49,10 +49,10 @@ export const certificateSpecSchema = z
         mode: z
           .enum(['ask', 'require'])
           .describe(
-            'ask: clients may show a certificate of these authorities. require: they must.',
+            'ask: clients may present a certificate from these authorities. require: they must.',
           ),
         authorities: pemSchema.describe(
-          'The authorities whose certificates clients may show, as PEM.',
+          'The authorities whose certificates clients may present, as PEM.',
         ),
       })
       .optional()

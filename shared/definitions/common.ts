@@ -23,7 +23,7 @@ export const nameSchema = z
   .string()
   .regex(
     NAME_PATTERN,
-    `must be 1 to ${NAME_CHARS_MAX} of a-z, 0-9, "." and "-", starting and ending with a letter or digit`,
+    `must be 1 to ${NAME_CHARS_MAX} characters of a-z, 0-9, "." and "-", starting and ending with a letter or digit`,
   )
 
 const LABEL = '[A-Za-z0-9_]([A-Za-z0-9_-]{0,61}[A-Za-z0-9_])?'

@@ -7,13 +7,13 @@ export const defaultsSpecSchema = z.strictObject({
   plugins: pluginsSchema
     .optional()
     .describe(
-      'Plugins by name, for every Api but `internal` ones. An Api or a route can replace a plugin, or switch it off with false. `headers` and ' +
-        '`roles` add to theirs.',
+      'Plugins by name, for every API except `internal` ones. An API or a route can replace a plugin, or disable it with false. `headers` and ' +
+        '`roles` are merged with theirs.',
     ),
   errors: apiErrorsSchema
     .optional()
     .describe(
-      'How errors of the gateway look to clients of Apis without `errors`, and to those whose request matches no Api.',
+      'How errors of the gateway look to clients of APIs without `errors`, and to those whose request matches no API.',
     ),
 })
 

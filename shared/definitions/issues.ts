@@ -115,12 +115,12 @@ class Finder {
     const place = placeOfField(schema, name) ?? placeOfField(this.#whole, name)
     if (place === null) {
       const isPlugin = /(^|\.)plugins$/.test(at)
-      return isPlugin ? 'unknown plugin: your own ones need --plugins' : 'unknown field'
+      return isPlugin ? 'unknown plugin: custom plugins need --plugins' : 'unknown field'
     }
     // The enclosing object has a field of this name. Used here, it means a different one: `path` in `rewrite` means `to`.
     const above = at.replaceAll(/\.\d+(?=\.|$)/g, '')
     if (place !== '' && above.startsWith(`${this.#root}.${place}.`))
-      return `unknown field: here are ${Object.keys(schema.shape).join(', ')}`
+      return `unknown field: expected one of ${Object.keys(schema.shape).join(', ')}`
     return `belongs in "${place === '' ? this.#root.replace(/^.*\./, '') : place}"`
   }
 
@@ -181,7 +181,7 @@ function strangeFields(value: Members, shape: Members): ReadonlyMap<string, stri
 /** Never quotes the value. */
 function secretWords(value: unknown): string {
   if (value === undefined) return 'is required'
-  if (value === null || value === '') return 'is empty: give the secret as text'
+  if (value === null || value === '') return 'is empty: provide the secret as text'
   if (typeof value === 'number' || typeof value === 'boolean')
     return `must be text: put the ${typeof value} in quotation marks`
   if (Array.isArray(value)) return 'must be text, not a list: put it in quotation marks'

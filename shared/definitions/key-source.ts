@@ -20,9 +20,9 @@ export const keySourceSchema = z
     path: z.literal(true).optional().describe('The path.'),
     client: z.literal(true).optional().describe('The address of the client.'),
   })
-  .refine((source) => Object.keys(source).length === 1, 'must name exactly one')
+  .refine((source) => Object.keys(source).length === 1, 'must specify exactly one')
   .describe(
-    'One of {header}, {cookie}, {query}, {path: true} and {client: true}, the address of the client, which also stands in ' +
+    'One of {header}, {cookie}, {query}, {path: true} and {client: true}, the address of the client, which is also the fallback ' +
       'for a value that a request does not have.',
   )
 

@@ -68,11 +68,11 @@ export const EXTENSION_KINDS = EXTENSIONS.flatMap(({ kinds = {} }) => Object.ent
 export const KINDS = {
   Upstream: {
     plural: 'upstreams',
-    summary: 'A named group of targets that Apis send requests to.',
+    summary: 'A named group of targets that APIs send requests to.',
   },
   Defaults: {
     plural: 'defaults',
-    summary: 'Plugins and errors that every Api has unless it says otherwise.',
+    summary: 'Plugins and errors that apply to every API unless it overrides them.',
     onlyName: 'default',
   },
   Api: {
@@ -81,15 +81,15 @@ export const KINDS = {
   },
   Stream: {
     plural: 'streams',
-    summary: 'A TCP port, or TLS names on it, whose connections are passed on as they are.',
+    summary: 'A TCP port, or TLS names on it, whose connections are forwarded unchanged.',
   },
   Plan: {
     plural: 'plans',
-    summary: 'What the Consumers who have it may do, and how often.',
+    summary: 'The permissions and limits of the Consumers that have it.',
   },
   Consumer: {
     plural: 'consumers',
-    summary: 'Somebody who calls Apis, and how to know them.',
+    summary: 'A caller of APIs, and its credentials.',
     secrets: [['credentials', 'hmac', '*', 'secret']],
     hashes: [
       ['credentials', 'keys', '*', 'hash'],
@@ -103,12 +103,14 @@ export const KINDS = {
   },
   Certificate: {
     plural: 'certificates',
-    summary: 'What gateways show on their https port, and whom they ask for a certificate.',
+    summary:
+      'A TLS certificate for the https port of gateways, and its client certificate requirements.',
     secrets: [['key']],
   },
   Webhook: {
     plural: 'webhooks',
-    summary: 'Who is told what happens: refused callers, targets and nodes that go down, changes.',
+    summary:
+      'A URL that is notified of events: rejected callers, failing targets and nodes, changes.',
   },
   Sink: {
     plural: 'sinks',
@@ -116,7 +118,7 @@ export const KINDS = {
   },
   Token: {
     plural: 'tokens',
-    summary: 'What a bearer may do; made by `raftway token create`.',
+    summary: 'The permissions of a bearer token; created by `raftway token create`.',
     isAccess: true,
     reservedNames: [BOOTSTRAP_NAME],
   },
@@ -127,7 +129,8 @@ export const KINDS = {
   },
   Purge: {
     plural: 'purges',
-    summary: 'What gateways have to drop from their HTTP caches; written by `raftway cache purge`.',
+    summary:
+      'Responses that gateways must purge from their HTTP caches; written by `raftway cache purge`.',
     writtenBy: 'POST /v1/cache/purge',
   },
   // oxlint-disable-next-line typescript/no-generated-empty-object-type -- empty until an extension adds a kind

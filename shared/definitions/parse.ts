@@ -66,9 +66,9 @@ export function* parseDefinitionInSteps(
     issues.push(...found.slice(0, ISSUES_MAX - issues.length))
     const { reservedNames, onlyName }: KindSpec = KINDS[kind]
     if (reservedNames?.includes(String(given['name'])) === true)
-      issues.push({ path: join(at, 'name'), message: 'is taken: choose another name' })
+      issues.push({ path: join(at, 'name'), message: 'is reserved: choose another name' })
     if (onlyName !== undefined && given['name'] !== undefined && given['name'] !== onlyName) {
-      const message = `must be "${onlyName}": there is one ${kind} for all Apis`
+      const message = `must be "${onlyName}": there is one ${kind} for all APIs`
       issues.push({ path: join(at, 'name'), message })
     }
   }
@@ -114,8 +114,8 @@ function notOne(at: string): { readonly ok: false; readonly issues: readonly Iss
 
 /** The message for a member that definitions do not have. */
 function strangeWords(member: string, kind: Kind | null): string {
-  if (member === 'metadata') return 'leave it out: name and labels stand beside kind'
-  if (member === 'apiVersion') return 'leave it out: definitions have no version'
+  if (member === 'metadata') return 'remove it: name and labels belong next to kind'
+  if (member === 'apiVersion') return 'remove it: definitions have no version'
   const place = kind === null ? null : placeOfField(SPEC_SCHEMAS[kind], member)
   if (place === null) return unknownField(member, MEMBERS)
   return `belongs in "${place === '' ? 'spec' : `spec.${place}`}"`

@@ -14,7 +14,9 @@ export const patternSchema = z.union([
       .max(REGEX_CHARS_MAX)
       .describe('The value matches this expression (RE2).'),
   }),
-  z.strictObject({ present: z.boolean().describe('true: it is there. false: it is not.') }),
+  z.strictObject({
+    present: z.boolean().describe('true: it must be present. false: it must be absent.'),
+  }),
 ])
 
 export type PatternSpec = z.infer<typeof patternSchema>

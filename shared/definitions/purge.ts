@@ -13,7 +13,7 @@ export const PURGES_KEPT_CHARS_MAX = 16 * 1_024
 const LINE = /^[\x21-\x7e]+$/
 
 const selection = {
-  api: nameSchema.optional().describe('Only responses of this Api.'),
+  api: nameSchema.optional().describe('Only responses of this API.'),
   prefix: z
     .string()
     .max(PURGE_PREFIX_CHARS_MAX)
@@ -21,12 +21,12 @@ const selection = {
     .regex(/^(\/|https?:\/\/)/, 'must begin with "/", "http://" or "https://"')
     .optional()
     .describe(
-      'Only URLs that begin so, as clients call them: `/products/`, or `https://shop.example/products/`.',
+      'Only URLs with this prefix, as clients request them: `/products/`, or `https://shop.example/products/`.',
     ),
   tag: z
     .string()
     .max(PURGE_TAG_CHARS_MAX)
-    .regex(/^[^\s,]+$/, 'must have no spaces and commas')
+    .regex(/^[^\s,]+$/, 'must not contain spaces or commas')
     .optional()
     .describe('Only responses that have this tag in their `Cache-Tag` header.'),
 }
@@ -41,7 +41,9 @@ export const purgeSpecSchema = z.strictObject({
   forgotten: z
     .int()
     .min(0)
-    .describe('Purges up to this moment are not listed. A gateway that missed one drops all.'),
+    .describe(
+      'Purges up to this moment are not listed. A gateway that missed one purges everything.',
+    ),
   purges: z
     .array(
       z.strictObject({
@@ -50,7 +52,7 @@ export const purgeSpecSchema = z.strictObject({
       }),
     )
     .max(PURGES_KEPT_MAX)
-    .describe('The newest ones, the oldest of them first.'),
+    .describe('The most recent purges, oldest first.'),
 })
 
 export type PurgeSpec = z.infer<typeof purgeSpecSchema>

@@ -20,7 +20,7 @@ export const streamSpecSchema = z
       .max(HOSTS_PER_STREAM_MAX)
       .optional()
       .describe(
-        'Host names that TLS clients ask for (SNI): `.example.com` is example.com and everything below it, ' +
+        'Host names that TLS clients request (SNI): `.example.com` is example.com and everything below it, ' +
           '`*.example.com` only what is below. Nothing is decrypted. Omitted: all connections that no other Stream of the ' +
           'port takes.',
       ),
@@ -39,20 +39,20 @@ export const streamSpecSchema = z
       ),
     idleMs: millisecondsSchema
       .optional()
-      .describe('Close a connection when both sides are silent for this long. Default 3600000.'),
+      .describe('Close a connection when both sides are idle for this long. Default 3600000.'),
     connectionsMax: z
       .int()
       .min(1)
       .max(STREAM_CONNECTIONS_MAX)
       .optional()
       .describe(
-        `Connections at a time in one worker of a gateway. Default ${STREAM_CONNECTIONS_MAX}.`,
+        `Concurrent connections in one worker of a gateway. Default ${STREAM_CONNECTIONS_MAX}.`,
       ),
   })
   .refine(({ upstream }) => hasOwnTargets(upstream), {
     path: ['upstream', 'api'],
     message: ONLY_IN_APIS,
   })
-  .describe('Connections that are passed on without a look inside.')
+  .describe('Connections that are forwarded without inspection.')
 
 export type StreamSpec = z.infer<typeof streamSpecSchema>

@@ -11,13 +11,13 @@ const PLAIN_PATH = /^(\/(?!\.{1,2}(\/|$))[\p{L}\p{M}\p{N}._~!$&'()+=:@-]+)*\/?$/
 const servedPlaceSchema = z.string().refine((text) => {
   const { host, path } = splitPlace(text)
   return hostSchema.safeParse(host).success && PLAIN_PATH.test(path)
-}, 'must be a host as in `hosts` of an Api, and a plain path if it is for that only, such as example.com/shop/: no scheme, port or escapes')
+}, 'must be a host as in `hosts` of an API, optionally with a plain path, such as example.com/shop/: no scheme, port or escapes')
 
 /** The definitions that a token may read or write. */
 export const tokenScopeSchema = z
   .strictObject({
     labels: labelsSchema
-      .refine((labels) => Object.keys(labels).length > 0, 'must name a label')
+      .refine((labels) => Object.keys(labels).length > 0, 'must specify a label')
       .describe(
         'editor: it writes, sees and prunes only definitions with these labels. viewer: it sees only those.',
       ),
@@ -26,7 +26,7 @@ export const tokenScopeSchema = z
       .min(1)
       .optional()
       .describe(
-        'editor: the only hosts, or paths on them, that its Apis, Streams and Certificates are for: `example.com`, ' +
+        'editor: the only hosts, or paths on them, that its APIs, Streams and Certificates are for: `example.com`, ' +
           '`*.example.com`, `example.com/shop/`. Omitted: any.',
       ),
   })

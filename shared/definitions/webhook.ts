@@ -11,7 +11,7 @@ export const webhookSpecSchema = z.strictObject({
   url: z
     .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
     .max(URL_CHARS_MAX)
-    .describe('Where events are posted: by each gateway, once a second at most, and by nodes.'),
+    .describe('Where events are posted: by each gateway, at most once per second, and by nodes.'),
   authorization: secretNameSchema
     .optional()
     .describe('A Secret with the whole Authorization header, such as `Bearer …`. Omitted: none.'),
@@ -28,8 +28,8 @@ export const webhookSpecSchema = z.strictObject({
     .min(1)
     .max(WEBHOOK_APIS_MAX)
     .optional()
-    .describe('Only events of requests to these Apis. Omitted: all Apis.'),
-  description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A note for people.'),
+    .describe('Only events of requests to these APIs. Omitted: all APIs.'),
+  description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
 })
 
 export type WebhookSpec = z.infer<typeof webhookSpecSchema>

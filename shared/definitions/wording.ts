@@ -25,7 +25,7 @@ export function wordsOf(issue: z.core.$ZodIssue, schema: z.ZodType, value: unkno
 export function formWords(schema: z.ZodUnion, value: unknown): string {
   if (schema.options.some((option) => hasDefaults(option as z.ZodType))) {
     if (value === null) return NO_VALUE
-    if (value === true) return 'must be its options: write {} for the defaults'
+    if (value === true) return 'must be an object with its options: write {} for the defaults'
   }
   const forms = new Set(schema.options.map((option) => formOf(option as z.ZodType)))
   return `must be ${[...forms].join(' or ')}`
@@ -42,7 +42,7 @@ function typeWords(expected: string, schema: z.ZodType, value: unknown): string 
   if (expected === 'number') return `must be a number${numberCure(value)}`
   // `enabled:true` is a single string in YAML.
   const isGlued = typeof value === 'string' && /^[\w-]+:[^\s/]/.test(value)
-  return `must be ${formOf(schema)}${isGlued ? ': a space is missing behind a colon' : ''}`
+  return `must be ${formOf(schema)}${isGlued ? ': a space is missing after a colon' : ''}`
 }
 
 function nullWords(schema: z.ZodType): string {
@@ -57,8 +57,8 @@ function hasDefaults(schema: z.ZodType): boolean {
 
 function numberCure(value: unknown): string {
   if (typeof value !== 'string') return ''
-  if (/^\d+$/.test(value)) return ': leave out the quotation marks'
-  return /^\d+ ?[a-z]{1,3}$/i.test(value) ? ': leave out the unit' : ''
+  if (/^\d+$/.test(value)) return ': remove the quotation marks'
+  return /^\d+ ?[a-z]{1,3}$/i.test(value) ? ': remove the unit' : ''
 }
 
 function valueWords(known: readonly string[], value: unknown): string {

@@ -43,7 +43,7 @@ export async function findFiles(
 async function walk(folder: string, names: RegExp, depth: number, files: string[]): Promise<void> {
   if (depth > INPUT_DEPTH_MAX) {
     throw new UnreadableInput(
-      `${folder} lies more than ${INPUT_DEPTH_MAX} folders deep (INPUT_DEPTH_MAX)`,
+      `${folder} is more than ${INPUT_DEPTH_MAX} folders deep (INPUT_DEPTH_MAX)`,
     )
   }
   const entries = await readdir(folder, { withFileTypes: true })
@@ -56,7 +56,7 @@ async function walk(folder: string, names: RegExp, depth: number, files: string[
     else if (kind.isFile() && names.test(entry.name)) files.push(path)
     if (files.length > DEFINITIONS_MAX) {
       throw new UnreadableInput(
-        `${folder} holds more than ${DEFINITIONS_MAX} files (DEFINITIONS_MAX)`,
+        `${folder} contains more than ${DEFINITIONS_MAX} files (DEFINITIONS_MAX)`,
       )
     }
   }
@@ -98,7 +98,7 @@ function decode(bytes: Uint8Array, file: string): string {
 
 /** Returns the error for a folder without definition files. */
 export function holdsNothing(folder: string): UnreadableInput {
-  return new UnreadableInput(`${folder} holds no *.yaml, *.yml or *.json file`)
+  return new UnreadableInput(`${folder} contains no *.yaml, *.yml or *.json file`)
 }
 
 function tooLarge(file: string): UnreadableInput {

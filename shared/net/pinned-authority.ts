@@ -24,8 +24,8 @@ export async function fetchAuthority(origin: string, fingerprint: string): Promi
     return certificate.toString()
   }
   const detail =
-    `the node at ${origin} does not belong to the cluster of the token: nothing was sent to it. If the cluster has got another ` +
-    'authority since, give its certificate with --ca'
+    `the node at ${origin} does not belong to the cluster of the token: nothing was sent to it. If the cluster has changed its ` +
+    'authority since then, provide its certificate with --ca'
   throw new RaftwayError('PEER_REFUSED', detail)
 }
 

@@ -74,7 +74,7 @@ export class TargetGuard {
       const permitted = found.filter((_each, at) => reasons[at] === null)
       const [first] = permitted
       if (first === undefined) {
-        const reason = `${name} leads to ${found[0]?.address ?? 'nothing'}: ${reasons[0] ?? ''}`
+        const reason = `${name} resolves to ${found[0]?.address ?? 'nothing'}: ${reasons[0] ?? ''}`
         return callback(this.#refusal(target, reason), [])
       }
       this.#denials.delete(target)
@@ -94,4 +94,4 @@ export class TargetGuard {
 }
 
 /** The log message for a `Denial`. */
-export const TARGET_DENIED = 'a definition names a target that it may not have'
+export const TARGET_DENIED = 'a definition specifies a forbidden target'

@@ -9,9 +9,9 @@ const PLAIN_RESPONSE = /:(?:wrong version number|packet length too long):/
  */
 export function tlsMismatch(error: Error, url: string): string | null {
   if (PLAIN_RESPONSE.test(describeError(error)))
-    return 'it does not speak TLS: give its address with http://'
+    return 'it does not use TLS: specify its address with http://'
   const isClosed = 'code' in error && ['ECONNRESET', 'UND_ERR_SOCKET'].includes(String(error.code))
   return isClosed && url.startsWith('http:')
-    ? 'if it speaks TLS, give its address with https://'
+    ? 'if it uses TLS, specify its address with https://'
     : null
 }

@@ -96,14 +96,14 @@ function faultWords(text: string, { at, message }: BadJson): string {
 function strangerWords(root: unknown): string {
   const isFile = typeof root === 'string' && /^\S+\.(ya?ml|json)$/.test(root)
   if (isFile) return `is the name of a file: write {file: ${root}}`
-  return 'is no OpenAPI document: it must be an object'
+  return 'is not an OpenAPI document: it must be an object'
 }
 
 function versionWords(root: Members): string {
   if (root['swagger'] !== undefined)
     return 'is missing: this is Swagger 2.0. Convert the document to OpenAPI 3 first'
   return root['openapi'] === undefined
-    ? 'is missing: it says the version, such as 3.1.0'
+    ? 'is missing: it specifies the version, such as 3.1.0'
     : 'must be a version from 3.0 to 3.2'
 }
 
@@ -190,7 +190,7 @@ class DocumentReader {
     if (known !== undefined) return known
     this.#serverCount += servers.length
     if (this.#serverCount > OPENAPI_SERVERS_MAX) {
-      this.#issue('servers', `are more than ${OPENAPI_SERVERS_MAX} in all (OPENAPI_SERVERS_MAX)`)
+      this.#issue('servers', `are more than ${OPENAPI_SERVERS_MAX} in total (OPENAPI_SERVERS_MAX)`)
       return NO_BASES
     }
     const bases = basePaths(servers)

@@ -34,9 +34,9 @@ async function loadOwn(name: string): Promise<PluginDeclaration> {
   const url = ownFile(name, 'options')
   try {
     const { declaration }: { declaration?: PluginDeclaration } = await import(url)
-    if (Object.hasOwn(PLUGINS, name)) throw new Error('Raftway has a plugin of this name already')
+    if (Object.hasOwn(PLUGINS, name)) throw new Error('Raftway already has a plugin with this name')
     if (declaration === undefined) {
-      throw new Error('it must export `declaration`, as declarePlugin() makes it')
+      throw new Error('it must export `declaration`, as declarePlugin() returns it')
     }
     if (declaration.name !== name) {
       throw new Error(`its name is "${declaration.name}", but its folder is "${name}"`)

@@ -42,7 +42,7 @@ export class KeptList<T> {
     if (sum === hash('sha256', json)) return JSON.parse(json) as readonly T[]
     this.#logger.error(
       { path: this.#path },
-      `${this.#what}: the file is damaged, and what was in it is lost`,
+      `${this.#what}: the file is damaged, and its contents are lost`,
     )
     return []
   }

@@ -21,11 +21,11 @@ export async function makeOwnDirectory(path: string, logger: Logger): Promise<vo
     if (!(await isOpen(path))) {
       logger.warn(
         { path },
-        'other users could enter this directory: it and its files are private now',
+        'other users could access this directory: it and its files are now private',
       )
       return
     }
-    complain(path, 'its file system keeps no modes', logger)
+    complain(path, 'its file system does not support permissions', logger)
   } catch (error) {
     complain(path, describeError(error), logger)
   }
@@ -54,8 +54,11 @@ async function isDirectory(path: string): Promise<boolean> {
 
 function complain(path: string, reason: string, logger: Logger): void {
   const cure =
-    'give a data directory that belongs to the user of this process, such as one inside it'
-  logger.warn({ path, reason, cure }, 'OTHER USERS can enter this directory, which holds secrets')
+    'use a data directory that belongs to the user of this process, such as one inside it'
+  logger.warn(
+    { path, reason, cure },
+    'OTHER USERS can access this directory, which contains secrets',
+  )
 }
 
 async function isOpen(path: string): Promise<boolean> {

@@ -24,7 +24,7 @@ export const WATCH_FORMAT = 1
 /** Returns why this program cannot read a watch with this header, or null. A missing header means the first format. */
 export function watchFormatIssue(header: string | readonly string[] | undefined): string | null {
   if (header === undefined || header === String(WATCH_FORMAT)) return null
-  return `the node writes its watch in format ${String(header)}, and this program reads format ${WATCH_FORMAT}: upgrade it`
+  return `the node sends its watch in format ${String(header)}, and this program reads format ${WATCH_FORMAT}: upgrade it`
 }
 
 /** The time over which the gateways of a fleet spread their reconnects, in milliseconds. */

@@ -40,7 +40,7 @@ const CORE_FIELDS = {
   consumer: {
     type: 'text',
     title: 'Consumer',
-    description: 'the owner of the credentials, also if they were rejected; null: unknown',
+    description: 'the owner of the credentials, even if they were rejected; null: unknown',
   },
   credential: {
     type: 'text',

@@ -38,7 +38,7 @@ export function readBlock(
   const head = new DataView(bytes.buffer, bytes.byteOffset + from, BLOCK_HEAD_BYTES)
   const rows = head.getUint32(0, true)
   const end = from + BLOCK_HEAD_BYTES + head.getUint32(4, true)
-  if (end > bytes.length) throw damaged('a block is cut off')
+  if (end > bytes.length) throw damaged('a block is truncated')
   if (rows === 0) throw damaged('a block has no records')
   if (rows > into.rowsMax) throw damaged('there are more records than RECORDS_PER_BATCH_MAX')
   const reader = new ByteReader(bytes, from + BLOCK_HEAD_BYTES, end)
@@ -46,7 +46,7 @@ export function readBlock(
   const fields = readFields(reader, missing)
   // Each value takes at least one byte, so a small block cannot claim many rows.
   if (rows * fields.length > end - reader.at)
-    throw damaged('a block has fewer records than it says')
+    throw damaged('a block has fewer records than it declares')
   for (let row = 0; row < rows; row++) {
     for (const { column, read } of fields) {
       const value = read(reader)
@@ -116,7 +116,7 @@ function textReader(unset: FieldValue): FieldReader['read'] {
     if (mark === TEXT_NULL) return unset
     if (mark >= FIRST_KNOWN) {
       const text = known[mark - FIRST_KNOWN]
-      if (text === undefined) throw damaged('a text refers to one that is not there')
+      if (text === undefined) throw damaged('a text refers to one that does not exist')
       return text
     }
     const length = bytes.whole()
@@ -148,12 +148,12 @@ class ByteReader {
       if (value > Number.MAX_SAFE_INTEGER) break
       if (byte < 128) return value
     }
-    throw damaged('a number is cut off or too large')
+    throw damaged('a number is truncated or too large')
   }
 
   text(length: number): string {
     const to = this.at + length
-    if (to > this.#end) throw damaged('a text is cut off')
+    if (to > this.#end) throw damaged('a text is truncated')
     const text = this.#bytes.toString('utf8', this.at, to)
     this.at = to
     return text

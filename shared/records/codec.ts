@@ -47,13 +47,13 @@ type Columns = { readonly [F in keyof AccessRecord]: AccessRecord[F][] }
 
 function decompressed(batch: Uint8Array): Uint8Array {
   if (batch.length > RECORDS_BODY_BYTES_MAX) {
-    const detail = `a batch of access records may have ${RECORDS_BODY_BYTES_MAX} bytes (RECORDS_BODY_BYTES_MAX)`
+    const detail = `a batch of access records must not exceed ${RECORDS_BODY_BYTES_MAX} bytes (RECORDS_BODY_BYTES_MAX)`
     throw new RaftwayError('INVALID_REQUEST', detail)
   }
   try {
     return zstdDecompressSync(batch, { maxOutputLength: RECORDS_PLAIN_BYTES_MAX })
   } catch (cause) {
-    const detail = `the access records are no zstd data, or larger than ${RECORDS_PLAIN_BYTES_MAX} bytes (RECORDS_PLAIN_BYTES_MAX)`
+    const detail = `the access records are not zstd data, or are larger than ${RECORDS_PLAIN_BYTES_MAX} bytes (RECORDS_PLAIN_BYTES_MAX)`
     throw new RaftwayError('INVALID_REQUEST', detail, { cause })
   }
 }

@@ -76,7 +76,7 @@ export function issuesOfStream({ name, hosts }: CompiledStream): readonly Compil
     const isSecond = seen.has(text)
     seen.add(text)
     if (!isSecond) return []
-    const message = `names the host ${text} a second time`
+    const message = `lists the host ${text} twice`
     return [{ kind: 'Stream', name, path: `spec.sni.${at}`, message } as const]
   })
 }
@@ -100,15 +100,15 @@ export function conflictsOf(
     if (text === ANY_HOST.text) {
       add(
         'port',
-        `Stream "${other.name}" takes port ${stream.port} without sni, too: one must name hosts`,
+        `Stream "${other.name}" also uses port ${stream.port} without sni: one of them must list hosts`,
       )
-    } else add(`sni.${at}`, `is taken on port ${stream.port} by Stream "${other.name}"`)
+    } else add(`sni.${at}`, `is already used on port ${stream.port} by Stream "${other.name}"`)
   }
   const differing = others.find(
     (other) => other.acceptsProxyProtocol !== stream.acceptsProxyProtocol,
   )
   if (differing !== undefined) {
-    const message = `must be as Stream "${differing.name}" has it, which is on the same port`
+    const message = `must be the same as in Stream "${differing.name}", which uses the same port`
     add('acceptProxyProtocol', message)
   }
   return issues

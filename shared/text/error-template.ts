@@ -46,7 +46,7 @@ export function parseErrorTemplate(
     if (open < 0) return { ok: true, template: { escaping, parts } }
     const found = VARIABLE.exec(text.slice(open, open + 80))
     if (found === null) {
-      return { ok: false, reason: `has a "{{" at ${open} that begins no {{variable}}` }
+      return { ok: false, reason: `has a "{{" at ${open} that does not begin a {{variable}}` }
     }
     const [raw, name = ''] = found
     parts.push({ name, raw, isQuoted })
@@ -156,9 +156,10 @@ export function errorTemplateFault(
   const rendered = renderErrorTemplate(parsed.template, (name) =>
     variables.has(name) ? HOSTILE : undefined,
   )
-  if (rendered === null) return `becomes longer than ${ERROR_BODY_CHARS_MAX} (ERROR_BODY_CHARS_MAX)`
+  if (rendered === null)
+    return `expands to more than ${ERROR_BODY_CHARS_MAX} (ERROR_BODY_CHARS_MAX)`
   if (escaping === 'xml') return xmlFault(rendered)
   return escaping === 'json' && !isJson(rendered)
-    ? 'is no JSON once its variables are filled in'
+    ? 'is not valid JSON once its variables are filled in'
     : null
 }

@@ -36,7 +36,7 @@ export function parseJsonBody(bytes: Buffer): JsonBody {
     // `1e999` would pass as a number, but be a different value for the target.
     if (!Number.isFinite(known)) return { fault: 'has a number that is too large' }
     if (known === names) return { values: [value] }
-    if (bytes.length > REPEATING_BYTES_MAX) return { fault: 'has a name twice in one object' }
+    if (bytes.length > REPEATING_BYTES_MAX) return { fault: 'has a duplicate name in an object' }
     return { values: [value, new FirstWins(text).value()] }
   } catch {
     return { fault: 'is not well-formed JSON' }

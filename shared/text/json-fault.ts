@@ -77,13 +77,13 @@ function faultInToken(
     if (at === text.length) return unexpected(at, 'a closing double quote')
     return {
       at,
-      message: text[at] === '\\' ? 'not an escape of JSON' : 'control character inside a string',
+      message: text[at] === '\\' ? 'invalid JSON escape' : 'control character inside a string',
     }
   }
   if (expected !== VALUE) return unexpected(start, expected)
   SCALAR.lastIndex = start
   if (SCALAR.test(text)) return unexpected(SCALAR.lastIndex, afterValue)
-  if (text[start] === '-') return { at: start, message: 'not a number of JSON' }
+  if (text[start] === '-') return { at: start, message: 'invalid JSON number' }
   const word = ['true', 'false', 'null'].find((each) => each[0] === text[start])
   const matching = word?.split('').findIndex((letter, at) => letter !== text[start + at]) ?? 0
   return unexpected(start + matching, word ?? VALUE)

@@ -16,5 +16,5 @@ export const valueTemplateSchema = z
 /** The same without Secrets, for strings that are visible to parties other than the target. */
 export const openTemplateSchema = valueTemplateSchema.refine(
   (text) => secretsIn(text).length === 0,
-  { message: 'has a Secret, which only requests may have' },
+  { message: 'contains a Secret, which is allowed only in requests' },
 )

@@ -57,5 +57,5 @@ function variableAt(text: string, open: number): Variable | string {
   )
   if (name !== undefined) return { name, of: inside.slice(name.length + 1) }
   const known = [...PLAIN, ...NAMED.map((each) => `${each}.NAME`)].map((each) => `{{${each}}}`)
-  return `has the unknown variable {{${inside}}}: there are ${known.join(', ')}`
+  return `has the unknown variable {{${inside}}}: expected one of ${known.join(', ')}`
 }

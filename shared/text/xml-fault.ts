@@ -12,7 +12,7 @@ export function xmlFault(text: string): string | null {
     // The recipient may know entities such as `&nbsp;`.
     if (message.endsWith('undefined entity.')) return
     const reason = message.replace(/^(\d+):(\d+): (.*?)\.?$/s, '$3 (line $1, column $2)')
-    fault ??= `is no XML: ${reason.replace(/^unclosed tag: (\S+).*/, '<$1> is never closed')}`
+    fault ??= `is not well-formed XML: ${reason.replace(/^unclosed tag: (\S+).*/, '<$1> is never closed')}`
   })
   parser.on('doctype', () => parser.fail('a document type is not allowed'))
   parser.on('opentag', () => {

@@ -13,11 +13,11 @@ type Fault = { readonly at: number; readonly message: string }
 /** What the user did wrong, by the parser's error code. */
 const CAUSES: Readonly<Record<string, string>> = {
   TAB_AS_INDENT: 'is indented with a tab: use spaces',
-  DUPLICATE_KEY: 'stands here twice',
+  DUPLICATE_KEY: 'is a duplicate key',
   BLOCK_AS_IMPLICIT_KEY:
     'has a second ": " in one value: put the text in quotation marks, or check how the next line is indented',
-  MULTILINE_IMPLICIT_KEY: 'has no ": " behind its name: a colon and a space',
-  BAD_SCALAR_START: 'must stand in quotation marks: no other text may begin with this character',
+  MULTILINE_IMPLICIT_KEY: 'has no ": " after its name: add a colon and a space',
+  BAD_SCALAR_START: 'must be in quotation marks: unquoted text cannot begin with this character',
 }
 
 /**
@@ -31,7 +31,7 @@ export function yamlFaults(text: string, document: Document): readonly Fault[] {
   const at = first.pos[0]
   const isBrace = '{['.includes(text[at] ?? ' ') && /[^\s,:[{]/.test(text[at - 1] ?? ' ')
   if (isBrace) {
-    const message = `a text with "${text[at]}" must stand in quotation marks within braces: { path: "/pets/{id}" }`
+    const message = `a text with "${text[at]}" must be in quotation marks within braces: { path: "/pets/{id}" }`
     return [{ at, message }]
   }
   const faults = new Map<string, Fault>()
@@ -45,7 +45,7 @@ function plain(message: string): string {
   if (message.startsWith('Flow sequence in block')) return 'a "[" before this is not closed'
   if (message.startsWith('Flow map in block')) return 'a "{" before this is not closed'
   if (message.startsWith('All mapping items'))
-    return 'is indented otherwise than the fields beside it'
+    return 'is indented differently from its sibling fields'
   return withoutSource(message)
 }
 
@@ -58,7 +58,7 @@ function misread(text: string, document: Document): readonly Fault[] {
   const anchors = new Set<string>()
   const found = (node: unknown, begin: string): symbol => {
     const at = isNode(node) ? (node.range?.[0] ?? 0) : 0
-    faults.push({ at, message: `a text that begins with "${begin}" must stand in quotation marks` })
+    faults.push({ at, message: `a text that begins with "${begin}" must be in quotation marks` })
     return visit.BREAK
   }
   visit(document, (_, node) => {

@@ -120,10 +120,7 @@ describe.concurrent('several nodes', () => {
     const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
     for (const [ca, reason] of [
       [null, /: nobody here vouches for its certificate: give --ca FILE/],
-      [
-        other.certificate.toString(),
-        /: its certificate comes from another authority than that of --ca$/,
-      ],
+      [other.certificate.toString(), /: its certificate was not issued by the authority in --ca$/],
     ] as const) {
       const doubting = new ControlClient({ urls: [url], token: null, ca, say: () => {} })
       closers.push(async () => doubting.close())

@@ -10,7 +10,7 @@ test('a port in use is reported with a suggested fix', async () => {
   const second = createServer().listen(port, '127.0.0.1')
   const [error] = (await once(second, 'error', {}).catch((thrown: unknown) => [thrown])) as [Error]
   first.close()
-  const cure = `cannot listen on 127.0.0.1:${port}: another process does. End it, or choose another port`
+  const cure = `cannot listen on 127.0.0.1:${port}: another process is using it. Stop that process, or choose another port`
   expect(closedPort(error)).toBe(cure)
   const wrapped = new Error(`cannot listen on 127.0.0.1:${port}`, { cause: error })
   expect(closedPort(wrapped)).toBe(cure)

@@ -189,7 +189,7 @@ describe('waiting for gateways', () => {
     gateway.leave()
     const lost = await raftway('apply -f - --wait', { stdin: UPSTREAM })
     expect(lost.exit).toBe(6)
-    expect(lost.said).toContain('If it is gone for good: raftway gateways forget gw3')
+    expect(lost.said).toContain('If it is permanently gone: raftway gateways forget gw3')
     expect(await raftway('gateways forget gw3')).toMatchObject({ exit: 0, out: 'gw3 forgotten\n' })
     expect((await raftway('delete upstream pets --wait')).exit).toBe(0)
     expect((await raftway('gateways')).out).not.toContain('gw3')
@@ -495,7 +495,7 @@ describe('explain', () => {
       'MCP tools/call edit: never sent twice, allowed for role editor, Plan/gold',
     ],
     ['tools/call', 'drop', 'MCP tools/call drop: never sent twice, allowed for nobody'],
-    ['tools/list', null, 'MCP tools/list: sent again after a failure'],
+    ['tools/list', null, 'MCP tools/list: retried after a failure'],
   ] as const)('names the MCP call %s %s', async ([method, name, line]) => {
     const allow = [
       { tools: ['read_*'] },

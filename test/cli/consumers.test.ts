@@ -43,7 +43,7 @@ describe('consumer', () => {
     expect(exit).toBe(0)
     expect(out).toMatch(/^rwk_[A-Za-z0-9_-]{43}\n$/)
     expect(said).toContain('Consumer/alice created')
-    expect(said).toContain('key key-1 of alice: keep it now, it cannot be shown again')
+    expect(said).toContain('key key-1 of alice: store it now, it cannot be shown again')
     expect(said).toContain('no gateway is connected')
     expect(said).not.toContain(out.trim())
     expect(await json('consumer get alice')).toMatchObject({
@@ -273,7 +273,7 @@ describe('consumer import', () => {
       ['5', 'name'],
       ['6', 'key'],
     ])
-    expect(said).toContain('<stdin>:7: has 4 cells, the heading has 3')
+    expect(said).toContain('<stdin>:7: has 4 cells, the header row has 3')
     expect((await json('consumer list')).items).toEqual([])
   })
 

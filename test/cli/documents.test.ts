@@ -228,7 +228,7 @@ describe('typical beginner mistakes', () => {
   test('a path with braces in flow style is one issue, with a suggested fix', async () => {
     const text = 'kind: Api\nname: a\nspec:\n  routes: [{ path: /pets/{id} }]\n  upstream: x\n'
     expect(await issuesOf(['-'], text)).toEqual([
-      '<stdin>:4:26 | a text with "{" must stand in quotation marks within braces: { path: "/pets/{id}" }',
+      '<stdin>:4:26 | a text with "{" must be in quotation marks within braces: { path: "/pets/{id}" }',
     ])
   })
 
@@ -239,7 +239,7 @@ describe('typical beginner mistakes', () => {
       '<stdin>:3:8 | spec.value | must be text: put the number in quotation marks',
     ])
     expect(await issuesOf(['-'], secret('"${PASS}"'))).toEqual([
-      '<stdin>:3:8 | spec.value | is the text ${PASS} itself: --env PASS puts the variable in its place',
+      '<stdin>:3:8 | spec.value | is the text ${PASS} itself: --env PASS to substitute the variable',
     ])
   })
 

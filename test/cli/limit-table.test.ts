@@ -49,12 +49,12 @@ test('unknown counts are omitted, with the reason', () => {
     'minute 60 1m plan gold',
   ])
   const limits = [limitResponse.parse({ ...MINUTE, usage: [] })]
-  expect(silenceText(limits, [])).toBe('no gateway is there to say what is left\n')
+  expect(silenceText(limits, [])).toBe('no gateway is connected to report the remaining limits\n')
   const silent = [
     { gateway: 'gw1', node: 'n1', connected: true, version: '0.1.0' },
     { gateway: 'gw2', node: 'n1', connected: false, version: null },
   ]
   expect(silenceText(limits, silent)).toBe(
-    'no response from gw1 (release 0.1.0), gw2 (not connected): what was counted there is not in here\n',
+    'no response from gw1 (release 0.1.0), gw2 (not connected): their counts are not included\n',
   )
 })

@@ -24,7 +24,7 @@ describe('definitions', () => {
     [
       'no scheme',
       upstream('127.0.0.1:5000'),
-      '4:3: spec.upstream: must be the name of an Upstream, or one url such as http://10.0.0.7:9001',
+      '4:3: spec.upstream: must be the name of an Upstream, or one URL such as http://10.0.0.7:9001',
     ],
     [
       'a host alone',
@@ -49,12 +49,12 @@ describe('definitions', () => {
     [
       'a variable in a url',
       upstream('http://${HOST}:80'),
-      '4:3: spec.upstream.targets.0.url: is the text ${HOST} itself: --env HOST puts the variable in its place',
+      '4:3: spec.upstream.targets.0.url: is the text ${HOST} itself: --env HOST to substitute the variable',
     ],
     [
       'a variable in a host',
       api("hosts: ['${HOST}']"),
-      '6:11: spec.hosts.0: is the text ${HOST} itself: --env HOST puts the variable in its place',
+      '6:11: spec.hosts.0: is the text ${HOST} itself: --env HOST to substitute the variable',
     ],
     [
       'routes that are paths',
@@ -84,7 +84,7 @@ describe('definitions', () => {
     [
       'a number in quotation marks',
       routes('[{ path: /, priority: "5" }]'),
-      '5:23: spec.routes.0.priority: must be a number: leave out the quotation marks',
+      '5:23: spec.routes.0.priority: must be a number: remove the quotation marks',
     ],
     [
       'a word that is none',
@@ -99,7 +99,7 @@ describe('definitions', () => {
     [
       'a field of the route in a part of it',
       routes('[{ path: /, rewrite: { path: /b } }]'),
-      '5:34: spec.routes.0.rewrite.path: unknown field: here are prefix, regex, to, query, method',
+      '5:34: spec.routes.0.rewrite.path: unknown field: expected one of prefix, regex, to, query, method',
     ],
     ['a plugin beside plugins', api('key-auth: {}'), '6:3: spec.key-auth: belongs in "plugins"'],
     [
@@ -110,7 +110,7 @@ describe('definitions', () => {
     [
       'a plugin that is switched on',
       api('plugins: { key-auth: true }'),
-      '6:14: spec.plugins.key-auth: must be its options: write {} for the defaults',
+      '6:14: spec.plugins.key-auth: must be an object with its options: write {} for the defaults',
     ],
     [
       'a plugin with one value',
@@ -135,12 +135,12 @@ describe('definitions', () => {
     [
       'a star without quotation marks',
       api('hosts: [*.example.com]'),
-      '6:11: a text that begins with "*" must stand in quotation marks',
+      '6:11: a text that begins with "*" must be in quotation marks',
     ],
     [
       'a template without them',
       api('plugins: { reply: { body: {{client.address}} } }'),
-      '6:30: a text that begins with "{{" must stand in quotation marks',
+      '6:30: a text that begins with "{{" must be in quotation marks',
     ],
     [
       'a colon in a text',
@@ -165,7 +165,7 @@ describe('definitions', () => {
     [
       'lines out of line',
       flat('kind: Consumer', 'name: a', 'spec:', '  enabled: true', ' roles: [a]'),
-      '5:1: is indented otherwise than the fields beside it',
+      '5:1: is indented differently from its sibling fields',
     ],
     [
       'a field twice',
@@ -175,7 +175,7 @@ describe('definitions', () => {
     [
       '@ at the beginning',
       flat('kind: Consumer', 'name: a', 'spec: { description: @home }'),
-      '3:22: must stand in quotation marks: no other text may begin with this character',
+      '3:22: must be in quotation marks: unquoted text cannot begin with this character',
     ],
     [
       'a kind in lower case',
@@ -190,7 +190,7 @@ describe('definitions', () => {
     [
       'a name with capitals',
       flat('kind: Consumer', 'name: AdaLove_lace', 'spec: {}'),
-      '2:1: name: must be 1 to 63 of a-z, 0-9, "." and "-", starting and ending with a letter or digit; how about "ada-love-lace"?',
+      '2:1: name: must be 1 to 63 characters of a-z, 0-9, "." and "-", starting and ending with a letter or digit; how about "ada-love-lace"?',
     ],
     [
       'no spec around it',
@@ -210,7 +210,7 @@ describe('definitions', () => {
     [
       'a secret that is nothing',
       flat('kind: Secret', 'name: a', 'spec: { value: }'),
-      '3:9: spec.value: is empty: give the secret as text',
+      '3:9: spec.value: is empty: provide the secret as text',
     ],
     [
       'a secret that is a list',
@@ -225,8 +225,8 @@ describe('definitions', () => {
     const spec = `spec: { upstream: "${URL}", routes: [{ path: / }] }`
     const text = flat('apiVersion: v1', 'kind: Api', 'metadata: { name: pets }', spec)
     expect(await said(text)).toEqual([
-      '1:1: apiVersion: leave it out: definitions have no version',
-      '3:1: metadata: leave it out: name and labels stand beside kind',
+      '1:1: apiVersion: remove it: definitions have no version',
+      '3:1: metadata: remove it: name and labels belong next to kind',
     ])
   })
 
@@ -239,10 +239,10 @@ describe('definitions', () => {
     const ran = await raftway(['validate', '-f', '-'], { stdin: text })
     expect(ran.exit).toBe(0)
     expect(ran.said.replaceAll('note: <stdin>:', '').split('\n')).toEqual([
-      '6:22: spec.errors.pages.NOT_FOUND: ${GREETING} stays as it is: --env GREETING replaces it',
-      '5:14: spec.routes.0.path: "*" stands for itself: a prefix takes everything below it anyway',
-      '5:30: spec.routes.1.path: ":" stands for itself: a parameter is written {name}',
-      '5:50: spec.routes.2.path: is no regular expression, unless `match: regex` says so',
+      '6:22: spec.errors.pages.NOT_FOUND: ${GREETING} is not substituted: --env GREETING replaces it',
+      '5:14: spec.routes.0.path: "*" is matched literally: a prefix already matches everything below it',
+      '5:30: spec.routes.1.path: ":" is matched literally: write a parameter as {name}',
+      '5:50: spec.routes.2.path: is not treated as a regular expression without `match: regex`',
     ])
   })
 })

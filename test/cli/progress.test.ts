@@ -192,7 +192,7 @@ describe('commands that wait', () => {
       onSaid: () => held.splice(0).forEach((answer) => answer()),
     })
     expect(said).toContain(`${CLEAR}nobody leads now; trying again${CLEAR}`)
-    expect(said.endsWith(`${CLEAR}NO_LEADER: nobody leads now`)).toBe(true)
+    expect(said.endsWith(`${CLEAR}NO_LEADER: the cluster has no leader`)).toBe(true)
   })
 })
 

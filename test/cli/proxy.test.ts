@@ -66,7 +66,7 @@ test('reports that the target is down, and serves it once it is up', async () =>
   })
   later.close()
   expect(ran.said).toBe(
-    `localhost:${free} takes no connections yet. Until it does, requests get 502.`,
+    `localhost:${free} is not accepting connections yet. Until it does, requests get 502.`,
   )
 })
 
@@ -82,7 +82,7 @@ test('a port in use is reported with a suggested fix', async () => {
   const { exit, said } = await raftway(['proxy', `${port}`, 'http://localhost:1'])
   expect(exit).toBe(1)
   expect(said).toMatch(`127.0.0.1:${port}`)
-  expect(said).toMatch('another process does. End it, or choose another port')
+  expect(said).toMatch('another process is using it. Stop that process, or choose another port')
 })
 
 test.for([
@@ -94,7 +94,7 @@ test.for([
   [['8080', 'ftp://localhost'], 'the target must be a URL such as http://localhost:3000'],
   [['8080', 'http://u:p@localhost'], 'the target must be a URL'],
   [['99999', '3000'], 'the port must be HOST:PORT'],
-  [['8080', 'http://localhost:8080'], 'port 8080 cannot pass requests on to itself'],
+  [['8080', 'http://localhost:8080'], 'port 8080 cannot forward requests to itself'],
 ] as const)('refuses %j', async ([argv, reason]) => {
   const { exit, said } = await raftway(['proxy', ...argv])
   expect(exit).toBe(2)

@@ -203,7 +203,7 @@ describe('the status of a cluster', () => {
       const members = auths.map((auth, at) => member(`n${at + 1}`, { auth }))
       return renderStatus(cluster(members, 'n1'), PLAIN)
     }
-    expect(textOf('on', 'off', 'off')).toContain('open to everybody who reaches them: n2, n3.')
+    expect(textOf('on', 'off', 'off')).toContain('open without authentication: n2, n3.')
     expect(textOf('on', 'on')).not.toContain('open to everybody')
     expect(textOf('off', 'off')).not.toContain('open to everybody')
   })

@@ -59,7 +59,7 @@ test(
     await page.getByRole('dialog').getByRole('button', { name: 'Save' }).click()
     await page.getByRole('link', { name: 'Make a key' }).click()
     await page.getByLabel('Name').fill('me')
-    await page.getByRole('button', { name: 'Add the Consumer and make a key' }).click()
+    await page.getByRole('button', { name: 'Add the Consumer and create a key' }).click()
     const key = await page.getByRole('dialog').locator('code').first().innerText()
     const calls = [await statusOf(url), await statusOf(url, key), await statusOf(`${url}pay`, key)]
     expect(calls).toEqual([401, 200, 500])

@@ -251,7 +251,7 @@ describe('a cluster that seals secrets', () => {
     const stranger = await nodes.start('n2', { join, sealKeys: [other] })
     await expect(stranger.server.formed).rejects.toMatchObject({
       code: 'JOIN_REFUSED',
-      message: `n2 runs with seal key ${other.id}, and this cluster with seal key ${own.id}: start n2 with the --seal-key file that the members have`,
+      message: `n2 runs with seal key ${other.id}, and this cluster with seal key ${own.id}: start n2 with the --seal-key file that the members use`,
     })
     const bare = await nodes.start('n3', { join })
     await expect(bare.server.formed).rejects.toThrow('n3 runs without --seal-key, and this cluster')

@@ -95,7 +95,7 @@ test('the log, /targets and the metrics say why a target was denied', async () =
   ])
   await until('a warning', () => warnings.length > 0)
   expect(warnings).toEqual([
-    { about: { target: place, reason }, text: 'a definition names a target that it may not have' },
+    { about: { target: place, reason }, text: 'a definition specifies a forbidden target' },
   ])
   const metrics = await fetch(`http://127.0.0.1:${gateway.statusPort}/metrics`)
   expect(await metrics.text()).toContain(

@@ -225,7 +225,7 @@ describe('users without Consumers, when all credentials are required', () => {
       [signed(bob), opaque(ada)],
     ]) {
       const answer = await bench.get(...shown)
-      expect(answer.body).toContain('only some of the credentials are those of a consumer')
+      expect(answer.body).toContain('only some of the credentials belong to a consumer')
     }
     expect((await bench.get(signed(ada), opaque(ada))).status).toBe(200)
   })

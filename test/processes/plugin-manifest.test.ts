@@ -106,7 +106,7 @@ test.for([
   [{ fields: { useragent: TEXT } }, 'fields.useragent: Raftway uses this name'],
   [{ fields: { team: TEXT } }, 'fields.team: the plugin "model" uses this name'],
   [{ metrics: { a: { ...COUNTER, name: 'requests_total' } } }, 'Raftway reserves the name'],
-  [{ options: { 'data-dir': { type: 'text', description: 'a' } } }, 'this flag exists already'],
+  [{ options: { 'data-dir': { type: 'text', description: 'a' } } }, 'this flag already exists'],
   [{ errors: { A: { status: 200, message: 'a' } } }, 'errors.A: status must be 400 to 599'],
 ] as const)('a gateway does not start with the manifest %j', async ([manifest, reason]) => {
   const gateway = await fleet.gateway(await pluginWith(manifest))

@@ -41,7 +41,7 @@ export const IMPORT = defineCommand({
   usage: 'consumer import',
   summary: 'Create or change many consumers from CSV or JSON lines',
   examples: [
-    ['raftway consumer import -f all.csv --keys plain', 'With the keys that they have'],
+    ['raftway consumer import -f all.csv --keys plain', 'With their existing keys'],
     ['raftway consumer import -f all.csv --keys generate --out keys.csv', 'With new keys'],
     ['raftway consumer import -f all.csv --dry-run', 'Check everything, change nothing'],
   ],
@@ -63,11 +63,11 @@ export const IMPORT = defineCommand({
       choices: ['hashed', 'plain', 'generate'],
       default: 'hashed',
       describe:
-        'content of the column "key": hashes, or keys to hash here; generate makes keys and writes them to --out',
+        'content of the column "key": hashes, or keys to hash here; generate creates keys and writes them to --out',
     },
     out: {
       type: 'string',
-      describe: 'file for new keys; an existing one is continued',
+      describe: 'file for new keys; appended to if it exists',
     },
     access: {
       type: 'boolean',
@@ -88,13 +88,15 @@ export const IMPORT = defineCommand({
     if ((args.keys === 'generate') !== (args.out !== undefined))
       throw new UsageError('--keys generate and --out FILE go together')
     const [input] = await readInputs([args.file], terminal.stdin)
-    if (input === undefined) throw new UsageError(`${args.file} is no file`)
+    if (input === undefined) throw new UsageError(`${args.file} is not a file`)
     const name = args.format ?? (/\.(nd)?jsonl?$/i.test(args.file) ? 'ndjson' : 'csv')
     const format = (await FORMATS.get(name)?.load()) ?? (name === 'csv' ? 'csv' : 'ndjson')
     const { rows, issues, leftOut } = readRows(input.text, format, args.keys)
     if (issues.length > 0) throw new InvalidInput(issues.map((issue) => placed(issue, input.file)))
     if (rows.length > IMPORT_ROWS_MAX)
-      throw new UsageError(`${rows.length} rows are more than ${IMPORT_ROWS_MAX} (IMPORT_ROWS_MAX)`)
+      throw new UsageError(
+        `${rows.length} rows exceed the limit of ${IMPORT_ROWS_MAX} (IMPORT_ROWS_MAX)`,
+      )
     const keyFile = args.out === undefined ? null : await KeyFile.open(args.out)
     return withClient(args, terminal, (client) =>
       importRows({ client, terminal }, rows, { ...args, keyFile, leftOut, file: input.file }),
@@ -123,7 +125,7 @@ async function importRows(
   for (const line of leftOutText(args.leftOut, args.file)) terminal.say(line)
   const { keyFile } = args
   const { merged, made } = await terminal.progress.aside(
-    () => 'reading the consumers that there are',
+    () => 'reading the existing consumers',
     () => planImport(context.client, rows, { keyFile, nowMs: Date.now() }),
   )
   if (!isDry) await keyFile?.add(made)
@@ -156,7 +158,7 @@ async function importRows(
     terminal.say([place, path, message].filter((part) => part !== '').join(': '))
   }
   if (sent.issues.length > SAID_MAX)
-    terminal.say(`… and ${sent.issues.length - SAID_MAX} rows more; -o json has all`)
+    terminal.say(`… and ${sent.issues.length - SAID_MAX} more rows; -o json lists them all`)
   if (args.output === 'json') {
     const leftOut = args.leftOut.length === 0 ? {} : { leftOut: args.leftOut }
     printJson(terminal, { ...report, issues: sent.issues, ...leftOut })

@@ -15,21 +15,21 @@ import { keyTable } from './key.ts'
 const NAME = { name: { describe: 'the consumer', required: true } } as const
 const CREATE = defineCommand({
   usage: 'consumer create <name>',
-  summary: 'Create a consumer: a person, program or partner who calls Apis',
+  summary: 'Create a consumer: a person, program or partner that calls APIs',
   examples: [
     ['raftway consumer create alice --with-key', 'With a first key, printed once'],
-    ['raftway consumer create ci --role deploy --expires 90d', 'For a while'],
+    ['raftway consumer create ci --role deploy --expires 90d', 'With an expiry'],
   ],
   positionals: NAME,
   options: {
     plan: { type: 'list', describe: 'a plan for the consumer; may be repeated' },
     role: { type: 'list', describe: 'a role of the consumer; may be repeated' },
     label: { type: 'list', describe: 'KEY=VALUE; may be repeated' },
-    metadata: { type: 'list', describe: 'KEY=VALUE, for headers and texts; may be repeated' },
-    'email-verified': { type: 'boolean', describe: 'its e-mail address is verified' },
+    metadata: { type: 'list', describe: 'KEY=VALUE, for headers and templates; may be repeated' },
+    'email-verified': { type: 'boolean', describe: 'mark its email address as verified' },
     expires: { type: 'string', describe: 'when it expires: 2030-01-31T12:00:00Z, or 90d from now' },
-    description: { type: 'string', describe: 'a note on who it is' },
-    'with-key': { type: 'boolean', describe: 'make its first API key, and print it once' },
+    description: { type: 'string', describe: 'a description of the consumer' },
+    'with-key': { type: 'boolean', describe: 'create its first API key, and print it once' },
     ...WAIT_OPTIONS,
     ...CONTROL_OPTION,
     ...OUTPUT_OPTION,
@@ -76,7 +76,7 @@ const CREATE = defineCommand({
 const GET = defineCommand({
   usage: 'consumer get <name>',
   summary: 'Show a consumer and its keys',
-  examples: [['raftway consumer get alice -o yaml', 'As it can be edited and applied']],
+  examples: [['raftway consumer get alice -o yaml', 'In a form that can be edited and applied']],
   positionals: NAME,
   options: { ...CONTROL_OPTION, ...SHOW_OPTIONS },
   run: async (args, terminal) => {
@@ -96,8 +96,8 @@ const LIST = defineCommand({
   usage: 'consumer list',
   summary: 'List consumers',
   examples: [
-    ['raftway consumer list --plan gold', 'Who has a plan'],
-    ['raftway consumer list --label team=core --enabled false', 'Who of a team is disabled'],
+    ['raftway consumer list --plan gold', 'Consumers with a plan'],
+    ['raftway consumer list --label team=core --enabled false', 'Disabled consumers of a team'],
   ],
   positionals: {},
   options: {
@@ -126,16 +126,14 @@ const LIST = defineCommand({
 
 const DISABLE = switching(
   'disable',
-  'Refuse every request of a consumer, until it is enabled again',
+  'Reject all requests from a consumer until it is enabled again',
 )
-const ENABLE = switching('enable', 'Accept requests of a consumer again')
+const ENABLE = switching('enable', 'Accept requests from a consumer again')
 
 const DELETE = defineCommand({
   usage: 'consumer delete <name>',
   summary: 'Delete a consumer, with all its keys',
-  examples: [
-    ['raftway consumer delete alice --wait', 'Return when every gateway refuses its keys'],
-  ],
+  examples: [['raftway consumer delete alice --wait', 'Wait until every gateway rejects its keys']],
   positionals: NAME,
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: (args, terminal) => deleteByName('Consumer', args, terminal),
@@ -156,7 +154,9 @@ function switching(word: 'enable' | 'disable', summary: string): Command {
   return defineCommand({
     usage: `consumer ${word} <name>`,
     summary,
-    examples: [[`raftway consumer ${word} alice --wait`, 'Return when every gateway has it']],
+    examples: [
+      [`raftway consumer ${word} alice --wait`, 'Wait until every gateway has applied it'],
+    ],
     positionals: NAME,
     options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
     run: async (args, terminal) => {

@@ -11,14 +11,14 @@ const CREATE = defineCommand({
   usage: 'hmac create <consumer>',
   summary: 'Create a secret for signing requests, and print it once',
   examples: [
-    ['raftway hmac create alice --wait > alice.secret', 'The secret alone on stdout'],
-    ['raftway hmac create ci --key-id ci-1', 'Signatures say keyId="ci-1"'],
+    ['raftway hmac create alice --wait > alice.secret', 'Prints only the secret on stdout'],
+    ['raftway hmac create ci --key-id ci-1', 'Signatures use keyId="ci-1"'],
   ],
   positionals: CONSUMER,
   options: {
     'key-id': {
       type: 'string',
-      describe: 'id that signatures name the secret by; default: made up',
+      describe: 'id that identifies the secret in signatures; default: generated',
     },
     ...WAIT_OPTIONS,
     ...CONTROL_OPTION,
@@ -36,7 +36,7 @@ const CREATE = defineCommand({
 const REVOKE = defineCommand({
   usage: 'hmac revoke <consumer> <key-id>',
   summary: 'Revoke a secret for signing requests',
-  examples: [['raftway hmac revoke ci ci-1 --wait', 'Return when every gateway refuses it']],
+  examples: [['raftway hmac revoke ci ci-1 --wait', 'Wait until every gateway rejects it']],
   positionals: { ...CONSUMER, 'key-id': { describe: 'id of the secret', required: true } },
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {

@@ -11,7 +11,7 @@ import { reportRollout, WAIT_OPTIONS, writeOnce } from '../../rollout.ts'
 const CONSUMER = { consumer: { describe: 'whose key', required: true } } as const
 const KEY = { ...CONSUMER, key: { describe: 'its name', required: true } } as const
 const END_OPTIONS = {
-  ttl: { type: 'string', describe: 'how long it works: 90d, 12h, 30m; default forever' },
+  ttl: { type: 'string', describe: 'how long it is valid: 90d, 12h, 30m; default forever' },
   expires: { type: 'string', describe: 'when it expires: 2030-01-31T12:00:00Z' },
 } as const
 
@@ -19,8 +19,11 @@ const CREATE = defineCommand({
   usage: 'key create <consumer>',
   summary: 'Create an API key, and print it once',
   examples: [
-    ['raftway key create alice --wait > alice.key', 'The key alone on stdout; good everywhere'],
-    ['raftway key create alice --name ci --ttl 90d', 'With a name and an end'],
+    [
+      'raftway key create alice --wait > alice.key',
+      'Prints only the key on stdout, once every gateway accepts it',
+    ],
+    ['raftway key create alice --name ci --ttl 90d', 'With a name and an expiry'],
   ],
   positionals: CONSUMER,
   options: {
@@ -44,10 +47,10 @@ const CREATE = defineCommand({
 
 const ROTATE = defineCommand({
   usage: 'key rotate <consumer> <key>',
-  summary: 'Replace a key; the old one works for a while longer',
+  summary: 'Replace a key; the old one stays valid for a grace period',
   examples: [
-    ['raftway key rotate alice key-1', 'The old key ends in a day'],
-    ['raftway key rotate alice key-1 --overlap 0 --wait', 'It ends now'],
+    ['raftway key rotate alice key-1', 'The old key expires in a day'],
+    ['raftway key rotate alice key-1 --overlap 0 --wait', 'The old key expires immediately'],
   ],
   positionals: KEY,
   options: {
@@ -81,7 +84,7 @@ const ROTATE = defineCommand({
 const REVOKE = defineCommand({
   usage: 'key revoke <consumer> <key>',
   summary: 'Revoke a key',
-  examples: [['raftway key revoke alice key-1 --wait', 'Return when every gateway refuses it']],
+  examples: [['raftway key revoke alice key-1 --wait', 'Wait until every gateway rejects it']],
   positionals: KEY,
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
@@ -97,7 +100,9 @@ const REVOKE = defineCommand({
 const LIST = defineCommand({
   usage: 'key list <consumer>',
   summary: 'List the keys of a consumer, and whether they still work',
-  examples: [['raftway key list alice', 'How each begins and ends; a key itself is never shown']],
+  examples: [
+    ['raftway key list alice', 'Shows the first and last characters, never the whole key'],
+  ],
   positionals: CONSUMER,
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {

@@ -13,14 +13,14 @@ const SET = defineCommand({
   usage: 'password set <consumer>',
   summary: 'Set a password for basic-auth: typed, from standard input, or generated',
   examples: [
-    ['raftway password set alice --wait', 'Asks for it; the cluster keeps an argon2id hash'],
+    ['raftway password set alice --wait', 'Prompts for it; the cluster stores an argon2id hash'],
     ['raftway password set alice < password.txt', 'The first and only line of a file'],
-    ['raftway password set ci --generate > ci.password', 'Makes one, and prints it once'],
+    ['raftway password set ci --generate > ci.password', 'Generates one, and prints it once'],
   ],
   positionals: CONSUMER,
   options: {
     username: { type: 'string', describe: 'user name; default: the name of the consumer' },
-    generate: { type: 'boolean', describe: 'make a password, and print it' },
+    generate: { type: 'boolean', describe: 'generate a password, and print it' },
     ...WAIT_OPTIONS,
     ...CONTROL_OPTION,
     ...OUTPUT_OPTION,
@@ -40,7 +40,7 @@ const SET = defineCommand({
 const REVOKE = defineCommand({
   usage: 'password revoke <consumer> <username>',
   summary: 'Revoke a user name and its password',
-  examples: [['raftway password revoke alice alice --wait', 'Until every gateway refuses it']],
+  examples: [['raftway password revoke alice alice --wait', 'Wait until every gateway rejects it']],
   positionals: { ...CONSUMER, username: { describe: 'of basic-auth', required: true } },
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
@@ -69,7 +69,7 @@ async function readPassword(terminal: Terminal): Promise<string> {
     if (text.length > PASSWORD_CHARS_MAX + 2) break
   }
   const password = text.replace(/\r?\n$/, '')
-  if (password === '') throw new UsageError('no password came from standard input')
-  if (/[\r\n]/.test(password)) throw new UsageError('a password is one line')
+  if (password === '') throw new UsageError('standard input contains no password')
+  if (/[\r\n]/.test(password)) throw new UsageError('a password must be a single line')
   return password
 }

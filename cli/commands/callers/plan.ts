@@ -20,7 +20,7 @@ const CREATE = defineCommand({
   examples: [
     ['raftway plan create gold --limit minute=600/1m', 'How often'],
     ['raftway plan create silver --quota calls=100000/month', 'How much'],
-    ['raftway plan create readers --api petstore=GET,HEAD', 'What may be asked for'],
+    ['raftway plan create readers --api petstore=GET,HEAD', 'Restrict APIs and methods'],
   ],
   positionals: NAME,
   options: {
@@ -32,7 +32,7 @@ const CREATE = defineCommand({
     },
     api: {
       type: 'list',
-      describe: 'an Api that may be called, or API=METHOD,METHOD; default all; may be repeated',
+      describe: 'an API that may be called, or API=METHOD,METHOD; default all; may be repeated',
     },
     role: { type: 'list', describe: 'a role that consumers get with the plan; may be repeated' },
     priority: {
@@ -66,7 +66,7 @@ const CREATE = defineCommand({
 const GET = defineCommand({
   usage: 'plan get <name>',
   summary: 'Show a plan',
-  examples: [['raftway plan get gold -o yaml', 'As it can be edited and applied']],
+  examples: [['raftway plan get gold -o yaml', 'In a form that can be edited and applied']],
   positionals: NAME,
   options: { ...CONTROL_OPTION, ...SHOW_OPTIONS },
   run: (args, terminal) => showDefinitions('Plan', args, terminal),
@@ -75,7 +75,7 @@ const GET = defineCommand({
 const LIST = defineCommand({
   usage: 'plan list',
   summary: 'List plans',
-  examples: [['raftway plan list', 'What each permits, and its limits']],
+  examples: [['raftway plan list', 'The permissions and limits of each plan']],
   positionals: {},
   options: { ...CONTROL_OPTION, ...SHOW_OPTIONS },
   run: (args, terminal) => showDefinitions('Plan', { ...args, name: undefined }, terminal),
@@ -83,8 +83,8 @@ const LIST = defineCommand({
 
 const DELETE = defineCommand({
   usage: 'plan delete <name>',
-  summary: 'Delete a plan; consumers without another plan may then call nothing',
-  examples: [['raftway plan delete gold --wait', 'Return when no gateway knows it']],
+  summary: 'Delete a plan; consumers without another plan lose all access',
+  examples: [['raftway plan delete gold --wait', 'Wait until every gateway has removed it']],
   positionals: NAME,
   options: { ...WAIT_OPTIONS, ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: (args, terminal) => deleteByName('Plan', args, terminal),

@@ -19,11 +19,11 @@ import { entitledOf, type Source } from '../../../shared/callers/entitlements.ts
 export const USAGE_COMMANDS = [
   defineCommand({
     usage: 'usage <consumer>',
-    summary: 'Show what a consumer may do and how often, and which plan says so',
+    summary: 'Show the permissions and limits of a consumer, and the plans they come from',
     examples: [
       [
         'raftway usage alice',
-        'Plans, limits, roles and access, merged as gateways do; what is left of limits and quotas',
+        'Effective plans, limits, roles and access, with remaining limits and quotas',
       ],
     ],
     positionals: { consumer: { describe: 'the consumer', required: true } },
@@ -111,7 +111,7 @@ function accessText({ roles, access }: Told): string {
   )
   const accessTable =
     access === null
-      ? 'may call every Api\n'
+      ? 'may call every API\n'
       : renderTable(
           ['API', 'ROUTES', 'METHODS', 'FROM'],
           access.map((rule) => [

@@ -43,7 +43,7 @@ export class KeyFile {
     for (const [at, { cells }] of [...csvRecords(whole)].entries()) {
       const [consumer = '', name = '', key = '', createdAt = ''] = cells
       if (at === 0 && cells.join() !== HEAD.join())
-        throw new UsageError(`--out ${path} is a file of something else: name a fresh one`)
+        throw new UsageError(`--out ${path} is not a key file: specify a new file`)
       if (at > 0) file.#keys.set(placeOf(consumer, name), { consumer, name, key, createdAt })
     }
     return file

@@ -91,7 +91,7 @@ export function readRows(text: string, format: RowFormat, keys: KeyForm): ReadRo
       lines.set(row.name, row.line)
       rows.push(row)
     } else {
-      const message = `${row.name} stands on line ${first} already`
+      const message = `${row.name} already appears on line ${first}`
       issues.push({ line: row.line, path: 'name', message })
     }
   }
@@ -114,7 +114,7 @@ function* csvRows(text: string, issues: RowIssue[]): Generator<Given> {
       continue
     }
     if (cells.length !== head.length) {
-      const message = `has ${cells.length} cells, the heading has ${head.length}`
+      const message = `has ${cells.length} cells, the header row has ${head.length}`
       issues.push({ line, path: '', message })
       continue
     }
@@ -130,7 +130,7 @@ function* jsonRows(text: string, format: RowFormat, issues: RowIssue[]): Generat
     if (content.trim() === '') continue
     const members = jsonObject(content)
     if (members === null) {
-      issues.push({ line, path: '', message: 'is no JSON object' })
+      issues.push({ line, path: '', message: 'is not a JSON object' })
       continue
     }
     const read = typeof format === 'function' ? format(members) : { members }
@@ -224,16 +224,16 @@ function credentialsOf(
     made['keys'] = [...others, { name: keyName, ...stored, ...at }]
   }
   if ((username === undefined) !== (passwordHash === undefined))
-    issue('username', 'goes with passwordHash')
+    issue('username', 'requires passwordHash')
   else if (username !== undefined) made['basic'] = [{ username, hash: passwordHash }]
   return Object.keys(made).length === 0 ? undefined : made
 }
 
 function storedKey(key: unknown, keys: KeyForm, issue: SayIssue): object {
-  if (keys === 'generate') issue('key', 'is given, though keys are to be made: leave it out')
+  if (keys === 'generate') issue('key', 'must be omitted when keys are generated')
   if (keys === 'hashed') {
     if (typeof key !== 'string' || !/^[0-9a-f]{64}$/.test(key))
-      issue('key', 'must be the hash of a key, 64 hex digits; --keys plain takes keys themselves')
+      issue('key', 'must be the hash of a key, 64 hex digits; --keys plain accepts unhashed keys')
     return { hash: key }
   }
   if (typeof key !== 'string' || key.length > API_KEY_CHARS_MAX) {

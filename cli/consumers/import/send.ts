@@ -145,7 +145,7 @@ function refusedRows(
   for (const { path, message } of error.issues) {
     const [, number, below = ''] = /^operations\.(\d+)(?:\.(.*))?$/.exec(path) ?? []
     if (number === undefined || refused.has(Number(number))) continue
-    const said = isConflict ? `${message}: somebody wrote it meanwhile, import it again` : message
+    const said = isConflict ? `${message}: it was changed concurrently, import it again` : message
     refused.set(Number(number), { path: below, message: said })
   }
   return refused

@@ -41,7 +41,7 @@ export function AddDialog({ title, fields, onAdd, onClose }: AddDialogProps) {
           </li>
         ))}
       </ul>
-      {options.length === 0 ? <p class="muted">Nothing has this word.</p> : null}
+      {options.length === 0 ? <p class="muted">No matches.</p> : null}
     </Dialog>
   )
 }

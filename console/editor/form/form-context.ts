@@ -32,7 +32,7 @@ export const FormProvider = FormContext.Provider
 
 export function useForm(): FormActions {
   const form = useContext(FormContext)
-  if (form === null) throw new Error('This part belongs into a definition form.')
+  if (form === null) throw new Error('This component must be inside a definition form.')
   return form
 }
 

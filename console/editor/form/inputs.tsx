@@ -130,7 +130,7 @@ export function RawInput({ input, path, value }: InputProps) {
       edit({ path, value: parse(text) ?? {} })
       setError(null)
     } catch {
-      setError('is no YAML')
+      setError('is not valid YAML')
     }
   }
   return (

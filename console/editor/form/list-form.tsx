@@ -42,10 +42,10 @@ function Lines({ input, label, path, elements, isRemovedEmpty = false }: Element
   return (
     <textarea
       {...input}
-      aria-label={`${label}, one a line`}
+      aria-label={`${label}, one per line`}
       rows={Math.min(12, Math.max(1, text.split('\n').length))}
       value={text}
-      placeholder="one a line"
+      placeholder="one per line"
       spellcheck={false}
       onInput={({ currentTarget }) => change(currentTarget.value)}
     />
@@ -105,7 +105,7 @@ function Part({ label, path, element, value, isOpen: isOpenAtFirst }: PartProps)
     <details open={isOpen} onToggle={({ currentTarget }) => setOpen(currentTarget.open)}>
       <summary>
         <span class="part-title">{title}</span> <code>{summaryOf(value)}</code>
-        {isWrong ? <span class="badge bad">needs a change</span> : null}
+        {isWrong ? <span class="badge bad">has an issue</span> : null}
       </summary>
       {isOpen ? (
         <div class="part">

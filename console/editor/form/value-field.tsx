@@ -38,7 +38,7 @@ export function ValueField(props: ValueFieldProps) {
     choice: <FormChoice {...{ label, path, value, forms, form }} />,
     remove: isRequired || value === undefined ? null : <RemoveButton {...{ label, path }} />,
     body: isStoredSecret(form) ? (
-      <p class="muted">Stored, and never shown. It stays as it is.</p>
+      <p class="muted">Stored, and never shown. It remains unchanged.</p>
     ) : (
       <ValueInput
         {...{ input, label, path, form, value }}

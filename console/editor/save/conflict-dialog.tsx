@@ -30,7 +30,7 @@ export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: Confli
   const who = history.data?.items[0]?.author ?? 'Somebody'
   if (data === null && !isGone) {
     return (
-      <Dialog title="Somebody else changed this" onClose={onClose}>
+      <Dialog title="Someone else changed this" onClose={onClose}>
         <Waiting error={error} />
       </Dialog>
     )
@@ -47,15 +47,15 @@ export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: Confli
         Not now
       </button>
       <button type="button" class="primary" onClick={() => onMerged(value, theirs)}>
-        {isGone ? 'Keep mine as a new one' : 'Go on with both changes'}
+        {isGone ? 'Keep mine as a new definition' : 'Continue with both changes'}
       </button>
     </>
   )
   return (
-    <Dialog title="Somebody else changed this" actions={actions} onClose={onClose} isLarge>
+    <Dialog title="Someone else changed this" actions={actions} onClose={onClose} isLarge>
       <p>
-        {who} {isGone ? 'deleted' : 'changed'} <strong>{mine.name}</strong> while you edited it.
-        Nothing of yours is lost.
+        {who} {isGone ? 'deleted' : 'changed'} <strong>{mine.name}</strong> while you were editing
+        it. Your changes are not lost.
       </p>
       <div class="panels">
         <section>
@@ -69,7 +69,7 @@ export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: Confli
       </div>
       {clashes.length === 0 ? null : (
         <section class="clashes">
-          <h3>You both changed these. Which one counts?</h3>
+          <h3>You both changed these fields. Which version do you want to keep?</h3>
           {clashes.map((clash) => {
             const place = clash.path.join('.')
             const choose = (next: 'mine' | 'theirs'): void => {

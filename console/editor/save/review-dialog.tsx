@@ -57,7 +57,7 @@ export function ReviewDialog(props: ReviewDialogProps) {
     const { written } = step
     const done = (
       <button type="button" class="primary" onClick={() => onSaved(written)}>
-        Go on
+        Continue
       </button>
     )
     return (
@@ -81,14 +81,14 @@ export function ReviewDialog(props: ReviewDialogProps) {
       </button>
     </>
   )
-  const title = stored === null ? `Add ${value.name}` : `Save changes of ${value.name}`
+  const title = stored === null ? `Add ${value.name}` : `Save changes to ${value.name}`
   return (
     <Dialog title={title} actions={actions} onClose={onClose} isLarge>
       {children}
       <DefinitionDiff label="Changes" before={stored} after={value} />
       <TextField
         label="Why (optional)"
-        hint="Stands in the history beside the change."
+        hint="Shown in the history next to the change."
         value={message}
         onInput={setMessage}
       />
@@ -101,7 +101,7 @@ export function ReviewDialog(props: ReviewDialogProps) {
 }
 
 const STATUS = {
-  checking: 'Trying it on the node …',
+  checking: 'Validating on the node …',
   ready: 'The node accepts this. Gateways serve it as soon as you save.',
   saving: 'Saved. Waiting until the gateways serve it …',
   refused: '',

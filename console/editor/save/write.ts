@@ -65,7 +65,7 @@ export function identityIssues(
   const issues: Issue[] = []
   if (value['kind'] !== kind) issues.push({ path: 'kind', message: `must stay ${kind}` })
   if (name !== null && value['name'] !== name) {
-    const message = `must stay "${name}". For another name, add a new one and delete this one`
+    const message = `must stay "${name}". To rename it, add a new definition and delete this one`
     issues.push({ path: 'name', message })
   }
   return issues

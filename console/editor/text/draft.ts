@@ -25,7 +25,7 @@ export function readDraft(text: string, before: unknown = null): Draft {
     return { text, value: document.toJS(), faults }
   } catch {
     // An alias without an anchor, or aliases that expand too far.
-    const message = 'has an alias that cannot be followed'
+    const message = 'has an alias that cannot be resolved'
     return { text, value: before, faults: [{ from: 0, to: endOfWord(text, 0), message }] }
   }
 }

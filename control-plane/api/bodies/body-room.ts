@@ -160,8 +160,8 @@ export class IncomingBody {
 
 function tooSlow(): RaftwayError {
   const detail =
-    `The body came too slowly: after ${API_BODY_GRACE_MS} ms it must have had ` +
-    `${API_BODY_BYTES_PER_SECOND_MIN} bytes a second.`
+    `The body arrived too slowly: after ${API_BODY_GRACE_MS} ms it must average at least ` +
+    `${API_BODY_BYTES_PER_SECOND_MIN} bytes per second.`
   return new RaftwayError('REQUEST_TIMEOUT', detail)
 }
 

@@ -37,7 +37,7 @@ export async function readBody(api: ApiContext, request: ApiRequest): Promise<Ra
   if (!hasBody(request)) return NOTHING
   const syntax = syntaxOf(request)
   if (isAnonymous && syntax !== 'json')
-    throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This call accepts only application/json.')
+    throw new RaftwayError('UNSUPPORTED_MEDIA_TYPE', 'This endpoint accepts only application/json.')
   if (request instanceof FastRequest) return { ...NOTHING, bytes: request.body, syntax }
   return { ...(await readBytes(api, request, bytesMax)), syntax }
 }
@@ -145,6 +145,6 @@ function collect(request: Request, body: IncomingBody, bytesMax: number): void {
 }
 
 function tooLarge(bytesMax: number): RaftwayError {
-  const detail = `The body may have ${bytesMax} bytes.`
+  const detail = `The body must not exceed ${bytesMax} bytes.`
   return new RaftwayError('BODY_TOO_LARGE', detail, { extra: { bytesMax } })
 }

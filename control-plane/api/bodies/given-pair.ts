@@ -70,7 +70,7 @@ export class GivenPair implements PairSource {
       const complaint = describeError(error)
       if (complaint === this.#lastError) return
       this.#lastError = complaint
-      logger.error({ certFile }, `the certificate of the API stays as it was: ${complaint}`)
+      logger.error({ certFile }, `the API keeps its previous certificate: ${complaint}`)
     }
   }
 
@@ -85,5 +85,5 @@ async function readPair({ certFile, keyFile }: GivenPairOptions): Promise<Pair> 
   const fault = pairFault(cert, key)
   if (fault === null) return { cert, key }
   if (fault.path !== 'key') throw new Error(`${certFile}: ${fault.message}`)
-  throw new Error(`the key in ${keyFile} is not that of the certificate in ${certFile}`)
+  throw new Error(`the key in ${keyFile} does not match the certificate in ${certFile}`)
 }

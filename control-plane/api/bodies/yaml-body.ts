@@ -32,11 +32,11 @@ export async function readYaml(
   layout: ToYamlThread['layout'],
 ): Promise<FromYamlThread> {
   if (Buffer.byteLength(text) > YAML_BODY_BYTES_MAX) {
-    const detail = `A YAML body may have ${YAML_BODY_BYTES_MAX} bytes (YAML_BODY_BYTES_MAX); send JSON for more.`
+    const detail = `A YAML body must not exceed ${YAML_BODY_BYTES_MAX} bytes (YAML_BODY_BYTES_MAX); send larger bodies as JSON.`
     throw new RaftwayError('BODY_TOO_LARGE', detail)
   }
   if (waiting >= YAML_BODIES_WAITING_MAX) {
-    const detail = `${YAML_BODIES_WAITING_MAX} YAML bodies wait to be read (YAML_BODIES_WAITING_MAX); send JSON, or try again.`
+    const detail = `${YAML_BODIES_WAITING_MAX} YAML bodies are waiting to be parsed (YAML_BODIES_WAITING_MAX); send JSON, or try again.`
     throw new RaftwayError('OVERLOADED', detail)
   }
   waiting++
@@ -68,7 +68,7 @@ async function readInThread(message: ToYamlThread): Promise<FromYamlThread> {
   } catch (error) {
     endThread()
     if (!isTooMuch(error)) throw error
-    return { refusal: 'takes too long to read as YAML: send it as JSON' }
+    return { refusal: 'takes too long to parse as YAML: send it as JSON' }
   }
 }
 

@@ -40,7 +40,7 @@ function asJson({ text, layout }: ToYamlThread): FromYamlThread {
     const json = JSON.stringify(value, finite, layout === 'lines' ? 1 : 0)
     // Only aliases can expand a text this much.
     if (json.length <= API_CALL_BODY_BYTES_MAX) return { json }
-    return { refusal: 'repeats too much by aliases: write less of it' }
+    return { refusal: 'expands too many aliases: use fewer of them' }
   } catch (error) {
     // For example an unknown alias, too many aliases, or nesting that exhausts the parser's stack.
     if (error instanceof RangeError) return { refusal: 'is nested too deeply' }
@@ -51,5 +51,5 @@ function asJson({ text, layout }: ToYamlThread): FromYamlThread {
 /** JSON has no such numbers, and would replace them by null. */
 function finite(_name: string, value: unknown): unknown {
   if (typeof value !== 'number' || Number.isFinite(value)) return value
-  throw new TypeError('.inf and .nan are not numbers of a definition')
+  throw new TypeError('.inf and .nan are not allowed in a definition')
 }

@@ -53,9 +53,9 @@ function changeCall<C extends Contract>(contract: C, handler: Handler<C>): Call 
       const silent = voters.filter(({ healthy }) => !healthy).map(({ name }) => name)
       if ((voters.length - silent.length) * 2 > voters.length) throw error
       const detail =
-        `${error.message} Members change by a majority of the ${voters.length} voters, and ${silent.join(' and ')} ` +
-        'cannot be heard: bring back what can be. If a majority is lost for good, ' +
-        '"raftway server recover --force-new-cluster" makes a new cluster of one node.'
+        `${error.message} Membership changes need a majority of the ${voters.length} voters, and ${silent.join(' and ')} ` +
+        'cannot be reached: restore connectivity if possible. If a majority is permanently lost, ' +
+        '"raftway server recover --force-new-cluster" creates a new cluster of one node.'
       throw new RaftwayError(error.code, detail, { cause: error, extra: error.extra })
     }
   })

@@ -256,7 +256,9 @@ type Refusal = (typeof REFUSALS)[number]
 async function carryOutHere(plane: ControlPlane, call: LeaderCall): Promise<ResponseContent> {
   if (plane.isLeader) return call.local()
   const leader = plane.leader()?.name ?? null
-  throw new RaftwayError('NOT_LEADER', `${plane.self.name} does not lead.`, { extra: { leader } })
+  throw new RaftwayError('NOT_LEADER', `${plane.self.name} is not the leader.`, {
+    extra: { leader },
+  })
 }
 
 async function attemptHere(call: LeaderCall, by: NodeId): Promise<Attempt> {
@@ -312,6 +314,6 @@ function statusOf(error: unknown): number {
 function failure(isUncertain: boolean, reason: string): RaftwayError {
   if (!isUncertain)
     return new RaftwayError('NO_LEADER', `No leader accepted the request: ${reason}.`)
-  const detail = `The leader was lost before it answered, and no other answered in time: ${reason}.`
+  const detail = `The leader was lost before it responded, and no new leader responded in time: ${reason}.`
   return new RaftwayError('WRITE_UNCERTAIN', detail)
 }

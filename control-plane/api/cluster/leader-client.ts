@@ -120,7 +120,7 @@ function nodeConnector(
       allowH2: false,
       checkServerIdentity: (_host, { raw }) => {
         const certificate = readCertificate(raw)
-        if (certificate === null) return new Error('it shows no certificate')
+        if (certificate === null) return new Error('it presented no certificate')
         const judged = judgeCertificate(certificate, credentials.authority, clock.now())
         if (!judged.ok) return new Error(judged.reason)
         const reason = revocations.reasonFor(judged.identity)
@@ -129,7 +129,7 @@ function nodeConnector(
         if (nodeId === null) return new Error('it is not a node')
         // A certificate does not prove membership: it is issued before a node joins.
         const isMember = plane.state.membershipOf(nodeId) === 'member'
-        return isMember ? undefined : new Error(`${name} is no member of this cluster`)
+        return isMember ? undefined : new Error(`${name} is not a member of this cluster`)
       },
     })
     // A node on loopback advertises http for its clients. Its port accepts TLS too.

@@ -118,7 +118,7 @@ function sendText(response: ServerResponse, status: number, text: string, type =
   response.end(text)
 }
 
-const NOT_FOUND = 'There is no such file. The node may run another release now.\n'
+const NOT_FOUND = 'There is no such file. The node may have been upgraded.\n'
 const UNREADABLE = "The node cannot read the console's files. Check their permissions.\n"
 
 const NOT_BUILT = `<!doctype html>

@@ -97,7 +97,7 @@ export class OpenIdClient {
     )
     if (found !== undefined) return { name, role: found.role }
     throw refused(
-      `${name} has no role here. An admin of the nodes gives roles by --openid-roles. An email address counts only if it is verified.`,
+      `${name} has no role here. Roles are assigned on the nodes with --openid-roles. An email address counts only if it is verified.`,
     )
   }
 
@@ -191,5 +191,8 @@ function refused(detail: string): RaftwayError {
 }
 
 function unavailable(reason: string): RaftwayError {
-  return new RaftwayError('IDENTITY_UNAVAILABLE', `The OpenID provider does not help: ${reason}.`)
+  return new RaftwayError(
+    'IDENTITY_UNAVAILABLE',
+    `The request to the OpenID provider failed: ${reason}.`,
+  )
 }

@@ -75,7 +75,7 @@ function sendFailure(response: Response, error: RaftwayError): void {
 
 function clientOf({ openId, plane }: ApiContext): OpenIdClient {
   if (openId !== null) return openId
-  const detail = `${plane.self.name} has no login by OpenID. Start it with --openid-issuer.`
+  const detail = `${plane.self.name} has no OpenID login configured. Start it with --openid-issuer.`
   throw new RaftwayError('UNKNOWN_CALL', detail)
 }
 

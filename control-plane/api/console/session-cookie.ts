@@ -52,8 +52,8 @@ export function assertOwnPage({ method = 'GET', headers }: RequestHead): void {
       : site === 'same-origin' || (site === 'none' && isReading)
   if (isOwn) return
   const detail =
-    'The call comes from a web page of another origin, so the session of the console does not count. Behind a proxy, ' +
-    'the proxy must pass the Host header on.'
+    'The request comes from a web page of another origin, so the console session is ignored. Behind a proxy, ' +
+    'the proxy must forward the Host header.'
   throw new RaftwayError('UNAUTHENTICATED', detail)
 }
 

@@ -127,7 +127,7 @@ function makeKey(body: BodyOf<Calls['createKey']>, nowMs: number): MadeKey {
   if (expiresAt !== null && ttlSeconds !== null)
     issues.add('ttlSeconds', 'cannot be combined with expiresAt')
   if (expiresAt !== null && Date.parse(expiresAt) <= nowMs)
-    issues.add('expiresAt', 'must lie in the future')
+    issues.add('expiresAt', 'must be in the future')
   issues.finishBody()
   const end = ttlSeconds === null ? expiresAt : momentText(nowMs + ttlSeconds * 1_000)
   const secret = `rwk_${randomBytes(KEY_BYTES).toString('base64url')}`

@@ -95,11 +95,11 @@ function deleteDefinition(kind: Kind, call: CallOf<'delete'>): Promise<void> {
     headers,
   } = call
   if (request.headers['if-none-match'] !== undefined)
-    throw invalidParameter('If-None-Match', 'has no meaning on a delete')
+    throw invalidParameter('If-None-Match', 'is not allowed on a delete')
   const plan: Planner<typeof call.contract, unknown> = async (_call, body) => {
     if (body !== undefined) {
-      throw new RaftwayError('INVALID_REQUEST', 'A delete takes no body.', {
-        issues: [{ path: '', message: 'a delete takes no body' }],
+      throw new RaftwayError('INVALID_REQUEST', 'A delete must not have a body.', {
+        issues: [{ path: '', message: 'a delete must not have a body' }],
       })
     }
     const ifRevision = await revisionOf(api, guardOf(headers['If-Match']), kind, name)
@@ -184,10 +184,12 @@ function namedBody(body: unknown, kind: Kind, name: string): unknown {
     ['name', name],
   ] as const) {
     if (given[member] === undefined || given[member] === value) continue
-    issues.push({ path: member, message: `must be "${value}", as in the path, or left out` })
+    issues.push({ path: member, message: `must be "${value}", as in the path, or omitted` })
   }
   if (issues.length > 0) {
-    throw new RaftwayError('INVALID_DEFINITION', 'The body names another definition.', { issues })
+    throw new RaftwayError('INVALID_DEFINITION', 'The body specifies a different definition.', {
+      issues,
+    })
   }
   return { ...given, kind, name }
 }
@@ -268,5 +270,5 @@ function cursorAfter(name: string): string {
 function readCursor(text: string): string {
   const plain = Buffer.from(text, 'base64url').toString()
   if (plain.startsWith('after:') && cursorAfter(plain.slice(6)) === text) return plain.slice(6)
-  throw invalidParameter('cursor', 'must be the cursor of an earlier answer')
+  throw invalidParameter('cursor', 'must be a cursor from an earlier response')
 }

@@ -29,8 +29,7 @@ async function getHistory(call: Incoming<typeof CONFIG.getHistory>): Promise<voi
   const { api, request, query } = call
   const { name, limit, before } = query
   const kind = kindOf(query.kind ?? '') ?? undefined
-  if (name !== undefined && kind === undefined)
-    throw invalidParameter('name', 'needs kind beside it')
+  if (name !== undefined && kind === undefined) throw invalidParameter('name', 'requires kind')
   const { revision } = api.plane.state
   const about = {
     ...(kind === undefined ? {} : { kind }),

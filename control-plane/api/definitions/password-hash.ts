@@ -14,7 +14,7 @@ let waiting = 0
  */
 export async function hashPassword(password: string): Promise<string> {
   if (waiting >= PASSWORDS_WAITING_MAX) {
-    const detail = `More than ${PASSWORDS_WAITING_MAX} passwords wait to be hashed (PASSWORDS_WAITING_MAX).`
+    const detail = `More than ${PASSWORDS_WAITING_MAX} passwords are waiting to be hashed (PASSWORDS_WAITING_MAX).`
     throw new RaftwayError('OVERLOADED', detail)
   }
   waiting++

@@ -49,14 +49,14 @@ async function assertMayPurge(
   const { scope } = api.authenticator.admitted(request).caller
   if (selection.api === undefined) {
     if (scope === undefined) return
-    const detail = `This token is for definitions with ${labelsText(scope)} only: name an Api that has it.`
+    const detail = `This token is for definitions with ${labelsText(scope)} only: specify an API with that label.`
     throw new RaftwayError('FORBIDDEN', detail)
   }
   // An earlier leader may have created the API, and this one may not have applied that yet.
   await api.plane.readBarrier(api.bounds.catchUpMs)
   const found = findShown(api, request, { kind: 'Api', name: selection.api })
   if (scope === undefined || isInScope(scope, found)) return
-  throw new RaftwayError('FORBIDDEN', `The Api ${found.name} is without ${labelsText(scope)}.`)
+  throw new RaftwayError('FORBIDDEN', `The API ${found.name} does not have ${labelsText(scope)}.`)
 }
 
 function wordsFor(selection: PurgeSelection): string {

@@ -13,7 +13,7 @@ import type { Sees } from './shown.ts'
 /** Revisions in one read of the history. */
 const PAGE_REVISIONS = 100
 
-const REMEDY = 'leave it out, or give --access to restore it'
+const REMEDY = 'omit it, or use --access to restore it'
 const REVOKED = `was revoked or rotated in the cluster: ${REMEDY}`
 const UNKNOWN = `may have been revoked in a revision that is no longer in the history: ${REMEDY}`
 

@@ -63,7 +63,7 @@ function wasRevoked({ plane }: ApiContext, name: string): boolean {
 }
 
 function taken(name: string): RaftwayError {
-  const detail = `There is a token ${name} already, or one was revoked. Choose another name.`
+  const detail = `A token named ${name} already exists, or was revoked. Choose another name.`
   return new RaftwayError('REVISION_CONFLICT', detail)
 }
 

@@ -135,7 +135,8 @@ async function parseOperation(
       definition && { op: 'put', definition, ifRevision, ...(ifChanged === true && { ifChanged }) }
     )
   }
-  if (ifChanged === true) issues.add(`${at}.ifChanged`, 'must be true or false, and is for puts')
+  if (ifChanged === true)
+    issues.add(`${at}.ifChanged`, 'must be true or false, and applies only to puts')
   const deleted = issues.check(deletedSchema, rest, at)
   return deleted && { op: 'delete', ...deleted, ifRevision }
 }

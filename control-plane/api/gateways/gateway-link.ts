@@ -90,7 +90,7 @@ export class GatewayLink {
     if (!socket.writable) return
     try {
       if (this.#lines.push(piece, this.#onLine) || !socket.writable) return
-      const detail = `A line may have ${LINK_LINE_BYTES_MAX} bytes (LINK_LINE_BYTES_MAX).`
+      const detail = `A line must not exceed ${LINK_LINE_BYTES_MAX} bytes (LINK_LINE_BYTES_MAX).`
       throw new RaftwayError('BODY_TOO_LARGE', detail)
     } catch (error) {
       logFailure(this.#api.logger, 'a line of a gateway', error)
@@ -118,7 +118,7 @@ export class GatewayLink {
 
   #applied({ revision, hash, routes }: Progress): void {
     if (this.#report === null)
-      throw new RaftwayError('INVALID_REQUEST', 'A link must begin with a whole report.')
+      throw new RaftwayError('INVALID_REQUEST', 'A link must begin with a full report.')
     this.#api.gateways.report(this.#gateway.name, { ...this.#report, revision, hash, routes })
   }
 
@@ -132,7 +132,10 @@ export class GatewayLink {
     }
     if (link !== 'usage') throw new RaftwayError('UNKNOWN_CALL', 'A link has no such call.')
     if (this.#calls > LINK_CALLS_MAX)
-      throw new RaftwayError('OVERLOADED', `${LINK_CALLS_MAX} calls wait already (LINK_CALLS_MAX).`)
+      throw new RaftwayError(
+        'OVERLOADED',
+        `${LINK_CALLS_MAX} calls are already pending (LINK_CALLS_MAX).`,
+      )
     return usage.count(parseInput(usageReportSchema, body ?? null))
   }
 

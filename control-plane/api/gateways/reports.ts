@@ -96,7 +96,7 @@ export async function enrolBearer(
   await plane.waitForRevision(revision, bounds.catchUpMs)
   // The caller checks again whether the token is now bound to this gateway.
   if (status < 300 || status === 403) return
-  const detail = `The leader could not record the first use of a token by ${gateway}: it answered ${status}.`
+  const detail = `The leader could not record the first use of a token by ${gateway}: it responded with ${status}.`
   throw new RaftwayError('NO_LEADER', detail)
 }
 
@@ -108,7 +108,7 @@ async function enrolHere(
   // Other callers are bound to their names by a certificate or their role.
   if (via === 'token' && role === 'gateway') {
     const token = tokenSpecOf(plane.state.get('Token', name))
-    if (token === undefined) throw new RaftwayError('FORBIDDEN', 'the token is gone')
+    if (token === undefined) throw new RaftwayError('FORBIDDEN', 'the token no longer exists')
     await plane.write(useOfToken(name, useOfBearer(gateway, token)))
   }
 }

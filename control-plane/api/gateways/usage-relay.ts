@@ -58,7 +58,7 @@ export class UsageRelay {
   /** Resolves with the leader's response. Rejects with OVERLOADED, and like `Forwarder.carryOut`. */
   count(report: UsageReport): Promise<ResponseContent> {
     if (this.#waitingCounts + sizeOf(report) > USAGE_COUNTS_WAITING_MAX) {
-      const detail = 'Too many usage reports wait for the leader (USAGE_COUNTS_WAITING_MAX).'
+      const detail = 'Too many usage reports are waiting for the leader (USAGE_COUNTS_WAITING_MAX).'
       return Promise.reject(new RaftwayError('OVERLOADED', detail))
     }
     this.#waitingCounts += sizeOf(report)

@@ -53,8 +53,8 @@ const HEAD = {
     version: VERSION,
     license: { name: 'Apache-2.0', identifier: 'Apache-2.0' },
     description:
-      'Any node takes any call. `Raftway-Revision` in each response says which revision the node had. ' +
-      'With `--auth off` nobody needs a token.',
+      'Any node accepts any request. `Raftway-Revision` in each response is the revision of that node. ' +
+      'With `--auth off`, no token is required.',
   },
   servers: [
     { url: '.', description: 'The node that serves this document' },
@@ -65,8 +65,11 @@ const HEAD = {
 
 const SECURITY = {
   securitySchemes: {
-    token: { type: 'http', scheme: 'bearer', description: 'Made by `raftway token create`.' },
-    certificate: { type: 'mutualTLS', description: 'Of a node or gateway of the cluster.' },
+    token: { type: 'http', scheme: 'bearer', description: 'Created by `raftway token create`.' },
+    certificate: {
+      type: 'mutualTLS',
+      description: 'The certificate of a node or gateway in the cluster.',
+    },
   },
 }
 
@@ -81,7 +84,7 @@ const problemSchema = z.looseObject({
     .describe('Stable. Match on it, never on the text.'),
   issues: z
     .array(z.strictObject({ path: z.string(), message: z.string() }))
-    .describe('Each mistake with its place.'),
+    .describe('Each issue with its location.'),
 })
 
 /** Schemas by name: each appears once in the document, however often it is used. */
@@ -231,7 +234,7 @@ function bodyObject(components: Components, body: z.ZodType, name: string): obje
 }
 
 function responseObject(components: Components, content: Content, name: string): object {
-  if (content === null) return { description: 'Nothing more to say.' }
+  if (content === null) return { description: 'No content.' }
   if (content instanceof z.ZodType) {
     const schema = components.refer(content, name)
     return { description: 'Done.', content: { 'application/json': { schema } } }

@@ -101,7 +101,7 @@ export class Watcher {
       await this.#catchUp()
     } catch (error) {
       this.#source.onFailure(error)
-      this.end('INTERNAL', 'the node failed at this watch')
+      this.end('INTERNAL', 'the watch failed with an internal error')
     }
   }
 

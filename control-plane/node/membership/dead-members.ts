@@ -98,20 +98,23 @@ export class DeadMembers {
     if (rest.length < voters.length && rest.length < votersMin) {
       return this.#log(
         { member: member.name, silentMs, voters: voters.length, votersMin },
-        'a dead member stays: too few voters would be left (--remove-dead-min)',
+        'a dead member was not removed: too few voters would be left (--remove-dead-min)',
       )
     }
     this.#isRemoving = true
     try {
       logger.error(
         { member: member.name, silentMs, afterMs },
-        'removes a dead member (--remove-dead-after)',
+        'removing a dead member (--remove-dead-after)',
       )
       await changes.remove(member.name)
       this.#removed++
       this.#silentMs.delete(member.id)
     } catch (error) {
-      this.#log({ member: member.name, silentMs }, `a dead member stays: ${describeError(error)}`)
+      this.#log(
+        { member: member.name, silentMs },
+        `a dead member was not removed: ${describeError(error)}`,
+      )
     } finally {
       this.#isRemoving = false
     }

@@ -85,7 +85,7 @@ export class MemberService {
       // The next leader performs the removal. A leader that removes itself would leave the cluster without a leader for
       // a while.
       const next = await leadership.transfer(null, TRANSFER_MS_MAX)
-      throw new RaftwayError('NOT_LEADER', `${next.name} leads now, and can remove ${name}`)
+      throw new RaftwayError('NOT_LEADER', `${next.name} is now the leader, and can remove ${name}`)
     }
     await membership.remove(name)
     if (member === undefined || member.id === self.id) return
@@ -93,7 +93,7 @@ export class MemberService {
     transport
       .call(member.peer, { type: 'removed', body: identity.clusterId }, MEMBER_CALL_MS_MAX)
       .catch((error: unknown) =>
-        logger.info({ member: name, err: error }, 'a removed member could not be told'),
+        logger.info({ member: name, err: error }, 'a removed member could not be notified'),
       )
   }
 
@@ -112,7 +112,7 @@ export class MemberService {
     leadership.assertLeading()
     const wanted = [...state().members.values()].find((one) => one.name === name)
     if (name !== null && wanted === undefined) {
-      throw new RaftwayError('MEMBER_NOT_FOUND', `no member is called ${name}`)
+      throw new RaftwayError('MEMBER_NOT_FOUND', `there is no member named ${name}`)
     }
     return (await leadership.transfer(wanted?.id ?? null, TRANSFER_MS_MAX)).name
   }
@@ -160,7 +160,7 @@ export class MemberService {
     const { identity, leadership, membership, transport } = this.#options
     leadership.assertLeading()
     if (from.clusterId !== identity.clusterId || !this.#options.state().members.has(from.id)) {
-      throw new RaftwayError('MEMBER_NOT_FOUND', `${from.name} is no member of this cluster`)
+      throw new RaftwayError('MEMBER_NOT_FOUND', `${from.name} is not a member of this cluster`)
     }
     const answer = await transport.call(
       from.peer,
@@ -170,7 +170,7 @@ export class MemberService {
     if (answer.from.id !== from.id) {
       throw new RaftwayError(
         'MEMBERSHIP_REFUSED',
-        `at ${from.peer} answers ${answer.from.name}, not ${from.name}: look at --advertise-peer`,
+        `the node at ${from.peer} is ${answer.from.name}, not ${from.name}: check --advertise-peer`,
       )
     }
     leadership.assertLeading()
@@ -194,7 +194,7 @@ export class MemberService {
   async #assertMember(from: PeerIdentity): Promise<void> {
     // This node may not have applied the caller's admission yet.
     if (this.#options.state().members.has(from.id) || (await this.#isMember(from))) return
-    throw new RaftwayError('PEER_REFUSED', `${from.name} is no member of this cluster`)
+    throw new RaftwayError('PEER_REFUSED', `${from.name} is not a member of this cluster`)
   }
 
   async #onJoin(from: PeerIdentity, call: PeerNote): Promise<unknown> {
@@ -229,7 +229,7 @@ export class MemberService {
       throw new RaftwayError('PEER_REFUSED', `${from.name} cannot request the admission of ${name}`)
     }
     if (this.#options.state().membershipOf(id) !== 'removed') return
-    const detail = `${name} was removed from this cluster: to take part again, start it with an empty data directory`
+    const detail = `${name} was removed from this cluster: to rejoin, start it with an empty data directory`
     throw new RaftwayError('MEMBER_REMOVED', detail)
   }
 
@@ -253,7 +253,7 @@ export class MemberService {
     if (this.#options.state().members.has(address.id)) return
     const heardMs = transport.lastHeardMs(id)
     if (heardMs !== null && heardMs < 2 * electionMs) {
-      const detail = `member ${address.name} was heard ${Math.round(heardMs)} ms ago: it is asked again whether it is gone`
+      const detail = `member ${address.name} was last seen ${Math.round(heardMs)} ms ago: checking again whether it is gone`
       throw new RaftwayError('MEMBERSHIP_CHANGE_PENDING', detail)
     }
     await membership.replace(id, address)

@@ -188,14 +188,17 @@ export class Members {
       return logger.info(fields, 'a member runs with the same --auth as this node again')
     const text =
       auth === 'off'
-        ? 'a member runs with --auth off: whoever reaches its API is an admin of the cluster. Start it with --auth on'
-        : 'a member asks for tokens (--auth on), and this node does not: whoever reaches its API is an admin of the cluster'
+        ? 'a member runs with --auth off: anyone who can reach its API is an admin of the cluster. Start it with --auth on'
+        : 'a member requires tokens (--auth on), but this node does not: anyone who can reach its API is an admin of the cluster'
     logger.warn(fields, text)
   }
 
   #onDifference(id: NodeId, revision: number): void {
     const member = this.address(id)?.name ?? String(id)
-    this.#options.logger.error({ member, revision }, 'a member has another config than this node')
+    this.#options.logger.error(
+      { member, revision },
+      'the config of a member differs from that of this node',
+    )
   }
 }
 

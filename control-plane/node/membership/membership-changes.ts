@@ -97,14 +97,14 @@ export class MembershipChanges {
     const { applier, raw } = this.#options
     const { voters } = applier.confState
     if (applier.state.members.get(id)?.name !== address.name || id === raw.status().id) {
-      const detail = `${address.name} is no member under its old id ${id}: it was removed or replaced`
+      const detail = `${address.name} is not a member under its old id ${id}: it was removed or replaced`
       throw new RaftwayError('MEMBERSHIP_REFUSED', detail)
     }
     const others = voters.filter((voter) => voter !== id)
     const { id: self, progress } = raw.status()
     const heard = others.filter((one) => one === self || progress?.get(one)?.recentActive === true)
     if (heard.length * 2 <= others.length) {
-      const detail = `only ${heard.length} of the ${others.length} other voters are heard: ${address.name} is replaced when a majority of them is there`
+      const detail = `only ${heard.length} of the ${others.length} other voters are reachable: ${address.name} is replaced when a majority of them is available`
       throw new RaftwayError('PEER_UNREACHABLE', detail)
     }
     await this.#change(
@@ -124,7 +124,7 @@ export class MembershipChanges {
   move(address: NodeAddress, { isPeerProven }: { readonly isPeerProven: boolean }): void {
     const known = this.#options.applier.state.members.get(address.id)
     if (known === undefined) {
-      throw new RaftwayError('MEMBER_NOT_FOUND', `${address.name} is no member of this cluster`)
+      throw new RaftwayError('MEMBER_NOT_FOUND', `${address.name} is not a member of this cluster`)
     }
     if (isSameAddress(known, address)) return
     this.#assertNameIsFree(address)
@@ -136,7 +136,10 @@ export class MembershipChanges {
       )
     }
     if (this.#options.proposeMember(address) === 'dropped') {
-      throw new RaftwayError('NOT_LEADER', 'this node does not lead, or is transferring leadership')
+      throw new RaftwayError(
+        'NOT_LEADER',
+        'this node is not the leader, or is transferring leadership',
+      )
     }
     this.#options.logger.info({ was: known, now: address }, 'a member has another name or address')
     this.#options.wake()
@@ -158,7 +161,7 @@ export class MembershipChanges {
     const { id } = this.#member(name)
     const { voters } = this.#options.applier.confState
     if (voters.length === 1 && voters[0] === id) {
-      return `${name} is the only voter: a cluster cannot be without one`
+      return `${name} is the only voter: a cluster needs at least one`
     }
     return this.#changeIssue(voters.filter((voter) => voter !== id))
   }
@@ -170,7 +173,7 @@ export class MembershipChanges {
   async promote(name: string): Promise<void> {
     const { id } = this.#member(name)
     if (this.#options.applier.confState.voters.includes(id)) {
-      throw new RaftwayError('MEMBERSHIP_REFUSED', `${name} is a voter already`)
+      throw new RaftwayError('MEMBERSHIP_REFUSED', `${name} is already a voter`)
     }
     const issue = this.#changeIssue([...this.#options.applier.confState.voters, id])
     if (issue !== null) throw new RaftwayError('MEMBERSHIP_REFUSED', issue)
@@ -213,7 +216,7 @@ export class MembershipChanges {
       this.#change([{ type: 'add-voter', id }], null).catch((error: unknown) => {
         logger[levelOfFailure(error)](
           { member: name, err: error },
-          'promotion did not happen; it will be tried again',
+          'promotion failed; it will be retried',
         )
       })
       return
@@ -225,7 +228,7 @@ export class MembershipChanges {
     if (this.#isBusy) {
       throw new RaftwayError(
         'MEMBERSHIP_CHANGE_PENDING',
-        'another membership change is under way: try again',
+        'another membership change is in progress: try again',
       )
     }
     const request = makeId()
@@ -237,7 +240,10 @@ export class MembershipChanges {
     const issue = raw.confChangeIssue(change)
     if (issue !== null) throw new RaftwayError('MEMBERSHIP_REFUSED', issue)
     if (raw.proposeConfChange(change) === 'dropped') {
-      throw new RaftwayError('NOT_LEADER', 'this node does not lead, or is transferring leadership')
+      throw new RaftwayError(
+        'NOT_LEADER',
+        'this node is not the leader, or is transferring leadership',
+      )
     }
     if (address !== null) this.#newcomer = { request, address }
     this.#isBusy = true
@@ -296,7 +302,7 @@ export class MembershipChanges {
       (one) => one.name === name,
     )
     if (member === undefined)
-      throw new RaftwayError('MEMBER_NOT_FOUND', `no member is called ${name}`)
+      throw new RaftwayError('MEMBER_NOT_FOUND', `there is no member named ${name}`)
     return member
   }
 }
@@ -304,7 +310,7 @@ export class MembershipChanges {
 /** How to resolve a conflict between a new node and an existing member. */
 function conflictHint({ name }: NodeAddress): string {
   return (
-    `If that member's disk is lost, take it out with "raftway cluster remove ${name}": this node is then taken in by ` +
-    'itself. If it still runs, give this node another --name and peer address'
+    `If that member's disk is lost, remove it with "raftway cluster remove ${name}": this node then joins ` +
+    'automatically. If it is still running, give this node another --name and peer address'
   )
 }

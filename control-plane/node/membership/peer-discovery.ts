@@ -85,7 +85,7 @@ export class PeerDiscovery {
     this.#isBusy = true
     const work = isLost ? this.#contactMembers() : this.#announceAddress()
     work
-      .catch((error: unknown) => logger.warn({ err: error }, 'looking for the cluster failed'))
+      .catch((error: unknown) => logger.warn({ err: error }, 'cluster discovery failed'))
       .finally(() => {
         this.#isBusy = false
       })
@@ -106,7 +106,7 @@ export class PeerDiscovery {
     } catch (error) {
       this.#log(
         { name: self.name, api: self.api, peer: self.peer, leader: leader.name, err: error },
-        `the cluster does not take this node's new name or address: ${describeError(error)}`,
+        `the cluster does not accept this node's new name or address: ${describeError(error)}`,
       )
     }
   }
@@ -132,7 +132,7 @@ export class PeerDiscovery {
       }
     }
     if (met.length > 0) await this.#askWhetherMember(met.map(({ from }) => from))
-    else this.#log({ asked }, 'no member responds, neither where it was nor at the join list')
+    else this.#log({ asked }, 'no member responds at its last known address or in the join list')
   }
 
   async #hello(peer: string): Promise<Contact | null> {

@@ -38,6 +38,6 @@ function removed({ name, clusterId, atMs }: z.infer<typeof removalSchema>): Raft
   return new RaftwayError(
     'MEMBER_REMOVED',
     `${name} was removed from cluster ${clusterId} (known since ${new Date(atMs).toISOString()}): its data is no longer ` +
-      'part of that cluster. To take part again, start it with --rejoin or with an empty data directory; it then joins as a new member',
+      'part of that cluster. To rejoin, start it with --rejoin or with an empty data directory; it then joins as a new member',
   )
 }

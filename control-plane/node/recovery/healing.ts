@@ -123,7 +123,7 @@ export class Healing {
     const { leadership, logger, electionMs } = this.#options
     logger.error(
       { differ: to.length },
-      'this leader has another config than a majority: transfers leadership',
+      'the config of this leader differs from that of the majority: transferring leadership',
     )
     this.#begin(async () => {
       await leadership.transfer(null, 2 * electionMs, new Set(to))
@@ -135,7 +135,7 @@ export class Healing {
     this.#isBusy = true
     work()
       .catch((error: unknown) => {
-        logger.warn({ reason: describeError(error) }, 'healing did not succeed; it is tried again')
+        logger.warn({ reason: describeError(error) }, 'healing failed; it will be retried')
       })
       .finally(() => {
         this.#isBusy = false

@@ -20,7 +20,7 @@ export function lostEntries(
 ): RaftwayError | null {
   if (message.type !== 'heartbeat' || message.term < own.term) return null
   if (message.commit <= own.lastIndex) return null
-  const detail = `the log ends at entry ${own.lastIndex}, and this node had acknowledged entry ${message.commit}: what the disk held is lost`
+  const detail = `the log ends at entry ${own.lastIndex}, and this node had acknowledged entry ${message.commit}: data on disk was lost`
   return new RaftwayError('STORAGE_CORRUPT', detail)
 }
 

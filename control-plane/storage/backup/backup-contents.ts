@@ -56,7 +56,7 @@ export class BackupCheck {
     if (this.#snapshot?.isComplete !== true)
       throw damaged(`its snapshot ends too early, at byte ${this.#bytes}`)
     if (this.#hash.toHex() !== header.hash) {
-      throw damaged(`its definitions do not sum up to the hash of revision ${header.revision}`)
+      throw damaged(`its definitions do not match the hash of revision ${header.revision}`)
     }
     return {
       header,

@@ -69,7 +69,7 @@ export class BackupDecoder {
   /** Call it at the end of the file. Throws if its last part is incomplete. */
   finish(): BackupHeader {
     if (this.#header === null || this.#frames.pendingBytes > 0) {
-      throw new RaftwayError('BACKUP_DAMAGED', `the backup is cut off at byte ${this.#bytes}`)
+      throw new RaftwayError('BACKUP_DAMAGED', `the backup is truncated at byte ${this.#bytes}`)
     }
     return this.#header
   }
@@ -91,7 +91,7 @@ export class BackupDecoder {
       throw new RaftwayError('BACKUP_DAMAGED', detail)
     }
     const header = headerSchema.safeParse(value)
-    if (!header.success) throw this.#damaged('has a header that is not understood')
+    if (!header.success) throw this.#damaged('has an invalid header')
     this.#header = header.data
   }
 

@@ -90,6 +90,6 @@ async function assertEmpty(dataDir: string): Promise<void> {
   if (names.includes(PARTIAL)) await rm(join(dataDir, PARTIAL), { recursive: true })
   const others = names.filter((name) => name !== PARTIAL)
   if (others.length === 0) return
-  const detail = `${dataDir} holds ${others.slice(0, 3).join(', ')}: a restore makes a fresh directory`
+  const detail = `${dataDir} contains ${others.slice(0, 3).join(', ')}: a restore needs an empty directory`
   throw new RaftwayError('DATA_DIRECTORY_NOT_EMPTY', detail)
 }

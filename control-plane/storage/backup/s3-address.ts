@@ -18,7 +18,7 @@ export function isS3Address(text: string): boolean {
 export function readS3Address(text: string): S3Address {
   const address = parseS3Address(text)
   if (address !== null) return address
-  const detail = `${text} must be s3://BUCKET/KEY, with ?path-style=true if the server wants the bucket in the path`
+  const detail = `${text} must be s3://BUCKET/KEY, with ?path-style=true if the server expects the bucket in the path`
   throw new RaftwayError('INVALID_REQUEST', detail)
 }
 

@@ -29,6 +29,6 @@ export async function loadDefinitions(
     }
   }
   if (sum.toHex() === mark.hash) return { definitions, consumers }
-  const detail = `the definitions in ${disk.path} do not sum up to the config hash of revision ${mark.revision}`
+  const detail = `the definitions in ${disk.path} do not match the config hash of revision ${mark.revision}`
   throw new RaftwayError('STORAGE_CORRUPT', detail)
 }

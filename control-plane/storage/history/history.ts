@@ -80,7 +80,7 @@ export async function readConfigAt(
 ): Promise<Definition[]> {
   if (revision < place.compactedRevision) throw compacted(revision, place)
   if (revision > current.revision) {
-    const detail = `revision ${revision} lies in the future, the config is at ${current.revision}`
+    const detail = `revision ${revision} does not exist yet; the config is at ${current.revision}`
     throw new RaftwayError('REVISION_NOT_FOUND', detail, {
       extra: { currentRevision: current.revision },
     })
@@ -189,13 +189,13 @@ function recordOf(head: HistoryHead, changes: readonly HistoryChange[]): History
 }
 
 function compacted(revision: number, { compactedRevision }: HistoryPlace): RaftwayError {
-  const detail = `history up to revision ${compactedRevision} is no longer kept, revision ${revision} was asked for`
+  const detail = `history up to revision ${compactedRevision} is no longer kept, revision ${revision} was requested`
   return new RaftwayError('REVISION_COMPACTED', detail, { extra: { compactedRevision } })
 }
 
 function gap(revision: number, { disk }: HistoryPlace): RaftwayError {
   return new RaftwayError(
     'STORAGE_CORRUPT',
-    `revision ${revision} is not whole in the history in ${disk.path}`,
+    `revision ${revision} is incomplete in the history in ${disk.path}`,
   )
 }

@@ -283,7 +283,7 @@ export class LogSegments {
 }
 
 function damagedAt({ path }: SegmentFiles, segment: number, at: number): string {
-  return `segment ${segment} of the log in ${path} is damaged at byte ${at}: acknowledged entries may be in what cannot be read`
+  return `segment ${segment} of the log in ${path} is damaged at byte ${at}: the unreadable part may contain acknowledged entries`
 }
 
 function corrupt(detail: string): RaftwayError {

@@ -247,5 +247,5 @@ function assertTogether(
 }
 
 function corrupt({ path }: { readonly path: string }, how: string): RaftwayError {
-  return new RaftwayError('STORAGE_CORRUPT', `the log in ${path} is not whole: ${how}`)
+  return new RaftwayError('STORAGE_CORRUPT', `the log in ${path} is incomplete: ${how}`)
 }

@@ -35,7 +35,7 @@ export function assertKnown(
   if (featureLevel <= release.featureLevel) return
   const by = writer === null ? '' : ` and was written by raftway ${writer.version}`
   const detail =
-    `${what} uses feature level ${featureLevel}${by}, this is raftway ${release.version}, which knows level ` +
+    `${what} uses feature level ${featureLevel}${by}, this is raftway ${release.version}, which supports level ` +
     `${release.featureLevel}: start a newer one, it continues from this data`
   throw new RaftwayError('VERSION_TOO_OLD', detail)
 }

@@ -135,7 +135,7 @@ export class SnapshotDecoder {
 
   /** Reads the next chunk. Returns the state records that are complete now. */
   push(chunk: Uint8Array): readonly SnapshotRecord[] {
-    if (this.#isComplete) throw damaged('goes on after its end')
+    if (this.#isComplete) throw damaged('has data after its end')
     const bytes = Buffer.from(chunk.buffer, chunk.byteOffset, chunk.byteLength)
     if (bytes.length < CRC_BYTES) throw damaged('has a chunk that is too short')
     const piece = bytes.subarray(CRC_BYTES)
@@ -165,7 +165,7 @@ export class SnapshotDecoder {
       if (!this.#isComplete) this.#crc = crc32(record, this.#crc)
     }
     const rest = all.subarray(at)
-    if (this.#isComplete && rest.length > 0) throw damaged('goes on after its end')
+    if (this.#isComplete && rest.length > 0) throw damaged('has data after its end')
     this.#pieces = rest.length === 0 ? [] : [rest]
     this.#bytes = rest.length
     return records
@@ -177,7 +177,7 @@ export class SnapshotDecoder {
       this.#hasHeader = true
     } else if (record.name.equals(END)) {
       const { records, crc } = JSON.parse(record.value.toString()) as End
-      if (records !== this.#records || crc !== this.#crc) throw damaged('is not whole')
+      if (records !== this.#records || crc !== this.#crc) throw damaged('is incomplete')
       this.#isComplete = true
     } else {
       this.#records++
@@ -190,13 +190,13 @@ export class SnapshotDecoder {
     const { version, index, term, by } = JSON.parse(value.toString()) as Header
     if (version !== FORMAT_VERSION) {
       const detail =
-        `the snapshot has format ${version} and was cut by raftway ${by ?? 'of unknown version'}, ` +
+        `the snapshot has format ${version} and was created by raftway ${by ?? 'of unknown version'}, ` +
         `this is raftway ${VERSION}, which reads format ${FORMAT_VERSION}: upgrade this node`
       throw new RaftwayError('VERSION_TOO_OLD', detail)
     }
     if (index !== this.#meta.index || term !== this.#meta.term) {
       throw damaged(
-        `is of index ${index}, term ${term}, not of index ${this.#meta.index}, term ${this.#meta.term}`,
+        `has index ${index}, term ${term}, instead of index ${this.#meta.index}, term ${this.#meta.term}`,
       )
     }
   }

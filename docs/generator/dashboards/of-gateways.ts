@@ -5,7 +5,7 @@ const API = 'job=~"$job",api=~"$api"'
 
 export const GATEWAYS: Dashboard = {
   title: 'Raftway: gateways',
-  about: 'Each gateway: load, errors, connections, and what it refuses.',
+  about: 'Each gateway: load, errors, connections and rejected requests.',
   variables: [
     { name: 'job', metric: 'raftway_gateway_info' },
     { name: 'gateway', metric: 'raftway_gateway_info' },
@@ -30,7 +30,7 @@ export const GATEWAYS: Dashboard = {
       },
       {
         title: 'Duration, p95',
-        about: 'From the head of the request to the end of the response.',
+        about: 'From receiving the request headers to the end of the response.',
         unit: 's',
         queries: {
           '{{instance}}': quantile(
@@ -58,7 +58,7 @@ export const GATEWAYS: Dashboard = {
       },
       {
         title: 'Cache',
-        about: 'Requests to routes with `cache`, by what it did.',
+        about: 'Requests to routes with `cache`, by cache result.',
         unit: 'reqps',
         queries: {
           '{{outcome}}': rate('raftway_gateway_cache_requests_total', GATEWAY, 'outcome'),
@@ -68,7 +68,7 @@ export const GATEWAYS: Dashboard = {
     'Load and limits': [
       {
         title: 'Connections',
-        about: 'Open connections of clients, and requests under way.',
+        about: 'Open client connections, and requests in flight.',
         queries: {
           '{{instance}}': `raftway_gateway_client_connections{${GATEWAY}}`,
           'requests {{instance}}': `raftway_gateway_active_requests{${GATEWAY}}`,
@@ -76,7 +76,7 @@ export const GATEWAYS: Dashboard = {
       },
       {
         title: 'Refused',
-        about: 'Limits refuse callers. The others are signs of overload or broken clients.',
+        about: 'Limits reject callers. The others indicate overload or broken clients.',
         unit: 'ops',
         queries: {
           'over a limit': rate('raftway_gateway_over_limit_total', GATEWAY, ''),
@@ -95,7 +95,7 @@ export const GATEWAYS: Dashboard = {
       },
       {
         title: 'Memory',
-        about: 'Of the process, with all workers.',
+        about: 'For the whole process, including all workers.',
         unit: 'bytes',
         queries: { '{{instance}}': `process_resident_memory_bytes{${GATEWAY}}` },
       },
@@ -110,7 +110,8 @@ export const GATEWAYS: Dashboard = {
       },
       {
         title: 'Access records',
-        about: 'What waits on the disk for its destination. Near 0 while all destinations work.',
+        about:
+          'Records on disk that are waiting for their destination. Near 0 while all destinations work.',
         queries: { '{{instance}} {{to}}': `raftway_gateway_waiting_records{${GATEWAY}}` },
       },
       {
@@ -130,7 +131,7 @@ export const GATEWAYS: Dashboard = {
 
 export const APIS: Dashboard = {
   title: 'Raftway: Apis',
-  about: 'Traffic, errors and latency of each Api, and the targets behind them.',
+  about: 'Traffic, errors and latency of each API, and the targets behind them.',
   variables: [
     { name: 'job', metric: 'raftway_gateway_info' },
     { name: 'api', metric: 'raftway_gateway_route_requests_total' },
@@ -159,7 +160,8 @@ export const APIS: Dashboard = {
       },
       {
         title: 'Responses',
-        about: 'Of all chosen Apis, by class. 4xx are mistakes or refusals of callers.',
+        about:
+          'For all selected APIs, by status class. 4xx are client errors and rejected requests.',
         unit: 'reqps',
         queries: { '{{class}}': rate('raftway_gateway_route_requests_total', API, 'class') },
       },
@@ -173,7 +175,7 @@ export const APIS: Dashboard = {
       },
       {
         title: 'Bytes to clients',
-        about: 'Bodies, by Api.',
+        about: 'Bodies, by API.',
         unit: 'Bps',
         queries: { '{{api}}': rate('raftway_gateway_route_response_bytes_total', API, 'api') },
       },
@@ -181,7 +183,7 @@ export const APIS: Dashboard = {
     Targets: [
       {
         title: 'Answers, p95',
-        about: 'From asking a target to the head of its response, by upstream.',
+        about: 'From sending the request to a target to its response headers, by upstream.',
         unit: 's',
         queries: {
           '{{upstream}}': quantile(
@@ -205,8 +207,8 @@ export const APIS: Dashboard = {
         },
       },
       {
-        title: 'Targets that take no requests',
-        about: 'In no worker of any gateway. Empty if all is well.',
+        title: 'Targets out of rotation',
+        about: 'Unavailable in every worker of every gateway. Normally empty.',
         queries: {
           '{{upstream}} {{target}}':
             'max by (upstream, target) (raftway_gateway_target_workers_up{job=~"$job"}) == 0',

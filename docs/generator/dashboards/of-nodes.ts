@@ -4,20 +4,20 @@ const NODE = 'job=~"$job",instance=~"$node"'
 
 export const FLEET: Dashboard = {
   title: 'Raftway: fleet',
-  about: 'Whether the whole fleet is well: who leads, which gateways serve, and how requests do.',
+  about: 'Health of the whole fleet: the leader, the gateways and the requests.',
   variables: [],
   rows: {
     Now: [
       {
         title: 'Nodes that know a leader',
-        about: 'Without a leader, nothing can be written. Gateways go on serving.',
+        about: 'Without a leader, nothing can be written. Gateways keep serving.',
         isNumber: true,
         alarm: { below: 1 },
         queries: { '': 'sum(raftway_raft_has_leader)' },
       },
       {
         title: 'Silent members',
-        about: 'Members that no other node hears.',
+        about: 'Members that no other node can reach.',
         isNumber: true,
         alarm: { from: 1 },
         queries: { '': 'sum(1 - max by (job, member) (raftway_member_healthy))' },
@@ -44,7 +44,7 @@ export const FLEET: Dashboard = {
       },
       {
         title: 'Last backup',
-        about: 'How long ago the last good backup was made. Empty without --backup-to.',
+        about: 'Time since the last successful backup. Empty without --backup-to.',
         unit: 's',
         isNumber: true,
         queries: { '': 'time() - max(raftway_backup_last_success_timestamp_seconds)' },
@@ -67,7 +67,7 @@ export const FLEET: Dashboard = {
       },
       {
         title: 'Duration of requests',
-        about: 'From the head of the request to the end of the response.',
+        about: 'From receiving the request headers to the end of the response.',
         unit: 's',
         queries: latencies('raftway_gateway_request_duration_seconds', ''),
       },
@@ -75,7 +75,7 @@ export const FLEET: Dashboard = {
     Changes: [
       {
         title: 'Revisions served',
-        about: 'All lines should be one.',
+        about: 'All lines should overlap.',
         queries: {
           '{{instance}}': 'raftway_gateway_config_revision',
           'node {{instance}}': 'raftway_revision',
@@ -121,7 +121,7 @@ export const NODES: Dashboard = {
       },
       {
         title: 'Silence of members',
-        about: 'Time since any node heard a member. Below a second.',
+        about: 'Time since any node last heard from a member. Normally below a second.',
         unit: 's',
         queries: {
           '{{member}}': `min by (member) (raftway_member_silent_seconds{${NODE}})`,
@@ -148,7 +148,7 @@ export const NODES: Dashboard = {
       },
       {
         title: 'Age of the last backup',
-        about: 'By node and place. Empty without --backup-to.',
+        about: 'By node and destination. Empty without --backup-to.',
         unit: 's',
         queries: {
           '{{instance}} {{to}}': `time() - raftway_backup_last_success_timestamp_seconds{${NODE}}`,
@@ -164,7 +164,7 @@ export const NODES: Dashboard = {
       },
       {
         title: 'Duration of writes, p95',
-        about: 'By call. With `wait=applied`, it contains the time of the gateways.',
+        about: 'By endpoint. With `wait=applied`, it includes the wait for the gateways.',
         unit: 's',
         queries: {
           '{{call}}': quantile(
@@ -177,7 +177,7 @@ export const NODES: Dashboard = {
       },
       {
         title: 'Watchers',
-        about: 'Gateways and others that follow the config, and how much waits for them.',
+        about: 'Gateways and other watchers of the config, and the data queued for them.',
         queries: {
           '{{instance}}': `raftway_watchers{${NODE}}`,
           'cut off': rate('raftway_watchers_cut_off_total', NODE, ''),
@@ -194,7 +194,7 @@ export const NODES: Dashboard = {
       },
       {
         title: 'Memory',
-        about: 'Of the process.',
+        about: 'For the whole process.',
         unit: 'bytes',
         queries: { '{{instance}}': `process_resident_memory_bytes{${NODE}}` },
       },

@@ -31,7 +31,7 @@ export class ApiBeginnings {
   #floorBeforeMs: number | null = null
 
   constructor({ plane, clock, file, logger }: ApiBeginningsOptions) {
-    this.#kept = new KeptList(file, 'ends of Apis', logger)
+    this.#kept = new KeptList(file, 'API deletions', logger)
     this.#stops = [
       plane.onApplied(({ revision, changes, atMs }) => {
         this.#correctFloor(atMs)

@@ -132,7 +132,7 @@ function readTotalsQuery({ api, request, query }: Omit<TotalsCall, 'contract'>):
   if (slots > ROWS_MAX)
     throw invalidParameter(
       'every',
-      `makes ${slots} rows, and there may be ${ROWS_MAX}: choose longer steps`,
+      `would produce ${slots} rows, but the limit is ${ROWS_MAX}: choose longer steps`,
     )
   const groups = Math.max(1, Math.floor(ROWS_MAX / slots))
   const limit = query.limit ?? groups

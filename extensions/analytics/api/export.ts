@@ -29,7 +29,7 @@ const FORMATS = {
 export const EXPORT_CALL = rawCall(ANALYTICS.exportRequests, async (call) => {
   const traffic = trafficOf(call.api)
   if (traffic.exports >= EXPORTS_MAX) {
-    const detail = `This node already writes ${EXPORTS_MAX} exports (EXPORTS_MAX).`
+    const detail = `This node is already writing ${EXPORTS_MAX} exports (EXPORTS_MAX).`
     throw new RaftwayError('OVERLOADED', detail)
   }
   traffic.exports++
@@ -107,7 +107,7 @@ async function fetchParts(
       if (isRaftwayError(error, 'ANALYTICS_OFF')) return
       api.logger.info(
         { node: node.name, reason: describeError(error) },
-        'a node is missing in an export',
+        'a node is missing from an export',
       )
       missing.push(node.name)
     }

@@ -81,7 +81,7 @@ export class Forgetting {
         return []
       } catch (error) {
         const fields = { node: node.name, reason: describeError(error) }
-        logger.debug(fields, 'a node deletes records of a consumer later')
+        logger.debug(fields, 'a node will delete the records of a consumer later')
         return [pending]
       }
     })

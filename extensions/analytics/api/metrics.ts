@@ -12,7 +12,7 @@ const GAUGES: Readonly<Record<string, readonly [string, (source: AnalyticsSource
   records: ['Access records that this node keeps.', ({ report }) => report?.records ?? 0],
   bytes: ['Size of the files with access records.', ({ report }) => report?.bytes ?? 0],
   oldest_record_timestamp_seconds: [
-    'Time of the oldest access record, since 1970; 0 if there is none.',
+    'Unix time of the oldest access record; 0 if there is none.',
     ({ report }) => (report?.oldestMs ?? 0) / 1_000,
   ],
 }
@@ -23,7 +23,7 @@ const COUNTERS: typeof GAUGES = {
     ({ report }) => report?.stored ?? 0,
   ],
   deleted_early_records_total: [
-    'Access records deleted before the end of --analytics-keep, for lack of room or because a file was damaged.',
+    'Access records deleted before the end of --analytics-keep, for lack of space or because a file was damaged.',
     ({ report }) => report?.deletedEarly ?? 0,
   ],
 }

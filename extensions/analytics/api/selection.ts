@@ -134,5 +134,5 @@ function unknown(name: string, known: readonly string[]): string {
   const other = Object.hasOwn(OTHER_WORDS, name) ? OTHER_WORDS[name] : suggest(name, known)
   const hint =
     other === null || other === undefined ? `use ${known.join(', ')}` : `did you mean ${other}?`
-  return `"${name.slice(0, 64)}" is no field of a record: ${hint}`
+  return `"${name.slice(0, 64)}" is not a record field: ${hint}`
 }

@@ -111,7 +111,7 @@ class Traffic {
         if (isRaftwayError(error, 'ANALYTICS_OFF')) return null
         this.#logger.debug(
           { node: node.name, reason: describeError(error) },
-          'a node is missing in a query',
+          'a node is missing from a query',
         )
         missing.push(node.name)
         return null

@@ -54,7 +54,7 @@ export const ERROR_CHECK: ApplyCheck = {
     'watch-errors': {
       type: 'string',
       describe:
-        'wait, then watch the changed Apis for this long, such as 2m. Undo the change, and exit 1, if 5xx rise above 1 % of at least 100 requests, and above twice the share of the hour before. Needs analytics',
+        'wait, then watch the changed APIs for this long, such as 2m. Undo the change, and exit 1, if 5xx rise above 1 % of at least 100 requests, and above twice the share of the hour before. Needs analytics',
     },
   },
   examples: [
@@ -105,7 +105,7 @@ class ErrorWatch {
         () => this.#look(written.apis, (count) => (seen = count)),
       )
     } catch {
-      terminal.say('the change stands, but nobody has watched its errors to the end')
+      terminal.say('the change remains applied, but its errors were not watched to the end')
       return { outcome: 'unknown', ...seen, exit: EXIT.unavailable }
     }
     if (found !== null) return this.#undo(found, written, wait)
@@ -156,7 +156,7 @@ class ErrorWatch {
     } catch (error) {
       const isProblem = error instanceof ApiProblem
       const isChanged = isProblem && error.code === 'REVISION_CONFLICT'
-      const reason = isChanged ? 'somebody has changed these definitions since' : 'it failed'
+      const reason = isChanged ? 'these definitions have been changed since' : 'it failed'
       terminal.say(`${what}\nNOT undone, because ${reason}: ${describeError(error)}`)
       return { outcome: 'kept', ...counts, exit: isProblem ? exitCodeOf(error) : EXIT.error }
     }
@@ -220,6 +220,6 @@ function countText({ requests, errors }: Count): string {
 
 function faultText({ api, now, before }: Fault): string {
   const percent = (count: Count): string => `${Number((100 * shareOf(count)).toPrecision(2))} %`
-  const whose = api === null ? 'the changed Apis' : `Api "${api}"`
+  const whose = api === null ? 'the changed APIs' : `Api "${api}"`
   return `${countText(now)} from ${whose}: ${percent(now)}, and ${percent(before)} in the hour before`
 }

@@ -17,9 +17,9 @@ const EXPORT_MS_MAX = 15 * 60_000
 
 const SAVE = defineCommand({
   usage: 'requests save <file>',
-  summary: 'Save requests as CSV, JSON lines or Parquet, by the ending of the file',
+  summary: 'Save requests as CSV, JSON lines or Parquet, depending on the file extension',
   examples: [
-    ['raftway requests save requests.csv --since 1d', 'All requests of a day, the oldest first'],
+    ['raftway requests save requests.csv --since 1d', 'All requests of the last day, oldest first'],
     ['raftway requests save petstore.parquet --filter api:petstore', 'For DuckDB or pandas'],
   ],
   positionals: { file: { describe: 'ends with .csv, .jsonl or .parquet', required: true } },
@@ -58,7 +58,7 @@ const SAVE = defineCommand({
 const FORGET = defineCommand({
   usage: 'requests forget <consumer>',
   summary: 'Delete the access records of a consumer on all nodes',
-  examples: [['raftway requests forget ada', 'Everything until now, for good']],
+  examples: [['raftway requests forget ada', 'Permanently deletes everything up to now']],
   positionals: { consumer: { describe: 'name of the Consumer', required: true } },
   options: { ...CONTROL_OPTION, ...OUTPUT_OPTION },
   run: async (args, terminal) => {
@@ -68,16 +68,16 @@ const FORGET = defineCommand({
     const { later } = forgotten
     if (args.output === 'json') printJson(terminal, forgotten)
     else terminal.out(`the records of ${args.consumer} are deleted\n`)
-    if (later.length > 0) terminal.say(`${later.join(' and ')} will do it when back`)
+    if (later.length > 0) terminal.say(`${later.join(' and ')} will delete them after reconnecting`)
     return EXIT.ok
   },
 })
 
 const LIST = defineCommand({
   usage: 'requests',
-  summary: 'List single requests, newest first',
+  summary: 'List individual requests, newest first',
   examples: [
-    ['raftway requests --filter status:5xx', 'What has failed in the last hour'],
+    ['raftway requests --filter status:5xx', 'Failures in the last hour'],
     ['raftway requests --filter consumer:ada --limit 100 -o json', 'All fields, for a program'],
   ],
   positionals: {},
@@ -105,7 +105,7 @@ const LIST = defineCommand({
       return [time, shown, method, path, durationMs, api, consumer, code].map((cell) => cell ?? '-')
     })
     const head = ['TIME', 'STATUS', 'METHOD', 'PATH', 'MS', 'API', 'CONSUMER', 'CODE']
-    if (rows.length === 0) terminal.say('no requests in this time')
+    if (rows.length === 0) terminal.say('no requests in this period')
     else terminal.out(renderTable(head, rows))
     return EXIT.ok
   },

@@ -11,7 +11,7 @@ export const SELECTION_OPTIONS = {
   filter: {
     type: 'list',
     describe:
-      'only requests with this value, such as api:petstore, status:5xx, path:/v1/*, client:10.0.0.0/8 or !method:GET; may be repeated, all must hold',
+      'only requests with this value, such as api:petstore, status:5xx, path:/v1/*, client:10.0.0.0/8 or !method:GET; may be repeated, all must match',
   },
 } as const satisfies OptionSpecs
 

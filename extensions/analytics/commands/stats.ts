@@ -13,11 +13,11 @@ export const STATS_COMMANDS = [
     usage: 'stats',
     summary: 'Count requests, errors and durations, from the records of all nodes',
     examples: [
-      ['raftway stats', 'The last hour, by Api'],
-      ['raftway stats --by consumer --since 7d --filter api:petstore', 'Who calls an Api'],
+      ['raftway stats', 'The last hour, by API'],
+      ['raftway stats --by consumer --since 7d --filter api:petstore', 'Who calls an API'],
       ['raftway stats --by path,status --filter status:5xx', 'What fails'],
       ['raftway stats --by team,model --since 30d', 'Tokens and cost of calls to models'],
-      ['raftway stats --by "" --every 1m --since 15m', 'One row a minute'],
+      ['raftway stats --by "" --every 1m --since 15m', 'One row per minute'],
     ],
     positionals: {},
     options: {
@@ -27,7 +27,7 @@ export const STATS_COMMANDS = [
         describe:
           'fields of access records, separated by commas, such as api, route, consumer, credential, status, code, method, path, client, country or userAgent',
       },
-      every: { type: 'string', describe: 'one row for each step of time, such as 1m or 1h' },
+      every: { type: 'string', describe: 'one row per time step, such as 1m or 1h' },
       limit: { type: 'number', default: 20, describe: 'the groups with the most requests' },
       ...SELECTION_OPTIONS,
       ...CONTROL_OPTION,
@@ -55,7 +55,7 @@ export const STATS_COMMANDS = [
       if (note !== null) terminal.say(note)
       const fields = by.split(',').filter((field) => field !== '')
       const options = { hasColour: terminal.hasColour, seconds: null, totals: known.totals }
-      if (totals.rows.length === 0) terminal.say('no requests in this time')
+      if (totals.rows.length === 0) terminal.say('no requests in this period')
       else terminal.out(renderTotals(totals, fields, options))
       if (totals.more === true) terminal.say(`there are more; show them with --limit`)
       return EXIT.ok

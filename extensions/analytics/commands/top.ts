@@ -19,10 +19,10 @@ const PLAIN_ROWS = 20
 export const TOP_COMMANDS = [
   defineCommand({
     usage: 'top',
-    summary: 'Watch the busiest Apis, consumers or paths live; q ends',
+    summary: 'Watch the busiest APIs, consumers or paths live; q quits',
     examples: [
-      ['raftway top', 'The Apis of the last minute'],
-      ['raftway top --by consumer,api --filter status:429', 'Who meets a limit'],
+      ['raftway top', 'The busiest APIs of the last minute'],
+      ['raftway top --by consumer,api --filter status:429', 'Who is being rate limited'],
     ],
     positionals: {},
     options: {
@@ -112,5 +112,5 @@ function summary({ rows: [total], to }: Totals): string {
   const { requests, errors, p95Ms } = total
   const rate = (requests / SPAN_SECONDS).toFixed(1)
   const share = ((100 * errors) / requests).toFixed(1)
-  return `${time}  ${rate} requests a second, ${share} % errors, p95 ${Math.round(p95Ms)} ms, over the last minute`
+  return `${time}  ${rate} requests per second, ${share} % errors, p95 ${Math.round(p95Ms)} ms, over the last minute`
 }

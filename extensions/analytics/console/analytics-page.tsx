@@ -53,7 +53,7 @@ function Traffic({ data, view }: { readonly data: Totals; readonly view: View })
     <>
       {data.missing.length === 0 ? null : (
         <Notice type="warning">
-          Without the figures of {data.missing.join(' and ')}, which does not respond.
+          Excludes the data of {data.missing.join(' and ')}, which is not responding.
         </Notice>
       )}
       <Figures rows={data.rows} />

@@ -19,8 +19,8 @@ export function Traffic() {
   if (error?.code === 'ANALYTICS_OFF') {
     return (
       <Notice type="info">
-        The nodes keep no traffic figures. Start them with <code>--analytics on</code>, and
-        requests, errors and latency stand here.
+        The nodes keep no traffic figures. Start them with <code>--analytics on</code>to see
+        requests, errors and latency here.
       </Notice>
     )
   }
@@ -30,7 +30,7 @@ export function Traffic() {
     <>
       {isIncomplete ? (
         <Notice type="warning">
-          Without the figures of {data.missing.join(' and ')}, which does not respond.
+          Excludes the data of {data.missing.join(' and ')}, which is not responding.
         </Notice>
       ) : null}
       <Charts slots={slots} />
@@ -48,7 +48,7 @@ function Charts({ slots }: { readonly slots: readonly Slot[] }) {
       <Measure
         figure={`${formatShort(latestRate(slots))}/s`}
         text="requests now"
-        label="Requests a second"
+        label="Requests per second"
         times={times}
         format={formatShort}
         series={[{ label: 'Requests', colour: 'accent', values: rate('requests') }]}
@@ -57,7 +57,7 @@ function Charts({ slots }: { readonly slots: readonly Slot[] }) {
         figure={formatShare(failed, total)}
         text={failedText(total)}
         link={failed === 0 ? null : href(['analytics'], { filter: 'status%3A5xx' })}
-        label="Errors a second, last 15 minutes"
+        label="Errors per second, last 15 minutes"
         times={times}
         format={formatShort}
         series={[{ label: 'Errors', colour: 'bad', values: rate('errors') }]}

@@ -35,7 +35,7 @@ export function ApiTraffic({ name }: Props) {
         errors
       </p>
       <Chart
-        label="Requests a minute"
+        label="Requests per minute"
         times={times}
         series={[
           { label: 'Requests', values: requests, colour: 'accent' },

@@ -50,7 +50,7 @@ export function Requests({ view }: { readonly view: View }) {
           rows={[...data.items, ...(older?.items ?? [])]}
           columns={columns}
           keyOf={({ time, requestId }) => `${time} ${requestId}`}
-          empty="No requests within this time and with these filters."
+          empty="No requests match this period and these filters."
           sortParameter="requests"
         />
       )}

@@ -43,7 +43,7 @@ const FAULTS = {
   retention: 'Old records cannot be deleted',
   scrub: 'A Parquet file cannot be verified',
   countries: 'The file of --analytics-countries cannot be read',
-  database: 'live.duckdb is damaged. Stop the node, and move it and live.duckdb.wal away',
+  database: 'live.duckdb is damaged. Stop the node, and move it and live.duckdb.wal elsewhere',
 } as const
 
 /**

@@ -160,7 +160,7 @@ export class StoreClient {
         ? this.#waitingBytes + bytes > WAITING_BYTES_MAX
         : this.#pending.size >= QUERIES_WAITING_MAX
     if (isFull)
-      throw new RaftwayError('OVERLOADED', 'Too much waits for the store of access records.')
+      throw new RaftwayError('OVERLOADED', 'Too much work is queued for the analytics store.')
   }
 
   #start(): ChildProcess {
@@ -191,7 +191,7 @@ export class StoreClient {
     if (this.#silentSeconds === SILENT_SECONDS_KILL) this.#process?.kill('SIGKILL')
     if (this.#silentSeconds !== SILENT_SECONDS_MAX || this.#isOpening) return
     this.#down(
-      `The analytics process (pid ${this.pid}) does not respond. It is restarted after ${SILENT_SECONDS_KILL} s.`,
+      `The analytics process (pid ${this.pid}) is not responding. It is restarted after ${SILENT_SECONDS_KILL} s.`,
     )
   }
 
@@ -242,7 +242,7 @@ export class StoreClient {
     if (this.#isClosed)
       return this.#rejectAll(new RaftwayError('STOPPING', 'This node is stopping.'))
     if (!this.#hasFailed)
-      this.#down(`The analytics process has ended (${cause}), and is being restarted.`)
+      this.#down(`The analytics process has exited (${cause}), and is being restarted.`)
     const restMs = this.#hasFailed ? FAILURE_REST_MS : REST_MS
     this.#timer = setTimeout(() => (this.#process = this.#start()), restMs).unref()
     this.#hasFailed = false

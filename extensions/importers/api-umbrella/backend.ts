@@ -50,9 +50,9 @@ export function apiOf(
   return withSharedPlugins(routes, base)
 }
 
-const STRICTER = 'rules fit some of its paths, and now protect all of them'
+const STRICTER = 'rules match some of its paths, and now protect all of them'
 const LOST_REWRITE =
-  'another rewrite touches the same paths, or no route can say it: the path stays as it is'
+  'another rewrite affects the same paths, or no route can express it: the path is not rewritten'
 
 /** Moves plugins that all routes share up into the API. */
 function withSharedPlugins(routes: readonly FullRoute[], base: Plugins): RoutesAndPlugins {

@@ -136,12 +136,12 @@ function backendApis(context: Context): readonly ImportedDefinition[] {
     const own = entries.filter((entry) => entry.backend === backend)
     const reached = own.filter((entry) => places.get(entry)?.length !== 0)
     if (own.length > 0 && reached.length === 0) {
-      remarks.lost(backend.place, 'an older backend takes all of its requests')
+      remarks.lost(backend.place, 'an older backend receives all of its requests')
       return []
     }
     for (const { at } of own) {
       if (reached.some((entry) => entry.at === at)) continue
-      const text = 'an older backend has the same prefix, and takes its requests'
+      const text = 'an older backend has the same prefix, and receives its requests'
       remarks.note(`${backend.place}.url_matches.${at}: ${text}`)
     }
     // Prefixes on the same hosts form one API. That is nearly always the whole backend.
@@ -174,7 +174,7 @@ function apisOnHosts(
   const { errors, lost } = errorsOf(read.settings, input.options.keepErrors)
   for (const member of lost) {
     const place = `${backend.place}.settings.${member}`
-    remarks.lost(place, 'is no template that can be used here; clients get the usual text')
+    remarks.lost(place, 'is not a supported template; clients get the default message')
   }
   const upstream = upstreamOf(backend, timeoutsOf(original), remarks)
   const named = hosts.filter((host) => host !== '*')
@@ -201,7 +201,7 @@ function apisOnHosts(
 /** Comments for the routes that set `ambiguousPaths`. */
 function commentsOn(routes: ApiSpec['routes']): readonly ImportedComment[] {
   const text =
-    'Another backend or website takes the path without its final slash. "refuse" would close it.'
+    'Another backend or website serves the path without its trailing slash. "refuse" would block it.'
   return routes.flatMap(({ ambiguousPaths }, at) =>
     ambiguousPaths === undefined ? [] : [{ path: ['spec', 'routes', at, 'ambiguousPaths'], text }],
   )
@@ -256,7 +256,7 @@ function websiteApis({
           takesHost(other, host) && (other.length > host.length || (other === host && by < at)),
       )
     if (isHidden) {
-      remarks.note(`${place}: a backend or another website takes all of its requests`)
+      remarks.note(`${place}: a backend or another website receives all of its requests`)
       return []
     }
     const spec: ApiSpec = {
@@ -285,11 +285,11 @@ function notesOf({ backends, options, websites, users }: Original): readonly str
   const proxies = options.flatMap(({ value }) => value.router?.trusted_proxies ?? [])
   const isTls = backends.filter(({ value }) => value.backend_protocol === 'https')
   return [
-    'the admin API also shows edits that nobody has published; compare if some are waiting',
+    'the admin API also returns unpublished edits; check whether any are pending',
     proxies.length === 0
-      ? 'name the load balancer in --trusted-proxies of the gateways, or its requests count as http'
+      ? 'list the load balancer in --trusted-proxies of the gateways, or its requests are treated as http'
       : `start gateways with --trusted-proxies ${proxies.join(',')}`,
-    'admins, analytics, the sign-up form and its mails do not carry over. Targets now also get cookies of web analytics',
+    'admins, analytics, the sign-up form and its emails do not carry over. Targets now also receive web analytics cookies',
     ...(isTls.length === 0
       ? []
       : [

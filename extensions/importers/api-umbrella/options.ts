@@ -31,7 +31,7 @@ export function keyPlacesOf({ options }: Original, remarks: Remarks): KeyPlaces 
   )
   if (order.join() !== known.join()) {
     const place = `${given?.place ?? ''}gatekeeper.api_key_methods`
-    remarks.changed(place, 'keys are looked for in the header first, then in the query')
+    remarks.changed(place, 'keys are read from the header first, then from the query')
   }
   return {
     ...(known.includes('header') ? {} : { header: false as const }),

@@ -28,7 +28,7 @@ export function readBackend(
     reportLost(`${place}.sub_settings.${at}.settings`, rule.settings, remarks)
     for (const member of ['error_data', 'error_templates'] as const) {
       if (!says(rule.settings?.[member])) continue
-      const text = 'errors are the same for all paths of an Api'
+      const text = 'errors are the same for all paths of an API'
       remarks.lost(`${place}.sub_settings.${at}.settings.${member}`, text)
     }
     const own = inherit(settings, rule.settings)
@@ -59,7 +59,7 @@ function reportLost(place: string, settings: Settings | null | undefined, remark
   for (const member of lostHeaders(settings)) {
     lost(
       member,
-      'the header is not set, and that of the sender is removed: its name or template has no counterpart',
+      'the header is not set, and the incoming one is removed: its name or template has no counterpart',
     )
   }
   if (settings.pass_api_key_query_param === true) {
@@ -72,6 +72,6 @@ function reportLost(place: string, settings: Settings | null | undefined, remark
     )
   }
   for (const member of unknownMembers(settings)) {
-    lost(member, 'is unknown here, and may protect something: the backend responds with 503')
+    lost(member, 'is not supported, and may have restricted access: the backend responds with 503')
   }
 }

@@ -79,13 +79,14 @@ export function planRules(
 }
 
 const LOST_END =
-  'the rule fits requests without a query only, which no route can say; its paths stay as protected as the others'
+  'the rule matches only requests without a query, which no route can express; its paths get the same protection as the others'
 const LOST_BY_QUERY =
-  'the rule fits by what is in the query, which no route can say; these requests stay as protected as the others'
-const LOST_LOOKAHEAD = 'RE2 has no such expression; the paths stay as protected as the others'
+  'the rule matches on the query, which no route can express; these requests get the same protection as the others'
+const LOST_LOOKAHEAD =
+  'RE2 does not support this expression; the paths get the same protection as the others'
 const MORE_END = 'the rule now also protects requests with a query'
 const MORE_LOOKAHEAD =
-  'RE2 has no such expression; the rule now protects everything below the text before it'
+  'RE2 does not support this expression; the rule now protects everything below its literal prefix'
 
 type RuleShape = Pick<PlannedRule, 'method' | 'rest'>
 

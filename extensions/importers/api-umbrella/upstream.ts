@@ -21,7 +21,7 @@ export function upstreamOf(
   if (isPattern) {
     remarks.lost(
       `${place}.backend_host`,
-      'the target gets the Host of the client: no part of it can go into another name',
+      'the target gets the Host of the client: parts of it cannot be inserted into another name',
     )
   }
   const strategy = BALANCES[balance ?? '']

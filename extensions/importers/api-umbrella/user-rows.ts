@@ -63,17 +63,18 @@ function leftOutOf(user: User): readonly Issue[] {
   if ((user.api_key ?? '') === '')
     leftOut.push({
       path: 'api_key',
-      message: 'no key is given, and none imported: make one with "raftway key create NAME"',
+      message:
+        'the user has no key, so none is imported: create one with "raftway key create NAME"',
     })
   if (user.throttle_by_ip === true && !hasOwnLimits(user))
     leftOut.push({
       path: 'throttle_by_ip',
-      message: 'left out: limits of Apis count all addresses of the user together',
+      message: 'left out: limits of APIs count all addresses of the user together',
     })
   if ((user.use_description ?? '').length > DESCRIPTION_CHARS_MAX)
     leftOut.push({
       path: 'use_description',
-      message: `cut after ${DESCRIPTION_CHARS_MAX} characters`,
+      message: `truncated to ${DESCRIPTION_CHARS_MAX} characters`,
     })
   return leftOut
 }

@@ -43,7 +43,7 @@ export async function compareGateways(
   for (const [at, request] of requests.entries()) {
     if (at >= REQUESTS_MAX || performance.now() > endsAt) {
       const what = `${requests.length - at} more requests`
-      left.push({ what, why: 'this is enough for one check' })
+      left.push({ what, why: 'the limit for one check is reached' })
       break
     }
     const [found] = await Promise.all([compareOne(request, gateways, options), wait(INTERVAL_MS)])

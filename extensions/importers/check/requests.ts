@@ -112,7 +112,7 @@ function requestFor(
   { version }: ApiSpec,
 ): Pick<CheckRequest, 'method' | 'path' | 'headers'> | string {
   const method = SAFE.find((each) => route.methods?.includes(each) ?? true)
-  if (method === undefined) return 'takes no GET, HEAD or OPTIONS'
+  if (method === undefined) return 'accepts no GET, HEAD or OPTIONS'
   const path = examplePath(route)
   if (path === null) return 'no example of its path was found'
   const headers = examples(route.headers)

@@ -17,7 +17,7 @@ export function certificateDefinitions(
     const hosts = snis.map(({ value }) => String(value['name']).toLowerCase())
     const [certificate, key] = [pemOf(fields, 'cert'), pemOf(fields, 'key')]
     if (fields.text('cert_alt') !== undefined) {
-      remarks.lost(`${item.place}.cert_alt`, 'a host has one certificate here')
+      remarks.lost(`${item.place}.cert_alt`, 'a host can have only one certificate')
     }
     const [missing] = fields.missing
     if (missing !== undefined || !isKeyOf(certificate, key)) {

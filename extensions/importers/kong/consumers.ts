@@ -148,7 +148,9 @@ function allowanceOf(
       // Only a limit of the same name replaces another, and a Consumer has each name once.
       const name = names.take(limit.name, '')
       if (name !== limit.name && limitNamesOf(others).has(limit.name)) {
-        onChanged(`this limit counts beside the other one for a ${limit.name}, not in its place`)
+        onChanged(
+          `this limit applies in addition to the other one for a ${limit.name}, not instead of it`,
+        )
       }
       return { ...limit, name, ...(only !== undefined && { only: [...only] }) }
     }
@@ -213,16 +215,16 @@ function credentialsOf(
     if (fault === null && isPlain && !username.includes(':')) {
       return [{ username, hash: hashedPassword(password) }]
     }
-    const reason = fault ?? 'it is hashed in a way of its own'
+    const reason = fault ?? 'its hash format is not supported'
     remarks.lost(
       credential.place,
-      `the password: ${reason}; \`raftway password set\` makes a new one`,
+      `the password: ${reason}; \`raftway password set\` sets a new one`,
     )
     return []
   })
   for (const list of ['keyauth_enc', 'hmacauth', 'oauth2', 'mtls_auth']) {
     for (const { place } of own(`${list}_credentials`))
-      remarks.lost(place, 'no plugin here takes these credentials')
+      remarks.lost(place, 'no plugin accepts these credentials')
   }
   return { ...(keys.length > 0 && { keys }), ...(basic.length > 0 && { basic }) }
 }

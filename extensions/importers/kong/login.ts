@@ -24,9 +24,9 @@ export function finishLogins(draft: RouteDraft, callers: Callers, remarks: Remar
     if (quotaPlace === null) return
     remarks.lost(
       quotaPlace,
-      'a limit for a year needs a login here; the paths respond with 503 until you decide',
+      'a yearly limit requires authentication; the paths respond with 503 until you decide',
     )
-    draft.closedBy ??= 'the limit for a year'
+    draft.closedBy ??= 'the yearly limit'
     return
   }
   if (strict.length > 0) {
@@ -112,7 +112,7 @@ export function withoutLogin(draft: RouteDraft): RouteDraft | null {
 
 function leaveOut({ place, plugin }: Login, plugins: PluginSet, remarks: Remarks): void {
   delete plugins[plugin]
-  remarks.changed(place, `${plugin} is left out, because another login is required beside it`)
+  remarks.changed(place, `${plugin} is left out, because another login is also required`)
 }
 
 /**

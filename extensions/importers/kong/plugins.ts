@@ -31,9 +31,9 @@ import { readAiProxy } from './plugins/model.ts'
 import type { KongPlugin } from './read/entities.ts'
 import type { PluginReader, PluginSite } from './plugin-reader.ts'
 
-const METRICS = 'gateways have metrics for Prometheus on their status port'
-const TRACES = 'traces are an option of gateways: --otlp'
-const LOGS = 'access logs are an option of gateways, and Sinks send them on'
+const METRICS = 'gateways serve Prometheus metrics on their status port'
+const TRACES = 'tracing is a gateway option: --otlp'
+const LOGS = 'access logs are a gateway option, and Sinks forward them'
 
 /** Plugins with an equivalent, in the order in which Kong runs them. */
 const READERS: Readonly<Record<string, PluginReader>> = {
@@ -123,7 +123,7 @@ export function readPlugin(draft: RouteDraft, site: PluginSite): void {
 function faultOf(name: string, { missing: [missing], unknown: [unknown] }: Fields): string | null {
   if (missing !== undefined) return `${name} needs ${missing}, which is not set`
   if (unknown === undefined) return null
-  return `${name} has the field "${unknown}", which the importer does not know`
+  return `${name} has the field "${unknown}", which the importer does not support`
 }
 
 /** Removes a new plugin whose options a node would refuse, and returns why. Null: all are valid. */

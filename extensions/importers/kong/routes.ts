@@ -188,7 +188,7 @@ function withPreflight(plan: RoutePlan): readonly RoutePlan[] {
 
 /** Closes the hosts of an expression, which only a header condition can match. */
 function closedHost(plan: RoutePlan, regex: string): RoutePlan {
-  const draft = { ...newDraft(), closedBy: 'a host name with an asterisk at its end' }
+  const draft = { ...newDraft(), closedBy: 'a host name with a trailing wildcard' }
   const headers = { ...plan.headers, Host: { regex } }
   return { ...plan, draft, rule: CLOSED, hosts: ['*'], headers }
 }
@@ -231,7 +231,7 @@ function closedUnlessKnown(
   const text = literalBefore(path.text) || '/'
   remarks.lost(
     place,
-    `the expression ${path.text} has parts that RE2 does not know; ${text} responds with 503 until you write another one`,
+    `the expression ${path.text} uses syntax that RE2 does not support; ${text} responds with 503 until you write another one`,
   )
   draft.closedBy ??= `the expression ${path.text}`
   return { text, isExpression: false, isExact: false }
@@ -252,7 +252,7 @@ function headersOf(
     if (compileRegex(regex).ok) return [name, { regex }]
     remarks.lost(
       fields.place,
-      `the expression for ${name} has parts that RE2 does not know; the route responds with 503`,
+      `the expression for ${name} uses syntax that RE2 does not support; the route responds with 503`,
     )
     draft.closedBy ??= `the expression for ${name}`
     return [name, { present: true }]
@@ -277,17 +277,17 @@ function hostsOf(
   const snis = known(fields.texts('snis'))
   const given = known(fields.texts('hosts'))
   if (snis.length > 0) {
-    remarks.note(`${fields.place}: \`snis\` are compared with the Host of requests now`)
+    remarks.note(`${fields.place}: \`snis\` are now compared with the Host of requests`)
   }
   const hosts = (given.length === 0 ? snis : given).flatMap((host, at) => {
     const name = host.toLowerCase().replace(/:\d+$/, '').replace(/\.$/, '')
     if (name !== host.toLowerCase().replace(/\.$/, '')) {
-      remarks.note(`${fields.place}: the host ${host} counts for every port`)
+      remarks.note(`${fields.place}: the host ${host} matches on every port`)
     }
     if (!name.endsWith('*')) return name
     remarks.lost(
       `${fields.place}.hosts.${at}`,
-      `${host}: name the hosts; they respond with 503 until then`,
+      `${host}: list the hosts; they respond with 503 until then`,
     )
     lost.push(`(?i)^${name.slice(0, -1).replaceAll('.', '\\.')}[^:]*(:[0-9]+)?$`)
     return []
@@ -327,9 +327,9 @@ function checkRest(fields: Fields, remarks: Remarks): void {
     'destinations',
   )
   if (fields.flag('request_buffering') === false) {
-    remarks.note(`${fields.place}: bodies always reach the target while they arrive`)
+    remarks.note(`${fields.place}: bodies are always streamed to the target`)
   }
   for (const name of fields.unknown) {
-    remarks.lost(`${fields.place}.${name}`, 'the importer does not know this field')
+    remarks.lost(`${fields.place}.${name}`, 'the importer does not support this field')
   }
 }

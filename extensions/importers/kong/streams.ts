@@ -30,22 +30,23 @@ export function streamDefinitions(
       return []
     }
     const protocols = fields.texts('protocols')
-    if (protocols.includes('udp')) return lose('there are no streams of UDP')
-    if (protocols.includes('tls')) return lose('gateways do not end TLS for streams')
+    if (protocols.includes('udp')) return lose('UDP streams are not supported')
+    if (protocols.includes('tls')) return lose('gateways do not terminate TLS for streams')
     const { sources } = route.value
-    if (Array.isArray(sources) && sources.length > 0) return lose('a stream is for all clients')
+    if (Array.isArray(sources) && sources.length > 0)
+      return lose('a stream cannot be restricted to certain clients')
     const refusing = pluginsForStream(route, config).find((plugin) => !isHarmless(plugin))
     if (refusing !== undefined) return lose(`streams have no plugins, such as ${refusing.name}`)
     const ports = destinationsOf(route).flatMap(({ port }) =>
       port === undefined || port === null ? [] : Number(port),
     )
-    if (ports.length === 0) return lose('`destinations` names no port')
+    if (ports.length === 0) return lose('`destinations` specifies no port')
     const service = new Fields(route.service ?? { place: route.place, value: {} })
     if (service.flag('enabled') === false) return []
     const upstream = tcpTargets(service, config)
     if (upstream === null) return lose('its service has no host and port')
     const sni = fields.texts('snis').map((host) => host.toLowerCase())
-    remarks.note(`${route.place}: gateways open the port only if --stream-ports names it`)
+    remarks.note(`${route.place}: gateways open the port only if --stream-ports includes it`)
     const name = textAt(route.value, 'name') || (service.text('name') ?? '')
     return [...new Set(ports)].map((port) => ({
       kind: 'Stream',

@@ -53,7 +53,7 @@ export function targetOf(
     return { upstream: { ...rest, ...common }, hostHeader, name, isNamed: true, ...place }
   }
   const url = urlOf(scheme, address.host, address.port)
-  if (url === null) return { fault: `"${address.host}:${address.port}" is no address` }
+  if (url === null) return { fault: `"${address.host}:${address.port}" is not a valid address` }
   const upstream = { targets: [{ url }], ...common }
   return { upstream, hostHeader: 'target', name: address.host, isNamed: false, ...place }
 }
@@ -108,7 +108,7 @@ function commonFields(
 ): Partial<UpstreamSpec> {
   const { place } = fields
   const retries = fields.number('retries') ?? KONG_RETRIES
-  if (retries > RETRIES_MAX) remarks.note(`${place}: ${RETRIES_MAX} retries are the most here`)
+  if (retries > RETRIES_MAX) remarks.note(`${place}: at most ${RETRIES_MAX} retries are supported`)
   const attempts = Math.min(retries, RETRIES_MAX)
   const tls = scheme === 'https' ? tlsOf(fields, config, remarks) : {}
   return {
@@ -143,7 +143,7 @@ function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<Upstr
   fields.ignore('tls_verify_depth', 'tls_sans')
   if (fields.flag('tls_verify') !== true) {
     remarks.note(
-      `${fields.place}: the certificate of the target is verified now; \`tls: {verify: false}\` in its upstream ends that`,
+      `${fields.place}: the certificate of the target is now verified; \`tls: {verify: false}\` in its upstream disables this`,
     )
   }
   if (
@@ -152,7 +152,7 @@ function tlsOf(fields: Fields, config: KongConfig, remarks: Remarks): Pick<Upstr
   ) {
     remarks.lost(
       `${fields.place}.client_certificate`,
-      'the certificate for the target; put it on the gateways, and name the files in `tls.clientCertificate`',
+      'the certificate for the target; put it on the gateways, and specify the files in `tls.clientCertificate`',
     )
   }
   const wanted = fields.texts('ca_certificates')
@@ -170,6 +170,6 @@ const KNOWN = words(`
 export function checkService(service: KongService, remarks: Remarks): void {
   const fields = new Fields(service).ignore(...KNOWN)
   for (const name of fields.unknown) {
-    remarks.lost(`${service.place}.${name}`, 'the importer does not know this field')
+    remarks.lost(`${service.place}.${name}`, 'the importer does not support this field')
   }
 }

@@ -23,7 +23,7 @@ export function upstreamFields(
   const weights = new Map<string, number>()
   for (const item of config.targets.filter(({ owner }) => owner.place === upstream.place)) {
     const target = targetOf(new Fields(item), scheme)
-    if (target === null) remarks.lost(item.place, 'this is no target with a host and a port')
+    if (target === null) remarks.lost(item.place, 'this target lacks a host or a port')
     else weights.set(target.url, target.weight)
   }
   // Kong's weights go up to 65,535.
@@ -50,7 +50,7 @@ export function upstreamFields(
     remarks.lost(`${upstream.place}.client_certificate`, 'write `tls.clientCertificate` yourself')
   }
   for (const name of fields.unknown) {
-    remarks.lost(`${upstream.place}.${name}`, 'the importer does not know this field')
+    remarks.lost(`${upstream.place}.${name}`, 'the importer does not support this field')
   }
   return spec
 }
@@ -100,7 +100,7 @@ function balanceOf(
   if (hashOn !== 'none' && hashOn !== 'ip') {
     remarks.lost(
       `${fields.place}.hash_on`,
-      `"${hashOn}" cannot choose a target here; the address of the client does`,
+      `"${hashOn}" cannot be used to choose a target; the address of the client is used instead`,
     )
   }
   return { balance: 'ip-hash' }
@@ -137,7 +137,7 @@ function activeOf(fields: Fields, remarks: Remarks): HealthSpec['active'] {
   const timeoutMs = 1_000 * (fields.number('timeout') ?? 1)
   const statuses = healthy.texts('http_statuses').map(Number)
   if (fields.group('headers').names.length > 0) {
-    remarks.lost(`${fields.place}.headers`, 'health checks have no headers of their own here')
+    remarks.lost(`${fields.place}.headers`, 'health checks cannot have custom headers')
   }
   return {
     ...(!isHttp && { type: type.startsWith('grpc') ? ('grpc' as const) : ('tcp' as const) }),

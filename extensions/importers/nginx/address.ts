@@ -47,7 +47,7 @@ export function rewriteOf(
   const last = path.at(-1)
   if (typeof last === 'object' && OWN_PATH.test(last.variable)) {
     const to = `${write(path.slice(0, -1))}/${parameters}`
-    if (/\$\d/.test(to)) throw new Untold(place, `needs $${last.variable} beside a group`)
+    if (/\$\d/.test(to)) throw new Untold(place, `needs $${last.variable} together with a group`)
     const rewrite = {
       ...(to !== '/' && { regex: '^/', to }),
       ...(!keepsQuery && last.variable !== 'request_uri' && { query: { remove: ['*'] } }),
@@ -173,7 +173,7 @@ function originOf(origin: string, site: Site): string {
   const variables = known.isUnknownHost ? /\$(?:http_)?host\b|^\$\d$/g : /\$(?:http_)?host\b/g
   const named = authority.replaceAll(variables, () => namedHost(site))
   if (named.includes('$'))
-    throw new Untold(place, `leads to a host that the request decides: ${authority}`)
+    throw new Untold(place, `leads to a host that depends on the request: ${authority}`)
   return `${isTls ? 'https' : 'http'}://${named}`
 }
 

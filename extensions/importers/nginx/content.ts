@@ -119,7 +119,7 @@ function returnedPiece(
     isRedirect && text !== null ? redirectTo(text, captured, { known: run.known, place }) : null
   if (to?.type === 'https') return { special: 'https' }
   if (to !== null) return reply({ redirect: to.redirect, status }, scope, run, server, to.rewrite)
-  if (isRedirect) throw new Untold(place, 'redirects to nowhere')
+  if (isRedirect) throw new Untold(place, 'redirects to an empty address')
   // nginx closes the connection without a response.
   if (status === 444) return reply({ status: 404 }, scope, run, server)
   if (status < 200 || status > 599)
@@ -148,7 +148,7 @@ function bodyOf(
   const type = given?.args[1] ?? setting(scope, 'default_type') ?? 'text/plain'
   const body = templateOf(text, run.known)
   if (body === null)
-    throw new Untold(place, 'has a variable in its text that Raftway does not know')
+    throw new Untold(place, 'has a variable in its text that Raftway does not support')
   const isJsonType = /[/+]json\b/.test(type)
   const isBroken = isJsonType && !isJson(body)
   const start = body.trimStart()
@@ -295,7 +295,7 @@ function filesPiece(
   if (tried !== undefined && ofLocation(scope, (name) => HANDLERS.test(name)) !== undefined)
     throw new Untold(
       tried.place,
-      'lets only requests for existing files reach the target, and Raftway does not look for files',
+      'lets only requests for existing files reach the target, and Raftway does not check for files',
     )
   return { special: 'missing' }
 }

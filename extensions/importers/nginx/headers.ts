@@ -224,7 +224,9 @@ function cacheOf(scope: Scope, run: Run, remarks: Remarks): PluginSet['cache'] |
     args.some((arg) => arg !== '$http_upgrade'),
   )
   if (unless !== undefined) {
-    remarks.note(`${unless.place}: responses are not cached, because no route knows this condition`)
+    remarks.note(
+      `${unless.place}: responses are not cached, because no route can express this condition`,
+    )
     return null
   }
   const [keyed] = closest(scope, 'proxy_cache_key')
@@ -272,7 +274,7 @@ function validityOf(
     const outcome =
       seconds < defaultSeconds ? 'are not cached' : `are cached for ${defaultSeconds} seconds`
     remarks.note(
-      `${place}: these responses ${outcome}, because a cache has one time for all statuses`,
+      `${place}: these responses ${outcome}, because a cache uses one lifetime for all statuses`,
     )
   }
   const statuses = stored.flatMap(([status, { seconds }]) =>

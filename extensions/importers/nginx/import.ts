@@ -93,7 +93,7 @@ function sayOptions(directives: readonly Directive[], remarks: Remarks): void {
       )
     }
     if (name === 'error_page')
-      remarks.note('errors of the gateway do not use `error_page`; see `errors` of an Api')
+      remarks.note('errors of the gateway do not use `error_page`; see `errors` of an API')
     if (name === 'geo') remarks.lost(place, 'geo has no counterpart. Use ip-allow or ip-deny')
     if (name === 'server' || name === 'location') sayOptions(block ?? [], remarks)
   }
@@ -105,7 +105,7 @@ function sayOthers(top: readonly Directive[], remarks: Remarks): void {
     if (!/^(?:stream|mail)$/.test(name) || (block ?? []).length === 0) continue
     remarks.lost(
       place,
-      name === 'stream' ? 'TCP and UDP: write a Stream' : 'Raftway has no proxy for mail',
+      name === 'stream' ? 'TCP and UDP: write a Stream' : 'Raftway has no mail proxy',
     )
   }
 }

@@ -87,7 +87,7 @@ function loginOf(scope: Scope, { read, remarks }: Context): PluginSet['basic-aut
   const who = names.length === 0 ? 'each user' : names.join(', ')
   remarks.lost(
     file?.place ?? closest(scope, 'auth_basic').at(-1)?.place ?? '',
-    `hashes of passwords cannot be carried over, so everybody gets 401. Write a Consumer with a new password for ${who}`,
+    `password hashes cannot be imported, so all callers get 401. Write a Consumer with a new password for ${who}`,
   )
   const isPlain = /^[\x20\x21\x23-\x5b\x5d-\x7e]+$/.test(realm)
   // nginx passes the password on.
@@ -138,16 +138,13 @@ function rates(scope: Scope, { zones, remarks }: Context): readonly Limit[] {
     const zone = zones.get(name)
     const [, count = '', unit] = /^(\d+)r\/([sm])$/.exec(zone?.rate ?? '') ?? []
     if (zone === undefined || zone.by === null || count === '') {
-      throw new Untold(
-        zone?.place ?? place,
-        `counts by something that no limit of Raftway counts by`,
-      )
+      throw new Untold(zone?.place ?? place, `counts by a key that Raftway limits do not support`)
     }
     if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     if (burst > 0 && !args.includes('nodelay')) {
       remarks.changed(
         place,
-        'requests within the burst pass at once, whereas nginx delayed them. Add nodelay to accept this',
+        'requests within the burst pass immediately, whereas nginx delayed them. Add nodelay to accept this',
       )
     }
     return {
@@ -167,10 +164,7 @@ function connections(scope: Scope, { zones, remarks }: Context): readonly Limit[
   return closest(scope, 'limit_conn').map(({ args: [name = '', count = ''], place }) => {
     const zone = zones.get(name)
     if (zone === undefined || zone.by === null || !/^\d+$/.test(count)) {
-      throw new Untold(
-        zone?.place ?? place,
-        'counts by something that no limit of Raftway counts by',
-      )
+      throw new Untold(zone?.place ?? place, 'counts by a key that Raftway limits do not support')
     }
     if (zone.hasExceptions) remarks.changed(zone.place, EVERYBODY)
     return {

@@ -66,7 +66,7 @@ function targetOf(
   const isPath = isGroup ? hasSlash : /^(?:request_uri|uri|document_uri)$/.test(variable)
   refuseUnset(writtenValue(value), place)
   if (host === '' || (whole === null && path === '' && !isPath)) {
-    throw new Untold(place, 'names a target that only the request decides')
+    throw new Untold(place, 'has a target that depends on the request')
   }
   const fixed = path === '' ? [] : [path]
   return { scheme, host, path: whole === null ? [...fixed, ...value.slice(1)] : fixed }

@@ -83,7 +83,7 @@ export class ServerRoutes {
 
   /** The routes for a new address. */
   #after(address: Address, run: Run, at: string): readonly Placed<Piece>[] {
-    if (this.#depth >= NESTED_MAX) throw new Untold(at, 'leads to ever new locations')
+    if (this.#depth >= NESTED_MAX) throw new Untold(at, 'leads to an endless chain of locations')
     const outer = this.#inherited
     this.#inherited = new Map(run.variables)
     forgetGroups(this.#inherited)
@@ -140,7 +140,7 @@ export class ServerRoutes {
     if (expression?.isExact === false) {
       this.#shared.remarks.lost(
         at,
-        'the expression has parts that RE2 does not know; other paths may be closed with it',
+        'the expression uses syntax that RE2 does not support; other paths may be closed with it',
       )
       return [
         {
@@ -189,7 +189,7 @@ export class ServerRoutes {
     if (isUnserved === true && location.directive !== null) {
       server.remarks.lost(
         location.directive.place,
-        'the location responds with 503. Name a target that speaks HTTP',
+        'the location responds with 503. Specify an HTTP target',
       )
     }
     return piece.special === 'missing' && piece.plugins === undefined
@@ -201,7 +201,7 @@ export class ServerRoutes {
   #files({ directive, scope, text }: Location): Piece {
     const { remarks } = this.#shared
     if (directive !== null && this.#pages.has(text)) {
-      remarks.note(`${directive.place}: pages for errors are left out; see \`errors\` of an Api`)
+      remarks.note(`${directive.place}: error pages are left out; see \`errors\` of an API`)
       return NOT_FOUND
     }
     const root = [...holding(scope)].find(({ args, name }) =>
@@ -210,7 +210,7 @@ export class ServerRoutes {
         : (directive === null ? /^root$/ : /^(?:root|alias|index|autoindex)$/).test(name),
     )
     if (root === undefined) return NOT_FOUND
-    remarks.lost((directive ?? root).place, 'Raftway serves no files. Name a target that does')
+    remarks.lost((directive ?? root).place, 'Raftway serves no files. Specify a target that does')
     return closed('files')
   }
 
@@ -271,7 +271,7 @@ export class ServerRoutes {
       at: string,
     ): Piece => {
       if (location === undefined || ++searches > SEARCHES_MAX) {
-        throw new Untold(at, 'leads to no location, or in a circle')
+        throw new Untold(at, 'leads to no location, or into a loop')
       }
       return this.#serve(location, { region, address }, run, this.#server(search))
     }

@@ -234,7 +234,7 @@ function filledIn(to: string, expression: Expression, state: State, place: strin
 
 /** Whether an expression matches the current path. Branches if that depends on the request. */
 function takes(expression: Expression, { address, region, run }: State, place: string): boolean {
-  if (!expression.isExact) throw new Untold(place, 'has an expression that RE2 does not know')
+  if (!expression.isExact) throw new Untold(place, 'has an expression that RE2 does not support')
   if (address !== null) {
     const path = textOf(address.path, run.known)
     if (path !== null) return scriptPattern(expression, place).test(path)
@@ -262,7 +262,7 @@ function isMet({ args, block, place }: Directive, state: State): boolean {
   if (/^!?-[fdex]$/.test(subject)) {
     run.remarks.changed(
       place,
-      'Raftway does not look for files, and acts as if this one did not exist',
+      'Raftway does not check for files, and acts as if this one did not exist',
     )
     return subject.startsWith('!')
   }

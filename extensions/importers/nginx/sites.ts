@@ -101,7 +101,7 @@ function siteOf(key: HostKey, servers: readonly ServerBlock[], among: Among): re
   } else if (!isError(before) && isMeantFor(key, plain.server)) {
     remarks.lost(
       plain.server.directive.place,
-      `the server on port ${plain.port}: an Api has no port, and port ${main.port} serves the same hosts`,
+      `the server on port ${plain.port}: an API has no port, and port ${main.port} serves the same hosts`,
     )
   }
   return [{ ...site, isHttpsOnly: true, body }]
@@ -211,7 +211,7 @@ function withoutRedirect(before: Body, { server }: Chosen, remarks: Remarks): Bo
   if (rest.some((route) => !open.includes(route) && route.value.special !== 'missing')) {
     remarks.changed(
       server.directive.place,
-      'more paths are redirected to https, because no route can ask for the scheme',
+      'more paths are redirected to https, because no route can match on the scheme',
     )
   }
   return open
@@ -318,14 +318,14 @@ function sayUnused(
     )
     remarks.lost(
       line?.place ?? directive.place,
-      `no pattern for hosts says ${text}. Name the hosts`,
+      `no host pattern can express ${text}. List the hosts`,
     )
   }
   const unset = directive.block?.find(
     ({ name, args }) => name === 'server_name' && args.some((arg) => /^[^~]*\$\{?[A-Z]/.test(arg)),
   )
   if (unset !== undefined)
-    remarks.lost(unset.place, 'has a placeholder. Set the variable, and name it with --env')
+    remarks.lost(unset.place, 'has a placeholder. Set the variable, and pass it with --env')
   if (used.has(server)) return
   const isReached = ports.some(({ port }) => defaultOf(port, servers) === server)
   if (names.length > 0 && names.every(({ type }) => type === 'expression')) return
@@ -336,7 +336,7 @@ function sayUnused(
   if (isReached || isNamed) {
     remarks.lost(
       directive.place,
-      `the server on port ${ports[0]?.port}: an Api has no port, and another server has the same hosts`,
+      `the server on port ${ports[0]?.port}: an API has no port, and another server has the same hosts`,
     )
   } else remarks.note(`${directive.place}: no request reaches this server`)
 }

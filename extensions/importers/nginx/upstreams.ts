@@ -41,7 +41,7 @@ export function upstreamFor(
   const url = isTls ? 'https' : 'http'
   const block = blocks.get(host)
   if (host.startsWith('unix:'))
-    throw new Untold(place, 'names a Unix socket, which is no target of Raftway')
+    throw new Untold(place, 'specifies a Unix socket, which Raftway does not support as a target')
   const { host: named, request } = requestHeaders(scope, run, remarks)
   const pool =
     block === undefined ? { targets: [{ url: `${url}://${host}` }] } : poolOf(block, url, remarks)
@@ -87,7 +87,7 @@ function redirectsOf(
     .filter(({ args: [from, to] }) => to !== undefined && to.split(';')[0] !== from)
   for (const { name, place } of own.filter((each) => each.name === 'proxy_redirect')) {
     remarks.note(
-      `${place}: ${name} is not read. Raftway translates the target's own host and prefix by itself`,
+      `${place}: ${name} is ignored. Raftway translates the target's own host and prefix automatically`,
     )
   }
   if (own.length > 0) return null
@@ -101,7 +101,7 @@ function redirectsOf(
 function sayIntercepted(scope: Scope, remarks: Remarks): void {
   if (setting(scope, 'proxy_intercept_errors') !== 'on') return
   for (const { args, place } of closest(scope, 'error_page')) {
-    const text = 'clients get the errors of the target as they are'
+    const text = 'clients get the errors of the target unchanged'
     if (args.at(-1)?.startsWith('@') === true) remarks.lost(place, text)
     else remarks.changed(place, `${text}, including what this page was hiding`)
   }
@@ -125,12 +125,12 @@ function tlsOf(
   )
   if (!isVerified) {
     remarks.note(
-      `${place}: the certificate of the target is not verified, as in nginx; \`tls: {verify: false}\` says so`,
+      `${place}: the certificate of the target is not verified, as in nginx; see \`tls: {verify: false}\``,
     )
   }
   if (certFile !== undefined && keyFile !== undefined) {
     remarks.note(
-      `${place}: gateways read ${certFile} and its key only if --allow-files has their folder`,
+      `${place}: gateways read ${certFile} and its key only if --allow-files includes their folder`,
     )
   }
   return {
@@ -180,15 +180,13 @@ function poolOf(
   const used = first.length > 0 ? first : active
   for (const { args, place: at } of active) {
     if (used !== active && args.includes('backup')) {
-      remarks.note(
-        `${at}: ${args[0]} is left out: Raftway has no targets that wait until all others fail`,
-      )
+      remarks.note(`${at}: ${args[0]} is left out: Raftway has no backup targets`)
     }
   }
-  if (used.length === 0) throw new Untold(place, `has no server that takes requests`)
+  if (used.length === 0) throw new Untold(place, `has no server that accepts requests`)
   const targets = used.map(({ args: [address = '', ...options], place: at }) => {
     if (address.startsWith('unix:'))
-      throw new Untold(at, 'names a Unix socket, which is no target of Raftway')
+      throw new Untold(at, 'specifies a Unix socket, which Raftway does not support as a target')
     refuseUnset(address, at)
     const weight = Number(parameter(options, 'weight') ?? 1)
     const hasPort = /:\d+$/.test(address)

@@ -226,14 +226,14 @@ function passes(text: string, test: Test, place: string): boolean {
 /** The expression for matching strings that are known at import time. */
 export function scriptPattern(expression: Expression, place: string): RegExp {
   const pattern = asRegExp(expression)
-  if (pattern === null) throw new Untold(place, 'has an expression that RE2 does not know')
+  if (pattern === null) throw new Untold(place, 'has an expression that RE2 does not support')
   return pattern
 }
 
 /** The conditions under which a request's variable passes the test. Matching any one of them is enough. */
 function conditionsFor(variable: string, test: Test, place: string): readonly Conditions[] {
   if (test.type === 'matches' && !test.expression.isExact) {
-    throw new Untold(place, 'has an expression that RE2 does not know')
+    throw new Untold(place, 'has an expression that RE2 does not support')
   }
   if (variable === 'request_method') return [{ methods: methodsFor(test) }]
   const [, kind = '', name = ''] = /^(http|arg|cookie)_(\w+)$/.exec(variable) ?? []

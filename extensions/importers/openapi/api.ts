@@ -40,7 +40,7 @@ export function apisOf(
 
 function commentOn({ refusedFor }: Route, at: number): readonly ImportedComment[] {
   if (refusedFor === undefined) return []
-  const text = `Responds with 503, because ${refusedFor} did not carry over. Say who may call, then remove \`reply\`.`
+  const text = `Responds with 503, because ${refusedFor} did not carry over. Configure who may call, then remove \`reply\`.`
   return [{ path: ['spec', 'routes', at], text }]
 }
 

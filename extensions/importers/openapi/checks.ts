@@ -51,7 +51,7 @@ export function checksOf(
   }
   const plugins = pluginsOf(usable, isOptional)
   if (plugins !== null) return { ok: true, plugins, faults }
-  const text = 'no plugin asks for these credentials together'
+  const text = 'no plugin can require these credentials together'
   return { ok: false, faults: [...faults, { place, text }] }
 }
 

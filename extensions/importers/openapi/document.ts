@@ -67,18 +67,19 @@ export function documentsIn(files: ImportInput['files']): readonly ApiDocument[]
     const isDocument = isObject(root) && ('openapi' in root || 'swagger' in root)
     if (!isDocument && !hasOne) return []
     const placeOf = (place: string): string => (hasOne ? place : `${name}#${place}`)
-    if (!isObject(root)) throw new ImportFault(name, 'is no OpenAPI document: it must be an object')
+    if (!isObject(root))
+      throw new ImportFault(name, 'is not an OpenAPI document: it must be an object')
     return [{ name, root, placeOf, version: versionOf(root, placeOf) }]
   })
   if (documents.length === 0) {
-    throw new ImportFault(files[0]?.name ?? '.', 'holds no document with `openapi` or `swagger`')
+    throw new ImportFault(files[0]?.name ?? '.', 'contains no document with `openapi` or `swagger`')
   }
   return documents
 }
 
 function versionOf(root: Members, placeOf: ApiDocument['placeOf']): ApiDocument['version'] {
   if ('x-tyk-api-gateway' in root) {
-    const cure = 'is a definition of Tyk: use `raftway import tyk`'
+    const cure = 'is a Tyk definition: use `raftway import tyk`'
     throw new ImportFault(placeOf('x-tyk-api-gateway'), cure)
   }
   const { openapi, swagger } = root

@@ -78,7 +78,7 @@ function withoutClashes(
     const other = known.get(key) ?? name
     known.set(key, other)
     if (other === name) return true
-    const text = `${other} has the same path. Import each document alone, and give the Apis \`hosts\``
+    const text = `${other} has the same path. Import each document separately, and give the APIs \`hosts\``
     clashes.push({ place: placeOf(`paths.${path.path}`), text })
     return false
   })
@@ -107,12 +107,12 @@ function listedOperations(
           ? `${textOf(memberOf(value, '$ref')) || 'it'} leads to no path`
           : other === undefined
             ? null
-            : `no request can be told from one to ${other}`
+            : `its requests cannot be distinguished from those to ${other}`
     if (text === null && item !== null) {
       return operationsOf(path, item, document).filter((operation) => {
         const isValid = methodSchema.safeParse(operation.method ?? 'GET').success
         if (!isValid)
-          faults.push({ place: operation.place, text: 'routes have methods in upper case only' })
+          faults.push({ place: operation.place, text: 'routes support only upper-case methods' })
         return isValid
       })
     }

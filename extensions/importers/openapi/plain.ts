@@ -58,7 +58,7 @@ function notesOn(document: ApiDocument, operations: readonly Operation[]): reado
       : []),
     ...(names !== ''
       ? [
-          `the document does not say how credentials are checked (${names}), so the API goes on checking them. ` +
+          `the document does not specify how credentials are checked (${names}), so the API continues to check them. ` +
             'To check them in the gateway, add key-auth, jwt or oidc',
         ]
       : []),

@@ -81,7 +81,7 @@ function resolved(
     const scheme = /^https?:/.exec(name)?.[0] ?? 'http:'
     const address = addressOf(url.startsWith('//') ? scheme + url : url)
     if (address !== null) return { path: address.path, address, fault: null }
-    const text = `${url} is no address that requests can be sent to. Write the real one into the document`
+    const text = `${url} is not a usable target address. Write the real one into the document`
     return { path: '', address, fault: { place, text } }
   }
   const base = [name, target].find((text) => /^https?:\/\//.test(text ?? ''))
@@ -89,7 +89,7 @@ function resolved(
   const whole = base === target && url === '/' ? base : URL.parse(url, base)?.href
   const address = whole === undefined ? null : addressOf(whole)
   if (address !== null) return { path: address.path, address, fault: null }
-  const text = 'the document names no target. Say where the API is with --target URL'
+  const text = 'the document specifies no target. Specify the address of the API with --target URL'
   const path = withoutFinalSlash(URL.parse(url, 'http://unknown')?.pathname ?? '')
   return { path, address, fault: { place, text } }
 }

@@ -6,7 +6,9 @@ export function pluginIssue(name: string, options: unknown): string | null {
   const [issue] = pluginsSchema.safeParse({ [name]: options }).error?.issues ?? []
   if (issue !== undefined) return `${issue.path.join('.')} cannot be written here: ${issue.message}`
   const unknown = expressionsIn(options).find((regex) => !compileRegex(regex).ok)
-  return unknown === undefined ? null : `the expression ${unknown} has parts that RE2 does not know`
+  return unknown === undefined
+    ? null
+    : `the expression ${unknown} uses syntax that RE2 does not support`
 }
 
 function expressionsIn(value: unknown): readonly string[] {

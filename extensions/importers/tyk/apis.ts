@@ -152,7 +152,7 @@ function readApi(field: Field, context: Context): TykApi {
   for (const [name, at] of missing) {
     context.remarks.lost(
       at,
-      `the environment variable ${name} is not set, or not named with --env. The API responds with 503`,
+      `the environment variable ${name} is not set, or not passed with --env. The API responds with 503`,
     )
   }
   if (missing.length === 0 && api.host !== '' && hostsOf(api).hosts === undefined) {
@@ -165,7 +165,10 @@ function readApi(field: Field, context: Context): TykApi {
     .flatMap(({ endpoints }) => endpoints)
     .filter(({ path }) => !path.isReadable)
   for (const { field: at, path } of unreadable) {
-    context.remarks.lost(at, `${path.source} is no expression of RE2. The API responds with 503`)
+    context.remarks.lost(
+      at,
+      `${path.source} is not a valid RE2 expression. The API responds with 503`,
+    )
   }
   const refusals = [
     ...api.refusals,
@@ -297,10 +300,10 @@ function reportUnrooted(
 }
 
 const SETTINGS =
-  'Where a path contains the text of two endpoints, Tyk applies the limits of both, and of two checks or transforms of one kind the first. Here those of the other may apply'
+  'If a path contains the text of two endpoints, Tyk applies the limits of both, and the first of two checks or transforms of the same kind. Here, those of the other endpoint may apply'
 
 const ALLOWED =
-  'Allowed paths are the endpoint and what lies below it. Tyk also allows other paths that contain the text'
+  'Allowed paths are the endpoint and the paths below it. Tyk also allows other paths that contain the text'
 
 function errorsOf({ definition }: MadeApi, endsAt: string | null, nowMs: number): ApiErrors {
   if (endsAt !== null && Date.parse(endsAt) <= nowMs) return refusedWith(EXPIRED_VERSION)

@@ -40,7 +40,9 @@ export function corsOf(member: (name: string) => Field, remarks: Remarks): Plugi
   }
   const passes = member('options_passthrough')
   if (passes.isOn) {
-    remarks.note(`${passes.place}: the gateway responds to preflight requests now, not the target`)
+    remarks.note(
+      `${passes.place}: the gateway now responds to preflight requests, instead of the target`,
+    )
   }
   return isAny || origins.length > 0 ? { cors } : {}
 }
@@ -78,7 +80,7 @@ function networksOf(list: Field | null, remarks: Remarks): string[] {
   return (list?.items ?? []).flatMap(({ place, text }) => {
     const network = networkOf(text)
     if (network !== null) return network
-    remarks.note(`${place}: "${text}" is no network, and matches no client`)
+    remarks.note(`${place}: "${text}" is not a network, and matches no client`)
     return []
   })
 }

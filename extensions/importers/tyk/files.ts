@@ -39,10 +39,10 @@ export function readFiles({ files, isFolder, env }: ImportInput, remarks: Remark
     if (kind === 'keys')
       sessions.push(...field.members.map(([key, session]) => ({ key, field: session })))
     if (kind === null)
-      remarks.note(`${name} is left out: it has no definition, policy or key of Tyk`)
+      remarks.note(`${name} is left out: it contains no Tyk definition, policy or key`)
   }
   if (definitions.length + policies.length + sessions.length === 0) {
-    throw new ImportFault(files[0]?.name ?? '', 'has no definition, policy or key of Tyk')
+    throw new ImportFault(files[0]?.name ?? '', 'contains no Tyk definition, policy or key')
   }
   return { definitions, policies: hasPolicies ? policies : null, sessions, conf }
 }
@@ -58,7 +58,7 @@ function parsed(name: string, text: string): unknown {
       missing === undefined
         ? ''
         : `. Set the environment variable ${missing}, and add --env ${missing}`
-    throw new ImportFault(name, `is no JSON: ${describeError(error)}${cure}`)
+    throw new ImportFault(name, `is not valid JSON: ${describeError(error)}${cure}`)
   }
 }
 

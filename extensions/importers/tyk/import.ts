@@ -72,7 +72,8 @@ function reportRights({ policies, sessions }: TykFiles, { remarks }: Context): v
   for (const holder of [...(policies ?? []).map(([, field]) => field), ...free]) {
     for (const [, right] of holder.at('access_rights').members) {
       const lost = lostPartOf(right)
-      if (lost !== undefined) remarks.lost(lost, 'it has no counterpart, so this right is left out')
+      if (lost !== undefined)
+        remarks.lost(lost, 'it has no counterpart, so this permission is left out')
     }
   }
 }
@@ -114,7 +115,10 @@ function tokenPlan(
 ): ImportedDefinition {
   const quota = policy.field.at('quota_max')
   if (quota.number > 0) {
-    context.remarks.lost(quota, 'quotas do not count for callers by token: they are no Consumers')
+    context.remarks.lost(
+      quota,
+      'quotas do not apply to callers with tokens: they are not Consumers',
+    )
   }
   const limits = allowanceOf(policy.field, { callerClaim, isRanked: false }, made)
   return { kind: 'Plan', name: policy.tokenPlan, spec: { ...rightsOf(policy, made), ...limits } }

@@ -15,7 +15,7 @@ export function targetOf({ urls, keepsHost, isUnverified }: GivenTargets): Targe
   const paths = new Set<string>()
   for (const { url: text, weight } of urls.filter((each) => each.weight > 0)) {
     const url = URL.parse(text.replace(/^h2c:/i, 'http:').replace(/^ws(s?):/i, 'http$1:'))
-    if (url === null) return `${JSON.stringify(text)} is no address`
+    if (url === null) return `${JSON.stringify(text)} is not a valid address`
     if (url.protocol !== 'http:' && url.protocol !== 'https:')
       return `${url.protocol}// has no counterpart`
     // `URL` drops the default port, as a person would.

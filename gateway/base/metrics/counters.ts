@@ -7,11 +7,11 @@ export const COUNTERS = {
   refused: ['refused_total', 'Malformed heads that never became requests.'],
   clientsRefused: [
     'clients_refused_total',
-    'Client connections closed at once because too many were open.',
+    'Client connections closed immediately because too many were open.',
   ],
   ambiguousPaths: [
     'ambiguous_paths_total',
-    'Requests whose path a target could read as that of a stricter route, refused or not.',
+    'Requests whose path a target could read as that of a stricter route, rejected or not.',
   ],
   requestBytes: ['request_bytes_total', 'Body bytes from clients.'],
   responseBytes: ['response_bytes_total', 'Body bytes to clients.'],
@@ -36,7 +36,7 @@ export const COUNTERS = {
   ],
   http2EmptyFrameFloods: [
     'http2_empty_frame_floods_total',
-    'HTTP/2 connections closed for too many frames that carry nothing.',
+    'HTTP/2 connections closed for too many empty frames.',
   ],
   http2ContinuationFloods: [
     'http2_continuation_floods_total',
@@ -44,7 +44,7 @@ export const COUNTERS = {
   ],
   http2TinyWindows: [
     'http2_tiny_windows_total',
-    'HTTP/2 connections closed for taking responses a few bytes at a time.',
+    'HTTP/2 connections closed for reading responses a few bytes at a time.',
   ],
   http2LargeHeads: [
     'http2_large_heads_total',

@@ -34,10 +34,10 @@ export function prometheusText(memory: MetricsMemory, gauges: GatewayGauges): st
   const durations = 'From the head of a request to the end of its response.'
   lines.family('request_duration_seconds', 'histogram', durations)
   lines.histogram('request_duration_seconds', slots, SLOT.duration)
-  const firstBytes = 'From asking a target to the head of its response.'
+  const firstBytes = 'From sending the request to a target to the head of its response.'
   lines.family('upstream_first_byte_seconds', 'histogram', firstBytes)
   lines.histogram('upstream_first_byte_seconds', slots, SLOT.firstByte)
-  const full = 'What was counted with others, or not at all, for a table of counters was full.'
+  const full = 'Counts that were merged with others or dropped because a counter table was full.'
   lines.family('counters_full_total', 'counter', full)
   COUNTER_TABLES.forEach((table, i) => {
     lines.value('counters_full_total', { table }, at(SLOT.noRoom + i))
@@ -66,11 +66,11 @@ function levelLines(
   { clients, active }: { readonly clients: number; readonly active: number },
 ): void {
   const levels = [
-    ['client_connections', 'Connections of clients that are open.', clients],
-    ['active_requests', 'Requests under way.', active],
+    ['client_connections', 'Open client connections.', clients],
+    ['active_requests', 'Requests in flight.', active],
     ['config_revision', 'Revision that every worker serves.', gauges.revision],
     ['workers', 'Workers that accept connections.', gauges.workers],
-    ['routes', 'Routes in force.', gauges.routes],
+    ['routes', 'Active routes.', gauges.routes],
     ['quarantined', 'Definitions that cannot be used here.', gauges.quarantined],
     ['alarms', 'Alarms that this gateway has raised.', gauges.alarms],
     ['control_plane_connected', 'Whether a node is being watched.', gauges.isConnected ? 1 : 0],

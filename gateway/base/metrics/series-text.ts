@@ -44,7 +44,11 @@ export function seriesLines(memory: MetricsMemory, lines: Lines): void {
 
 function upstreamLines(memory: MetricsMemory, lines: Lines): void {
   const upstreams = [...sumSeries(memory.upstreams, UPSTREAM_SERIES)].filter(hasCounted)
-  lines.family('upstream_answers_total', 'counter', 'Answers of targets by upstream and class.')
+  lines.family(
+    'upstream_answers_total',
+    'counter',
+    'Responses from targets, by upstream and class.',
+  )
   for (const [upstream, values] of upstreams) {
     for (let digit = 1; digit <= 5; digit++) {
       const answers = values[UPSTREAM_SLOT.statusClass + digit] ?? 0
@@ -59,7 +63,7 @@ function upstreamLines(memory: MetricsMemory, lines: Lines): void {
       lines.value('upstream_failures_total', { upstream, code }, count)
     })
   }
-  const firstBytes = 'From asking a target to the head of its response, by upstream.'
+  const firstBytes = 'From sending the request to a target to its response headers, by upstream.'
   lines.family('upstream_answer_seconds', 'histogram', firstBytes)
   for (const [upstream, values] of upstreams) {
     lines.histogram('upstream_answer_seconds', values, UPSTREAM_SLOT.firstByte, { upstream })

@@ -215,7 +215,7 @@ export class UsageReporter {
     const read = readUsageResponse(
       linked ? linked.body : await this.#node.post('usage', report, bounds),
     )
-    if (read === null) throw new Error('the response to usage is none')
+    if (read === null) throw new Error('the response to the usage report is invalid')
     return read
   }
 }

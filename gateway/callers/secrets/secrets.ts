@@ -118,7 +118,7 @@ export class Secrets {
     // The destination of a named Upstream is only known at request time.
     if (sentTo === null || sentTo.url.startsWith(NAMED_UPSTREAM)) return null
     if (this.getFor(secret, sentTo.url) !== null) return null
-    return `"${secret}", whose \`hosts\` do not have ${secretHostOf(sentTo.url)}`
+    return `"${secret}", whose \`hosts\` do not include ${secretHostOf(sentTo.url)}`
   }
 }
 

@@ -55,9 +55,9 @@ export class LastGoodDecoder {
       return refused('its checksum does not match: truncated or damaged')
     }
     if (this.#lines !== header.count + header.inForce) {
-      return refused('it has other lines than its header says')
+      return refused('its lines do not match its header')
     }
-    if (!this.#hasRoom) return refused('it has more Consumers than there is room for')
+    if (!this.#hasRoom) return refused('it has more Consumers than the limit allows')
     const definitions = Buffer.concat(this.#definitions)
     return { ok: true, content: { header, definitions, inForce: Buffer.concat(this.#inForce) } }
   }

@@ -274,7 +274,9 @@ export class LastGoodFile {
     const { isWhole, bytes } = beside
     if (!isWhole) {
       const { revision } = last
-      this.#note(`${name}.changes is damaged after revision ${revision}; what is before it is used`)
+      this.#note(
+        `${name}.changes is damaged after revision ${revision}; the changes up to there are used`,
+      )
     }
     if (name === 'last-good' && isWhole && header.version === VERSION) {
       this.#mustRewrite = bytes === null

@@ -19,11 +19,11 @@ export function parsePortRange(text: string): PortRange | null {
 
 /** Returns why a port may not be opened, or null if it may. */
 export function whyNotOpen(port: number, { allowed, own }: PortRules): string | null {
-  if (own.has(port)) return `port ${port} is one that this gateway has for itself`
+  if (own.has(port)) return `port ${port} is used by the gateway itself`
   if (allowed.some(({ from, to }) => from <= port && port <= to)) return null
   if (allowed.length === 0) {
     return `port ${port} is not opened: this gateway was started without --stream-ports`
   }
   const ranges = allowed.map(({ from, to }) => (from === to ? `${from}` : `${from}-${to}`))
-  return `port ${port} is not opened: --stream-ports of this gateway says ${ranges.join(',')}`
+  return `port ${port} is not opened: --stream-ports of this gateway is ${ranges.join(',')}`
 }

@@ -41,9 +41,9 @@ export function readClientHello(bytes: Uint8Array): HelloRead {
   if ('type' in gathered) return gathered
   const cursor = new Cursor(gathered.message)
   const { serverName, ticket } = extensionsIn(cursor)
-  if (cursor.isBroken) return malformed('a length that does not fit')
+  if (cursor.isBroken) return malformed('an inconsistent length')
   return serverName === REFUSED
-    ? malformed('a server name that is none')
+    ? malformed('an invalid server name')
     : { type: 'hello', serverName, ticket }
 }
 
@@ -65,7 +65,7 @@ function gather(bytes: Uint8Array): HelloRead | { readonly message: Uint8Array }
     gathered += fragment.length
     if (wanted === MESSAGE_HEAD_BYTES && gathered >= MESSAGE_HEAD_BYTES) {
       const [type, high = 0, middle = 0, low = 0] = joined(fragments, MESSAGE_HEAD_BYTES)
-      if (type !== CLIENT_HELLO) return malformed('a first message that is no ClientHello')
+      if (type !== CLIENT_HELLO) return malformed('a first message that is not a ClientHello')
       wanted += (high << 16) | (middle << 8) | low
       if (wanted > CLIENT_HELLO_BYTES_MAX) return malformed('a ClientHello that is too long')
     }
@@ -94,8 +94,7 @@ function recordAt(bytes: Uint8Array, at: number): HelloRead | { readonly length:
     }
   }
   const length = ((bytes[at + 3] ?? 0) << 8) | (bytes[at + 4] ?? 0)
-  if (length === 0 || length > RECORD_BYTES_MAX)
-    return malformed('a record of a length that none has')
+  if (length === 0 || length > RECORD_BYTES_MAX) return malformed('a record with an invalid length')
   return { length }
 }
 

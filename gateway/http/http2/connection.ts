@@ -246,7 +246,7 @@ export class Http2Engine implements FrameSink, StreamLink {
       const id = bytes.readUInt16BE(at)
       const value = bytes.readUInt32BE(at + 2)
       const code = applySetting(this.peer, id, value, this.role)
-      if (code !== ERROR.NO_ERROR) return this.fail(code, `setting ${id} has a wrong value`)
+      if (code !== ERROR.NO_ERROR) return this.fail(code, `setting ${id} has an invalid value`)
       if (id === SETTING.HEADER_TABLE_SIZE) this.writer.encoder.limitTable(value)
     }
     // RFC 9113 6.9.2.
@@ -308,7 +308,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     const stream = this.#streams.get(streamId)
     if (stream !== undefined) return stream.reset(code)
     if (this.#isIdle(streamId)) {
-      return code === ERROR.STREAM_CLOSED ? this.#failIdle() : this.fail(code, 'a frame is wrong')
+      return code === ERROR.STREAM_CLOSED ? this.#failIdle() : this.fail(code, 'a frame is invalid')
     }
     this.sendReset(streamId, code)
     this.charge('resets', HTTP2_RESET_COST)
@@ -367,7 +367,7 @@ export class Http2Engine implements FrameSink, StreamLink {
     if (this.#isIgnored(streamId)) {
       if (this.role === 'server') this.charge('empty-frames', 1)
     } else if (isIdle || streamId <= this.#skippedId) {
-      this.fail(ERROR.PROTOCOL_ERROR, 'HEADERS has a wrong stream id')
+      this.fail(ERROR.PROTOCOL_ERROR, 'HEADERS has an invalid stream id')
     } else this.fail(ERROR.STREAM_CLOSED, 'HEADERS is on a closed stream')
     return false
   }

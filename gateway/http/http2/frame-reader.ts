@@ -109,7 +109,7 @@ export class FrameReader {
     const size = Math.min(end, PREFACE.length - from)
     this.#prefaceAt += size
     if (PREFACE.compare(bytes, 0, size, from, from + size) !== 0)
-      this.#refuse('the preface is wrong')
+      this.#refuse('the preface is invalid')
     return size
   }
 
@@ -287,7 +287,7 @@ export class FrameReader {
   /** CONTINUATION, RFC 9113 6.10. */
   #readContinuation(frame: Frame): void {
     const block = this.#block
-    if (block?.streamId !== frame.streamId) return this.#refuse('CONTINUATION continues nothing')
+    if (block?.streamId !== frame.streamId) return this.#refuse('unexpected CONTINUATION')
     this.#keepFragment(block, frame)
     if ((frame.flags & FLAG.END_HEADERS) === 0 || this.#isStopped) return
     this.#block = null

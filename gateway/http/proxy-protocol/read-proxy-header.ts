@@ -54,10 +54,10 @@ function readV1(bytes: Uint8Array): ProxyRead {
     if (byte === CR) {
       if (at + 1 === PROXY_LINE_BYTES_MAX) return refused('a line that is too long')
       if (at + 1 === bytes.length) return { type: 'more', needed: at + 2 }
-      if (bytes[at + 1] !== LF) return refused('a CR without an LF behind it')
+      if (bytes[at + 1] !== LF) return refused('a CR that is not followed by LF')
       return readLine(textOf(bytes, LINE_START.length, at), at + 2)
     }
-    if (byte < 0x20 || byte > 0x7e) return refused('a byte that no line has')
+    if (byte < 0x20 || byte > 0x7e) return refused('an invalid byte')
   }
   if (end === PROXY_LINE_BYTES_MAX) return refused('a line that is too long')
   return { type: 'more', needed: bytes.length + 1 }
@@ -72,13 +72,13 @@ function readLine(text: string, length: number): ProxyRead {
   const parts = text.split(' ')
   const [family, source = '', destination = '', sourcePort = '', destinationPort = ''] = parts
   const isKnown = family === 'TCP4' || family === 'TCP6'
-  if (!isKnown || parts.length !== 5) return refused('a line that is none of version 1')
+  if (!isKnown || parts.length !== 5) return refused('an invalid version 1 line')
   const endpoints = {
     source: endpointOf(family, source, sourcePort),
     destination: endpointOf(family, destination, destinationPort),
   }
   if (endpoints.source === null || endpoints.destination === null) {
-    return refused('an address or port that is none')
+    return refused('an invalid address or port')
   }
   return {
     type: 'header',
@@ -115,13 +115,13 @@ function readV2(bytes: Uint8Array): ProxyRead {
   const size = (high << 8) | low
   const length = HEAD_BYTES_V2 + size
   if (versionAndCommand !== 0x20 && versionAndCommand !== 0x21) {
-    return refused('a version or command that is unknown')
+    return refused('an unknown version or command')
   }
   const needed = ENDS_BYTES[family]
-  if (needed === undefined) return refused('a family or transport that is unknown')
+  if (needed === undefined) return refused('an unknown family or transport')
   if (length > PROXY_HEADER_BYTES_MAX) return refused('a header that is too long')
   const isLocal = versionAndCommand === 0x20
-  if (!isLocal && size < needed) return refused('a header without room for its addresses')
+  if (!isLocal && size < needed) return refused('a header that is too short for its addresses')
   if (bytes.length < length) return { type: 'more', needed: length }
   const isTcp = family === TCP4 || family === TCP6
   if (isLocal || !isTcp) return { type: 'header', endpoints: null, length }

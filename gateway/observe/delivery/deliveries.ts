@@ -219,17 +219,17 @@ export function deliveryText(statuses: Deliveries['status'], dropped: number): s
     [
       'undelivered_records_total',
       'counter',
-      'Access records that a destination never got.',
+      'Access records that were never delivered to a destination.',
       'dropped',
     ],
-    ['waiting_records', 'gauge', 'Access records that wait for a destination.', 'pending'],
-    ['waiting_records_bytes', 'gauge', 'Disk space of records that wait.', 'bytes'],
+    ['waiting_records', 'gauge', 'Access records waiting for a destination.', 'pending'],
+    ['waiting_records_bytes', 'gauge', 'Disk space used by waiting records.', 'bytes'],
   ] as const
   for (const [name, type, help, field] of families) {
     lines.family(name, type, help)
     for (const status of statuses) lines.value(name, { to: status.to }, status[field])
   }
-  const help = 'Requests without a record for analytics and Sinks, because too many waited.'
+  const help = 'Requests without a record for analytics and Sinks, because too many were waiting.'
   lines.single('unrecorded_requests_total', 'counter', help, dropped)
   return lines.text()
 }

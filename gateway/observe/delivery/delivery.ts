@@ -146,7 +146,7 @@ export class Delivery {
     await this.#spool.close().catch(() => {})
     await this.#parts.sender.close()
     const lost = this.#memory.reduce((sum, { batch }) => sum + batch.records, 0)
-    if (lost > 0) this.#drop(lost, 'the gateway stops, and they cannot be stored')
+    if (lost > 0) this.#drop(lost, 'the gateway is stopping, and they cannot be stored')
   }
 
   /** Stops, and deletes the stored batches. */
@@ -273,7 +273,7 @@ export class Delivery {
       this.#error = describeError(error)
       const isSlow = performance.now() - startMs > SLOW_FAILURE_MS
       if ((isSlow || this.#failures >= FAILURES_FOR_ALARM) && !this.#isClosing) {
-        const reason = `Records cannot be delivered, and wait on the gateway: ${withoutBody(this.#error)}.`
+        const reason = `Records cannot be delivered, and are queued on the gateway: ${withoutBody(this.#error)}.`
         this.#parts.alarm.set('send', reason)
       }
       return false
@@ -371,7 +371,7 @@ export class Delivery {
 /** Rejects when the gateway stops, even if the sender ignores the signal. */
 async function orAborted(sending: Promise<void>, signal: AbortSignal): Promise<void> {
   const { promise, reject } = Promise.withResolvers<never>()
-  const stop = (): void => reject(new Error('the gateway stops'))
+  const stop = (): void => reject(new Error('the gateway is stopping'))
   signal.addEventListener('abort', stop)
   try {
     signal.throwIfAborted()

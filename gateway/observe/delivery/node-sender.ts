@@ -143,7 +143,7 @@ export class NodeSender implements BatchSender {
       agent: this.#agentOf(origin),
       silenceMs: DELIVERY_RESPONSE_MS_MAX,
     })
-    const stop = (): void => void request.destroy(new Error('the gateway stops'))
+    const stop = (): void => void request.destroy(new Error('the gateway is stopping'))
     signal.addEventListener('abort', stop)
     request.on('socket', (socket: Socket) => {
       if (socket.connecting) socket.once('connect', onSent)

@@ -17,9 +17,9 @@ export type CountersEvent = { readonly event: typeof COUNTERS_EVENT; readonly ta
 
 const WARNINGS: Readonly<Record<CounterTable, string>> = {
   limits:
-    'there is no room for further counters of limits: values that clients make up count in groups, others not at all (--limit-counters)',
+    'the rate limit counters are full: client-chosen values are counted in groups, others not at all (--limit-counters)',
   attempts:
-    'wrong credentials come from more addresses than there are counters: they count in groups',
+    'invalid credentials come from more addresses than there are counters: they are counted in groups',
 }
 
 /** Checks regularly whether workers find counter tables full. Logs and reports this once, and again after a pause of COUNTERS_QUIET_MS. */

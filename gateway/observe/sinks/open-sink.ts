@@ -79,5 +79,5 @@ async function openPlace(spec: SinkSpec, parts: PlaceParts): Promise<SinkPlace> 
   if (opensearch !== undefined) {
     return (await import('./opensearch.ts')).openOpensearch(opensearch, parts)
   }
-  throw new Error('this version does not know the type of the Sink')
+  throw new Error('this version does not support the type of the Sink')
 }

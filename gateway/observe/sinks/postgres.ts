@@ -12,7 +12,7 @@ import { RecordsRefused, type SinkPlace, type SinkRecord } from './sink.ts'
 import { fieldsOf, TableColumns } from './table-columns.ts'
 
 const PORT = 5432
-const NO_PASSWORD = 'the server asks for a password: name a Secret in `password`'
+const NO_PASSWORD = 'the server requires a password: specify a Secret in `password`'
 
 const TYPES: Readonly<Record<FieldType, string>> = {
   time: 'timestamptz',

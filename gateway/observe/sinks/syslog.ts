@@ -66,7 +66,7 @@ function deliver(socket: Socket, bytes: Buffer, signal: AbortSignal): Promise<vo
     socket.once('close', () => {
       signal.removeEventListener('abort', onAbort)
       if (hasEnded) resolve()
-      else reject(new Error('the server closed the connection before it had everything'))
+      else reject(new Error('the server closed the connection before it received everything'))
     })
     socket.resume()
     socket.end(bytes)

@@ -19,15 +19,15 @@ export type ServeCall = (exchange: CalledExchange, caller: RequestContext) => vo
 
 const NO_CALLER: UpstreamFailure = {
   code: 'UPSTREAM_PROTOCOL',
-  detail: 'an internal Api takes requests of clients only',
+  detail: 'an internal API accepts only requests that come from clients',
 }
 const TOO_MANY: UpstreamFailure = {
   code: 'UPSTREAM_PROTOCOL',
-  detail: `the request passed more than ${API_CALLS_MAX} Apis`,
+  detail: `the request passed more than ${API_CALLS_MAX} APIs`,
 }
 const BROKEN_OFF: UpstreamFailure = {
   code: 'UPSTREAM_BAD_RESPONSE',
-  detail: 'the internal Api broke the response off',
+  detail: 'the internal API aborted the response',
 }
 
 /** An internal API in place of a target. Its requests stay in this worker. */

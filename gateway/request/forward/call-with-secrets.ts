@@ -47,7 +47,7 @@ export function callWithSecrets(
   if (refusal !== null) {
     const { plugin, reason, secret } = refusal
     const fields = { plugin, api: request.context?.route?.api, upstream: upstream.key, secret }
-    dependencies.warn(fields, `a request is not sent: ${reason}`)
+    dependencies.warn(fields, `a request was not sent: ${reason}`)
     return refusal
   }
   // An internal API shares the placeholders, and inserts the values for its own target.
@@ -105,7 +105,7 @@ function refusalOf(
       secrets.getFor(name, url) === null
         ? secretHostOf(url)
         : `the name that is sent in Host or SNI (${[...new Set(sent)].join(', ')})`
-    const reason = `\`hosts\` of the Secret "${name}" do not have ${missing}. Add it there, or change the upstream`
+    const reason = `\`hosts\` of the Secret "${name}" do not include ${missing}. Add it there, or change the upstream`
     return { ...user, reason, secret: name }
   }
   return null

@@ -29,8 +29,8 @@ import { isTargetsFault, notGrpcReply, replyFor } from './upstream-replies.ts'
 
 /** Upstreams that plugins may choose for one request after a failure. @limit Upstreams */
 const FAILOVERS_MAX = 16
-const TRY_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'perTryMs is over' }
-const REQUEST_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'requestMs is over' }
+const TRY_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'perTryMs exceeded' }
+const REQUEST_TIMEOUT: UpstreamFailure = { code: 'UPSTREAM_TIMEOUT', detail: 'requestMs exceeded' }
 
 /**
  * Forwards one request to a target and streams the response back, with backpressure both ways. Always ends in one call of

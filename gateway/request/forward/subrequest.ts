@@ -78,11 +78,11 @@ class Call implements UpstreamHandler {
     const { body, lines, method, path, secrets, timeoutMs } = this.#request
     const { compiled, selector } = this.#live
     const target = selector.choose('', [], this.#dependencies.now())
-    if (target === null) return this.#end({ failure: 'no target of the Upstream is there' })
+    if (target === null) return this.#end({ failure: 'the Upstream has no available target' })
     this.#target = target
     callBegan(target.state)
     this.#stopTimer = this.#dependencies.after(timeoutMs, () =>
-      this.#abort(`no whole response within ${timeoutMs} ms`),
+      this.#abort(`no complete response within ${timeoutMs} ms`),
     )
     const request = {
       method,

@@ -135,7 +135,7 @@ function readTemplate(template: string): readonly Piece[] | string {
     pieces.push(pieceOf(parts[at - 1] ?? '', value))
   }
   return parts.some((part) => /[{}\r\n]/.test(part))
-    ? 'must be one line, with braces around names of fields only'
+    ? 'must be one line, with braces only around field names'
     : [...pieces, endOf(parts.at(-1) ?? '')]
 }
 

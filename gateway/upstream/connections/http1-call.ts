@@ -57,7 +57,7 @@ export class Http1Call implements UpstreamCall {
     this.#phase = 'waiting'
     // Target names also come from DNS servers and service registries, so they may contain anything.
     if (!isVisible(this.request.host)) {
-      this.onError({ code: 'BAD_REQUEST', detail: 'the host cannot be written down' })
+      this.onError({ code: 'BAD_REQUEST', detail: 'the host cannot be serialised' })
       return
     }
     this.#pool.dispatch(this)

@@ -30,7 +30,7 @@ type CallPool = {
 
 const EVICTED: UpstreamFailure = {
   code: 'UPSTREAM_BUSY',
-  detail: 'too many bytes wait for slow clients',
+  detail: 'too many bytes are waiting for slow clients',
 }
 
 /** One call to a target over HTTP/2, and its stream. */
@@ -130,7 +130,10 @@ export class Http2Call implements UpstreamCall, StreamHandler {
   onTaken(session: TargetSession): void {
     const { upgrade, firstByteMs } = this.request
     if (upgrade !== null && !session.takesWebSocket) {
-      this.onError({ code: 'UPSTREAM_PROTOCOL', detail: 'the target has no extended CONNECT' })
+      this.onError({
+        code: 'UPSTREAM_PROTOCOL',
+        detail: 'the target does not support extended CONNECT',
+      })
       return
     }
     const stream = session.take(this, this.#head(), this.request)
@@ -162,7 +165,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     this.#session?.ask()
     const part = this.#phase === 'started' ? 'body' : 'head'
     if (this.#phase === 'over') this.#cancel()
-    else this.onError({ code: 'UPSTREAM_TIMEOUT', detail: `nothing came in time (${part})` })
+    else this.onError({ code: 'UPSTREAM_TIMEOUT', detail: `timed out (${part})` })
   }
 
   onHeaders(raw: RawFields, isEnd: boolean): void {
@@ -281,7 +284,7 @@ export class Http2Call implements UpstreamCall, StreamHandler {
     const isEmpty = status === 204 || status === 304 || this.request.method === 'HEAD'
     const expected = isEmpty ? 0 : length
     if (length === null || (isEnd && (expected ?? 0) > 0)) {
-      this.#refuse('Content-Length is not the length of the body')
+      this.#refuse('Content-Length does not match the length of the body')
       return
     }
     this.#stream?.expectLength(expected ?? Infinity)

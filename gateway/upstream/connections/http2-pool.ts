@@ -66,7 +66,7 @@ export class Http2Pool {
       return
     }
     if (this.#waiting.length >= CALLS_WAITING_PER_TARGET_MAX) {
-      call.onError({ code: 'UPSTREAM_BUSY', detail: 'too many calls wait for the target' })
+      call.onError({ code: 'UPSTREAM_BUSY', detail: 'too many calls are waiting for the target' })
       return
     }
     this.#waiting.add(call)

@@ -205,7 +205,7 @@ export class TargetConnection {
   onDeadline(): void {
     if (this.#step === 'idle') this.close()
     else if (this.#step === 'head' && this.#isContinueDue) this.#sendContinue()
-    else this.#fail('UPSTREAM_TIMEOUT', `nothing came in time (${this.#step})`)
+    else this.#fail('UPSTREAM_TIMEOUT', `timed out (${this.#step})`)
   }
 
   #onOld(): void {
@@ -232,7 +232,7 @@ export class TargetConnection {
   #onBytes(bytes: Buffer, end: number): boolean {
     const call = this.#call
     if (this.#step === 'sending') {
-      this.#fail('UPSTREAM_BAD_RESPONSE', 'there was more behind the response')
+      this.#fail('UPSTREAM_BAD_RESPONSE', 'unexpected data after the response')
       return false
     }
     if (call === null) {
@@ -313,7 +313,7 @@ export class TargetConnection {
 
   #upgrade(call: Http1Call, rest: Buffer): void {
     if (this.#alone !== call || call.request.upgrade === null || !this.#request.isWhole) {
-      this.#fail('UPSTREAM_BAD_RESPONSE', 'the protocol was changed, which nobody had asked for')
+      this.#fail('UPSTREAM_BAD_RESPONSE', 'the target switched protocols without being asked to')
       return
     }
     const socket = this.#socket

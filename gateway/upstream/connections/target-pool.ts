@@ -83,7 +83,7 @@ export class TargetPool {
     }
     // Calls whose connection is being opened do not count.
     if (this.#waiting.length - this.#connecting >= CALLS_WAITING_PER_TARGET_MAX) {
-      call.onError({ code: 'UPSTREAM_BUSY', detail: 'too many calls wait for the target' })
+      call.onError({ code: 'UPSTREAM_BUSY', detail: 'too many calls are waiting for the target' })
       return
     }
     this.#waiting.add(call)

@@ -133,7 +133,8 @@ export class TargetSession implements EngineEvents {
 
   onDeadline(): void {
     if (this.#step === 'connecting') this.#fail('UPSTREAM_TIMEOUT', 'the connection took too long')
-    else if (this.#isAsked || this.#step === 'closing') this.#destroy('the target is silent')
+    else if (this.#isAsked || this.#step === 'closing')
+      this.#destroy('the target is not responding')
     else this.release()
   }
 
@@ -186,7 +187,7 @@ export class TargetSession implements EngineEvents {
     const { target, responses, deadlines } = this.#pool.settings
     if (target.isTls && 'alpnProtocol' in socket && socket.alpnProtocol !== 'h2') {
       this.#pool.onHttp1?.()
-      this.#fail('UPSTREAM_PROTOCOL', 'the target did not agree to speak HTTP/2')
+      this.#fail('UPSTREAM_PROTOCOL', 'the target did not negotiate HTTP/2')
       return
     }
     // Twice the limits. A head slightly over them still reaches the call, which can report the problem.

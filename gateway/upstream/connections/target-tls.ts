@@ -58,7 +58,7 @@ function readPair(
   const isOfCluster = certificate?.issuer === `CN=${AUTHORITY_NAME}`
   if (!isOfCluster) return { cert, key: readSmallFile(guard.filePath(keyFile)) }
   const role = identityOf(certificate)?.role ?? 'member'
-  const detail = `${certFile} is the certificate of a ${role} of a Raftway cluster, which no definition may use: name another one`
+  const detail = `${certFile} is the certificate of a ${role} of a Raftway cluster, which no definition may use: specify another one`
   throw new RaftwayError('UPSTREAM_DENIED', detail)
 }
 

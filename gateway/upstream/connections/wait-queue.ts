@@ -81,7 +81,7 @@ export class WaitQueue<T extends Waiting> {
         break
       }
       this.#calls.shift()
-      first.onError({ code: 'UPSTREAM_BUSY', detail: 'no connection had room in time' })
+      first.onError({ code: 'UPSTREAM_BUSY', detail: 'no connection became available in time' })
     }
     this.#onLate()
   }

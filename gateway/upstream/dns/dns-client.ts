@@ -102,7 +102,7 @@ function askOverTcp(
   let received = Buffer.alloc(0)
   const socket = connect({ host: server.host, port: server.port, signal: limit })
   socket.on('error', reject)
-  socket.on('end', () => reject(new Error('the DNS server broke its response off')))
+  socket.on('end', () => reject(new Error('the DNS server aborted its response')))
   socket.on('connect', () => socket.write(Buffer.concat([length, bytes])))
   socket.on('data', (data: Buffer) => {
     received = Buffer.concat([received, data])

@@ -80,7 +80,7 @@ export class Resolver {
     const conf: ResolvConf = parseResolvConf(await textOf(this.#resolvConf))
     const servers = this.#server === null ? conf.servers : [this.#server]
     const client = new DnsClient({ ...conf, servers })
-    let last: DnsOutcome<T> = { type: 'failed', reason: 'no name to ask for' }
+    let last: DnsOutcome<T> = { type: 'failed', reason: 'no name to resolve' }
     for (const whole of namesToAsk(name, conf)) {
       last = await ask(client, whole)
       if (last.type !== 'nothing') return last

@@ -90,7 +90,7 @@ function responseReader(
     onData(bytes, from, to) {
       body = Buffer.concat([body, bytes.subarray(from, to)])
       const fits = body.length <= CHECK_RESPONSE_BYTES_MAX
-      if (!fits) done('too large a response')
+      if (!fits) done('the response is too large')
       return fits
     },
     onEnd: (trailers) => done({ status, fields: [...head, ...(trailers ?? [])], body }),

@@ -10,33 +10,33 @@ const fieldsSchema = z.strictObject({
     .enum(['any', 'all', 'none'])
     .optional()
     .describe(
-      'any (default): one plugin must identify the caller. all: every plugin must, and all must find the same ' +
+      'any (default): one plugin must identify the caller. all: every plugin must, and all must identify the same ' +
         'Consumer. Without a Consumer, issuer and subject must be the same in each token. none: credentials are ' +
-        'optional, but wrong ones are refused.',
+        'optional, but invalid ones are rejected.',
     ),
   agreeOn: z
     .union([claimPathSchema, z.literal(false)])
     .optional()
     .describe(
-      'With `require: all`: compare this claim, such as email, instead of issuer and subject. For people with tokens ' +
-        'of two issuers. Both issuers must verify the claim. false: compare nothing. For the key of a program and the ' +
-        'token of its user; the first plugin says who calls.',
+      'With `require: all`: compare this claim, such as email, instead of issuer and subject. For users with tokens ' +
+        'from two issuers. Both issuers must verify the claim. false: compare nothing. For the key of a program and the ' +
+        'token of its user; the first plugin identifies the caller.',
     ),
   anonymous: nameSchema
     .optional()
-    .describe('Callers without credentials count as this Consumer. They may then call.'),
+    .describe('Callers without credentials are accepted as this Consumer.'),
   attempts: z
     .union([
       z.literal(false),
       z.strictObject({
-        limit: z.int().min(1).max(LIMIT_MAX).describe('Wrong credentials in one window.'),
+        limit: z.int().min(1).max(LIMIT_MAX).describe('Failed attempts allowed in one window.'),
         windowMs: z.int().min(1).max(LIMIT_WINDOW_MS_MAX).describe('The length of the window.'),
       }),
     ])
     .optional()
     .describe(
-      'How many wrong credentials one address may send: `limit` in each window. Then it gets 429 TOO_MANY_ATTEMPTS, ' +
-        'unless it sends credentials that worked from there before. Default 20 a minute. false: any number.',
+      'How many invalid credentials one address may send: `limit` in each window. Then it gets 429 TOO_MANY_ATTEMPTS, ' +
+        'unless it sends credentials that worked from there before. Default 20 per minute. false: no limit.',
     ),
   headers: z
     .strictObject({
@@ -46,20 +46,20 @@ const fieldsSchema = z.strictObject({
       labels: z
         .record(z.string().min(1).max(63), headerNameSchema)
         .optional()
-        .describe('Headers by the name of the label.'),
+        .describe('Header names, by label name.'),
       metadata: z
         .record(z.string().min(1).max(63), headerNameSchema)
         .optional()
-        .describe('Headers by the name of the metadata.'),
+        .describe('Header names, by metadata name.'),
       claims: z
         .record(z.string().min(1).max(256), headerNameSchema)
         .optional()
-        .describe('Headers by the name of the claim.'),
+        .describe('Header names, by claim name.'),
     })
     .optional()
     .describe(
-      'Headers that tell the target who calls: `consumer` (default X-Consumer-Name), `credential` (its name, default ' +
-        'X-Consumer-Credential), `roles` (separated by commas, default X-Consumer-Roles), and single labels, metadata ' +
+      'Headers that identify the caller to the target: `consumer` (default X-Consumer-Name), `credential` (its name, default ' +
+        'X-Consumer-Credential), `roles` (separated by commas, default X-Consumer-Roles), and individual labels, metadata ' +
         'and claims. Clients cannot send these headers themselves.',
     ),
 })

@@ -213,7 +213,7 @@ function noteProxy(exchange: Exchange, { warn }: PluginServices): void {
   const cure = `--trusted-proxies ${clientAddress}`
   warn(
     { address: clientAddress, cure },
-    'an address that looks like a proxy is held back for wrong credentials, with everybody behind it',
+    'an address that looks like a proxy is blocked for invalid credentials, along with all clients behind it',
   )
 }
 

@@ -12,7 +12,7 @@ const basicAuthSchema = z.strictObject({
     .regex(/^[\x20\x21\x23-\x5b\x5d-\x7e]+$/, 'must be ASCII without quotes')
     .optional()
     .describe('The name that browsers show when they ask for the password. Default "api".'),
-  keep: z.boolean().optional().describe('Pass the password on to the target. Default false.'),
+  keep: z.boolean().optional().describe('Forward the password to the target. Default false.'),
 })
 
 export const declaration = declarePlugin({

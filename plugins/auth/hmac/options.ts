@@ -41,7 +41,7 @@ const hmacSchema = z.strictObject({
     .min(1)
     .max(SIGNATURE_AGE_SECONDS_MAX)
     .optional()
-    .describe('The longest age of a signature. Default 300.'),
+    .describe('The maximum age of a signature. Default 300.'),
   skewSeconds: z
     .int()
     .min(0)
@@ -65,7 +65,7 @@ const hmacSchema = z.strictObject({
     .describe(
       'For draft-cavage: a header that clients may use instead of Date, such as X-Aux-Date.',
     ),
-  keep: z.boolean().optional().describe('Pass the signature on to the target. Default false.'),
+  keep: z.boolean().optional().describe('Forward the signature to the target. Default false.'),
 })
 
 export const declaration = declarePlugin({

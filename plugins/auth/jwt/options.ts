@@ -85,7 +85,7 @@ const keySchema = z.union([
     .strictObject({
       jwks: remoteUrlSchema
         .optional()
-        .describe('The URL of a key set. Default: the one that the metadata of `issuer` names.'),
+        .describe('The URL of a key set. Default: the one in the metadata of `issuer`.'),
       ca: remoteCaSchema,
       token: secretNameSchema
         .optional()
@@ -133,7 +133,7 @@ const jwtSchema = z
       .int()
       .min(1)
       .optional()
-      .describe('The longest age of a token. It then needs `iat`.'),
+      .describe('The maximum age of a token. It then needs `iat`.'),
     expiresWithinSeconds: z
       .int()
       .min(1)

@@ -10,7 +10,7 @@ const keyAuthSchema = z.strictObject({
     .union([headerNameSchema, z.array(headerNameSchema).min(1).max(8), z.literal(false)])
     .optional()
     .describe(
-      'The header with the key, or a list of headers: the first one with a key counts. "Bearer " may stand before the ' +
+      'The header with the key, or a list of headers: the first one with a key is used. "Bearer " may precede the ' +
         'key. Default X-Api-Key. false: no header.',
     ),
   query: z
@@ -42,7 +42,7 @@ const keyAuthSchema = z.strictObject({
           message: 'must be http:// or https://',
         })
         .describe(
-          'An address at the old gateway that responds 2xx to a good key, and 401 or 403 to a wrong one.',
+          'A URL on the old gateway that responds with 2xx to a valid key, and with 401 or 403 to an invalid one.',
         ),
       pattern: z
         .string()
@@ -53,19 +53,19 @@ const keyAuthSchema = z.strictObject({
           'A regular expression (RE2) that the whole key must match. Make it exact, such as `[0-9a-f]{32}`: the old gateway may ' +
             'accept other spellings of a key that is disabled here. Default `[A-Za-z0-9_-]+`.',
         ),
-      until: momentSchema.describe('From then on the old gateway is not asked.'),
+      until: momentSchema.describe('After this time, the old gateway is no longer queried.'),
       plans: z
         .array(nameSchema)
         .max(PLANS_PER_CONSUMER_MAX)
         .optional()
-        .describe('Plans of the Consumers that adopted keys get. Default none.'),
+        .describe('Plans for the Consumers of adopted keys. Default none.'),
     })
     .optional()
     .describe(
-      'Takes over keys from an old gateway. An unknown key is sent there once, with GET. If the response is 2xx, the key gets ' +
-        'a Consumer of its own, with the labels of the Api.',
+      'Adopts keys from an old gateway. An unknown key is sent there once, with GET. If the response is 2xx, the key gets ' +
+        'a Consumer of its own, with the labels of the API.',
     ),
-  keep: z.boolean().optional().describe('Pass the key on to the target. Default false.'),
+  keep: z.boolean().optional().describe('Forward the key to the target. Default false.'),
 })
 
 export const declaration = declarePlugin({

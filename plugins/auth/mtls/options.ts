@@ -31,7 +31,7 @@ const mtlsSchema = z
       .refine((pem) => pemFault(pem) === null, 'contains a damaged certificate: copy it again')
       .optional()
       .describe(
-        'The authorities that issue the certificates of this Api’s clients, as PEM. Required for `rules`. Omitted: only ' +
+        'The authorities that issue the certificates of this API’s clients, as PEM. Required for `rules`. Omitted: only ' +
           'certificates that a Consumer lists by fingerprint, or that `proxies` report, are accepted.',
       ),
     rules: z
@@ -56,18 +56,18 @@ const mtlsSchema = z
           .optional()
           .describe(
             'certificate (default): PEM with % escapes, or DER in base64 (RFC 9440). xfcc: the format of Envoy. If it has ' +
-              'several certificates, the last one counts.',
+              'several certificates, the last one is used.',
           ),
       })
       .optional()
       .describe(
-        'Proxies that terminate TLS before this gateway. They must verify the certificate, and remove the header if a ' +
-          'client sends it. The gateway ignores and removes the header of anybody else.',
+        'Proxies that terminate TLS in front of this gateway. They must verify the certificate, and remove the header if a ' +
+          'client sends it. The gateway ignores and removes the header from any other source.',
       ),
     keep: z
       .boolean()
       .optional()
-      .describe('Pass the header of the proxy on to the target. Default false.'),
+      .describe('Forward the header of the proxy to the target. Default false.'),
   })
   .refine(
     ({ authorities, proxies, rules }) =>

@@ -11,26 +11,26 @@ const oauthResourceSchema = z.strictObject({
     .array(z.url({ protocol: /^https?$/ }).max(URL_CHARS_MAX))
     .min(1)
     .max(OAUTH_SERVERS_MAX)
-    .describe('Issuers whose tokens are good here: URLs. Clients send people there to log in.'),
+    .describe('URLs of the issuers whose tokens are accepted. Clients send users there to log in.'),
   scopes: z
     .array(z.string().regex(/^[!#-[\]-~]{1,256}$/, 'must be a scope of RFC 6749 3.3'))
     .min(1)
     .max(OAUTH_SCOPES_MAX)
     .optional()
-    .describe('Scopes that clients ask for.'),
+    .describe('Scopes that clients should request.'),
   path: z
     .string()
     .max(PATH_CHARS_MAX)
     .regex(/^\/[!-~]*$/, 'must begin with "/"')
     .optional()
-    .describe('What clients mean that ask without a path. Default /.'),
+    .describe('The resource path for metadata requests without a path. Default /.'),
 })
 
 export const declaration = declarePlugin({
   name: 'oauth-resource',
   summary:
-    'Tells clients without a token where to log in (RFC 9728), as MCP clients need it. `jwt` or `oauth2-introspection` checks the tokens. ' +
-    'The Api needs a route for /.well-known/oauth-protected-resource.',
+    'Tells clients without a token where to log in (RFC 9728), as MCP clients require. `jwt` or `oauth2-introspection` checks the tokens. ' +
+    'The API needs a route for /.well-known/oauth-protected-resource.',
   example: { authorizationServers: ['https://login.example.com'], scopes: ['tools'] },
   options: oauthResourceSchema,
 })

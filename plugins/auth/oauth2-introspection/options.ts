@@ -37,7 +37,7 @@ const oauth2IntrospectionSchema = z.strictObject({
     .boolean()
     .optional()
     .describe(
-      'Refuse a token if the response has no `token_type`. Some servers mark refresh tokens only by leaving it out. Default false.',
+      'Refuse a token if the response has no `token_type`. Some servers mark refresh tokens only by omitting it. Default false.',
     ),
   ...tokenPurpose,
   ...claimUse,
@@ -54,7 +54,7 @@ const oauth2IntrospectionSchema = z.strictObject({
   staleSeconds: remoteSecondsSchema
     .optional()
     .describe(
-      'How much longer a cached token works while the server does not respond. Default 0: 503 at once.',
+      'How much longer a cached token works while the server does not respond. Default 0: 503 immediately.',
     ),
 })
 

@@ -40,16 +40,16 @@ const oidcSchema = z.strictObject({
     'Encrypts the session cookies. At least 32 characters. Changing it ends all sessions.',
   ),
   callbackPath: pathSchema.describe(
-    'The path that the provider sends people back to. It must belong to a route with this plugin. Register it at the ' +
+    'The path that the provider redirects users back to. It must belong to a route with this plugin. Register it at the ' +
       'provider, with scheme and host.',
   ),
   logoutPath: pathSchema
     .optional()
-    .describe('Requests to this path log the person out, at all gateways. Default none.'),
+    .describe('Requests to this path log the user out, on all gateways. Default none.'),
   afterLogout: z
     .union([pathSchema, remoteUrlSchema])
     .optional()
-    .describe('Where people are sent after the logout. Default /.'),
+    .describe('Where users are redirected after logout. Default /.'),
   baseUrl: remoteUrlSchema
     .max(URL_CHARS_MAX)
     .optional()
@@ -58,7 +58,7 @@ const oidcSchema = z.strictObject({
     .array(z.string().regex(/^[\x21\x23-\x5b\x5d-\x7e]{1,256}$/, 'must be a scope'))
     .max(SCOPES_MAX)
     .optional()
-    .describe('Scopes to ask for besides openid. Default none.'),
+    .describe('Scopes to request in addition to openid. Default none.'),
   userInfo: z
     .boolean()
     .optional()
@@ -76,7 +76,7 @@ const oidcSchema = z.strictObject({
     .describe('A session ends this long after the login. Default 28800.'),
   timeoutMs: remoteTimeoutSchema
     .optional()
-    .describe('The longest wait for the provider. Default 5000.'),
+    .describe('The timeout for requests to the provider. Default 5000.'),
   ...claimUse,
   skewSeconds: skewSchema,
 })

@@ -47,7 +47,7 @@ export function metadataIn({ status, body }: RemoteResponse, issuer: string): Cl
   // Discovery 4.3. Otherwise one provider could impersonate another.
   if (metadata['issuer'] === issuer) return metadata
   const named = JSON.stringify(metadata['issuer'] ?? null).slice(0, 200)
-  throw new Error(`the metadata names the issuer ${named}, which must equal "${issuer}"`)
+  throw new Error(`the metadata specifies the issuer ${named}, which must equal "${issuer}"`)
 }
 
 /** Returns a URL from the metadata. Throws if it is missing, or if an https issuer specifies a URL without TLS. */

@@ -40,14 +40,14 @@ export const tokenPlaces = {
       'The query parameter with the token. Default none, because URLs end up in logs and histories.',
     ),
   cookie: cookieNameSchema.optional().describe('The cookie with the token. Default none.'),
-  keep: z.boolean().optional().describe('Pass the token on to the target. Default false.'),
+  keep: z.boolean().optional().describe('Forward the token to the target. Default false.'),
 }
 
 export const claimPathSchema = z
   .string()
   .min(1)
   .max(CLAIM_PATH_CHARS_MAX)
-  .describe('Name of a claim, or the way to a nested one: realm_access.roles.')
+  .describe('Name of a claim, or the path to a nested one: realm_access.roles.')
 
 const claimValueSchema = z.union([z.string().max(SUBJECT_CHARS_MAX), z.number(), z.boolean()])
 
@@ -71,7 +71,7 @@ export const tokenPurpose = {
     .optional()
     .describe(
       'Also accept tokens of these types, such as `id`. By default a token is refused if `token_use`, `token_type` or `typ` ' +
-        'says that it is not an access token.',
+        'indicates that it is not an access token.',
     ),
   allowBound: z
     .boolean()
@@ -119,7 +119,7 @@ export const claimUse = {
         .record(z.string().min(1).max(SUBJECT_CHARS_MAX), nameSchema)
         .optional()
         .describe(
-          'The Plan for each scope, besides those of the Consumer. Without `default`, tokens with none of these scopes are refused.',
+          'The Plan for each scope, in addition to those of the Consumer. Without `default`, tokens with none of these scopes are refused.',
         ),
       plansByIssuer: z
         .record(

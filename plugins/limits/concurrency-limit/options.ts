@@ -12,12 +12,12 @@ const concurrencyLimitSchema = z.strictObject({
     .int()
     .min(1)
     .max(CONCURRENT_MAX)
-    .describe('Concurrent requests, over all worker threads of a gateway.'),
+    .describe('Concurrent requests, across all worker threads of a gateway.'),
   by: z
     .enum(['upstream', 'route', 'api'])
     .optional()
     .describe(
-      'Which requests are counted together: those to the same upstream (default), route or Api.',
+      'Which requests are counted together: those to the same upstream (default), route or API.',
     ),
   queue: z
     .int()
@@ -30,7 +30,7 @@ const concurrencyLimitSchema = z.strictObject({
     .min(1)
     .max(CONCURRENT_WAIT_MS_MAX)
     .optional()
-    .describe('Longest wait of a request. Default 1,000.'),
+    .describe('Maximum time that a request waits. Default 1,000.'),
 })
 
 export const declaration = declarePlugin({

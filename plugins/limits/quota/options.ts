@@ -16,7 +16,7 @@ const quotaOptionsSchema = z.strictObject({
       message: 'has `only`, which is for quotas of Consumers and Plans',
     })
     .optional()
-    .describe('Quotas for every Consumer, besides its own and those of its Plans.'),
+    .describe('Quotas for every Consumer, in addition to its own and those of its Plans.'),
   cost: z
     .int()
     .min(0)
@@ -35,7 +35,7 @@ const quotaOptionsSchema = z.strictObject({
 
 export const declaration = declarePlugin({
   name: 'quota',
-  summary: 'Counts requests against quotas of Consumers, over the whole cluster.',
+  summary: 'Counts requests against quotas of Consumers, across the whole cluster.',
   example: { quotas: [{ name: 'monthly', limit: 100_000, period: 'month' }] },
   codes: ['OVER_QUOTA'],
   options: quotaOptionsSchema,

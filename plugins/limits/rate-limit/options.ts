@@ -10,12 +10,12 @@ const rateLimitPluginSchema = z.strictObject({
       'has `only`, which is for limits of Consumers and Plans',
     )
     .optional()
-    .describe('How often requests may come. All limits must allow a request.'),
+    .describe('The allowed request rates. All limits must allow a request.'),
   headers: z
     .enum(['ratelimit', 'x-ratelimit', 'both', 'none'])
     .optional()
     .describe(
-      'Headers that tell callers what is left. ratelimit (default): RateLimit and RateLimit-Policy. x-ratelimit: ' +
+      'Headers that report the remaining limit. ratelimit (default): RateLimit and RateLimit-Policy. x-ratelimit: ' +
         'X-RateLimit-Limit, -Remaining and -Reset.',
     ),
 })

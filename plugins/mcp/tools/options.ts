@@ -19,7 +19,7 @@ const toolsSchema = z
   )
   .min(1)
   .max(MCP_TOOLS_MAX)
-  .describe('Names of tools, as the server writes them. `orders_*`: all that begin with `orders_`.')
+  .describe('Names of tools, as the server spells them. `orders_*`: all that begin with `orders_`.')
 
 const ruleSchema = z.strictObject({
   tools: toolsSchema,
@@ -34,8 +34,8 @@ const mcpToolsSchema = z.strictObject({
     .min(1)
     .max(MCP_TOOL_RULES_MAX)
     .describe(
-      'Who may see and call which tools: callers that are in any of the lists `consumers`, `roles` and `plans`, or everybody if ' +
-        'there is none. Nobody sees or calls a tool that no rule allows.',
+      'Who may see and call which tools: callers that are in any of the lists `consumers`, `roles` and `plans`, or everyone if ' +
+        'there is none. A tool that no rule allows is hidden, and cannot be called.',
     ),
   limits: z
     .array(z.strictObject({ tools: toolsSchema, limits: rateLimitsSchema }))
@@ -43,14 +43,14 @@ const mcpToolsSchema = z.strictObject({
     .max(MCP_TOOL_RULES_MAX)
     .optional()
     .describe(
-      'How often tools may be called, beside `rate-limit`. Tools of one entry count together.',
+      'How often tools may be called, in addition to `rate-limit`. Tools of one entry count together.',
     ),
 })
 
 export const declaration = declarePlugin({
   name: 'mcp-tools',
   summary:
-    'Says who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream.',
+    'Controls who may see and call which tools of MCP servers. Needs `mcp: true` in the upstream.',
   example: {
     allow: [{ tools: ['search', 'read_*'] }, { tools: ['*'], roles: ['editor'] }],
     limits: [{ tools: ['search'], limits: [{ name: 'searches', limit: 60, windowMs: 60_000 }] }],

@@ -4,7 +4,7 @@
 export const SCRIPT_MEMORY_BYTES_MAX = 16 * 1_024 * 1_024
 /** CPU time of one call. A wall-clock limit would abort well-behaved scripts on a busy machine. */
 export const SCRIPT_CPU_MS_MAX = 100
-export const OUT_OF_TIME = `it took more than ${SCRIPT_CPU_MS_MAX} ms of processor time`
+export const OUT_OF_TIME = `it took more than ${SCRIPT_CPU_MS_MAX} ms of CPU time`
 /** A script that uses more is temporarily moved to the thread for slow scripts, so that it does not delay others. */
 export const SLOW_SCRIPT_CPU_MS = 20
 export const SLOW_SCRIPT_MS = 60_000

@@ -73,7 +73,7 @@ export class CallHost {
     const text = Object.hasOwn(this.#values, name) ? this.#values[name] : undefined
     if (text !== undefined) return { text: this.#placeholderOf(text, [name]) }
     return {
-      error: `the script names no Secret "${name}": write secret('NAME') with the name as plain text`,
+      error: `the script does not reference the Secret "${name}": write secret('NAME') with the name as plain text`,
     }
   }
 
@@ -115,11 +115,11 @@ export class CallHost {
     const request = JSON.parse(text) as FetchText // The prelude produces this format.
     const { upstream, path = '/' } = URL_PARTS.exec(request.url)?.groups ?? {}
     if (upstream === undefined || this.secrets.has(upstream)) {
-      return { error: `fetch: "${request.url}" is no url such as http://UPSTREAM/path` }
+      return { error: `fetch: "${request.url}" is not a URL such as http://UPSTREAM/path` }
     }
     const fault = request.headers.map(([name]) => fieldFault(name)).find((each) => each !== null)
     if (fault !== undefined) return errorOf(fault)
-    if (!METHOD.test(request.method)) return { error: `fetch: "${request.method}" is no method` }
+    if (!METHOD.test(request.method)) return { error: `fetch: "${request.method}" is not a method` }
     // It must not contain anything that could end the request line.
     const target = encodeURI(path.toWellFormed()).replaceAll('%25', '%')
     const found = this.secrets.findIn(typeof body === 'string' ? `${text} ${body}` : text)

@@ -131,7 +131,8 @@ function stepOf(
   output: ReturnType<typeof readOutput>,
 ): DryRunStep {
   if (result.type === 'failed') return failed(functions, result.reason, result.cpuMs)
-  if (output === null) return failed(functions, 'it returned what cannot be sent', result.cpuMs)
+  if (output === null)
+    return failed(functions, 'it returned a value that cannot be sent', result.cpuMs)
   const { body } = result
   return {
     functions,

@@ -38,7 +38,7 @@ export function readOutput(text: string): ScriptOutput | null {
 
 /** Returns why a script may not set a header with this name, or null. */
 export function fieldFault(name: string): string | null {
-  if (!FIELD_NAME.test(name)) return `"${name}" is no name of a header`
+  if (!FIELD_NAME.test(name)) return `"${name}" is not a valid header name`
   return isEditable(name) ? null : `${name} is a header that only the gateway sets`
 }
 

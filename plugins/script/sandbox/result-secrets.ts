@@ -23,7 +23,7 @@ export function withSecrets(
   if (found.length === 0) return { type: 'done', output, body, secrets: [] }
   const { changes, reply, state } = readOutput(output) ?? NOTHING
   if (changes === undefined || reply !== undefined || !isForTarget) {
-    const reason = 'a Secret is in the response, which clients must not get'
+    const reason = 'the response contains a Secret, which clients must not receive'
     return { type: 'failed', reason, place: '' }
   }
   // These placeholders are not valid in the next call.

@@ -217,7 +217,7 @@ export class Sandbox {
       if (fault !== null) return fault
       // The engine itself aborted, so its memory is inconsistent.
       this.#isBroken = true
-      return failed('the end of its memory or stack was reached')
+      return failed('it exceeded its memory or stack limit')
     } finally {
       instance.host = AT_LOAD
       this.#usedBytes = Math.max(this.#usedBytes, instance.memoryBytes)
@@ -264,7 +264,7 @@ class Instance {
         return { fd_write: () => 8 }
       },
     })
-    if (memory === null) throw new Error('the engine for scripts does not show its memory')
+    if (memory === null) throw new Error('the script engine does not expose its memory')
     return new Instance(vm, memory, clock)
   }
 
@@ -297,7 +297,7 @@ class Instance {
     try {
       return this.host(what, values)
     } catch {
-      return { error: `${what} cannot read what it was given` }
+      return { error: `${what} cannot read its arguments` }
     }
   }
 

@@ -272,7 +272,7 @@ export class ScriptRunner {
     // Its queued messages belong to calls that are sent again below.
     this.#outbox = []
     void thread.terminate()
-    this.#parts.warn({ reason }, 'a thread for scripts was replaced')
+    this.#parts.warn({ reason }, 'a script thread was replaced')
     for (const [script, compiling] of this.#compiling) {
       compiling.losses += 1
       if (-script === culprit || compiling.losses >= LOSSES_MAX) {

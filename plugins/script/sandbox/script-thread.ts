@@ -167,12 +167,14 @@ function resultOf(
     case 'waiting':
       return fault(
         host.openFetches === 0
-          ? 'it waits for something that never comes'
-          : 'too many of its calls wait for responses',
+          ? 'it is waiting for a promise that never settles'
+          : 'too many of its calls are waiting for responses',
       )
     case 'done': {
       if (outcome.output.length > SCRIPT_OUTPUT_CHARS_MAX) {
-        return fault(`it returned more than ${SCRIPT_OUTPUT_CHARS_MAX} characters beside the body`)
+        return fault(
+          `it returned more than ${SCRIPT_OUTPUT_CHARS_MAX} characters in addition to the body`,
+        )
       }
       if ((outcome.body?.length ?? 0) > given.bodyBytesMax) {
         return fault(`it returned a body of more than ${given.bodyBytesMax} bytes`)

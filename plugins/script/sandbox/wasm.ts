@@ -47,7 +47,7 @@ function withMemoryMax(module: Uint8Array, pagesMax: number): Uint8Array<ArrayBu
     }
     at = end
   }
-  throw new Error('the engine for scripts has no memory section that can be bounded')
+  throw new Error('the script engine has no memory section that can be limited')
 }
 
 /** Reads a LEB128 number: seven bits per byte, least significant first. */

@@ -193,7 +193,7 @@ class Parser {
     const name = word === null ? null : functionOf(word)
     if (name === null) {
       const value = this.#operand()
-      if (piped !== null) throw this.#fault(`has a "|" before something that is no function`)
+      if (piped !== null) throw this.#fault(`has a "|" before something that is not a function`)
       return value
     }
     this.#take(WORD)
@@ -203,7 +203,7 @@ class Parser {
     const [least, most] = FUNCTIONS[name]
     if (values.length < least || values.length > most) {
       const count = least === most ? `${least}` : `${least} to ${most}`
-      throw this.#fault(`gives ${values.length} values to ${name}, which takes ${count}`)
+      throw this.#fault(`passes ${values.length} values to ${name}, which takes ${count}`)
     }
     return { type: 'call', name, values }
   }
@@ -224,7 +224,7 @@ class Parser {
     const word = this.#take(WORD)
     if (word !== null) return this.#named(word[0])
     const [all = '', variable, fields = ''] = this.#take(PATH) ?? []
-    if (all === '') throw this.#fault('has something that is no value')
+    if (all === '') throw this.#fault('has something that is not a value')
     if (variable !== undefined) this.#check(variable.slice(1))
     return {
       type: 'path',
@@ -244,7 +244,8 @@ class Parser {
         `has the unknown word "${word}". Fields of the body begin with a dot: .${word}. Functions: ${known}`,
       )
     }
-    if (variable.name === 'secret') throw this.#fault('has a Secret, which only headers may have')
+    if (variable.name === 'secret')
+      throw this.#fault('contains a Secret, which is allowed only in headers')
     return { type: 'request', variable }
   }
 

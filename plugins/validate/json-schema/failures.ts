@@ -80,7 +80,7 @@ export class FailureCollector implements EvaluationPlugin<Context> {
     if (isValid || context.ast[uri] !== false) return
     const isChild = (context.subject ?? instance) !== instance && !instance.isName
     const ofChild =
-      typeof instance.key === 'number' ? 'is one element too many' : 'is not a known name here'
+      typeof instance.key === 'number' ? 'is one element too many' : 'is not a known property'
     const message = isChild ? ofChild : 'is not permitted'
     this.#add({ instance, message }, context)
   }
@@ -135,7 +135,7 @@ const MESSAGES: Readonly<Record<string, (value: never) => string>> = {
   maxProperties: counted('at most', 'member'),
   pattern: ({ source }: Pattern) => `must match ${source.slice(0, QUOTED_CHARS_MAX)}`,
   format: (name: string) => `must be ${formatWords(name)}`,
-  uniqueItems: () => 'must not have equal elements',
+  uniqueItems: () => 'must not contain duplicate elements',
 }
 
 /** Yields the findings for a keyword of the innermost schema, which has failed. */
@@ -163,7 +163,7 @@ function* explain(name: string, instance: Instance, attempts: Finding[][]): Gene
     else
       yield {
         instance,
-        message: `has more than one of the forms that exclude each other: ${numbers}`,
+        message: `matches more than one of the mutually exclusive forms: ${numbers}`,
       }
   } else yield { instance, message: MESSAGES[name]?.(value) ?? 'has a form that is not permitted' }
 }

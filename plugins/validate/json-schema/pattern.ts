@@ -182,5 +182,5 @@ function withUnicodeSpaces(source: string): string {
 
 function reasonFor(source: string, reason: string): string {
   if (!/\(\?<?[=!]/.test(source)) return reason
-  return 'has a lookahead or lookbehind that RE2 does not know: it works only right behind ^ or before $'
+  return 'has a lookahead or lookbehind that RE2 does not support: it works only directly after ^ or before $'
 }

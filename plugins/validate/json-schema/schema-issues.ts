@@ -17,7 +17,8 @@ export function* jsonSchemaIssues(
   schema: Members,
   patterns?: PatternSet,
 ): Generator<undefined, readonly Issue[]> {
-  const message = 'is for the command line, which puts the text of the file here'
+  const message =
+    'is supported only by the command line, which replaces it with the contents of the file'
   if (Object.keys(schema).join() === 'file') return [{ path: 'file', message }]
   return yield* schemaIssues([jsonSchema(schema, patterns)], { findsMisspelt: true })
 }
@@ -50,7 +51,7 @@ export function* schemaIssues(
     if (issues.length >= ISSUES_MAX) break
     const weight = weightOf(schema, weights, 0)
     if (weight === null)
-      issues.push({ path: schema.pathTo(), message: 'refers to itself without end' })
+      issues.push({ path: schema.pathTo(), message: 'refers to itself in an endless loop' })
     else if (weight > SCHEMA_FORMS_MAX) {
       const bound = `${SCHEMA_FORMS_MAX} (SCHEMA_FORMS_MAX)`
       issues.push({ path: schema.pathTo(), message: `checks a value in more than ${bound} ways` })

@@ -322,7 +322,7 @@ function isNames(value: unknown): value is readonly string[] {
 
 const count = requiring(
   (given) => Number.isInteger(given) && Number(given) >= 0,
-  'must be a whole number from 0',
+  'must be a whole number, at least 0',
 )
 const nameLists = requiring(
   (given) => isObject(given) && Object.values(given).every(isNames),
@@ -365,7 +365,7 @@ function exclusiveBound(inclusive: string, words: string): Parser {
   return (given, keyword) => {
     const { hasExclusiveFlags } = keyword.dialect
     const message = hasExclusiveFlags
-      ? 'must be true or false here, beside `minimum` or `maximum`'
+      ? 'must be true or false here, next to `minimum` or `maximum`'
       : 'must be a number: the bound itself'
     if (typeof given === 'number') {
       if (hasExclusiveFlags) keyword.flaw(message, `it is read as "${words} ${given}"`)
@@ -396,7 +396,7 @@ const patternProperties: Parser = (given, keyword) => {
 }
 
 const required: Parser = (given, keyword) => {
-  const message = 'must be a list of names, beside `properties`'
+  const message = 'must be a list of names, next to `properties`'
   if (given === false) return keyword.flaw(message, 'it is ignored')
   if (!isNames(given)) return keyword.issue(message)
   if (!keyword.node.set.options.isOfRequests) return given
@@ -434,8 +434,8 @@ const reference: Parser = (given, keyword) => {
   if (target !== null) return keyword.use(target)
   return keyword.issue(
     given.startsWith('#')
-      ? `names ${given.slice(0, 200)}, which is not there`
-      : 'names another document: put everything into one, for example with `redocly bundle`',
+      ? `references ${given.slice(0, 200)}, which does not exist`
+      : 'references another document: put everything into one, for example with `redocly bundle`',
   )
 }
 

@@ -104,7 +104,7 @@ function compileParameter(given: Members, place: string, schemas: SchemaSet): Pa
       const texts = read(request)
       const isGood = ((): boolean => {
         if (texts === undefined) return !isRequired || run.fail('is required')
-        if (texts === MALFORMED) return run.fail('is not written as it must be')
+        if (texts === MALFORMED) return run.fail('is malformed')
         if (schema === null || (mayBeEmpty && texts === '')) return true
         if (!isJson) return schema.check(valueOfTexts(schema, texts, run), run)
         if (typeof texts === 'string') run.readNumbers(texts)

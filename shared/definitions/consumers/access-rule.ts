@@ -13,7 +13,7 @@ const accessRuleSchema = z.strictObject({
     .min(1)
     .max(ROUTES_PER_API_MAX)
     .optional()
-    .describe('The `path` of routes, as written in the Api. Omitted: all routes.'),
+    .describe('The `path` of routes, as written in the API. Omitted: all routes.'),
   methods: methodsSchema.optional().describe('Omitted: every method.'),
 })
 

@@ -28,7 +28,7 @@ export const tokenSpecSchema = z
     role: z
       .enum(ROLES)
       .describe(
-        'admin: everything. editor: read, and write what is no Token or Revocation. viewer: read. ' +
+        'admin: everything. editor: read, and write everything except Tokens and Revocations. viewer: read. ' +
           'gateway: watch and report. node: enrol a node.',
       ),
     hash: z
@@ -39,7 +39,7 @@ export const tokenSpecSchema = z
       .string()
       .regex(/^[A-Za-z0-9_-]{4}$/, 'must be 4 characters')
       .optional()
-      .describe('The end of the secret, by which people recognise a token.'),
+      .describe('The last characters of the secret, to help identify the token.'),
     expiresAt: momentSchema.optional().describe('When the token expires. Omitted: never.'),
     kinds: z
       .array(z.string().regex(/^[A-Z][A-Za-z]{0,62}$/, 'must be a kind, such as Api'))
@@ -88,7 +88,7 @@ export const tokenSpecSchema = z
       .max(TOKEN_USES_MAX)
       .optional()
       .describe('Written by nodes: who joined with the token, and the SHA-256 of their key.'),
-    description: descriptionSchema.optional().describe('A note for people.'),
+    description: descriptionSchema.optional().describe('A free-form note.'),
   })
   .refine(({ role, kinds }) => kinds === undefined || role === 'editor' || role === 'viewer', {
     path: ['kinds'],
@@ -145,7 +145,7 @@ export const revocationSpecSchema = z
       .max(HOST_CHARS_MAX)
       .optional()
       .describe(
-        'Who signed in to the console by OpenID, such as ada@example.com. Sessions that are older than this Revocation end.',
+        'A user who signed in to the console with OpenID, such as ada@example.com. Sessions that are older than this Revocation end.',
       ),
     sessions: z
       .array(sessionMarkSchema)
@@ -160,7 +160,7 @@ export const revocationSpecSchema = z
     ({ token, certificate, node, gateway, login, sessions }) =>
       [token, certificate, node, gateway, login, sessions].filter((each) => each !== undefined)
         .length === 1,
-    { message: 'must name one token, certificate, node, gateway or login' },
+    { message: 'must specify one token, certificate, node, gateway or login' },
   )
 
 export type RevocationSpec = z.infer<typeof revocationSpecSchema>

@@ -34,8 +34,17 @@ const keySchema = z.strictObject({
   hash: shownHash(hexSchema).describe(
     'HMAC-SHA256 of the key, in hex. The key itself is not stored.',
   ),
-  prefix: z.string().min(1).max(16).optional().describe('How the key begins, for people.'),
-  lastFour: z.string().length(4).optional().describe('How the key ends, for people.'),
+  prefix: z
+    .string()
+    .min(1)
+    .max(16)
+    .optional()
+    .describe('The first characters of the key, for display.'),
+  lastFour: z
+    .string()
+    .length(4)
+    .optional()
+    .describe('The last characters of the key, for display.'),
   enabled: z.boolean().optional().describe('Default true.'),
   createdAt: momentSchema.optional(),
   expiresAt: momentSchema.optional().describe('When the key expires. Omitted: never.'),
@@ -84,7 +93,7 @@ function manyOf<T extends z.ZodType>(schema: T): z.ZodOptional<z.ZodArray<T>> {
 const credentialsSchema = z.strictObject({
   keys: manyOf(keySchema).refine(
     (keys = []) => new Set(keys.map(({ name }) => name)).size === keys.length,
-    'names a key twice',
+    'lists a key twice',
   ),
   basic: manyOf(basicSchema).describe('User names and passwords for `basic-auth`.'),
   hmac: manyOf(hmacSchema).describe('Secrets for signed requests (`hmac`).'),
@@ -108,11 +117,11 @@ export const consumerSpecSchema = z.strictObject({
   emailVerified: z
     .boolean()
     .optional()
-    .describe('The e-mail address is verified. `key-auth` can require that. Default false.'),
+    .describe('The email address is verified. `key-auth` can require that. Default false.'),
   plans: z
     .array(nameSchema)
     .max(PLANS_PER_CONSUMER_MAX)
-    .refine((plans) => new Set(plans).size === plans.length, 'names a plan twice')
+    .refine((plans) => new Set(plans).size === plans.length, 'lists a plan twice')
     .optional()
     .describe('Names of Plans.'),
   roles: z
@@ -132,11 +141,11 @@ export const consumerSpecSchema = z.strictObject({
     .describe('Values that you can send to targets in headers.'),
   limits: rateLimitsSchema
     .optional()
-    .describe('They replace those with the same name of its Plans and of routes.'),
+    .describe('They replace those with the same name in its Plans and in routes.'),
   replaceLimits: replaceLimitsSchema,
   quotas: quotasSchema
     .optional()
-    .describe('They replace those with the same name of its Plans and of routes.'),
+    .describe('They replace those with the same name in its Plans and in routes.'),
   allow: z
     .strictObject({
       ips: networksSchema
@@ -155,8 +164,10 @@ export const consumerSpecSchema = z.strictObject({
     .describe('Where the Consumer may call from. Omitted: anywhere.'),
   credentials: credentialsSchema
     .optional()
-    .describe('How the Consumer is recognised. Commands such as `raftway key create` write them.'),
-  description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A note for people.'),
+    .describe(
+      'The credentials that identify the Consumer. Commands such as `raftway key create` write them.',
+    ),
+  description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
 })
 
 export type ConsumerSpec = z.infer<typeof consumerSpecSchema>

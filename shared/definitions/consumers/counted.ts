@@ -14,7 +14,7 @@ export const COUNTED_FIELDS = {
     .optional()
     .describe(
       'What `limit` counts. Default requests. Tokens count on routes with the plugin `model`: a call passes while a token is ' +
-        'left, and what it used counts when it ends.',
+        'left, and its usage is counted when it ends.',
     ),
   models: z
     .array(modelNameSchema)

@@ -18,7 +18,7 @@ export const planSpecSchema = z.strictObject({
   access: accessRulesSchema
     .optional()
     .describe(
-      'Apis and routes that Consumers with this Plan may call. The rules of all their Plans add up. Omitted: everything.',
+      'APIs and routes that Consumers with this Plan may call. The rules of all their Plans add up. Omitted: everything.',
     ),
   limits: rateLimitsSchema.optional().describe('How often Consumers with this Plan may call.'),
   replaceLimits: replaceLimitsSchema,
@@ -26,7 +26,7 @@ export const planSpecSchema = z.strictObject({
     .optional()
     .describe('How much Consumers with this Plan may use in a period.'),
   roles: z.array(roleSchema).max(ROLES_MAX).optional().describe('Added to those of the Consumer.'),
-  description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A note for people.'),
+  description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
 })
 
 export type PlanSpec = z.infer<typeof planSpecSchema>

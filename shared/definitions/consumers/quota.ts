@@ -29,8 +29,8 @@ const quotaSchema = z
       .enum(QUOTA_PERIODS)
       .optional()
       .describe(
-        'Periods of the calendar begin at midnight, weeks on Monday. forever: the quota is never renewed, only reset or ' +
-          'topped up by hand.',
+        'Calendar periods begin at midnight, weeks on Monday. forever: the quota is never renewed, only reset or ' +
+          'topped up manually.',
       ),
     utcOffsetMinutes: z
       .int()
@@ -67,20 +67,20 @@ const quotaSchema = z
           .url({ protocol: /^https?$/, error: 'must be an http or https URL' })
           .max(URL_CHARS_MAX)
           .optional()
-          .describe('Where to post alerts, besides the Webhooks with the event `quota`.'),
+          .describe('Where to post alerts, in addition to the Webhooks with the event `quota`.'),
       })
       .optional()
       .describe('Sends an alert when this share of the quota is used, once in each period.'),
   })
   .refine(({ period, everyMs }) => (period === undefined) !== (everyMs === undefined), {
     path: ['period'],
-    message: 'or `everyMs` is needed, and not both',
+    message: 'or `everyMs` is required, but not both',
   })
   .refine(
     ({ utcOffsetMinutes, period }) => utcOffsetMinutes === undefined || period !== undefined,
     {
       path: ['utcOffsetMinutes'],
-      message: 'is for periods of the calendar',
+      message: 'applies only to calendar periods',
     },
   )
 
@@ -89,7 +89,7 @@ export const quotasSchema = z
   .array(quotaSchema)
   .max(LIMITS_PER_OWNER_MAX)
   .refine((quotas) => new Set(quotas.map(({ name }) => name)).size === quotas.length, {
-    message: 'names a quota twice',
+    message: 'lists a quota twice',
   })
 
 export type QuotaSpec = z.infer<typeof quotaSchema>

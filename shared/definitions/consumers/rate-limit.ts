@@ -36,7 +36,7 @@ const costSchema = z.union([
       .int()
       .min(1)
       .max(LIMIT_COST_MAX)
-      .describe('The highest cost. Larger numbers count as this.'),
+      .describe('The maximum cost. Larger numbers are capped at this value.'),
     default: z
       .int()
       .min(1)
@@ -80,12 +80,14 @@ const rateLimitSchema = z
       .min(0)
       .max(LIMIT_MAX)
       .optional()
-      .describe('How many requests may come in one window. With concurrency: how many at a time.'),
+      .describe(
+        'How many requests are allowed in one window. With concurrency: how many at a time.',
+      ),
     ...COUNTED_FIELDS,
     unlimited: z
       .literal(true)
       .optional()
-      .describe('Instead of `limit`: there is no limit of this name.'),
+      .describe('Instead of `limit`: removes the limit with this name.'),
     windowMs: z
       .int()
       .min(1)
@@ -97,7 +99,7 @@ const rateLimitSchema = z
       .optional()
       .describe(
         'sliding-window (default): counts the last `windowMs`. fixed-window: starts at 0 in each window. token-bucket: ' +
-          '`limit` tokens come back in each window, and up to `burst` can be saved. concurrency: counts requests at a ' +
+          '`limit` tokens are refilled in each window, and up to `burst` can be saved. concurrency: counts requests at a ' +
           'time, without a window.',
       ),
     burst: z
@@ -105,7 +107,7 @@ const rateLimitSchema = z
       .min(1)
       .max(LIMIT_MAX)
       .optional()
-      .describe('For token-bucket: how many requests may come at once. Default `limit`.'),
+      .describe('For token-bucket: the largest burst of requests. Default `limit`.'),
     by: z
       .union([keyPartSchema, z.array(keyPartSchema).min(1).max(LIMIT_KEY_PARTS_MAX)])
       .optional()
@@ -117,7 +119,7 @@ const rateLimitSchema = z
       .enum(['ip', 'skip'])
       .optional()
       .describe(
-        'For requests without the value that `by` names. ip (default): count them by address. skip: do not limit them.',
+        'For requests without the value that `by` specifies. ip (default): count them by address. skip: do not limit them.',
       ),
     authenticated: z
       .enum(['count', 'skip'])
@@ -127,7 +129,7 @@ const rateLimitSchema = z
     bucket: nameSchema
       .optional()
       .describe(
-        'Limits with the same name and bucket share one count, even across Apis. Default: one count for each Api, or for ' +
+        'Limits with the same name and bucket share one count, even across APIs. Default: one count for each API, or for ' +
           'the route if the limit is the route’s own.',
       ),
     scope: z
@@ -146,7 +148,7 @@ const rateLimitSchema = z
       .describe('In Consumers and Plans: applies only to these requests. Omitted: to all.'),
     exempt: exemptSchema
       .optional()
-      .describe('Callers without this limit: those in any of these lists.'),
+      .describe('Callers exempt from this limit: those in any of these lists.'),
     shown: z
       .boolean()
       .optional()
@@ -157,21 +159,21 @@ const rateLimitSchema = z
       context.addIssue({ code: 'custom', path: [path], message })
     if (limit.unlimited === true) {
       for (const field of COUNTED) {
-        if (limit[field] !== undefined) say(field, 'is not for what is unlimited')
+        if (limit[field] !== undefined) say(field, 'cannot be combined with `unlimited`')
       }
       return
     }
-    if (limit.limit === undefined) say('limit', 'is required, or `unlimited`')
+    if (limit.limit === undefined) say('limit', 'is required, unless `unlimited` is set')
     const isConcurrency = limit.algorithm === 'concurrency'
     if (limit.windowMs === undefined && !isConcurrency) say('windowMs', 'is required')
     if (limit.burst !== undefined && limit.algorithm !== 'token-bucket') {
-      say('burst', 'is for algorithm token-bucket')
+      say('burst', 'applies only to algorithm token-bucket')
     }
-    if (countsTokens(limit) && limit.cost !== undefined) say('cost', 'is not for tokens')
+    if (countsTokens(limit) && limit.cost !== undefined) say('cost', 'does not apply to tokens')
     if (!isConcurrency) return
     if (countsTokens(limit)) say('count', 'must be requests for algorithm concurrency')
-    if (limit.windowMs !== undefined) say('windowMs', 'is not for algorithm concurrency')
-    if (limit.cost !== undefined) say('cost', 'is not for algorithm concurrency')
+    if (limit.windowMs !== undefined) say('windowMs', 'does not apply to algorithm concurrency')
+    if (limit.cost !== undefined) say('cost', 'does not apply to algorithm concurrency')
   })
 
 export type RateLimitSpec = z.infer<typeof rateLimitSchema>
@@ -182,7 +184,7 @@ export const rateLimitsSchema = z
   .max(LIMITS_PER_OWNER_MAX)
   .refine(
     (limits) => new Set(limits.map(({ name }) => name)).size === limits.length,
-    'has two limits of one name',
+    'has two limits with the same name',
   )
 
 /** A field of Consumers and Plans. */

@@ -17,7 +17,7 @@ export function openedText(keys: SealKeys, place: SecretPlace, value: unknown): 
 /** Returns why a secret cannot be opened, as far as can be determined without trying. Null if no problem is known. */
 export function whyClosed(keys: SealKeys, what: string, value: unknown): string | null {
   if (typeof value === 'string') return null
-  if (!isSealed(value)) return `the ${what} is shown, not given: it was redacted`
+  if (!isSealed(value)) return `the ${what} is redacted: provide the actual value`
   const keyId = keyIdOf(value.sealed)
   if (keys.some(({ id }) => id === keyId)) return null
   return `the ${what} was sealed with ${keyId}, which --seal-key does not have`

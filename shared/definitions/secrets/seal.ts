@@ -45,7 +45,7 @@ export function readSealKeys(text: string): KeysRead {
     if (word === '' || word.startsWith('#')) continue
     const bytes = keyBytes(word)
     if (bytes === null) {
-      const message = `line ${at + 1} is no key: 32 bytes as base64 or hex are wanted`
+      const message = `line ${at + 1} is not a key: expected 32 bytes as base64 or hex`
       return { ok: false, message }
     }
     const key = sealKeyOf(bytes)
@@ -53,7 +53,7 @@ export function readSealKeys(text: string): KeysRead {
       return { ok: false, message: `line ${at + 1} repeats key ${key.id}` }
     keys.push(key)
   }
-  if (keys.length === 0) return { ok: false, message: 'there is no key in it' }
+  if (keys.length === 0) return { ok: false, message: 'it contains no key' }
   if (keys.length > SEAL_KEYS_MAX)
     return { ok: false, message: `more than ${SEAL_KEYS_MAX} keys (SEAL_KEYS_MAX)` }
   return { ok: true, keys }

@@ -12,7 +12,7 @@ const SECRET_HOSTS_MAX = 64
 export const KINDS_NAMING_SECRETS = ['Api', 'Defaults', 'Webhook', 'Sink'] as const
 
 /** The message for an invalid secret. It never quotes the value. */
-export const SECRET_MESSAGE = `must be text of 1 to ${SECRET_CHARS_MAX} characters, or what an export shows in its place`
+export const SECRET_MESSAGE = `must be text of 1 to ${SECRET_CHARS_MAX} characters, or the redacted form from an export`
 
 /** The redacted form of a secret. Written back, it keeps the stored value. */
 export const redactedSchema = z.strictObject({ redacted: z.string().regex(/^[0-9a-f]{32}$/) })
@@ -31,7 +31,7 @@ export const secretSchema = z
   ])
   .describe(
     'The secret text. It is encrypted before it is stored, and shown only as {"redacted": "…"}. You can write the ' +
-      'redacted form back: the value then stays.',
+      'redacted form back to keep the value.',
   )
 
 const hostsSchema = z
@@ -41,7 +41,7 @@ const hostsSchema = z
       .max(HOST_CHARS_MAX)
       .refine(
         (text) => readSecretHost(text) !== null,
-        'must be a host such as id.example.com, *.example.com for names below, or 10.0.0.7:8443; with "http://" before it where ' +
+        'must be a host such as id.example.com, *.example.com for subdomains, or 10.0.0.7:8443; with "http://" before it where ' +
           'there is no TLS',
       ),
   )
@@ -59,7 +59,7 @@ export const secretSpecSchema = z
     hosts: hostsSchema
       .optional()
       .describe(
-        'The only hosts that may get the value. []: it never leaves a gateway. Omitted: any host that a definition names.',
+        'The only hosts that may get the value. []: it never leaves a gateway. Omitted: any host that a definition specifies.',
       ),
     usableBy: z
       .strictObject({
@@ -76,12 +76,12 @@ export const secretSpecSchema = z
       .describe(
         'Definitions that may use the Secret even if their author may not write Secrets. Needs `hosts`. Omitted: none.',
       ),
-    description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A note for people.'),
+    description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
   })
   .refine(({ usableBy, hosts }) => usableBy === undefined || hosts !== undefined, {
     path: ['hosts'],
     message:
-      'is required beside `usableBy`, or whoever names the Secret could send it to a server of their own; [] if it is sent nowhere',
+      'is required with `usableBy`, or anyone who references the Secret could send it to their own server; use [] if it is sent nowhere',
   })
 
 export type SecretSpec = z.infer<typeof secretSpecSchema>

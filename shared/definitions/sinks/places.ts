@@ -21,12 +21,12 @@ const tableSchema = z
   .max(SINK_NAME_CHARS_MAX)
   .regex(
     /^[A-Za-z_][A-Za-z0-9_]*(\.[A-Za-z_][A-Za-z0-9_]*)?$/,
-    'must be letters, digits and "_", with a schema or database and a "." before it if it is not in the usual one',
+    'must be letters, digits and "_", with a schema or database and a "." before it if it is not in the default one',
   )
 
 const tls = upstreamTlsSchema
   .optional()
-  .describe('How to verify the server, and which certificate to show it.')
+  .describe('How to verify the server, and which certificate to present to it.')
 
 const tlsOrOff = z
   .union([upstreamTlsSchema, z.literal(false)])
@@ -74,7 +74,7 @@ const kafkaSchema = z.strictObject({
     )
     .min(1)
     .max(SINK_BROKERS_MAX)
-    .describe('Some brokers of the cluster. They name the others.'),
+    .describe('Some brokers of the cluster. The others are discovered from them.'),
   topic: z
     .string()
     .max(249)
@@ -84,7 +84,7 @@ const kafkaSchema = z.strictObject({
     .enum(RECORD_FIELD_NAMES)
     .optional()
     .describe(
-      'The field whose value is the key. Records with equal keys get into one partition. Omitted: no key.',
+      'The field whose value is the key. Records with equal keys go to the same partition. Omitted: no key.',
     ),
   compression: z.enum(['none', 'gzip', 'zstd']).optional().describe('Default zstd.'),
   ...login,
@@ -128,7 +128,7 @@ const postgresSchema = z.strictObject({
       isPostgresUrl,
       'must be postgres://USER@HOST:PORT/DATABASE, without a password and options',
     )
-    .describe('postgres://USER@HOST:PORT/DATABASE. The port is 5432 unless you name one.'),
+    .describe('postgres://USER@HOST:PORT/DATABASE. The port is 5432 unless you specify one.'),
   password: login.password,
   table: tableSchema.describe('Its columns are named like the fields of records, and `id`.'),
   createTable,
@@ -144,16 +144,16 @@ const s3Schema = z
     region: z
       .string()
       .regex(/^[a-z0-9-]{1,64}$/, 'must be a region, such as eu-central-1')
-      .describe('For other stores than Amazon’s often us-east-1.'),
+      .describe('Often us-east-1 for stores other than Amazon S3.'),
     endpoint: remoteUrlSchema
       .optional()
-      .describe('The URL of another store than Amazon’s, such as MinIO. Omitted: Amazon S3.'),
+      .describe('The URL of an S3-compatible store, such as MinIO. Omitted: Amazon S3.'),
     prefix: z
       .string()
       .max(SINK_NAME_CHARS_MAX)
       .regex(/^[A-Za-z0-9!_.*'()/=-]*$/, "must be letters, digits and ! _ . * ' ( ) / = -")
       .optional()
-      .describe('What the keys of all files begin with, such as `raftway/`. Default nothing.'),
+      .describe('The key prefix of all files, such as `raftway/`. Default none.'),
     accessKeyId: nameSchema
       .optional()
       .describe(
@@ -174,7 +174,7 @@ const syslogSchema = z.strictObject({
     .max(URL_CHARS_MAX)
     .refine(isSyslogUrl, 'must be tls://HOST:PORT, tcp://HOST:PORT or udp://HOST:PORT')
     .describe(
-      'tls://HOST:PORT, tcp://HOST:PORT or udp://HOST:PORT. Only TLS and TCP notice that a server is away.',
+      'tls://HOST:PORT, tcp://HOST:PORT or udp://HOST:PORT. Only TLS and TCP detect that a server is unavailable.',
     ),
   facility: z.int().min(0).max(23).optional().describe('Default 16 (local0).'),
   tls,
@@ -182,7 +182,7 @@ const syslogSchema = z.strictObject({
 
 const otlpSchema = z.strictObject({
   url: remoteUrlSchema.describe(
-    'Where a collector takes logs over HTTP, such as http://collector:4318/v1/logs.',
+    'Where a collector accepts logs over HTTP, such as http://collector:4318/v1/logs.',
   ),
   ...authorization,
   tls,
@@ -192,9 +192,9 @@ const otlpSchema = z.strictObject({
 export const SINK_PLACES = {
   http: httpSchema.optional().describe('Any HTTP server: JSON lines in POST requests.'),
   kafka: kafkaSchema.optional().describe('A topic: a message for each record.'),
-  clickhouse: clickhouseSchema.optional().describe('A table of ClickHouse.'),
-  opensearch: opensearchSchema.optional().describe('An index of OpenSearch or Elasticsearch.'),
-  postgres: postgresSchema.optional().describe('A table of PostgreSQL.'),
+  clickhouse: clickhouseSchema.optional().describe('A ClickHouse table.'),
+  opensearch: opensearchSchema.optional().describe('An OpenSearch or Elasticsearch index.'),
+  postgres: postgresSchema.optional().describe('A PostgreSQL table.'),
   s3: s3Schema.optional().describe('A bucket: a Parquet file for each batch.'),
   syslog: syslogSchema.optional().describe('A syslog server: an RFC 5424 message for each record.'),
   otlp: otlpSchema.optional().describe('OpenTelemetry: a log record for each record.'),

@@ -21,8 +21,8 @@ const selectionSchema = z.strictObject({
     .min(1)
     .max(SINK_APIS_MAX)
     .optional()
-    .describe('Requests to these Apis.'),
-  labels: labelsSchema.optional().describe('Requests to Apis with all these labels.'),
+    .describe('Requests to these APIs.'),
+  labels: labelsSchema.optional().describe('Requests to APIs with all these labels.'),
   statuses: z
     .array(z.union([z.enum(STATUS_CLASSES), z.int().min(100).max(599)]))
     .min(1)
@@ -49,7 +49,7 @@ const batchSchema = z.strictObject({
     .min(1)
     .max(SINK_BATCH_SECONDS_MAX)
     .optional()
-    .describe('How long a gateway gathers records. Default 2; for s3 300.'),
+    .describe('How long a gateway collects records. Default 2; for s3 300.'),
 })
 
 const TYPES = Object.keys(SINK_PLACES) as readonly SinkType[] // The keys of a constant object.
@@ -60,7 +60,7 @@ export const sinkSpecSchema = z
     ...SINK_PLACES,
     only: selectionSchema
       .optional()
-      .describe('Which records are sent: those that fit every field here. Omitted: all.'),
+      .describe('Which records are sent: those that match every field here. Omitted: all.'),
     without: z
       .array(z.enum(RECORD_FIELD_NAMES).exclude(['time']))
       .min(1)
@@ -70,7 +70,7 @@ export const sinkSpecSchema = z
     batch: batchSchema
       .optional()
       .describe('A batch is sent as soon as it has reached one of these.'),
-    description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A note for people.'),
+    description: z.string().max(DESCRIPTION_CHARS_MAX).optional().describe('A free-form note.'),
   })
   .refine(
     (spec) => TYPES.filter((type) => spec[type] !== undefined).length === 1,

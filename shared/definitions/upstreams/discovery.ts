@@ -43,7 +43,7 @@ const dnsSchema = z.strictObject({
   family: z.enum(['any', 'ipv4', 'ipv6']).optional().describe('Default any.'),
   ttlMsMin: intervalSchema
     .optional()
-    .describe('The shortest time between two lookups, even if the TTL is shorter. Default 1000.'),
+    .describe('The minimum time between two lookups, even if the TTL is shorter. Default 1000.'),
 })
 
 const httpSchema = z.strictObject({
@@ -54,7 +54,7 @@ const httpSchema = z.strictObject({
       (text) => /^https?:$/.test(URL.parse(text)?.protocol ?? ''),
       'must be http:// or https://',
     )
-    .describe('A URL that answers GET with 200 and JSON.'),
+    .describe('A URL that responds to GET with 200 and JSON.'),
   ...listFields,
   intervalMs: intervalSchema.optional().describe('The time between two requests. Default 10000.'),
   timeoutMs: millisecondsSchema.optional().describe('Default 5000.'),

@@ -18,7 +18,7 @@ const activeSchema = z
       .enum(CHECK_TYPES)
       .optional()
       .describe(
-        'http (default): GET with a good status. tcp: a connection opens. grpc: grpc.health.v1.Health/Check.',
+        'http (default): GET with an expected status. tcp: a connection opens. grpc: grpc.health.v1.Health/Check.',
       ),
     path: z
       .string()
@@ -29,7 +29,7 @@ const activeSchema = z
     host: z
       .string()
       .max(HOST_CHARS_MAX)
-      .regex(/^[A-Za-z0-9._:[\]-]+$/, 'must be a host, with a port if need be')
+      .regex(/^[A-Za-z0-9._:[\]-]+$/, 'must be a host, with an optional port')
       .optional()
       .describe(
         'The Host of an http or grpc check. Default: the name in `hostHeader`, or else the host of the target.',
@@ -52,11 +52,9 @@ const activeSchema = z
       .max(TIMEOUT_MS_MAX)
       .optional()
       .describe(
-        'The time between two checks of a target. Each worker checks for itself. Default 10000.',
+        'The time between two checks of a target. Each worker runs its own checks. Default 10000.',
       ),
-    timeoutMs: millisecondsSchema
-      .optional()
-      .describe('The longest time of one check. Default 2000.'),
+    timeoutMs: millisecondsSchema.optional().describe('The timeout of one check. Default 2000.'),
     unhealthyAfter: z
       .int()
       .min(1)
@@ -68,23 +66,23 @@ const activeSchema = z
       .min(1)
       .max(CHECKS_IN_ROW_MAX)
       .optional()
-      .describe('It gets requests again after this many good checks in a row. Default 2.'),
+      .describe('It gets requests again after this many successful checks in a row. Default 2.'),
   })
   .refine(({ type, path }) => path === undefined || (type ?? 'http') === 'http', {
     path: ['path'],
-    message: 'is for checks of type http',
+    message: 'applies only to checks of type http',
   })
   .refine(({ type, statuses }) => statuses === undefined || (type ?? 'http') === 'http', {
     path: ['statuses'],
-    message: 'is for checks of type http',
+    message: 'applies only to checks of type http',
   })
   .refine(({ type, host }) => host === undefined || type !== 'tcp', {
     path: ['host'],
-    message: 'is for checks of type http and grpc',
+    message: 'applies only to checks of type http and grpc',
   })
   .refine(({ type, service }) => service === undefined || type === 'grpc', {
     path: ['service'],
-    message: 'is for checks of type grpc',
+    message: 'applies only to checks of type grpc',
   })
 
 const passiveSchema = z.strictObject({
@@ -94,33 +92,33 @@ const passiveSchema = z.strictObject({
     .max(FAILURES_IN_ROW_MAX)
     .optional()
     .describe(
-      'Take a target out after this many failures in a row: no response, a malformed one, or 5xx. Default 5.',
+      'Eject a target after this many failures in a row: no response, a malformed one, or 5xx. Default 5.',
     ),
   ejectMs: millisecondsSchema
     .optional()
-    .describe('How long the target stays out. Twice as long each further time. Default 30000.'),
+    .describe(
+      'How long the target is ejected. The time doubles with each further ejection. Default 30000.',
+    ),
   ejectMsMax: millisecondsSchema
     .optional()
-    .describe(
-      'The longest time that a target stays out. Default 300000, or ejectMs if that is more.',
-    ),
+    .describe('The maximum ejection time. Default 300000, or ejectMs if that is more.'),
   ejectPercentMax: z
     .int()
     .min(1)
     .max(100)
     .optional()
-    .describe('The largest share of targets that may be out at one time. Default 50.'),
+    .describe('The largest share of targets that may be ejected at the same time. Default 50.'),
 })
 
 /** Decides which targets receive requests. */
 export const healthSchema = z.strictObject({
   active: activeSchema
     .optional()
-    .describe('Check targets with requests of the gateway. Omitted: no checks.'),
+    .describe('Active checks: the gateway sends its own requests to targets. Omitted: no checks.'),
   passive: passiveSchema
     .optional()
     .describe(
-      'Watch the responses to clients, and take out targets that fail. Omitted: targets stay in.',
+      'Passive checks: eject targets whose responses to clients fail. Omitted: targets are never ejected.',
     ),
   panicPercent: z
     .int()
@@ -134,7 +132,7 @@ export const healthSchema = z.strictObject({
   slowStartMs: millisecondsSchema
     .optional()
     .describe(
-      'A new or recovered target gets its full share of requests only after this time. Default: at once.',
+      'A new or recovered target gets its full share of requests only after this time. Default: immediately.',
     ),
 })
 

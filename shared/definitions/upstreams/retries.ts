@@ -18,13 +18,13 @@ const backoffSchema = z.strictObject({
 })
 
 const budgetSchema = z.strictObject({
-  percent: z.int().min(0).max(1_000).describe('Retries for each hundred requests.'),
+  percent: z.int().min(0).max(1_000).describe('Retries per hundred requests.'),
   perSecond: z
     .int()
     .min(0)
     .max(RETRIES_PER_SECOND_MAX)
     .optional()
-    .describe('Retries that are always allowed in a second. Default 10.'),
+    .describe('Retries per second that are always allowed. Default 10.'),
 })
 
 export const retriesSchema = z.strictObject({
@@ -48,16 +48,18 @@ export const retriesSchema = z.strictObject({
       'Retry if an attempt has no response after this time. Not once a body was sent. Default: firstByteMs ends an ' +
         'attempt, without a retry.',
     ),
-  backoff: backoffSchema.optional().describe('Wait before retries. Omitted: retry at once.'),
+  backoff: backoffSchema.optional().describe('Wait before retries. Omitted: retry immediately.'),
   budget: budgetSchema
     .optional()
-    .describe('Limits retries to a share of all requests. Omitted: no limit but `attempts`.'),
+    .describe(
+      'Limits retries to a share of all requests. Omitted: no limit other than `attempts`.',
+    ),
 })
 
 /** Sends a second attempt while a slow first one is still running. */
 export const hedgeSchema = z.strictObject({
   afterMs: millisecondsSchema.describe(
-    'If a request has no response after this time, send it to a second target too. The first response counts. Only ' +
+    'If a request has no response after this time, send it to a second target too. The first response wins. Only ' +
       'for idempotent methods without a body.',
   ),
 })

@@ -17,7 +17,7 @@ const whenSchema = z
   .refine(({ headers, cookies }) => {
     const count = Object.keys(headers ?? {}).length + Object.keys(cookies ?? {}).length
     return count >= 1 && count <= PREDICATES_PER_ROUTE_MAX
-  }, `must name 1 to ${PREDICATES_PER_ROUTE_MAX} headers and cookies (PREDICATES_PER_ROUTE_MAX)`)
+  }, `must specify 1 to ${PREDICATES_PER_ROUTE_MAX} headers and cookies (PREDICATES_PER_ROUTE_MAX)`)
 
 const branchSchema = z.strictObject({
   upstream: upstreamSchema.describe('The name of an Upstream, or its spec.'),
@@ -27,11 +27,13 @@ const branchSchema = z.strictObject({
     .max(TARGET_WEIGHT_MAX)
     .optional()
     .describe(
-      'The share of requests, compared with the other branches. Default 1, or 0 with `when`.',
+      'The share of requests, relative to the other branches. Default 1, or 0 with `when`.',
     ),
   when: whenSchema
     .optional()
-    .describe('Requests that match all of this take this branch, whatever the weights.'),
+    .describe(
+      'Requests that match all of these conditions use this branch, regardless of the weights.',
+    ),
 })
 
 /** Splits the requests of one route among several upstreams. */
@@ -41,12 +43,12 @@ export const splitSchema = z
     on: keySourceSchema
       .optional()
       .describe(
-        'Requests with the same value take the same branch. Omitted: the branch is random for each request, or goes by the address of the client if a branch has `mcp: true`.',
+        'Requests with the same value take the same branch. Omitted: the branch is random for each request, or chosen by the address of the client if a branch has `mcp: true`.',
       ),
   })
   .refine(({ branches }) => branches.some(hasWeight), {
     path: ['branches'],
-    message: 'one of them must have a weight above 0, for requests that no `when` takes',
+    message: 'one of them must have a weight above 0, for requests that no `when` matches',
   })
 
 /** Copies requests to another upstream. */

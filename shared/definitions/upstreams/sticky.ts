@@ -34,7 +34,7 @@ export const stickySchema = z
     header: headerNameSchema
       .optional()
       .describe(
-        'For clients without cookies: the header that tells the target. Clients send it back as they got it. `Mcp-Session-Id` keeps MCP sessions with their server, as `mcp: true` does.',
+        'For clients without cookies: the header that identifies the target. Clients send it back unchanged. `Mcp-Session-Id` keeps MCP sessions with their server, as `mcp: true` does.',
       ),
   })
   .refine(

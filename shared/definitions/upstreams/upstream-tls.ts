@@ -9,7 +9,7 @@ const fileSchema = z
   .min(1)
   .max(FILE_PATH_CHARS_MAX)
   .startsWith('/', 'must be an absolute path')
-  .refine((path) => !path.includes('\0'), 'must have no NUL')
+  .refine((path) => !path.includes('\0'), 'must not contain NUL')
 
 /** How gateways verify TLS targets, and which certificate they present. */
 export const upstreamTlsSchema = z.strictObject({
@@ -31,7 +31,7 @@ export const upstreamTlsSchema = z.strictObject({
     .max(HOST_CHARS_MAX)
     .optional()
     .describe(
-      'The host name to ask for (SNI), which the certificate must have. Default: the host of the url.',
+      'The host name to request (SNI), which the certificate must cover. Default: the host of the URL.',
     ),
   verify: z
     .boolean()

@@ -43,21 +43,19 @@ const targetSchema = z
       .min(0)
       .max(TARGET_WEIGHT_MAX)
       .optional()
-      .describe(
-        'The share of requests, compared with the other targets. Default 1. 0: no requests.',
-      ),
+      .describe('The share of requests, relative to the other targets. Default 1. 0: no requests.'),
   })
   .describe('One address of an upstream.')
 
 const timeoutsSchema = z.strictObject({
-  connectMs: millisecondsSchema.optional().describe('The longest time to connect. Default 3000.'),
+  connectMs: millisecondsSchema.optional().describe('The connection timeout. Default 3000.'),
   firstByteMs: millisecondsSchema
     .optional()
-    .describe('The longest wait for the head of the response. Default 30000.'),
+    .describe('The timeout for the head of the response. Default 30000.'),
   idleMs: millisecondsSchema.optional().describe('The longest pause within a body. Default 60000.'),
   requestMs: millisecondsSchema
     .optional()
-    .describe('The longest wait for the response, with all retries. Default: no limit.'),
+    .describe('The timeout for the response, including all retries. Default: no limit.'),
 })
 
 const keepAliveSchema = z.strictObject({
@@ -66,14 +64,14 @@ const keepAliveSchema = z.strictObject({
     .min(1)
     .max(CONNECTIONS_PER_TARGET_MAX)
     .optional()
-    .describe('The most connections of one worker to one target. Default 256.'),
+    .describe('The maximum number of connections from one worker to one target. Default 256.'),
   idleMs: millisecondsSchema
     .optional()
     .describe('How long an unused connection is kept. Default 60000.'),
   maxAgeMs: millisecondsSchema
     .optional()
     .describe(
-      'The longest age of a connection, so that changes in DNS take effect. Requests under way are finished. Default 300000.',
+      'The maximum age of a connection, so that DNS changes take effect. Requests in flight complete first. Default 300000.',
     ),
 })
 
@@ -111,8 +109,8 @@ export const upstreamSpecSchema = z
     api: nameSchema
       .optional()
       .describe(
-        'An Api with `internal: true`, in place of targets: requests go on in its routes, without the network. Only in ' +
-          'Apis. It takes no other field.',
+        'An API with `internal: true`, instead of targets: requests continue with its routes, without using the network. Only in ' +
+          'APIs. No other field is allowed with it.',
       ),
     discover: discoverSchema
       .optional()
@@ -131,7 +129,7 @@ export const upstreamSpecSchema = z
       .optional()
       .describe(
         'The targets are MCP servers (Model Context Protocol). Sessions stay with their target, calls that change nothing are sent ' +
-          'again after a failure, and streams stay open. Also sets `hostHeader: target`, unless it is given. Default false.',
+          'again after a failure, and streams stay open. Also sets `hostHeader: target`, unless it is set. Default false.',
       ),
     sticky: stickySchema
       .optional()
@@ -140,11 +138,11 @@ export const upstreamSpecSchema = z
       .enum(['http1', 'http2', 'auto'])
       .optional()
       .describe(
-        'The protocol of the targets. http2: gRPC needs it; with http urls, targets must accept HTTP/2 without TLS. ' +
-          'auto: with https urls the target chooses, else HTTP/1.1. Default http1.',
+        'The protocol of the targets. http2: gRPC needs it; with http URLs, targets must accept HTTP/2 without TLS. ' +
+          'auto: with https URLs the target chooses, else HTTP/1.1. Default http1.',
       ),
     timeouts: timeoutsSchema.optional().describe('How long the gateway waits for targets.'),
-    retries: retriesSchema.optional().describe('When a failed request is sent again.'),
+    retries: retriesSchema.optional().describe('When a failed request is retried.'),
     hedge: hedgeSchema
       .optional()
       .describe('Send slow requests to a second target. Omitted: never.'),
@@ -164,23 +162,23 @@ export const upstreamSpecSchema = z
       .enum(PROXY_HEADERS)
       .optional()
       .describe(
-        'Send the client’s address in a PROXY header. Each request then needs a connection of its own. For Apis; a ' +
+        'Send the client’s address in a PROXY header. Each request then needs a connection of its own. For APIs; a ' +
           'Stream has its own field. Default none.',
       ),
     hostHeader: hostHeaderSchema
       .optional()
       .describe(
-        'The Host header for targets. client (default): as the client sent it. target: the host of the target’s url. Or a ' +
-          'name, such as legacy.internal (`=client` for a host that has the name client); health checks send it too. TLS certificates are checked against the url, or ' +
+        'The Host header for targets. client (default): as the client sent it. target: the host of the target’s URL. Or a ' +
+          'name, such as legacy.internal (`=client` for a host that has the name client); health checks send it too. TLS certificates are checked against the URL, or ' +
           '`tls.serverName`.',
       ),
     redirects: z
       .enum(['translate', 'absolute', 'keep'])
       .optional()
       .describe(
-        'translate (default): `Location`, `Content-Location`, `Link`, `Refresh` and cookies of a target name what the client called, not the ' +
+        'translate (default): `Location`, `Content-Location`, `Link`, `Refresh` and cookies from a target refer to what the client called, not the ' +
           'target: scheme and host, and the path if the route replaces a `prefix`. absolute: only whole addresses are ' +
-          'translated, not paths alone and no cookies, as nginx does. keep: they pass as they are.',
+          'translated, not paths alone and no cookies, as nginx does. keep: they are forwarded unchanged.',
       ),
     cookieFlags: z
       .strictObject({
@@ -205,18 +203,18 @@ export const upstreamSpecSchema = z
       .min(1_024)
       .max(RESPONSE_HEAD_BYTES_BOUND_MAX)
       .optional()
-      .describe('The largest head of a response. Default 262144.'),
+      .describe('The maximum size of a response head. Default 262144.'),
     headFieldsMax: z
       .int()
       .min(16)
       .max(RESPONSE_HEAD_FIELDS_BOUND_MAX)
       .optional()
-      .describe('The most headers of a response. Default 1000.'),
+      .describe('The maximum number of headers in a response. Default 1000.'),
     earlyHints: z
       .enum(['http2', 'all'])
       .optional()
       .describe(
-        'Which clients get interim responses such as 103. Default http2, because many HTTP/1.1 clients take them for the ' +
+        'Which clients get interim responses such as 103. Default http2, because many HTTP/1.1 clients mistake them for the ' +
           'final response.',
       ),
     via: z
@@ -233,22 +231,23 @@ export const upstreamSpecSchema = z
   })
   .refine((spec) => spec.api === undefined || Object.keys(spec).length === 1, {
     path: ['api'],
-    message: 'excludes all other fields: the Api has an upstream of its own',
+    message: 'cannot be combined with other fields: the API has its own upstream',
   })
   .refine(({ balance, hashOn }) => hashOn === undefined || balance === 'hash', {
     path: ['hashOn'],
-    message: 'is for `balance: hash`',
+    message: 'applies only to `balance: hash`',
   })
   .refine(({ mcp, sticky }) => mcp !== true || sticky === undefined, {
     path: ['sticky'],
-    message: 'is not for `mcp: true`, which keeps sessions with their target itself',
+    message: 'cannot be combined with `mcp: true`, which already keeps sessions with their target',
   })
   .refine(
     ({ proxyProtocol = 'none', protocol = 'http1' }) =>
       proxyProtocol === 'none' || protocol === 'http1',
     {
       path: ['proxyProtocol'],
-      message: 'is for `protocol: http1`: connections of HTTP/2 carry requests of many clients',
+      message:
+        'applies only to `protocol: http1`: HTTP/2 connections carry requests of many clients',
     },
   )
 
@@ -258,7 +257,7 @@ export function hasOwnTargets(upstream: string | UpstreamSpec): boolean {
 }
 
 /** The issue for an upstream without them. */
-export const ONLY_IN_APIS = 'is for upstreams that are written in an Api or its routes'
+export const ONLY_IN_APIS = 'applies only to upstreams written inline in an API or its routes'
 
 /** The spec of a definition of the kind Upstream. */
 export const namedUpstreamSchema = upstreamSpecSchema.refine(hasOwnTargets, {
@@ -273,7 +272,7 @@ const NAME_OR_URL = new RegExp(`${NAME_PATTERN.source}|^[a-z]+://[^\\s/]+/?$`)
 export const upstreamSchema = z.union([
   z
     .string()
-    .regex(NAME_OR_URL, 'must be the name of an Upstream, or one url such as http://10.0.0.7:9001'),
+    .regex(NAME_OR_URL, 'must be the name of an Upstream, or one URL such as http://10.0.0.7:9001'),
   upstreamSpecSchema,
 ])
 
@@ -292,13 +291,13 @@ const TARGET_FORM =
 
 /** Explains what is wrong with a target's URL. */
 function targetFault(text: string): string {
-  if (/[,\s]/.test(text)) return 'must be one url: of several, each is one of `targets`'
+  if (/[,\s]/.test(text)) return 'must be one URL: list several in `targets`'
   if (!text.includes('://')) return 'must begin with http:// or https://'
   const [, host = '', port = '', rest = ''] =
     /^https?:\/\/([^/?#:,@]+)(?::(\d+))?([/?#].*)?$/i.exec(text) ?? []
   if (Number(port) > 65_535) return 'has no port from 1 to 65535'
   if (host !== '' && isHost(host) && rest.startsWith('/'))
-    return 'must end behind host and port: a path goes into `rewrite: {prefix: /…}` of a route'
+    return 'must end after host and port: put a path into `rewrite: {prefix: /…}` of a route'
   return TARGET_FORM
 }
 

@@ -39,8 +39,8 @@ function issuesOfApi(table: RoutingTable, name: string): readonly CompileIssue[]
   if (below + above <= API_CALLS_MAX) return []
   const message =
     below === Infinity
-      ? 'leads back to this Api, so that requests would never end'
-      : `makes a chain of more than ${API_CALLS_MAX} calls from Api to Api (API_CALLS_MAX)`
+      ? 'leads back to this API, so requests would loop forever'
+      : `makes a chain of more than ${API_CALLS_MAX} calls from API to API (API_CALLS_MAX)`
   const path = placesOfCalls(apiOf(table, name)?.definition.spec)[0]?.path ?? 'spec.internal'
   return [{ kind: 'Api', name, path, message }]
 }
@@ -63,7 +63,7 @@ function impossibleCalls(table: RoutingTable, name: string): readonly CompileIss
     const message =
       called === undefined
         ? `no Api "${api}"${guessApi(table, api)}`
-        : `Api "${api}" is not internal: give it \`internal: true\`, or name its upstream here`
+        : `Api "${api}" is not internal: give it \`internal: true\`, or specify its upstream here`
     return [{ kind: 'Api', name, path, message }]
   })
 }

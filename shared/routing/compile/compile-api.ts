@@ -87,7 +87,10 @@ export function* compileApi(
     if (!isPlain) regexSize += sizeOfRegexesIn(route) + sizeOfPath(route)
     if (regexSize > REGEX_SIZE_PER_API_MAX) {
       const bound = `${REGEX_SIZE_PER_API_MAX} (REGEX_SIZE_PER_API_MAX)`
-      report(`routes.${at}`, `makes the regular expressions of the Api larger than ${bound} in all`)
+      report(
+        `routes.${at}`,
+        `makes the regular expressions of the API larger than ${bound} in total`,
+      )
       compiled.length = at
       break
     }
@@ -95,7 +98,7 @@ export function* compileApi(
     const reportHere = within(report, at)
     const upstreamKey = upstreamKeyOf(route, at, settings)
     if (upstreamKey === null && needsUpstream(own.merged)) {
-      reportHere('upstream', 'is required: neither the route nor its Api has an upstream')
+      reportHere('upstream', 'is required: neither the route nor its API has an upstream')
     }
     // Compile the route anyway, so that its other issues are reported too.
     const place = { api: settings, at, upstreamKey: upstreamKey ?? '', ownPlugins: own }
@@ -178,7 +181,7 @@ function checkHosts({ hosts }: ApiSpec, report: Report): void {
   if (hosts === undefined || hosts.length === 1) return
   const seen = new Set<string>()
   for (const [at, { text }] of hosts.map(parseHost).entries()) {
-    if (seen.has(text)) report(`hosts.${at}`, `names the host ${text} a second time`)
+    if (seen.has(text)) report(`hosts.${at}`, `lists the host ${text} twice`)
     seen.add(text)
   }
 }

@@ -51,7 +51,7 @@ export function compileDefaults(
   if (sizeOfRegexesIn(spec.plugins) > REGEX_SIZE_PER_API_MAX) {
     report(
       'plugins',
-      `has regular expressions larger than ${REGEX_SIZE_PER_API_MAX} (REGEX_SIZE_PER_API_MAX) in all`,
+      `has regular expressions larger than ${REGEX_SIZE_PER_API_MAX} (REGEX_SIZE_PER_API_MAX) in total`,
     )
   }
   const was = before.definition?.spec

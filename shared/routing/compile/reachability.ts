@@ -71,7 +71,7 @@ function withoutVersions({ headers, query }: RouteEntry['traits']): unknown {
 
 function secondDefault(later: RouteEntry, first: RouteEntry): CompileIssue {
   const message =
-    `is for one version only: Api "${first.api}" is the default for the same requests already. ` +
+    `can be set on only one version: Api "${first.api}" is already the default for the same requests. ` +
     'Remove it here or there'
   return { kind: 'Api', name: later.api, path: 'spec.version.default', message }
 }
@@ -90,6 +90,6 @@ function issueOf({ later, first, host }: Shadow): CompileIssue {
   const where = host.type === 'any' ? '' : ` on ${host.text}`
   const message =
     `can never be reached${where}: ` +
-    `Api "${first.api}" route ${first.at} takes every such request`
+    `Api "${first.api}" route ${first.at} matches every such request`
   return { kind: 'Api', name: later.api, path: `spec.routes.${later.at}`, message }
 }

@@ -54,7 +54,7 @@ export function compileRegex(
     const bound = `at most ${sizeMax} (${name})`
     return {
       ok: false,
-      reason: `is too large: with repetitions written out ${size} characters, ${bound}`,
+      reason: `is too large: ${size} characters with repetitions expanded, ${bound}`,
     }
   }
   try {
@@ -89,7 +89,7 @@ export function compileRegex(
   } catch (error) {
     if (!(error instanceof RE2JSException)) throw error
     const reason = error.message.replace(/^error parsing regexp: /, '')
-    return { ok: false, reason: `is not a regular expression that RE2 knows: ${reason}` }
+    return { ok: false, reason: `is not a valid RE2 regular expression: ${reason}` }
   }
 }
 

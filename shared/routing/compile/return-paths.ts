@@ -38,7 +38,7 @@ function issuesOfPlugin(
     optionsOf(pluginsOf(defaults, route), plugin) as Record<string, string> | undefined
   const faultOf = (path: string, option: string, options: object): string | null => {
     const taker = takerOf(path, routes)
-    if (taker === undefined) return 'is taken by no route of this Api'
+    if (taker === undefined) return 'matches no route of this API'
     const other = optionsAt(taker)
     if (other === undefined) return `is taken by route ${taker.at}, which has no ${plugin}`
     const isKnown = other[option] === path && areCompatible(options as never, other as never)

@@ -1,8 +1,7 @@
 import type { UpstreamSpec } from '../../definitions/upstreams/upstream.ts'
 
 /** The issue for a TCP target in the upstream of an API. */
-export const NOT_FOR_APIS =
-  'tcp:// is for Streams: an Api sends requests, to http:// or https:// targets'
+export const NOT_FOR_APIS = 'tcp:// is for Streams: an API needs http:// or https:// targets'
 
 /** Index of the first target with `tcp://`, or -1. */
 export function tcpTargetAt({ targets }: UpstreamSpec): number {

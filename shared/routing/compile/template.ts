@@ -39,7 +39,7 @@ function split(path: string): Piece[] | string {
   const pieces: Piece[] = []
   let at = 0
   while (at < path.length) {
-    if (path[at] === '}') return `has a "}" at ${at} that closes nothing`
+    if (path[at] === '}') return `has an unmatched "}" at ${at}`
     if (path[at] !== '{') {
       const brace = path.slice(at).search(/[{}]/)
       const end = brace < 0 ? path.length : at + brace
@@ -63,13 +63,13 @@ function whatIsWrong(pieces: readonly Piece[]): string | null {
   for (const [at, piece] of pieces.entries()) {
     if (piece.type === 'text') continue
     const next = pieces[at + 1]
-    if (seen.has(piece.text)) return `names the parameter {${piece.text}} twice`
+    if (seen.has(piece.text)) return `uses the parameter {${piece.text}} twice`
     seen.add(piece.text)
     if (piece.type === 'rest' && next !== undefined) {
-      return `has {${piece.text}*} before the end, but the rest can only come last`
+      return `has {${piece.text}*} before the end, but a rest parameter must come last`
     }
     if (next !== undefined && next.type !== 'text') {
-      return `has {${next.text}} right behind {${piece.text}}, and nothing says where one ends`
+      return `has {${next.text}} directly after {${piece.text}}, with no separator between them`
     }
   }
   return null

@@ -46,7 +46,8 @@ export function explainStream(
     streams.flatMap((stream) => (hasHost(stream, host) ? [{ stream, host }] : [])),
   )
   const [winner, ...later] = fitting
-  const asked = serverName === null ? 'no name is asked for' : `${serverName} is another name`
+  const asked =
+    serverName === null ? 'the client requests no name' : `${serverName} is a different name`
   const losers = [
     ...later.map(({ stream, host }) => ({
       stream: stream.name,

@@ -121,7 +121,7 @@ export function compilePredicates(
   }
   for (const [given, spec] of Object.entries(specs)) {
     const name = field.endsWith('headers') ? given.toLowerCase() : given
-    if (names.has(name)) refuse(given, 'names a header that is already named in another case')
+    if (names.has(name)) refuse(given, 'repeats a header name in a different letter case')
     names.add(name)
     const compiled = compilePattern(spec)
     if (compiled.ok) predicates.push({ name, pattern: compiled.pattern })

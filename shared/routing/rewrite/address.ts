@@ -94,7 +94,7 @@ export function encoded(value: string): string {
 }
 
 const GROUP = /\$(\d+)/
-const NO_SECRETS = 'has a Secret, which only headers for targets may have'
+const NO_SECRETS = 'contains a Secret, which is allowed only in headers for targets'
 
 function hasSecret(template: readonly Part[]): boolean {
   return template.some((part) => typeof part === 'object' && part.name === 'secret')
@@ -106,14 +106,13 @@ function faultOf(
   groupCount: number | null,
 ): string | null {
   if (hasSecret(template)) return NO_SECRETS
-  if (text.includes('#')) return 'has a "#": targets never get what is behind it'
+  if (text.includes('#')) return 'contains a "#": targets never receive what follows it'
   for (const part of template) {
     if (typeof part !== 'string') continue
     const old = /\\(\d)/.exec(part)
     if (groupCount !== null && old !== null) return `has \\${old[1]}: write $${old[1]} for a group`
     for (const [group, number] of part.matchAll(new RegExp(GROUP, 'g'))) {
-      if (groupCount === null)
-        return `has ${group}, but there is no \`regex\` beside it that captures something`
+      if (groupCount === null) return `has ${group}, but there is no \`regex\` with a capture group`
       if (Number(number) > groupCount)
         return `has ${group}, but the expression captures ${groupCount} ${groupCount === 1 ? 'group' : 'groups'}`
     }

@@ -131,7 +131,7 @@ test('a node without a cluster answers only health checks', async () => {
   expect((await call(url, 'GET /metrics')).status).toBe(200)
   expect((await call(url, 'GET /v1/cluster')).status).toBe(200)
   const ready = await call(url, 'GET /readyz')
-  expect([ready.status, ready.body.reason]).toEqual([503, 'the node belongs to no cluster yet'])
+  expect([ready.status, ready.body.reason]).toEqual([503, 'the node has not joined a cluster yet'])
 })
 
 test('responses forbid scripts, framing, content sniffing and caching', async () => {

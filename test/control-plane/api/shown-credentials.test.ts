@@ -166,7 +166,7 @@ describe('the replacement of a hash', () => {
     const spec = await shown()
     const other = await as('editor', 'PUT /v1/consumers/bob', { spec })
     expect(other.status).toBe(422)
-    const message = 'stands for another value than is stored: give the value'
+    const message = 'does not match the stored value: provide the value'
     const places = ['hmac.0.secret', 'hmac.1.secret', 'keys.0.hash', 'keys.1.hash', 'basic.0.hash']
     expect(other.body.issues).toEqual(
       places.map((place) => ({ path: `spec.credentials.${place}`, message })),

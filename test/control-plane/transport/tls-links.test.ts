@@ -99,12 +99,12 @@ describe('is refused, and both sides log the reason', () => {
       {
         what: 'the certificate of another node',
         wanted: { nodeId: 7, name: 'n7' },
-        why: /n2 \(2\) shows the certificate of node n7 \(7\)/,
+        why: /n2 \(2\) presented the certificate of node n7 \(7\)/,
       },
       {
         what: 'the certificate of a gateway',
         wanted: { role: 'gateway', name: 'n2' },
-        why: /n2 \(2\) shows the certificate of gateway n2/,
+        why: /n2 \(2\) presented the certificate of gateway n2/,
       },
       {
         what: 'the certificate of another cluster',
@@ -174,7 +174,7 @@ describe('is refused, and both sides log the reason', () => {
     const a = await open(await anAuthority(), 1)
     const b = await nodes.open(2, { links: TCP_LINKS })
     expect(await refusalOf(ask(b, a))).toBe(
-      'PEER_REFUSED: this node speaks TLS on its peer port: start the other one with --tls on',
+      'PEER_REFUSED: this node uses TLS on its peer port: start the other one with --tls on',
     )
     await until('a says so', () => a.log.has('start the other one with --tls on'))
   })
@@ -229,7 +229,7 @@ describe('while links are open', () => {
     a.revocations.revoke('n2')
     await until('b hears of it', () => b.handler.unreachable.includes(1))
     expect(a.log.lines.join('\n')).toContain(
-      'closes a link: the certificate of n2 is revoked: lost',
+      'closing a link: the certificate of n2 is revoked: lost',
     )
     expect(await refusalOf(ask(b, a))).toMatch(/^PEER_REFUSED: its certificate is revoked: lost/)
     expect(await refusalOf(ask(a, b))).toMatch(/^PEER_REFUSED: .*its certificate is revoked: lost/)

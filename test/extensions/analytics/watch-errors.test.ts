@@ -84,7 +84,7 @@ describe.concurrent('apply --watch-errors', () => {
       async () => void (await run(['apply', '-f', '-'], { stdin: api('/newer') })),
     )
     expect(ran).toMatchObject({ exit: 4, path: '/newer' })
-    expect(ran.said).toContain('NOT undone, because somebody has changed these definitions since')
+    expect(ran.said).toContain('NOT undone, because these definitions have been changed since')
   })
 
   test('keeps a change if as many requests failed before', async (context) => {

@@ -103,7 +103,7 @@ test('an empty config is a valid config', async () => {
   expect(replica.texts.size).toBe(1)
 })
 
-test('continues where it was after the connection was cut', async () => {
+test('continues where it was after the connection was interrupted', async () => {
   await node.put(A)
   const { replica, deltas, connections } = follow()
   await caughtUp(replica)
@@ -400,5 +400,5 @@ test('warns only if no node returns for a long time', async () => {
   expect(told).toEqual([])
   vi.setSystemTime(Date.now() + 31_000)
   await until('the warning', () => told.length > 0)
-  expect(told).toEqual(['no node can be watched; serving on'])
+  expect(told).toEqual(['no node can be watched; still serving'])
 })

@@ -42,7 +42,7 @@ describe('issues are reported in plain language', () => {
     [
       { properties: { a: {} }, additionalProperties: false },
       { b: 1 },
-      ['v.b is not a known name here'],
+      ['v.b is not a known property'],
     ],
     [{ items: { format: 'date' } }, ['2030-02-29'], ['v.0 must be a date such as 2030-01-31']],
     [
@@ -51,7 +51,7 @@ describe('issues are reported in plain language', () => {
         { a: 1, b: 2 },
         { b: 2, a: 1 },
       ],
-      ['v must not have equal elements'],
+      ['v must not contain duplicate elements'],
     ],
     [
       { propertyNames: { pattern: '^x-' } },
@@ -182,7 +182,7 @@ describe('a schema is refused', () => {
     }),
   )
   test.each<[string, Schema, string, string]>([
-    ['that never ends', { $ref: '#' }, '', 'refers to itself without end'],
+    ['that never ends', { $ref: '#' }, '', 'refers to itself in an endless loop'],
     ['that doubles its work', { $ref: '#/$defs/s0', $defs: doubling }, '', 'in more than 10000'],
     ['with a misspelt keyword', { requird: ['a'] }, 'requird', 'did you mean "required"?'],
     ['whose reference leads nowhere', { $ref: '#/$defs/a' }, '$ref', 'which is not there'],
@@ -253,7 +253,7 @@ test('names that objects inherit, and names of keywords, are ordinary names', as
   const value = Object.fromEntries([...names, 'valueOf'].map((name) => [name, 1]))
   expect(await issuesOf({ properties, additionalProperties: false }, value)).toEqual([
     ...names.map((name) => `v.${name} must be null`),
-    'v.valueOf is not a known name here',
+    'v.valueOf is not a known property',
   ])
 })
 

@@ -75,7 +75,7 @@ describe.each(ALL_CALLS)('%s', (name, ask) => {
     const error = await ask({ ...bench.worker, key: 'wrong', maxRetries: 2 }).catch(
       (e: unknown) => e,
     )
-    const message = 'the API key is not known'
+    const message = 'the API key is invalid'
     const isOpenai = name.startsWith('OpenAI')
     expect(error).toBeInstanceOf(isOpenai ? AuthenticationError : AnthropicAuthenticationError)
     expect(error).toMatchObject(

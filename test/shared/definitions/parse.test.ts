@@ -118,17 +118,17 @@ test.each<[string, unknown, string[]]>([
   [
     'a rewrite by prefix and as a whole',
     route({ rewrite: { prefix: '/', to: '/' } }),
-    ['spec.routes.0.rewrite.to: excludes `prefix`: both replace the path'],
+    ['spec.routes.0.rewrite.to: cannot be combined with `prefix`: both replace the path'],
   ],
   [
     'a rewrite to another host',
     route({ rewrite: { to: 'http://other.example/x' } }),
-    ['spec.routes.0.rewrite.to: must begin with "/": the host follows from `upstream`'],
+    ['spec.routes.0.rewrite.to: must begin with "/": the host comes from `upstream`'],
   ],
   [
     'a rewrite of an expression into nothing',
     route({ rewrite: { regex: '^/a' } }),
-    ['spec.routes.0.rewrite.to: is required with `regex`: what its match is replaced by'],
+    ['spec.routes.0.rewrite.to: is required with `regex`: it replaces the match'],
   ],
   [
     'a method without a body in its response',
@@ -159,14 +159,14 @@ test.each([
   ['http://', TARGET],
   [
     'http://x/path',
-    'must end behind host and port: a path goes into `rewrite: {prefix: /…}` of a route',
+    'must end after host and port: put a path into `rewrite: {prefix: /…}` of a route',
   ],
   ['http://x?q', TARGET],
   ['http://x#f', TARGET],
   ['http://u:p@x', TARGET],
   ['x:80', 'must begin with http:// or https://'],
   ['http://x:99999', 'has no port from 1 to 65535'],
-  ['http://x, http://y', 'must be one url: of several, each is one of `targets`'],
+  ['http://x, http://y', 'must be one URL: list several in `targets`'],
   ['http://${HOST}:80', TARGET],
 ])('a target cannot be %s', (url, message) => {
   expect(issuesOf(upstream({ targets: [{ url }] }))).toEqual([`spec.targets.0.url: ${message}`])
@@ -246,19 +246,19 @@ test.for([
   ],
   [
     { health: { active: { type: 'tcp', path: '/x' } } },
-    'spec.health.active.path: is for checks of type http',
+    'spec.health.active.path: applies only to checks of type http',
   ],
   [
     { health: { active: { type: 'tcp', host: 'x' } } },
-    'spec.health.active.host: is for checks of type http and grpc',
+    'spec.health.active.host: applies only to checks of type http and grpc',
   ],
   [
     { health: { active: { service: 'x' } } },
-    'spec.health.active.service: is for checks of type grpc',
+    'spec.health.active.service: applies only to checks of type grpc',
   ],
   [
     { health: { active: { type: 'grpc', statuses: [200] } } },
-    'spec.health.active.statuses: is for checks of type http',
+    'spec.health.active.statuses: applies only to checks of type http',
   ],
   [{ retries: { statuses: [503] } }, 'spec.retries.attempts: is required'],
   [{ retries: { attempts: 1, statuses: [404] } }, 'spec.retries.statuses.0: must be at least 500'],
@@ -283,7 +283,7 @@ test.for([
     'spec.discover.http.url: must be http:// or https://',
   ],
   [{ targets: undefined }, 'spec.targets: is required, unless there is `discover`'],
-  [{ hashOn: { header: 'x' } }, 'spec.hashOn: is for `balance: hash`'],
+  [{ hashOn: { header: 'x' } }, 'spec.hashOn: applies only to `balance: hash`'],
   [{ balance: 'hash', hashOn: {} }, 'spec.hashOn: must name exactly one'],
   [{ balance: 'hash', hashOn: { path: true, cookie: 'a' } }, 'spec.hashOn: must name exactly one'],
   [{ sticky: {} }, 'spec.sticky: must have either `cookie` or `header`'],
@@ -296,7 +296,7 @@ test.for([
   [{ split: { branches: [] } }, 'spec.routes.0.split.branches: must have at least 1 entry'],
   [
     { split: { branches: [{ upstream: 'a', weight: 0 }] } },
-    'spec.routes.0.split.branches: one of them must have a weight above 0, for requests that no `when` takes',
+    'spec.routes.0.split.branches: one of them must have a weight above 0, for requests that no `when` matches',
   ],
   [
     { split: { branches: [{ upstream: 'a', when: {} }, { upstream: 'b' }] } },
@@ -304,7 +304,7 @@ test.for([
   ],
   [
     { upstream: 'a', split: { branches: [{ upstream: 'b' }] } },
-    'spec.routes.0.split: excludes `upstream`: a branch may have all of the weight',
+    'spec.routes.0.split: cannot be combined with `upstream`: give one branch all of the weight instead',
   ],
   [
     { split: { branches: [{ upstrem: 'b' }] } },

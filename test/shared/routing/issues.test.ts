@@ -43,15 +43,15 @@ test.each<[RouteSpec, string]>([
   [{ path: '/{a}/{a}', match: 'template' }, '0.path: names the parameter {a} twice'],
   [
     { path: '/{a*}/b', match: 'template' },
-    '0.path: has {a*} before the end, but the rest can only come last',
+    '0.path: has {a*} before the end, but a rest parameter must come last',
   ],
   [
     { path: '/{a}{b}', match: 'template' },
-    '0.path: has {b} right behind {a}, and nothing says where one ends',
+    '0.path: has {b} right behind {a}, with no separator between them',
   ],
   [
     { path: '(', match: 'regex' },
-    '0.path: is not a regular expression that RE2 knows: missing closing ): `(`',
+    '0.path: is not a valid RE2 regular expression: missing closing ): `(`',
   ],
   [
     { path: 'x', match: 'regex', rewrite: { prefix: '/' } },
@@ -63,11 +63,11 @@ test.each<[RouteSpec, string]>([
   ],
   [
     { path: '/', rewrite: { regex: '(', to: '/' } },
-    '0.rewrite.regex: is not a regular expression that RE2 knows: missing closing ): `(`',
+    '0.rewrite.regex: is not a valid RE2 regular expression: missing closing ): `(`',
   ],
   [
     { path: '/', rewrite: { regex: 'a{301}', to: '/' } },
-    '0.rewrite.regex: is too large: with repetitions written out 301 characters, at most 300 (REWRITE_REGEX_SIZE_MAX)',
+    '0.rewrite.regex: is too large: 301 characters, at most 300 (REWRITE_REGEX_SIZE_MAX)',
   ],
   [
     { path: '/', rewrite: { regex: '^/(a)', to: '/$2' } },
@@ -75,7 +75,7 @@ test.each<[RouteSpec, string]>([
   ],
   [
     { path: '/', rewrite: { to: '/$1' } },
-    '0.rewrite.to: has $1, but there is no `regex` beside it that captures something',
+    '0.rewrite.to: has $1, but there is no `regex` with a capture group',
   ],
   [
     { path: '/', rewrite: { regex: '^/(a)', to: String.raw`/\1` } },
@@ -91,7 +91,7 @@ test.each<[RouteSpec, string]>([
   ],
   [
     { path: '/', rewrite: { to: '/{{secret.a}}' } },
-    '0.rewrite.to: has a Secret, which only headers for targets may have',
+    '0.rewrite.to: contains a Secret, which is allowed only in headers for targets',
   ],
   [
     { path: '/', rewrite: { to: '/x?{{query.a}}=1' } },
@@ -99,20 +99,20 @@ test.each<[RouteSpec, string]>([
   ],
   [
     { path: '/', rewrite: { to: '/x#a' } },
-    '0.rewrite.to: has a "#": targets never get what is behind it',
+    '0.rewrite.to: contains a "#": targets never receive what follows it',
   ],
   [
     { path: '/', headers: { 'X-A': { regex: '(?=a)' } } },
-    '0.headers.X-A.regex: is not a regular expression that RE2 knows: ' +
+    '0.headers.X-A.regex: is not a valid RE2 regular expression: ' +
       'invalid or unsupported Perl syntax: `(?=`',
   ],
   [
     { path: '/', query: { q: { regex: '[' } } },
-    '0.query.q.regex: is not a regular expression that RE2 knows: missing closing ]: `[`',
+    '0.query.q.regex: is not a valid RE2 regular expression: missing closing ]: `[`',
   ],
   [
     { path: '/', headers: { 'X-A': '1', 'x-a': '2' } },
-    '0.headers.x-a: names a header that is already named in another case',
+    '0.headers.x-a: repeats a header name in a different letter case',
   ],
   [{ path: '/', plugins: unknown('no-such') }, '0.plugins.no-such: unknown plugin "no-such"'],
   [
@@ -144,7 +144,7 @@ test('all issues of all definitions are reported', () => {
     'Api/a spec.hosts.2: names the host x.com a second time',
     'Api/a spec.routes.0.path: must begin with "/"',
     expect.stringMatching(/^Api\/a spec\.routes\.0\.headers\.h\.regex: /),
-    'Api/a spec.routes.1.upstream: is required: neither the route nor its Api has an upstream',
+    'Api/a spec.routes.1.upstream: is required: neither the route nor its API has an upstream',
     'Api/a spec.routes.1.plugins.auth: unknown plugin "auth"',
     'Api/b spec.routes.0.path: must begin with "/"',
     'Api/a spec.routes.0.upstream: no Upstream "one"',
@@ -171,12 +171,10 @@ describe('the callback path of a login', () => {
 
   test('must not lead to a missing route or another client', () => {
     expect(issuesOf(api('a', { routes: [{ path: '/other' }], plugins: { oidc } }))).toEqual([
-      'Api/a spec.plugins.oidc.callbackPath: is taken by no route of this Api',
+      'Api/a spec.plugins.oidc.callbackPath: matches no route of this API',
     ])
     const post = { path: '/shop/in', methods: ['POST'], plugins: { oidc } }
-    expect(routeIssues(post)).toEqual([
-      '0.plugins.oidc.callbackPath: is taken by no route of this Api',
-    ])
+    expect(routeIssues(post)).toEqual(['0.plugins.oidc.callbackPath: matches no route of this API'])
     const out = { ...oidc, logoutPath: '/out' }
     expect(routeIssues({ path: '/shop', plugins: { oidc: out } }, { path: '/' })).toEqual([
       '0.plugins.oidc.logoutPath: is taken by route 1, which has no oidc',
@@ -187,7 +185,7 @@ describe('the callback path of a login', () => {
       { path: '/admin', plugins: { oidc: cookie } },
     ]
     expect(routeIssues(...routes)).toEqual([
-      '1.plugins.oidc.callbackPath: is taken by route 0, whose oidc is another one',
+      '1.plugins.oidc.callbackPath: is taken by route 0, which has a different oidc',
     ])
   })
 })
@@ -258,7 +256,7 @@ test.each<[string, RouteSpec, RouteSpec]>([
     { path: '/', headers: { A: '1' } },
   ],
 ])('a route with %s can never be reached', (_, first, later) => {
-  const message = 'can never be reached: Api "a" route 0 takes every such request'
+  const message = 'can never be reached: Api "a" route 0 matches every such request'
   expect(routeIssues(first, later)).toEqual([`1: ${message}`])
   expect(issuesOf(api('b', { routes: [later] }), api('a', { routes: [first] }))).toEqual([
     `Api/b spec.routes.0: ${message}`,
@@ -288,7 +286,7 @@ test.each<[string, RouteSpec, RouteSpec]>([
     expect(routeIssues(wide, narrow)).toEqual([])
     expect(routeIssues(narrow, wide)).toEqual([])
     expect(issuesOf(api('b', { routes: [narrow] }), api('a', { routes: [wide] }))).toEqual([
-      'Api/b spec.routes.0: can never be reached: Api "a" route 0 takes every such request',
+      'Api/b spec.routes.0: can never be reached: Api "a" route 0 matches every such request',
     ])
   },
 )
@@ -319,7 +317,7 @@ test('if a new route hides an old one, the old one has the issue', () => {
     put(api('z', { hosts: ['y.com'], routes: [{ path: '/', priority: 1 }] })),
   ])
   expect(result.ok ? [] : result.issues.map(lineOf)).toEqual([
-    'Api/b spec.routes.0: can never be reached on y.com: Api "z" route 0 takes every such request',
+    'Api/b spec.routes.0: can never be reached on y.com: Api "z" route 0 matches every such request',
   ])
   const elsewhere = [put(api('z', { hosts: ['.y.com'], routes: [{ path: '/', priority: 1 }] }))]
   expect(applyChanges(table, elsewhere).ok).toBe(true)

@@ -42,8 +42,8 @@ describe('Streams on one port', () => {
 
   test('that conflict are refused, each with its path', () => {
     expect(issuesOf(stream('a', 1), stream('b', 1))).toEqual([
-      'Stream/a spec.port: Stream "b" takes port 1 without sni, too: one must name hosts',
-      'Stream/b spec.port: Stream "a" takes port 1 without sni, too: one must name hosts',
+      'Stream/a spec.port: Stream "b" takes port 1 without sni: one of them must list hosts',
+      'Stream/b spec.port: Stream "a" takes port 1 without sni: one of them must list hosts',
     ])
     const [a, b] = [stream('a', 1, { sni: ['x', '*.y'] }), stream('b', 1, { sni: ['z', '*.Y'] })]
     expect(issuesOf(a, b)).toEqual([
@@ -55,8 +55,8 @@ describe('Streams on one port', () => {
   test('must agree on PROXY headers, because those come before names', () => {
     const [a, b] = [stream('a', 1, { sni: ['x'] }), stream('b', 1, { acceptProxyProtocol: true })]
     expect(issuesOf(a, b)).toEqual([
-      'Stream/a spec.acceptProxyProtocol: must be as Stream "b" has it, which is on the same port',
-      'Stream/b spec.acceptProxyProtocol: must be as Stream "a" has it, which is on the same port',
+      'Stream/a spec.acceptProxyProtocol: must be as Stream "b", which uses the same port',
+      'Stream/b spec.acceptProxyProtocol: must be as Stream "a", which uses the same port',
     ])
   })
 

@@ -146,7 +146,7 @@ export class BackupSchedule {
       this.#failures++
       this.#failure = { atMs: this.#failure?.atMs ?? clock.now(), reason }
       this.#retryAtMs = clock.monotonic() + Math.min(RETRY_MS, everyMs)
-      logger.error({ audit: true, to: place.name, reason }, 'a backup failed; it is tried again')
+      logger.error({ audit: true, to: place.name, reason }, 'a backup failed; it will be retried')
     }
   }
 
@@ -158,7 +158,7 @@ export class BackupSchedule {
     try {
       const { signal } = this.#aborted
       const { bytes } = await place.save(name, piecesOf(backup, signal), signal)
-      logger.info({ to: place.name, name, bytes }, 'made a backup')
+      logger.info({ to: place.name, name, bytes }, 'created a backup')
     } finally {
       await backup.close()
     }

@@ -19,7 +19,7 @@ export const readKeyAuth: PluginReader = (config, draft, site) => {
   const [first = 'apikey', ...others] = names
   const isInQuery = config.flag('key_in_query') !== false
   if (isInQuery && others.length > 0) {
-    remarks.note(`${place}: in queries, only the parameter ${first} has the key now`)
+    remarks.note(`${place}: in queries, the key is now read only from the parameter ${first}`)
   }
   if (config.flag('key_in_body') === true) {
     remarks.lost(place, 'keys in bodies; clients must send them in a header')
@@ -62,7 +62,7 @@ export const readJwt: PluginReader = (config, draft, site) => {
   if (keys.length > TOKEN_KEYS_MAX) {
     remarks.lost(
       place,
-      `jwt takes at most ${TOKEN_KEYS_MAX} keys; the paths respond with 503 until you publish them as a key set (\`jwks\`)`,
+      `jwt accepts at most ${TOKEN_KEYS_MAX} keys; the paths respond with 503 until you publish them as a key set (\`jwks\`)`,
     )
   }
   if (keys.length === 0 || keys.length > TOKEN_KEYS_MAX) {
@@ -107,7 +107,7 @@ export const readMtlsAuth: PluginReader = (config, draft, site) => {
   if (pems.length === 0 || rules.length === 0 || isStrict) {
     remarks.lost(
       place,
-      'it needs its authorities, consumers and no strict check of revocations; the paths respond with 503 until you write `mtls`',
+      'it needs its authorities, consumers and no strict revocation check; the paths respond with 503 until you write `mtls`',
     )
     draft.closedBy ??= 'the plugin mtls-auth'
     return
@@ -146,7 +146,7 @@ export const readAcl: PluginReader = (config, draft, { callers, place, remarks }
   if (config.flag('include_consumer_groups') === true && callers.haveGroups) {
     remarks.lost(
       place,
-      'consumer groups are no roles here; the paths respond with 503 until their Plans have `roles`',
+      'consumer groups do not become roles; the paths respond with 503 until their Plans have `roles`',
     )
     draft.closedBy ??= 'the consumer groups of the plugin acl'
   }

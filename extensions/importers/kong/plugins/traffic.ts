@@ -18,7 +18,7 @@ export const readCors: PluginReader = (config, draft, { place, remarks }) => {
   const exposed = wordsIn(config.texts('exposed_headers'))
   const seconds = config.number('max_age')
   if (config.flag('preflight_continue') === true) {
-    remarks.changed(place, 'the gateway responds to preflight requests itself, not the target')
+    remarks.changed(place, 'the gateway now responds to preflight requests, instead of the target')
   }
   config.ignore('allow_origin_absent')
   if (!isAny && origins.length === 0) return
@@ -53,7 +53,7 @@ function originsOf(
   // A name without a scheme matches every scheme.
   const regex = /^[a-z\d.:-]+$/i.test(text) ? `([a-z]+://)?${quoteRegex(text)}` : text
   if (compileRegex(regex).ok) return [{ regex: `(?i)${regex}` }]
-  lose(`the origin ${text} is no expression; write it as https://*.example.com`)
+  lose(`the origin ${text} is not a supported expression; write it as https://*.example.com`)
   return []
 }
 
@@ -114,7 +114,7 @@ export const readRedirect: PluginReader = (config, draft, { place, remarks }) =>
   const status = config.number('status_code') ?? 301
   const keepsPath = config.flag('keep_incoming_path') === true
   if (!URL.canParse(location)) {
-    remarks.lost(place, `"${location}" is no address to send clients to`)
+    remarks.lost(place, `"${location}" is not a valid redirect address`)
     draft.closedBy ??= 'the address of the plugin redirect'
     return
   }
@@ -136,7 +136,7 @@ export const readCache: PluginReader = (config, draft, { place, remarks }) => {
   const heedsTarget = config.flag('cache_control') === true
   if (!heedsTarget) {
     remarks.note(
-      `${place}: \`Cache-Control\` of targets decides now what is stored, and for how long`,
+      `${place}: \`Cache-Control\` from targets now decides what is stored, and for how long`,
     )
   }
   const listOf = (name: string, usual: readonly string[]): readonly string[] =>

@@ -33,7 +33,7 @@ export const readRequestTransformer: PluginReader = (config, draft, site) => {
   const parameter = (name: string): string => `{{query.${name}}}`
   const query = { field: 'querystring', pathNames, lose, compute, variable: parameter } as const
   edit(steps, draft.query, query)
-  if (pairsIn(steps.append, 'querystring').length > 0) lose('second values of parameters')
+  if (pairsIn(steps.append, 'querystring').length > 0) lose('additional values of parameters')
   const uri = steps.replace.text('uri')
   if (uri !== undefined) draft.uri = { text: uri, place }
   reportBodies(steps, 'body', draft, site)
@@ -70,7 +70,7 @@ function reportBodies(
   if (isUnknown || used.some((step) => step !== 'add' && step !== 'append')) {
     remarks.lost(
       place,
-      'what it removes or replaces would pass; the paths respond with 503 until you write a `transform` or `script`',
+      'the data that it removes or replaces would be forwarded; the paths respond with 503 until you write a `transform` or `script`',
     )
     draft.closedBy ??= `a part of the plugin ${plugin.name}`
   } else if (used.length > 0) {

@@ -82,7 +82,7 @@ export function readKong({ files, isFolder, env }: ImportInput, remarks: Remarks
   return new Reader(documents, remarks).read()
 }
 
-const NOT_OF_KONG = 'is no configuration of Kong, which has `_format_version` or a list `services`'
+const NOT_OF_KONG = 'is not a Kong configuration: expected `_format_version` or a list `services`'
 
 function isOfKong(value: unknown): value is Members {
   if (!isObject(value)) return false

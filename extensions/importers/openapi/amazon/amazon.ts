@@ -81,7 +81,10 @@ export function readAmazon(
 function strangeExtensions(holder: Members, placeOf: (name: string) => string): readonly Fault[] {
   return Object.keys(holder)
     .filter((name) => name.startsWith(PREFIX) && !KNOWN.has(name))
-    .map((name) => ({ place: placeOf(name), text: 'may have refused requests, and is not read' }))
+    .map((name) => ({
+      place: placeOf(name),
+      text: 'may have rejected requests, and is not imported',
+    }))
 }
 
 function corsOf(root: Members): Plugins {

@@ -22,11 +22,13 @@ export function integrationOf(
   const type = textOf(given['type']).toLowerCase()
   if (type !== 'http_proxy') {
     const text =
-      type === '' ? 'there is no integration' : `an integration of type ${type} is no HTTP target`
+      type === ''
+        ? 'there is no integration'
+        : `an integration of type ${type} is not an HTTP target`
     return { place, text }
   }
   if (Object.keys(membersOf(given['responseParameters'])).length > 0) {
-    const text = 'may remove headers of responses, and is not read: write the plugin `headers`'
+    const text = 'may remove headers of responses, and is not imported: write the plugin `headers`'
     return { place: `${place}.responseParameters`, text }
   }
   const uri = textOf(given['uri'])
@@ -34,7 +36,7 @@ export function integrationOf(
   if (parameters === null) {
     return {
       place: `${place}.requestParameters`,
-      text: 'changes requests in a way that is not read',
+      text: 'changes requests in a way that is not imported',
     }
   }
   // A route variable cannot appear in a URL while it is parsed.
@@ -45,7 +47,7 @@ export function integrationOf(
   })
   const address = addressOf(parsed)
   if (address === null || /~\d+~/.test(address.origin) || path.match === 'regex') {
-    const text = `${uri} is no address that requests can be sent to. Write the real one into the document`
+    const text = `${uri} is not a usable target address. Write the real one into the document`
     return { place: `${place}.uri`, text }
   }
   const query = address.query === '' ? '' : `?${address.query}`

@@ -22,6 +22,6 @@ export function amazonScheme(document: ApiDocument, name: string): Scheme {
   return {
     type: 'unknown',
     place,
-    text: 'callers were checked by something that Raftway cannot ask',
+    text: 'callers were checked by a service that Raftway cannot query',
   }
 }

@@ -42,8 +42,7 @@ export function backendOf(
   // A backend without an address runs next to the gateway.
   const address = addressOf(text || (target ?? ''))
   if (address === null) {
-    const why =
-      text === '' ? 'there is no address' : `${text} is no address that requests can be sent to`
+    const why = text === '' ? 'there is no address' : `${text} is not a usable target address`
     return { place: `${at}.address`, text: `${why}. Write the real one into the document` }
   }
   const translation = backend['path_translation'] ?? backend['pathTranslation']
@@ -66,7 +65,10 @@ export function backendOf(
 function localBackend(target: string | undefined, place: string): Backend | Fault {
   const address = addressOf(target ?? '')
   if (address === null) {
-    return { place, text: 'the document names no backend. Say where the API is with --target URL' }
+    return {
+      place,
+      text: 'the document specifies no backend. Specify the address of the API with --target URL',
+    }
   }
   const deadlineMs = DEADLINE_SECONDS * 1_000
   return { address, isConstant: false, deadlineMs, hasOwnToken: false }

@@ -177,12 +177,12 @@ function notesOn(served: readonly Served[], backends: readonly Backend[]): reado
   return [
     ...(hasKeys
       ? [
-          'the document holds no API keys. Each caller needs one: raftway consumer create, then raftway key create',
+          'the document contains no API keys. Each caller needs one: raftway consumer create, then raftway key create',
         ]
       : []),
     ...(isKnown
       ? [
-          'Google’s gateway proves who it is to the targets. Raftway does not, so the targets must let it in',
+          'Google’s gateway authenticates itself to the targets. Raftway does not, so the targets must allow its requests',
         ]
       : []),
   ]

@@ -19,20 +19,22 @@ export function googleScheme(document: ApiDocument, input: ImportInput, name: st
   if (type === 'apiKey' && typeof field === 'string') {
     const known = (['header', 'query', 'cookie'] as const).find((each) => each === position)
     return known === undefined
-      ? unknown('no plugin finds keys there', '.in')
+      ? unknown('no plugin can read keys from there', '.in')
       : { type: 'key', in: known, name: field }
   }
   const given = tokenFields(scheme)
   const issuer = textOf(given.issuer)
-  if (issuer === '') return unknown('the document does not say how these credentials are checked')
+  if (issuer === '')
+    return unknown('the document does not specify how these credentials are checked')
   const jwks = textOf(given.jwks) || keysOf(issuer, input)
-  if (jwks === '') return unknown('the document does not say where the keys of the issuer are')
+  if (jwks === '') return unknown('the document does not specify where the keys of the issuer are')
   const audiences = audiencesOf(given.audiences, document)
   if (audiences.length === 0) {
-    return unknown('the document does not say for whom tokens must be. Write the audiences into it')
+    return unknown('the document does not specify the audiences of tokens. Add them to it')
   }
   const places = placesOf(listOf(given.locations))
-  if (places === null) return unknown('the plugin jwt finds no tokens there', given.locationsAt)
+  if (places === null)
+    return unknown('the plugin jwt cannot read tokens from there', given.locationsAt)
   return { type: 'token', token: { issuer, jwks, audiences, places } }
 }
 

@@ -16,7 +16,9 @@ export function certificatePlugins(
   // An id is the organisation and the SHA-256 of the certificate. Other entries are paths of files.
   const fingerprints = list.texts.flatMap((id) => /[0-9a-f]{64}$/.exec(id)?.[0] ?? [])
   if (hasLogin || fingerprints.length === 0 || fingerprints.length < list.texts.length) {
-    const what = hasLogin ? 'client certificates beside a login' : 'the list of client certificates'
+    const what = hasLogin
+      ? 'client certificates in addition to a login'
+      : 'the list of client certificates'
     remarks.lost(
       list,
       `${what} cannot be imported. The API responds with 503 until you add \`mtls\``,

@@ -236,7 +236,7 @@ function labelsOf(field: Field, { labels, remarks }: Context): Record<string, st
   const used = textsIn(field.at('meta_data')).filter(([name]) => labels.has(name))
   const fitting = used.filter(([name, text]) => {
     if (labelsSchema.safeParse({ [name]: text }).success) return true
-    remarks.lost(field.at('meta_data', name), 'it is no label here, so targets do not get it')
+    remarks.lost(field.at('meta_data', name), 'it is not a valid label, so targets do not get it')
     return false
   })
   return Object.fromEntries(fitting)

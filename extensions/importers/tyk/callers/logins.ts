@@ -108,7 +108,7 @@ export function openIdLogin(
     if (uri === null) {
       context.remarks.lost(
         issuer,
-        'the provider did not say where its keys are: write `jwt.keys` yourself',
+        'the provider did not report where its keys are: write `jwt.keys` yourself',
       )
       return `the keys of ${issuer.text}`
     }

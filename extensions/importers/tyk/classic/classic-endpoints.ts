@@ -103,7 +103,7 @@ const LISTS: Readonly<Record<string, Reader>> = {
 function lostBodies(entry: Field, { context }: EndpointPlace): Effect {
   return lostEffect(
     entry,
-    'this change of bodies has no counterpart: see the plugin transform',
+    'this body transformation has no counterpart: see the plugin transform',
     context,
   )
 }

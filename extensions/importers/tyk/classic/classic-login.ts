@@ -40,7 +40,8 @@ export function classicLogin(field: Field, context: Context): Login | string {
     'use_standard_auth',
   ].filter((name) => field.at(name).isOn)
   const [only = 'use_standard_auth', other] = chosen
-  if (other !== undefined) return refused(field.at(other), 'a second login of one API', context)
+  if (other !== undefined)
+    return refused(field.at(other), 'a second login on the same API', context)
   const login = loginBy(only, field, context)
   return typeof login === 'string' ? refused(field.at(only), login, context) : login
 }
@@ -79,7 +80,7 @@ function loginBy(method: string, field: Field, context: Context): Login | string
     default: {
       const config = configOf('authToken', field)
       if (config.at('use_certificate').isOn) return 'the login by client certificates'
-      if (config.at('validate_signature').isOn) return 'the signature beside the key'
+      if (config.at('validate_signature').isOn) return 'the signature in addition to the key'
       return keyLogin(placesOf('authToken', field))
     }
   }

@@ -103,7 +103,7 @@ function pluginsThatMayRefuse(field: Field, { remarks }: Context): string[] {
   const pins = field.at('pinned_public_keys')
   // Without verification, the pins were the only check of the target.
   if (!pins.isEmpty && targetTraits(field.at('proxy')).isUnverified)
-    refuse(pins, 'the pinning of keys')
+    refuse(pins, 'public key pinning')
   for (const [, version] of field.at('version_data', 'versions').members) {
     if (!version.at('use_extended_paths').isOn) continue
     for (const list of ['virtual', 'go_plugin']) {
@@ -123,7 +123,7 @@ function unknown(field: Field, { remarks }: Context): readonly string[] {
     }
     remarks.lost(
       each,
-      `${name} is unknown here, and may have refused requests. The API responds with 503`,
+      `${name} is not supported, and may have rejected requests. The API responds with 503`,
     )
     return name
   })
@@ -140,13 +140,13 @@ function reportOthers(field: Field, { remarks, settings }: Context): void {
       'every gateway serves the API. If tags were only labels, import tyk.conf too',
     )
   }
-  lost(field.at('enable_batch_request_support'), 'there are no batch requests')
+  lost(field.at('enable_batch_request_support'), 'batch requests are not supported')
   lost(field.at('analytics_plugin', 'enable'), 'the plugin does not see access records')
   lost(field.at('certificates'), 'write a Certificate for the domain')
   lost(field.at('upstream_certificates'), 'write upstream.tls.clientCertificate')
   lost(field.at('pinned_public_keys'), 'write upstream.tls.ca: the keys of targets are not pinned')
   lost(field.at('request_signing', 'is_enabled'), 'requests to the target are not signed')
-  lost(field.at('upstream_auth', 'enabled'), 'the gateway does not log in at the target')
+  lost(field.at('upstream_auth', 'enabled'), 'the gateway does not authenticate to the target')
   if (!field.at('uptime_tests', 'check_list').isEmpty) {
     remarks.note(
       `${field.at('uptime_tests').place}: write \`health\` of the upstream for these tests`,

@@ -41,13 +41,13 @@ export function oasLogin(document: Field, context: Context): Login | string {
   const keep = !given.at('stripAuthorizationData').isOn
   const hmac = given.at('hmac')
   if (hmac.at('enabled').isOn) {
-    if (only !== undefined) return refused(hmac, 'a second login of one API')
+    if (only !== undefined) return refused(hmac, 'a second login on the same API')
     const [algorithms, skew] = [hmac.at('allowedAlgorithms'), hmac.at('allowedClockSkew')]
     const signed = hmacLogin({ algorithms, skew, keep }, context)
     return typeof signed === 'string' ? refused(hmac, signed) : signed
   }
   if (only === undefined) return keyLogin({ header: 'Authorization', query: '', cookie: '', keep })
-  if (other !== undefined) return refused(other.scheme, 'a second login of one API')
+  if (other !== undefined) return refused(other.scheme, 'a second login on the same API')
   const login = loginBy(only, keep, { document, context })
   return typeof login === 'string' ? refused(only.scheme, login) : login
 }
@@ -72,7 +72,8 @@ function loginBy(
   const kind = `${component.at('type').text} ${component.at('scheme').text.toLowerCase()}`.trim()
   if (kind === 'apiKey') {
     if (scheme.at('enableClientCertificate').isOn) return 'the login by client certificates'
-    if (scheme.at('signatureValidation', 'enabled').isOn) return 'the signature beside the key'
+    if (scheme.at('signatureValidation', 'enabled').isOn)
+      return 'the signature in addition to the key'
     return keyLogin(places)
   }
   if (kind === 'http basic') {

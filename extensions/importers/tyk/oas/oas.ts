@@ -122,7 +122,7 @@ function reportPlugins(
     for (const [name, field] of part.members) {
       const isOff = field.isEmpty || field.at('enabled').value === false
       if (!names.split(/\s+/).includes(name) && !isOff)
-        refuse(field, `${name}, which is unknown here,`)
+        refuse(field, `${name}, which is not supported,`)
     }
   }
   const lost = (field: Field, text: string): void => {
@@ -130,14 +130,14 @@ function reportPlugins(
   }
   const tags = 'every gateway serves the API. If tags were only labels, import tyk.conf too'
   if (settings.mayBeSegmented) lost(server.at('gatewayTags'), tags)
-  lost(server.at('batchProcessing'), 'there are no batch requests')
+  lost(server.at('batchProcessing'), 'batch requests are not supported')
   const upstream = tyk.at('upstream')
   const pinning = upstream.at('certificatePinning')
   const isUnverified = upstream.at('tlsTransport', 'insecureSkipVerify').isOn
-  if (pinning.at('enabled').isOn && isUnverified) refuse(pinning, 'the pinning of keys')
+  if (pinning.at('enabled').isOn && isUnverified) refuse(pinning, 'public key pinning')
   lost(upstream.at('mutualTLS'), 'write upstream.tls.clientCertificate')
   lost(pinning, 'write upstream.tls.ca: the keys of targets are not pinned')
-  lost(upstream.at('authentication'), 'the gateway does not log in at the target')
+  lost(upstream.at('authentication'), 'the gateway does not authenticate to the target')
 }
 
 function oasTarget(upstream: Field, { remarks }: Context): Target | string {

@@ -274,7 +274,7 @@ function finalSlash(
   })
 }
 
-const FINAL_SLASH = 'As in Tyk, the target gets no slash at the end of its own path.'
+const FINAL_SLASH = 'As in Tyk, the target gets no trailing slash after its own path.'
 
 type Block = {
   readonly expression: string

@@ -99,7 +99,7 @@ export class HpackDecoder {
       value += (byte & 0x7f) << shift
       if (byte < 0x80) return value
     }
-    this.#fail('an integer is cut off or too long')
+    this.#fail('an integer is truncated or too long')
     return 0
   }
 
@@ -110,7 +110,7 @@ export class HpackDecoder {
     const start = this.#at
     this.#at += length
     if (this.#at > this.#end) {
-      this.#fail('a string is cut off')
+      this.#fail('a string is truncated')
       return ''
     }
     if (!isHuffman) return bytes.toString('latin1', start, this.#at)

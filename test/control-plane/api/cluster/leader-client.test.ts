@@ -108,7 +108,7 @@ test('over TLS only a current member is accepted as the leader', async () => {
 
   // A certificate from a join token; its holder may never join.
   const stranger = await aPair(authority, { nodeId: 3, clusterId: null })
-  await expect(send(stranger)).rejects.toThrow('n3 is no member of this cluster')
+  await expect(send(stranger)).rejects.toThrow('n3 is not a member of this cluster')
   const gateway = await aPair(authority, { role: 'gateway', name: 'gw' })
   await expect(send(gateway)).rejects.toThrow(/purpose|not a node/)
   expect(bodies).toEqual([])

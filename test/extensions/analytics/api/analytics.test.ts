@@ -118,13 +118,13 @@ test('all errors in a query are reported together', async () => {
     { path: 'from', message: 'must be a time such as 2026-01-31T12:00:00Z or -1h' },
     {
       path: 'filter',
-      message: '"statu" is no field of a record: did you mean status?',
+      message: '"statu" is not a record field: did you mean status?',
     },
     {
       path: 'filter',
       message: 'status must be a number or a range, such as 404, 5xx, 400-499 or >=500',
     },
-    { path: 'by', message: '"key" is no field of a record: did you mean credential?' },
+    { path: 'by', message: '"key" is not a record field: did you mean credential?' },
     { path: 'every', message: 'must be an integer from 1 to 31622400' },
   ])
 })

@@ -99,8 +99,8 @@ test('lists ignored fields of API Umbrella users', async () => {
   const { exit, said } = await importing(text, flags)
   expect(exit).toBe(0)
   expect(said.split('\n').slice(0, 3)).toEqual([
-    '<stdin>: 7 users (lines 2, 3, 4, 5, 6 and 2 more): api_key: no key is given, and none imported: make one with "raftway key create NAME"',
-    '<stdin>: 1 user (line 9): throttle_by_ip: left out: limits of Apis count all addresses of the user together',
+    '<stdin>: 7 users (lines 2, 3, 4, 5, 6 and 2 more): api_key: the user has no key, so none is imported: create one with "raftway key create NAME"',
+    '<stdin>: 1 user (line 9): throttle_by_ip: left out: limits of APIs count all addresses of the user together',
     expect.stringContaining('<stdin>: 1 user (line 10): use_description: cut after '),
   ])
   const { out } = await importing(text, `${flags} -o json`)

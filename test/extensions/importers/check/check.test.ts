@@ -64,7 +64,7 @@ test('an equivalent nginx shows no difference', needs('nginx'), async () => {
   const nginx = await startNginx(pathOf('nginx'), Number(new URL(target.url).port), '')
   closing.push(() => nginx.close())
   const { exit, out, said } = await checked(nginx.url)
-  expect(said).toContain('not compared: farm /sell: takes no GET, HEAD or OPTIONS\n')
+  expect(said).toContain('not compared: farm /sell: accepts no GET, HEAD or OPTIONS\n')
   expect(said).toMatch(/\n\d requests sent to both gateways: 0 differences$/)
   expect(said).not.toContain('before')
   expect(exit).toBe(0)

@@ -38,7 +38,7 @@ test('each route gets a request, and each API some more', () => {
     'HEAD shop.example /head',
   ])
   expect(requestsFor([api(spec)]).uncompared).toEqual([
-    { what: 'shop /new', why: 'takes no GET, HEAD or OPTIONS' },
+    { what: 'shop /new', why: 'accepts no GET, HEAD or OPTIONS' },
   ])
 })
 

@@ -80,18 +80,22 @@ test.each([
   [
     'no servers',
     V3,
-    'servers: the document names no target. Say where the API is with --target URL',
+    'servers: the document specifies no target. Specify the address of the API with --target URL',
   ],
-  ['no host', V2, 'host: the document names no target. Say where the API is with --target URL'],
+  [
+    'no host',
+    V2,
+    'host: the document specifies no target. Specify the address of the API with --target URL',
+  ],
   [
     'a placeholder',
     { ...V3, servers: [{ url: 'https://{{My URL}}/v1' }] },
-    'servers.0.url: https://{{My URL}}/v1 is no address that requests can be sent to. Write the real one into the document',
+    'servers.0.url: https://{{My URL}}/v1 is not a usable target address. Write the real one into the document',
   ],
   [
     'a variable without a value',
     { ...V3, servers: [{ url: 'https://{region}.example' }] },
-    'servers.0.url: https://{region}.example is no address that requests can be sent to. Write the real one into the document',
+    'servers.0.url: https://{region}.example is not a usable target address. Write the real one into the document',
   ],
 ])('an unknown target is reported as a loss, and requests get 503: %s', (_what, document, loss) => {
   const output = imported(document)
@@ -101,14 +105,14 @@ test.each([
 
 test.each([
   ['broken YAML', 'openapi: 3.0.0\npaths: {a', 'openapi.yaml', /^line \d+, column \d+: /],
-  ['a list', '[]', 'openapi.yaml', 'is no OpenAPI document: it must be an object'],
+  ['a list', '[]', 'openapi.yaml', 'is not an OpenAPI document: it must be an object'],
   ['version 1', 'swagger: "1.2"', 'swagger', 'must be a version from 2.0 to 3.2'],
   ['version 4', 'openapi: 4.0.0', 'openapi', 'must be a version from 2.0 to 3.2'],
   [
     'Tyk',
     'openapi: 3.0.0\nx-tyk-api-gateway: {}',
     'x-tyk-api-gateway',
-    'is a definition of Tyk: use `raftway import tyk`',
+    'is a Tyk definition: use `raftway import tyk`',
   ],
 ])('input that is not an OpenAPI document is rejected: %s', (_what, text, place, message) => {
   const error = (() => {

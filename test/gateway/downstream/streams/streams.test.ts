@@ -521,8 +521,8 @@ describe('a port that cannot be opened', () => {
     const target = await echo('db')
     await streams.adopt(stream('db', port, [target]), stream('own', own, [target]))
     expect(streams.ports.quarantined.map(({ name, reason }) => [name, reason])).toEqual([
-      ['db', `port ${port} is not opened: --stream-ports of this gateway says ${own}`],
-      ['own', `port ${own} is one that this gateway has for itself`],
+      ['db', `port ${port} is not opened: --stream-ports of this gateway is ${own}`],
+      ['own', `port ${own} is used by the gateway itself`],
     ])
     await isClosed(port)
   })

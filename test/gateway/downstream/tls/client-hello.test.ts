@@ -86,7 +86,7 @@ describe('a ClientHello', () => {
   test.each([
     ['nothing', extension(35, Buffer.alloc(0))],
     ['no length', extension(41, Buffer.of(9))],
-    ['a length that does not fit', extension(41, Buffer.of(0, 4, 0, 9, 1, 2))],
+    ['an inconsistent length', extension(41, Buffer.of(0, 4, 0, 9, 1, 2))],
   ])('with %s as its ticket has none, and validation is left to the handshake', (_, odd) => {
     const nobody = { type: 'hello', serverName: null, ticket: null }
     expect(readClientHello(records(hello(odd)))).toEqual(nobody)

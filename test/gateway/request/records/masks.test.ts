@@ -38,8 +38,8 @@ test.for([
   ['{clientt}', 'has no field {clientt}, did you mean {client}?'],
   ['{header.}', 'has no field {header.}'],
   ['plain', 'must be json, common, combined, or a template with at least one {field}'],
-  ['{client', 'must be one line, with braces around names of fields only'],
-  ['{client}\n', 'must be one line, with braces around names of fields only'],
+  ['{client', 'must be one line, with braces only around field names'],
+  ['{client}\n', 'must be one line, with braces only around field names'],
   ['{constructor}', 'has no field {constructor}'],
 ] as const)('the format %j: %s', ([format, fault]) => {
   expect(faultOfFormat(format)).toBe(fault)

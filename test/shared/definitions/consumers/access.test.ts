@@ -44,7 +44,7 @@ test('a token needs a role and hash, and every field is validated', () => {
     expect(issues[0]).toMatch(new RegExp(`^${path}: `))
   }
   expect(issuesOf('Token', { role: 'admin', hash: HASH }, 'bootstrap')).toEqual([
-    'name: is taken: choose another name',
+    'name: is reserved: choose another name',
   ])
 })
 

@@ -21,8 +21,7 @@ test('if a new version is unusable, the last good one stays in force until a bet
     {
       kind: 'Api',
       name: 'a',
-      reason:
-        'spec.routes.0.path: is not a regular expression that RE2 knows: missing closing ): `(`',
+      reason: 'spec.routes.0.path: is not a valid RE2 regular expression: missing closing ): `(`',
     },
   ])
   expect(idAt(second.table, '/old')).toBe('a/0')

@@ -137,7 +137,7 @@ describe('a login by Defaults', () => {
         name: 'narrow',
         path: 'spec.plugins',
         message:
-          'callbackPath /back of oidc in Defaults is taken by no route of this Api: add a route for it, or write `oidc: false` here',
+          'callbackPath /back of oidc in Defaults matches no route of this API: add a route for it, or write `oidc: false` here',
       },
     ])
   })

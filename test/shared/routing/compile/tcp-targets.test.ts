@@ -54,7 +54,7 @@ test('an API with a named Upstream for Streams is refused too, in either order',
         name: 'u',
         path: 'spec.targets.1.url',
         message:
-          'tcp:// is for Streams: an Api sends requests, to http:// or https:// targets, and Api "a" sends requests here',
+          'tcp:// is for Streams: an API needs http:// or https:// targets, and Api "a" sends requests here',
       },
     ],
   })

@@ -66,7 +66,9 @@ test.concurrent('a failed backup is reported and counted, deletes nothing, and i
   expect(text).toMatch(/^raftway_backup_failures_total [1-9]/m)
   expect(text).toContain(`raftway_backup_last_success_timestamp_seconds{to="${folder}"} 0`)
   const status = await raftway(['cluster', 'status', '--control', server.apiUrl])
-  expect(status.out).toMatch(/last backup: none yet in .*\nn1 makes no backups since 20.*EEXIST/)
+  expect(status.out).toMatch(
+    /last backup: none yet in .*\nn1 has failed to create backups since 20.*EEXIST/,
+  )
   await rm(folder)
   await untilSaved(server, 'n1', 0)
   expect((await backupOf(server, 'n1')).failure).toBe(null)

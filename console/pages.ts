@@ -9,7 +9,7 @@ export const PAGES: readonly Page[] = [
   },
   {
     path: 'apis',
-    title: 'Apis',
+    title: 'APIs',
     load: async () => (await import('./apis/apis-page.tsx')).ApisPage,
   },
   {

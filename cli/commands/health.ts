@@ -41,7 +41,7 @@ export const HEALTH_COMMANDS = [
       ...OUTPUT_OPTION,
     },
     run: async (args, terminal) => {
-      const [url = '', ...others] = readControlUrls(args.url ?? 'http://127.0.0.1:7400', 'the url')
+      const [url = '', ...others] = readControlUrls(args.url ?? 'http://127.0.0.1:7400', 'the URL')
       if (others.length > 0) throw new UsageError('raftway health checks one URL at a time')
       if (args['timeout-ms'] < 1) throw new UsageError('--timeout-ms must be at least 1')
       const path = args.ready === true ? '/readyz' : '/healthz'

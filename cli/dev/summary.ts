@@ -99,7 +99,7 @@ export function renderSummary(state: DevState, terminal: Terminal): string {
   const rows = [
     ...plan.nodes.map(({ name, api, peer }) => [
       name,
-      name === state.leader ? 'node, leads' : 'node',
+      name === state.leader ? 'node, leader' : 'node',
       pidOf(name),
       `http://127.0.0.1:${api}, peers on 127.0.0.1:${peer}`,
     ]),

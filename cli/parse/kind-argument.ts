@@ -14,6 +14,7 @@ export function readKind(text: string, others: readonly string[] = []): Kind {
     throw new UsageError(`kind and name are two words: ${before} ${name}`)
   const known = KIND_NAMES.flatMap((name) => [name.toLowerCase(), KINDS[name].plural])
   const meant = suggest(text, [...known, ...others])
-  const hint = meant === null ? `one of ${KIND_NAMES.join(', ')} is` : `did you mean "${meant}"?`
-  throw new UsageError(`unknown kind "${text}", ${meant === null ? `${hint} wanted` : hint}`)
+  const hint =
+    meant === null ? `expected one of ${KIND_NAMES.join(', ')}` : `did you mean "${meant}"?`
+  throw new UsageError(`unknown kind "${text}", ${hint}`)
 }

@@ -52,7 +52,7 @@ export function AddApi() {
   }
   return (
     <>
-      <nav aria-label="Place" class="place">
+      <nav aria-label="Breadcrumb" class="place">
         <a href={href(['apis'])}>APIs</a>
       </nav>
       <h1 tabIndex={-1}>Add an API</h1>
@@ -96,7 +96,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
         isRequired
       />
       <TextField
-        label="Reached at"
+        label="Address"
         hint="Host and path that clients call. A path without a host matches any host."
         value={api.address}
         error={issueOf('address')}
@@ -117,7 +117,7 @@ function NewApiForm({ api, set, issueOf, isBusy, save, children }: NewApiFormPro
         value={api.access}
         onInput={(access) => set({ access: access === 'key' ? 'key' : 'open' })}
         choices={[
-          { value: 'open', title: 'Everybody' },
+          { value: 'open', title: 'Everyone' },
           { value: 'key', title: 'Callers with an API key' },
         ]}
       />

@@ -70,7 +70,7 @@ export function ApiList({ query }: { readonly query: Readonly<Record<string, str
         </div>
       ) : (
         <Table
-          label="Apis"
+          label="APIs"
           rows={shown}
           columns={traffic.isOff ? COLUMNS : [...COLUMNS, ...TRAFFIC_COLUMNS]}
           keyOf={({ name }) => name}
@@ -89,7 +89,7 @@ function Filters({ q, access, count }: FiltersProps) {
     <div class="filters">
       <input
         type="search"
-        aria-label="Search Apis"
+        aria-label="Search APIs"
         placeholder="Search by name, host, path, target or label:value"
         value={q}
         onInput={({ currentTarget }) => setQuery({ q: currentTarget.value })}
@@ -113,7 +113,7 @@ function Filters({ q, access, count }: FiltersProps) {
 
 function countText(shown: number, all: number, isComplete: boolean): string {
   if (!isComplete) return `${formatCount(all)} loaded …`
-  return formatFound(shown, all, 'Api')
+  return formatFound(shown, all, 'API')
 }
 
 function describe(
@@ -138,7 +138,7 @@ const COLUMNS: readonly Column<Row>[] = [
   },
   {
     id: 'address',
-    title: 'Reached at',
+    title: 'Address',
     cell: ({ address }) => address,
     sort: (row) => row.address,
     isWide: true,

@@ -46,7 +46,7 @@ export function ApiOverview({ api }: { readonly api: DefinitionResponse<ApiSpec>
         )}
       </section>
       <section class="panel facts">
-        <Fact title="Reached at">
+        <Fact title="Address">
           {isInternal ? addressText(api.spec) : (api.spec.hosts ?? ['any host']).join(', ')}
         </Fact>
         <Fact title="Access">

@@ -31,7 +31,7 @@ export function ApiView({ name, part, query }: ApiViewProps) {
   const isGone = error?.status === 404
   return (
     <>
-      <nav aria-label="Place" class="place">
+      <nav aria-label="Breadcrumb" class="place">
         <a href={href(['apis'])}>APIs</a>
       </nav>
       <div class="title">

@@ -15,7 +15,7 @@ export function ApisPage({ path, query }: PageProps) {
   if (name === TEST) {
     return (
       <>
-        <nav aria-label="Place" class="place">
+        <nav aria-label="Breadcrumb" class="place">
           <a href={href(['apis'])}>APIs</a>
         </nav>
         <h1 tabIndex={-1}>Why does a request match?</h1>

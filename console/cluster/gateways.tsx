@@ -102,7 +102,7 @@ const COLUMNS: readonly Column<Gateway>[] = [
   { id: 'version', title: 'Version', cell: ({ version }) => version, isWide: true },
   {
     id: 'heard',
-    title: 'Last heard',
+    title: 'Last seen',
     cell: ({ lastReportMs }) => formatAgo(Date.now() - lastReportMs),
     isWide: true,
   },

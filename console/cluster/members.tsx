@@ -122,7 +122,12 @@ function AskDialog({ asked: { what, name }, onClose }: AskProps) {
       toast(`${name} leads now.`)
     }
     return (
-      <Confirm title={`Let ${name} lead`} action="Make leader" onConfirm={lead} onClose={onClose}>
+      <Confirm
+        title={`Make ${name} the leader`}
+        action="Make leader"
+        onConfirm={lead}
+        onClose={onClose}
+      >
         <p>Writes pause for a moment. Gateways are not affected.</p>
       </Confirm>
     )

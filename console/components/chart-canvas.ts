@@ -13,7 +13,7 @@ type Series = {
 }
 
 export type ChartProps = {
-  /** What the chart shows, such as `Requests a second`. */
+  /** What the chart shows, such as `Requests per second`. */
   readonly label: string
   /** Seconds since 1970, ascending. */
   readonly times: readonly number[]

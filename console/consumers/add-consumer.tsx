@@ -32,7 +32,7 @@ export function AddConsumer() {
   }
   return (
     <>
-      <nav aria-label="Place" class="place">
+      <nav aria-label="Breadcrumb" class="place">
         <a href={href(['consumers'])}>Consumers</a>
       </nav>
       <h1 tabIndex={-1}>Add a Consumer</h1>

@@ -31,7 +31,7 @@ export function ConsumerView({ name, part }: { readonly name: string; readonly p
   const mayWrite = useMay('write')
   return (
     <>
-      <nav aria-label="Place" class="place">
+      <nav aria-label="Breadcrumb" class="place">
         <a href={href(['consumers'])}>Consumers</a>
       </nav>
       <div class="title">

@@ -77,7 +77,7 @@ function columns(ask: (asked: Asked) => void): readonly Column<ApiKey>[] {
     { id: 'state', title: 'State', cell: (key) => <StateBadge state={stateOf(key, Date.now())} /> },
     {
       id: 'created',
-      title: 'Made',
+      title: 'Created',
       cell: ({ createdAt }) => (createdAt === undefined ? '' : <Ago time={createdAt} />),
       sort: ({ createdAt = '' }) => createdAt,
       isWide: true,
@@ -142,7 +142,7 @@ function MakeKey({ consumer, onMade, onClose }: KeyDialogProps) {
     onMade(await changeCredential<MadeKey>(consumer, 'POST keys', json))
   }
   return (
-    <Confirm title="Create key" action="Make it" onConfirm={make} onClose={onClose}>
+    <Confirm title="Create key" action="Create" onConfirm={make} onClose={onClose}>
       <TextField
         label="Name"
         hint="What it is for, such as “production”. Leave empty to generate a name."

@@ -95,7 +95,7 @@ function OneDefinition({ kind, name }: { readonly kind: Kind; readonly name: str
   const leave = (): void => go(['definitions', plural])
   return (
     <>
-      <nav aria-label="Place" class="place">
+      <nav aria-label="Breadcrumb" class="place">
         <a href={href(['definitions', plural])}>{titleOf(kind)}</a>
       </nav>
       <div class="title">

@@ -19,7 +19,7 @@ export function RevisionView({ revision }: { readonly revision: number }) {
   const current = cluster?.revision ?? revision
   return (
     <>
-      <nav aria-label="Place" class="place">
+      <nav aria-label="Breadcrumb" class="place">
         <a href={href(['history'])}>History</a>
       </nav>
       <div class="title">

@@ -65,7 +65,7 @@ export function RollbackDialog({ revision, current, onClose }: RollbackProps) {
         disabled={step === 'busy' || preview.data === null || isEmpty}
         onClick={() => void rollBack()}
       >
-        {step === 'busy' ? 'Waiting for the gateways …' : 'Go back'}
+        {step === 'busy' ? 'Waiting for the gateways …' : 'Roll back'}
       </button>
     </>
   )

@@ -42,7 +42,7 @@ test('cache purge tells the cluster what to drop', async () => {
 
 test.each([
   ['cache purge', 2, 'specify what to purge: --api, --prefix and --tag, or --all'],
-  ['cache purge --all --api shop', 2, 'say what to purge'],
+  ['cache purge --all --api shop', 2, 'specify what to purge'],
   ['cache purge --api shp', 5, 'There is no Api named shp.'],
   ['cache purge --prefix products', 8, 'must begin with "/"'],
 ])('%s exits %i and says why', async (line, code, said) => {

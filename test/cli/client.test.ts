@@ -99,19 +99,19 @@ describe.concurrent('several nodes', () => {
   test('if a port closes plain HTTP connections, the error suggests https', async () => {
     const node = await serve((_, response) => response.destroy())
     const { client: tried } = client(node.url)
-    await expect(tried.call(READ)).rejects.toThrow(/give its address with https:/)
+    await expect(tried.call(READ)).rejects.toThrow(/specify its address with https:/)
   })
 
   test('if a port responds to TLS in plain HTTP, the error suggests http', async () => {
     const { url } = await serve((_, response) => response.end('{}'))
     const { client: tried } = client(url.replace('http:', 'https:'))
-    await expect(tried.call(READ)).rejects.toThrow(/does not speak TLS: .*http:/)
+    await expect(tried.call(READ)).rejects.toThrow(/does not use TLS: .*http:/)
   })
 
   test('errors for an unreachable node and an untrusted certificate suggest a fix', async () => {
     const away = client(await deadUrl()).client
     await expect(away.call(READ)).rejects.toThrow(
-      /: no node listens there\. Start one, or name another with --control$/,
+      /: no node is listening there\. Start one, or specify another with --control$/,
     )
     const [authority, other] = await Promise.all([anAuthority(), anAuthority()])
     const server = createSecureServer(await aPair(authority))
@@ -119,7 +119,7 @@ describe.concurrent('several nodes', () => {
     closers.push(async () => void server.close())
     const url = `https://127.0.0.1:${(server.address() as AddressInfo).port}`
     for (const [ca, reason] of [
-      [null, /: nobody here vouches for its certificate: give --ca FILE/],
+      [null, /: its certificate is not trusted: use --ca FILE/],
       [other.certificate.toString(), /: its certificate was not issued by the authority in --ca$/],
     ] as const) {
       const doubting = new ControlClient({ urls: [url], token: null, ca, say: () => {} })

@@ -83,8 +83,8 @@ describe('wrong command lines', () => {
     ['get apis a b', 'unexpected argument "b"'],
     ['get', 'an argument is missing: raftway get <kind> [name]'],
     ['get apsi', 'unknown kind "apsi", did you mean "api"?'],
-    ['get unicorns', `unknown kind "unicorns", one of ${KIND_NAMES.join(', ')} is wanted`],
-    ['cluster', 'say what of "cluster": status, members, leader, add, remove, promote'],
+    ['get unicorns', `unknown kind "unicorns", expected one of ${KIND_NAMES.join(', ')}`],
+    ['cluster', 'specify a subcommand of "cluster": status, members, leader, add, remove, promote'],
     ['apply -m one -m two -f x', '--message is given more than once'],
     ['history --limit many', '--limit must be a whole number'],
     ['gateway start --otlp-sample 1.5', '--otlp-sample must be 0 to 1'],
@@ -107,7 +107,7 @@ describe('wrong command lines', () => {
     ],
     ['status', 'unknown command "status", did you mean "cluster status"?'],
     ['start', 'unknown command "start", did you mean "server start" or "gateway start"?'],
-    ['schema api routes.path', 'routes is no field; did you mean "spec.routes.path"?'],
+    ['schema api routes.path', 'routes is not a field; did you mean "spec.routes.path"?'],
     ['snapshot inspect /no/such', '/no/such: no such file or directory'],
     ['gateway start --http 8080', '--http: must be HOST:PORT, such as 127.0.0.1:8080: 8080'],
     [
@@ -122,7 +122,10 @@ describe('wrong command lines', () => {
       'server start --join a:1,b:1,c:1,d:1 --expect 2',
       '--expect: must be more than half of the 4 addresses of --join: two clusters could form by accident; expect 3 or more',
     ],
-    ['server start --backup-to s3://Bad_Bucket', 'The name of a bucket has 3 to 63 small letters'],
+    [
+      'server start --backup-to s3://Bad_Bucket',
+      'The name of a bucket has 3 to 63 lower-case letters',
+    ],
     ['server start --backup-to /no/such --backup-keep 0', '--backup-keep: must be at least 1\n'],
     [
       'server start --analytics on --analytics-countries /no/such',

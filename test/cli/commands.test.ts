@@ -86,7 +86,7 @@ describe('apply', () => {
     const before = await revision()
     const { exit, said } = await raftway(`apply -f - ${selector}`, { stdin: BOTH })
     expect([exit, await revision()]).toEqual([2, before])
-    expect(said).toContain('add --prune, or leave them out')
+    expect(said).toContain('add --prune, or omit them')
   })
 
   test('refuses everything if one definition is invalid, with file, line and column of every issue', async () => {
@@ -359,7 +359,7 @@ test('apply writes Tokens and Revocations only with --access', async () => {
   await raftway('delete token boss')
   const refused = await raftway('apply -f -', { stdin: all })
   expect(refused.exit).toBe(8)
-  expect(refused.said).toContain('Token "boss" says who may administer the cluster: give --access')
+  expect(refused.said).toContain('Token "boss" controls access to the cluster: add --access')
   expect((await raftway('get token boss')).exit).toBe(5)
   expect((await raftway('apply -f - --access', { stdin: all })).exit).toBe(0)
   expect((await raftway('get token boss')).exit).toBe(0)
@@ -395,10 +395,10 @@ test('apply lists credentials that an old file restores or removes, in the dry r
   await raftway('key create alice --name late')
   for (const line of ['apply -f - --access --dry-run', 'apply -f - --access']) {
     const { said } = await raftway(line, { stdin: old })
-    expect(said).toContain('lets in key phone of Consumer/alice\n')
-    expect(said).toContain('shuts out key late of Consumer/alice\n')
+    expect(said).toContain('grants access to key phone of Consumer/alice\n')
+    expect(said).toContain('removes access for key late of Consumer/alice\n')
   }
-  expect((await raftway('apply -f -', { stdin: old })).said).not.toContain('lets in')
+  expect((await raftway('apply -f -', { stdin: old })).said).not.toContain('grants access to')
 })
 
 describe('diff, history and rollback', () => {
@@ -459,7 +459,7 @@ describe('diff, history and rollback', () => {
     const plain = await raftway(`rollback ${at}`)
     expect(plain.out).toBe('')
     expect(plain.said).toContain(
-      'not brought back: Consumer/alice, key phone of Consumer/alice; --access does that',
+      'not restored: Consumer/alice, key phone of Consumer/alice; --access does that',
     )
     const names = 'Consumer/alice works again\nkey phone of Consumer/alice works again\n'
     const dry = await raftway(`rollback ${at} --access --dry-run`)
@@ -484,17 +484,13 @@ describe('explain', () => {
   })
 
   test.for([
-    [
-      'tools/call',
-      'read_page',
-      'MCP tools/call read_page: never sent twice, allowed for everybody',
-    ],
+    ['tools/call', 'read_page', 'MCP tools/call read_page: never retried, allowed for everybody'],
     [
       'tools/call',
       'edit',
-      'MCP tools/call edit: never sent twice, allowed for role editor, Plan/gold',
+      'MCP tools/call edit: never retried, allowed for role editor, Plan/gold',
     ],
-    ['tools/call', 'drop', 'MCP tools/call drop: never sent twice, allowed for nobody'],
+    ['tools/call', 'drop', 'MCP tools/call drop: never retried, allowed for nobody'],
     ['tools/list', null, 'MCP tools/list: retried after a failure'],
   ] as const)('names the MCP call %s %s', async ([method, name, line]) => {
     const allow = [

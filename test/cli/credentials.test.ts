@@ -100,7 +100,7 @@ describe('password', () => {
   test('can be generated, is printed once, and can be revoked', async () => {
     const { out, said } = await raftway('password set alice --generate --wait')
     expect(out).toMatch(/^[\w-]{24}\n$/)
-    expect(said).toContain('password of alice: keep it now')
+    expect(said).toContain('password of alice: store it now')
     expect(await has('alice', out.trim())).toBe(true)
     const made = JSON.parse((await raftway('password set alice --generate -o json')).out)
     expect(await has('alice', made.password)).toBe(true)
@@ -118,7 +118,7 @@ describe('hmac', () => {
   test('create prints only the secret on stdout, and its keyId on stderr; revoke removes it', async () => {
     const { out, said } = await raftway('hmac create alice --key-id ci-1')
     expect(out).toMatch(/^[\w-]{43}\n$/)
-    expect(said).toContain('secret for keyId ci-1: keep it now')
+    expect(said).toContain('secret for keyId ci-1: store it now')
     const made = JSON.parse((await raftway('hmac create alice -o json')).out)
     expect(made.hmac.keyId).toMatch(/^rwh_/)
     expect(made.secret).toMatch(/^[\w-]{43}$/)
@@ -152,7 +152,7 @@ describe('an export by a viewer', () => {
     }
     const again = await raftway('apply -f -', { stdin: shown })
     expect([again.exit, again.said]).toEqual([0, expect.stringContaining('unchanged')])
-    expect(again.said).not.toContain('lets in')
+    expect(again.said).not.toContain('grants access to')
     expect(await credentials()).toEqual(before)
     // A value that only one side shows is not a difference.
     expect((await viewer('diff -f -', full)).exit).toBe(0)

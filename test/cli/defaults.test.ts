@@ -58,5 +58,5 @@ test('there is only one Defaults, and the error for a wrong name gives the right
   const wrong = await file('wrong.yaml', DEFAULTS.replace('name: default', 'name: defaults'))
   const { exit, said } = await node.run(`apply -f ${wrong}`)
   expect(exit).toBe(8)
-  expect(said).toContain('name: must be "default": there is one Defaults for all Apis')
+  expect(said).toContain('name: must be "default": there is one Defaults for all APIs')
 })

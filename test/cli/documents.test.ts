@@ -159,7 +159,7 @@ describe('files', () => {
     await put('elsewhere/e.yaml', upstream('e'))
     await symlink(join(folder, 'elsewhere'), join(folder, 'f/link'))
     const paths = [join(folder, 'f')]
-    await expect(readInputs(paths, NOTHING)).rejects.toThrow(/link\/e\.yaml is not below/)
+    await expect(readInputs(paths, NOTHING)).rejects.toThrow(/link\/e\.yaml is not inside/)
     const inputs = await readInputs(paths, NOTHING, new AllowedFiles(paths, folder))
     expect(inputs.map(({ file }) => file.replace(`${folder}/f/`, ''))).toEqual([
       'a/y.json',
@@ -179,7 +179,7 @@ describe('files', () => {
     await expect(readInputs([join(folder, 'no.yaml')], NOTHING)).rejects.toThrow(
       /no\.yaml: no such file/,
     )
-    await expect(readInputs([folder], NOTHING)).rejects.toThrow(/holds no/)
+    await expect(readInputs([folder], NOTHING)).rejects.toThrow(/contains no/)
     const latin = await put('latin.yaml', Buffer.from([0x61, 0xe9, 0x0a]))
     await expect(readInputs([latin], NOTHING)).rejects.toThrow(/latin\.yaml is not UTF-8/)
     await expect(readInputs(['-', '-'], NOTHING)).rejects.toThrow(UsageError)
@@ -239,7 +239,7 @@ describe('typical beginner mistakes', () => {
       '<stdin>:3:8 | spec.value | must be text: put the number in quotation marks',
     ])
     expect(await issuesOf(['-'], secret('"${PASS}"'))).toEqual([
-      '<stdin>:3:8 | spec.value | is the text ${PASS} itself: --env PASS to substitute the variable',
+      '<stdin>:3:8 | spec.value | is the literal text ${PASS}: use --env PASS to substitute the variable',
     ])
   })
 

@@ -61,7 +61,7 @@ describe('explain without a cluster', () => {
       'less specific',
     ],
     ['tls://a.SHOP.test:8443', 'Stream/shop-tls: .shop.test on port 8443', 'Stream/rest-tls'],
-    ['tcp://any:8443', 'Stream/rest-tls: * on port 8443', 'no name is asked for'],
+    ['tcp://any:8443', 'Stream/rest-tls: * on port 8443', 'the client requests no name'],
     ['tcp://127.0.0.1:5432', 'Stream/database: * on port 5432', 'goes to Upstream/database'],
   ] as const)('connection %s', async ([url, stream, more]) => {
     const { exit, out, said } = await explain('CONNECT', url)
@@ -119,7 +119,7 @@ describe('validate', () => {
 describe('schema', () => {
   test('lists the kinds', async () => {
     const { out } = await raftway(['schema'])
-    expect(out).toMatch(/^KIND +PLURAL +WHAT IT IS\nUpstream +upstreams /)
+    expect(out).toMatch(/^KIND +PLURAL +DESCRIPTION\nUpstream +upstreams /)
   })
 
   test('of one kind is JSON Schema with its fields and limits', async () => {

@@ -49,12 +49,12 @@ describe('definitions', () => {
     [
       'a variable in a url',
       upstream('http://${HOST}:80'),
-      '4:3: spec.upstream.targets.0.url: is the text ${HOST} itself: --env HOST to substitute the variable',
+      '4:3: spec.upstream.targets.0.url: is the literal text ${HOST}: use --env HOST to substitute the variable',
     ],
     [
       'a variable in a host',
       api("hosts: ['${HOST}']"),
-      '6:11: spec.hosts.0: is the text ${HOST} itself: --env HOST to substitute the variable',
+      '6:11: spec.hosts.0: is the literal text ${HOST}: use --env HOST to substitute the variable',
     ],
     [
       'routes that are paths',
@@ -79,7 +79,7 @@ describe('definitions', () => {
     [
       'a unit',
       routes('[{ path: /, timeouts: { requestMs: 5s } }]'),
-      '5:35: spec.routes.0.timeouts.requestMs: must be a number: leave out the unit',
+      '5:35: spec.routes.0.timeouts.requestMs: must be a number: remove the unit',
     ],
     [
       'a number in quotation marks',
@@ -170,7 +170,7 @@ describe('definitions', () => {
     [
       'a field twice',
       flat('kind: Consumer', 'name: a', 'name: b', 'spec: {}'),
-      '3:1: stands here twice',
+      '3:1: is a duplicate key',
     ],
     [
       '@ at the beginning',
@@ -198,7 +198,7 @@ describe('definitions', () => {
       '3:1: enabled: belongs in "spec"',
     ],
     [
-      'a file of something else',
+      'not a key file',
       flat('services:', '  web: { image: x }'),
       '1:1: must be an object with kind, name and spec',
     ],

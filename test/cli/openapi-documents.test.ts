@@ -70,7 +70,7 @@ test.each([
   ['{ openapi: 3.1.0, paths: [] }', /paths: must be an object/],
   ['openapi.yaml', /is the name of a file/],
   ['swagger: "2.0"', /Convert the document to OpenAPI 3/],
-  ['hello', /is no OpenAPI document/],
+  ['hello', /is not an OpenAPI document/],
   ['openapi: 3.1.0\npaths: { /a: { $ref: "other.yaml" } }', /paths\.\/a: must be an object/],
 ])(
   '%j is refused with its reason, by the node and by the command line',

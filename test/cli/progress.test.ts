@@ -181,7 +181,7 @@ describe('commands that wait', () => {
     const url = await node((_, response) => {
       const answer = (): void => {
         response.writeHead(503, { 'content-type': 'application/problem+json' })
-        response.end(JSON.stringify({ code: 'NO_LEADER', detail: 'nobody leads now' }))
+        response.end(JSON.stringify({ code: 'NO_LEADER', detail: 'the cluster has no leader' }))
       }
       if (++calls === 1) answer()
       else held.push(answer)
@@ -191,7 +191,7 @@ describe('commands that wait', () => {
       columns: 80,
       onSaid: () => held.splice(0).forEach((answer) => answer()),
     })
-    expect(said).toContain(`${CLEAR}nobody leads now; trying again${CLEAR}`)
+    expect(said).toContain(`${CLEAR}the cluster has no leader; trying again${CLEAR}`)
     expect(said.endsWith(`${CLEAR}NO_LEADER: the cluster has no leader`)).toBe(true)
   })
 })

@@ -204,8 +204,8 @@ describe('the status of a cluster', () => {
       return renderStatus(cluster(members, 'n1'), PLAIN)
     }
     expect(textOf('on', 'off', 'off')).toContain('open without authentication: n2, n3.')
-    expect(textOf('on', 'on')).not.toContain('open to everybody')
-    expect(textOf('off', 'off')).not.toContain('open to everybody')
+    expect(textOf('on', 'on')).not.toContain('open without authentication')
+    expect(textOf('off', 'off')).not.toContain('open without authentication')
   })
 })
 

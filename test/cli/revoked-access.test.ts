@@ -37,7 +37,7 @@ test('a disabled Consumer stays disabled unless a write contains `enabled`', asy
   await call(node.url, 'PUT /v1/config', { json: { definitions: [JSON.parse(eve(spec))] } })
   expect(await storedSpec()).toMatchObject({ enabled: false })
   const enabled = eve({ enabled: true })
-  expect((await raftway('apply -f -', enabled)).said).toContain('lets in Consumer/eve')
+  expect((await raftway('apply -f -', enabled)).said).toContain('grants access to Consumer/eve')
   expect((await storedSpec())['enabled']).not.toBe(false)
   expect((await raftway('apply -f -', enabled)).said).toContain('nothing to do')
 })

@@ -6,7 +6,7 @@ const schema = (...args: readonly string[]): Promise<Ran> => raftway(['schema', 
 test('a part of a kind is listed field by field', async () => {
   const { out } = await schema('api', 'spec.routes')
   expect(out).toMatch(
-    /^Paths and conditions.+\nlist of object\n\nFIELD +TYPE +WHAT IT IS\npath \* +string +Depends on /,
+    /^Paths and conditions.+\nlist of object\n\nFIELD +TYPE +DESCRIPTION\npath \* +string +Depends on /,
   )
   expect(out).toMatch(/\nmatch +prefix \| text-prefix \| exact/)
   expect((await schema('api', 'spec.plugins.jwt.keys')).out).toMatch(/\njwks +string/)
@@ -17,13 +17,13 @@ test('an unknown field gets a suggestion', async () => {
   const { exit, said } = await schema('api', 'spec.plugins.jvt')
   expect([exit, said.split('\n')[0]]).toEqual([
     2,
-    'spec.plugins.jvt is no field; did you mean "jwt"?',
+    'spec.plugins.jvt is not a field; did you mean "jwt"?',
   ])
 })
 
 test('the list of plugins says what each one does', async () => {
   const { out } = await schema('api', 'spec.plugins')
-  expect(out).toMatch(/\ncache +object \| false +Stores responses/)
+  expect(out).toMatch(/\ncache +object \| false +Caches responses/)
   expect(out).not.toMatch(/false *$/m)
 })
 

@@ -11,7 +11,7 @@ afterAll(() => node.close())
 
 async function made(line: string): Promise<Readonly<Record<string, string>>> {
   const { out, said } = await node.run(`token create --role gateway ${line}`)
-  expect(said).toContain('keep it now')
+  expect(said).toContain('store it now')
   return { authorization: `Bearer ${out.trim()}` }
 }
 
@@ -24,7 +24,7 @@ test('a gateway token admits the gateways it names, or the first one that joins'
   expect(await status('gw1', edge)).toBe(403)
   const list = async () => (await node.run('token list')).out
   expect(await list()).toMatch(/edge +gateway +good .* edge-\*, gw9/)
-  expect(await list()).toMatch(/first +gateway +good .* the next gateway that comes/)
+  expect(await list()).toMatch(/first +gateway +good .* the next gateway that joins/)
   expect(await status('gw1', first)).toBe(200)
   expect(await status('gw2', first)).toBe(403)
   expect(await list()).toMatch(/first +gateway +good .* gw1/)

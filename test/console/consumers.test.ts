@@ -34,7 +34,7 @@ describe('Consumers', needs('chromium'), () => {
   test('a new Consumer gets a key immediately, which works until it is revoked', async () => {
     const page = await browser.open(`${node}/console/#/consumers`)
     const errors = errorsOf(page)
-    await page.getByText('Add one to make its first API key').waitFor()
+    await page.getByText('Add one to create its first API key').waitFor()
     await page.getByRole('link', { name: 'Add a Consumer' }).click()
     await page.getByLabel('Name').fill('billing')
     await page.getByLabel('Plan').selectOption('gold')
@@ -54,7 +54,7 @@ describe('Consumers', needs('chromium'), () => {
     expect(await page.content()).not.toContain(key)
 
     await page.getByRole('button', { name: 'Rotate first' }).click()
-    await page.getByLabel('The old key').selectOption('Stops at once')
+    await page.getByLabel('The old key').selectOption('Stops working immediately')
     await page.getByRole('button', { name: 'Rotate', exact: true }).click()
     const next = await dialog.locator('code').first().innerText()
     expect([await statusWith(key), await statusWith(next)]).toEqual([401, 200])
@@ -72,7 +72,7 @@ describe('Consumers', needs('chromium'), () => {
     const page = await browser.open(`${node}/console/#/consumers/+new`)
     await page.getByLabel('Name').fill('acme')
     await page.getByRole('button', { name: 'Add the Consumer and create a key' }).click()
-    await page.getByRole('alert').getByText('There is a Consumer “acme” already').waitFor()
+    await page.getByRole('alert').getByText('The Consumer “acme” already').waitFor()
     await page.getByRole('link', { name: 'Consumers', exact: true }).first().click()
     await page.getByLabel('Search Consumers').fill('team:sales buyer')
     await page.getByRole('link', { name: 'acme' }).waitFor()

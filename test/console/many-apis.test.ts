@@ -44,14 +44,14 @@ describe('5,000 APIs', needs('chromium'), () => {
   test('scroll smoothly, and search keeps up with typing', async () => {
     const page = await browser.open(`${api}/console/#/apis`)
     const errors = errorsOf(page)
-    await page.getByText('5,000 Apis').waitFor()
+    await page.getByText('5,000 APIs').waitFor()
     const session = await page.context().newCDPSession(page)
     await session.send('Performance.enable', { timeDomain: 'threadTicks' })
     const busyMs = async (): Promise<number> => {
       const { metrics } = await session.send('Performance.getMetrics')
       return 1_000 * (metrics.find(({ name }) => name === 'TaskDuration')?.value ?? Infinity)
     }
-    const table = page.getByRole('region', { name: 'Apis' })
+    const table = page.getByRole('region', { name: 'APIs' })
     const before = await busyMs()
     const steps = await table.evaluate(async (element) => {
       let count = 0
@@ -65,12 +65,12 @@ describe('5,000 APIs', needs('chromium'), () => {
     expect(normalizedMs((await busyMs()) - before)).toBeLessThan(steps * STEP_MS_MAX)
     await table.getByText('api-4999', { exact: true }).waitFor()
     expect(await table.getByRole('row').count()).toBeLessThan(100)
-    await page.getByLabel('Search Apis').fill('team:team-3 4242')
+    await page.getByLabel('Search APIs').fill('team:team-3 4242')
     await page.getByText('0 of 5,000').waitFor()
-    await page.getByLabel('Search Apis').fill('/api-4242/')
+    await page.getByLabel('Search APIs').fill('/api-4242/')
     await page.getByText('1 of 5,000').waitFor()
     await page.getByRole('button', { name: 'Target' }).click()
-    await page.getByLabel('Search Apis').fill('')
+    await page.getByLabel('Search APIs').fill('')
     await table.getByText('api-0000', { exact: true }).waitFor()
     await expectAccessible(page)
     await shoot(page, 'apis-many')
@@ -79,8 +79,8 @@ describe('5,000 APIs', needs('chromium'), () => {
 
   test('let Shift+Tab reach every row after a jump', async () => {
     const page = await browser.open(`${api}/console/#/apis`)
-    await page.getByText('5,000 Apis').waitFor()
-    const table = page.getByRole('region', { name: 'Apis' })
+    await page.getByText('5,000 APIs').waitFor()
+    const table = page.getByRole('region', { name: 'APIs' })
     await table.evaluate((element) => (element.scrollTop = 36_000))
     await table.getByRole('link', { name: 'api-1001' }).focus()
     for (let row = 1_000; row > 975; row--) {

@@ -70,7 +70,7 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     })
     // A ten-second slot is shown once it has ended.
     await page.getByText(/of \d+ requests? failed/).waitFor()
-    await page.getByRole('img', { name: /^Requests a second/ }).waitFor()
+    await page.getByRole('img', { name: /^Requests per second/ }).waitFor()
     await checkAndShoot(page, 'overview')
     expect(errors).toEqual([])
   })
@@ -82,12 +82,12 @@ describe('a cluster with a gateway', needs('chromium'), () => {
     await page.getByRole('link', { name: '2', exact: true }).click()
     await page.getByText('new.example.com').waitFor()
     await checkAndShoot(page, 'revision')
-    await page.getByRole('button', { name: 'Go back to before it' }).click()
-    const dialog = page.getByRole('dialog', { name: 'Go back to revision 1' })
+    await page.getByRole('button', { name: 'Roll back to before it' }).click()
+    const dialog = page.getByRole('dialog', { name: 'Roll back to revision 1' })
     await dialog.getByText('shop.example.com').waitFor()
     await dialog.getByLabel('Why').fill('the new address was wrong')
     await checkAndShoot(page, 'rollback')
-    await dialog.getByRole('button', { name: 'Go back' }).click()
+    await dialog.getByRole('button', { name: 'Roll back' }).click()
     await page.getByRole('heading', { level: 1, name: 'Revision 3' }).waitFor()
     await page.getByText('the new address was wrong').waitFor()
     const { body } = await call(`${url}/v1/apis/shop`)
@@ -98,10 +98,10 @@ describe('a cluster with a gateway', needs('chromium'), () => {
   test('Cluster transfers leadership', async () => {
     const page = await open('cluster', 'Cluster')
     await checkAndShoot(page, 'nodes')
-    await page.getByRole('button', { name: 'Let it lead' }).first().click()
+    await page.getByRole('button', { name: 'Make leader' }).first().click()
     const dialog = page.getByRole('dialog')
-    const name = /Let (\w+) lead/.exec(await dialog.getByRole('heading').innerText())?.[1]
-    await dialog.getByRole('button', { name: 'Let it lead' }).click()
+    const name = /Make (\w+) the leader/.exec(await dialog.getByRole('heading').innerText())?.[1]
+    await dialog.getByRole('button', { name: 'Make leader' }).click()
     await page.getByText(`${name} leads now.`).waitFor()
     expect((await fleet.leader()).name).toBe(name)
   })

@@ -206,7 +206,7 @@ describe('a cluster whose callers need tokens', () => {
 
   test.concurrent('cannot be started without TLS', async (context) => {
     const start = clusterForTest(context).start('n1', { auth: 'on', tls: 'off' })
-    await expect(start).rejects.toThrow('a node that asks for tokens needs TLS')
+    await expect(start).rejects.toThrow('a node that requires tokens needs TLS')
   })
 
   test.concurrent('can be a single node that had an open API before', async (context) => {
@@ -331,7 +331,7 @@ describe('a member whose --auth differs from the others', () => {
     await second.server.stop()
     const log = new LineLogger()
     const again = await second.start({ auth: 'off', logger: log })
-    await until(() => log.has('asks for tokens (--auth on), and this node does not'))
+    await until(() => log.has('requires tokens (--auth on), but this node does not'))
     await until(() => cluster.first.log.has('a member runs with --auth off'))
     const line = cluster.first.log.lines.find((one) => one.includes('runs with --auth off'))
     expect(line).toContain('"audit":true')

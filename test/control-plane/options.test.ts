@@ -78,6 +78,6 @@ test('an open API on non-loopback addresses is refused without --insecure', () =
     { peer: '10.0.0.1', auth: 'off' },
   ] as const) {
     const { issues } = check(given)
-    expect(issues.join()).toMatch(/^auth: off makes everybody an admin/)
+    expect(issues.join()).toMatch(/^auth: off makes anyone who can reach the node an admin/)
   }
 })

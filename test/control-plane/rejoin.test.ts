@@ -39,7 +39,7 @@ test('a node that joins again never founds a cluster, even after a restart', asy
   await cluster.node(0).stop()
   const alone = { rejoin: true, join: [node.peer], expect: 1 }
   await node.start(alone)
-  await until('the node to wait', () => node.log.has('the join list names only this node'))
+  await until('the node to wait', () => node.log.has('the join list contains only this node'))
   await node.stop()
 
   const { ended, plane } = await node.start()

@@ -80,8 +80,8 @@ export const STORAGE_MUTANTS: readonly Mutant[] = [
     name: 'snapshot-cut-short-accepted',
     fatal: 'a follower adopts half of a state',
     file: 'control-plane/storage/snapshots/snapshot-stream.ts',
-    text: `if (records !== this.#records || crc !== this.#crc) throw damaged('is not whole')`,
-    replacement: `if (records < 0) throw damaged(\`is not whole \${crc}\`)`,
+    text: `if (records !== this.#records || crc !== this.#crc) throw damaged('is incomplete')`,
+    replacement: `if (records < 0) throw damaged(\`is incomplete \${crc}\`)`,
     suites: ['test/control-plane/storage/snapshots/snapshot-stream.test.ts'],
   },
   {

@@ -123,7 +123,7 @@ test('a Secret reaches the target; without it, or at a host that it is not for, 
   expect((await bench.get('Authorization: mine')).status).toBe(200)
   expect(lines(bench.reached[0], 'authorization')).toEqual(['Authorization: Bearer s3cret'])
   expect(() => bench.worker.adopt(secret(['elsewhere.example']))).toThrow(
-    'whose `hosts` do not have http://127.0.0.1:',
+    'whose `hosts` do not include http://127.0.0.1:',
   )
   expect((await bench.get()).code).toBe('PLUGIN_UNUSABLE')
   expect(bench.reached).toHaveLength(1)

@@ -250,7 +250,7 @@ describe('a mock', () => {
     expect((await bench.get()).code).toBe('NOT_FOUND')
     const { status, head, body } = await bench.ask('POST /pets/7 HTTP/1.1\r\nContent-Length: 0\r\n')
     expect(status).toBe(405)
-    expect(body).toContain('has other methods for the path')
+    expect(body).toContain('does not define this method for the path')
     expect(head).toContain('Allow: GET, PUT, DELETE\r\n')
   })
 })

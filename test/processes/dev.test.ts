@@ -63,7 +63,7 @@ describe('a cluster of three with a gateway', () => {
   test('runs four processes with one leader', () => {
     const rows = rowsOf(summary)
     expect(rows.map(({ name }) => name)).toEqual(['n1', 'n2', 'n3', 'gw1'])
-    expect(rows.filter(({ what }) => what === 'node, leads')).toHaveLength(1)
+    expect(rows.filter(({ what }) => what === 'node, leader')).toHaveLength(1)
     expect(rows.filter(({ pid }) => isGone(pid))).toEqual([])
   })
 
@@ -118,7 +118,7 @@ describe('a cluster of three with a gateway', () => {
     expect(outOf('apply')).toContain('Api/cart created')
     expect(outOf('explain')).toContain('Api/petstore route 0')
 
-    const killed = rowsOf(summary).find(({ what }) => what === 'node, leads')
+    const killed = rowsOf(summary).find(({ what }) => what === 'node, leader')
     const [, restart = ''] = await first.says(
       /was killed by SIGKILL\. To start it again:\n {2}(.+)\n/,
     )
@@ -186,7 +186,7 @@ describe('a cluster of three with a gateway', () => {
     try {
       const refused = dev('--data-dir', folder)
       expect((await refused.ended).code).toBe(1)
-      expect(refused.said).toContain(`port ${port}, wanted for --http of gw1`)
+      expect(refused.said).toContain(`port ${port}, needed for --http of gw1`)
       expect(refused.said).toContain('--reset --ports auto')
     } finally {
       thief.close()

@@ -82,7 +82,7 @@ test('a node makes its data directory private, including existing files', async 
   const names = [...(await modesIn(node.dataDir)).keys()]
   expect(names).toEqual(expect.arrayContaining(['db/CURRENT', 'member.json', 'tls/node.pem']))
   expect(await wrongIn(node.dataDir)).toEqual([])
-  expect(node.output).toContain('other users could enter this directory')
+  expect(node.output).toContain('other users could access this directory')
 })
 
 test('a gateway makes its data directory private, but log shippers may read its access log', async () => {

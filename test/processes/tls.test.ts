@@ -104,7 +104,7 @@ describe('three machines with TLS', () => {
     const kept = env
     env = { RAFTWAY_CONTROL: kept['RAFTWAY_CONTROL'] }
     const unbelieved = await raftway('get', 'apis')
-    expect(unbelieved.said).toContain('give --ca FILE')
+    expect(unbelieved.said).toContain('use --ca FILE')
     const ca = join(boxes[0]?.dataDir ?? '', 'tls/authority.crt')
     const refused = await raftway('get', 'apis', '--ca', ca)
     expect(refused.said).toContain('UNAUTHENTICATED')

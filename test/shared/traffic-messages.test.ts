@@ -27,7 +27,7 @@ test('the name of a message begins with its code', () => {
   })
   expect(errorMessage('BAD_REQUEST.no-host')).toEqual({
     code: 'BAD_REQUEST',
-    message: 'there is no Host',
+    message: 'the Host header is missing',
   })
 })
 

@@ -68,7 +68,7 @@ function quotasText(quotas: ConsumerUsage['quotas']): string {
         quota.limit,
         used,
         left,
-        endsAt ?? (quota.period === 'forever' ? 'never' : 'not begun'),
+        endsAt ?? (quota.period === 'forever' ? 'never' : 'not started'),
         onlyText(quota.only),
         sourceText(quota.from),
       ]),

@@ -27,7 +27,7 @@ export function ConflictDialog({ kind, stored, mine, onMerged, onClose }: Confli
     on: [kind],
   })
   const [chosenTheirs, setTheirs] = useState<readonly string[]>([])
-  const who = history.data?.items[0]?.author ?? 'Somebody'
+  const who = history.data?.items[0]?.author ?? 'Someone'
   if (data === null && !isGone) {
     return (
       <Dialog title="Someone else changed this" onClose={onClose}>

@@ -36,7 +36,7 @@ function shownRoutes(
     const name = JSON.stringify(matched.api)
     const nameless = shown.map(({ reason, ...candidate }) => ({
       ...candidate,
-      reason: reason.replaceAll(name, 'another Api'),
+      reason: reason.replaceAll(name, 'another API'),
     }))
     return { matched: null, hidden: true, candidates: nameless }
   }

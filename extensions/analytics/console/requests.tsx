@@ -95,7 +95,7 @@ function columnsOf(show: (record: AccessRecord) => void): readonly Column<Access
     { id: 'consumer', title: 'Consumer', cell: ({ consumer }) => consumer ?? '', isWide: true },
     {
       id: 'duration',
-      title: 'Took',
+      title: 'Duration',
       cell: ({ durationMs }) => formatMs(Number(durationMs)),
       sort: ({ durationMs }) => Number(durationMs),
       isNumber: true,

@@ -24,7 +24,7 @@ test('a missing token stops only a gateway without a saved config', async () => 
   await writeFile(join(dataDir, 'last-good.json'), '{}')
   const { token, log } = await read('@gone.token')
   expect(token).toBeNull()
-  expect(log.lines).toEqual([expect.stringMatching(/serves the config that it has.*gone\.token/)])
+  expect(log.lines).toEqual([expect.stringMatching(/serves its current config.*gone\.token/)])
 })
 
 test('an existing token is used', async () => {

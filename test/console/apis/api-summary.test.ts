@@ -9,7 +9,7 @@ test('an API without a target does not claim a split', () => {
 
 test('an internal API has no address, and is not public', () => {
   const spec = { internal: true, routes: [{ path: '/' }], upstream: 'pets' }
-  expect(addressText(spec)).toBe('from other Apis')
+  expect(addressText(spec)).toBe('from other APIs')
   expect(accessOf(spec)).toEqual({ type: 'internal' })
   expect(accessOf({ ...spec, plugins: { 'key-auth': {} } })).toMatchObject({ type: 'protected' })
 })

@@ -123,6 +123,6 @@ describe('a draft', () => {
     const text = 'spec:\n  a: 1\n  a: 2\n'
     const draft = readDraft(text, { spec: {} })
     expect(draft.value).toEqual({ spec: {} })
-    expect(draft.faults).toEqual([{ from: 15, to: 16, message: 'stands here twice' }])
+    expect(draft.faults).toEqual([{ from: 15, to: 16, message: 'is a duplicate key' }])
   })
 })

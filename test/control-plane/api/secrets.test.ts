@@ -66,7 +66,7 @@ describe('a secret', () => {
     await call(running.url(0), 'PUT /v1/apis/inner', { json: { spec: inner } })
     const calling = { json: { spec: { ...spec, upstream: { api: 'inner' } } } }
     const onTheWay = await call(running.url(0), 'PUT /v1/apis/shop', calling)
-    expect(onTheWay.text).toContain('name it in `headers` of the internal Api')
+    expect(onTheWay.text).toContain('reference it in `headers` of the internal API')
   })
 
   test('a secret is sealed before it is proposed, and redacted in every response', async () => {

@@ -267,9 +267,9 @@ describe('a token for some labels writes', () => {
   test('no Defaults, whatever their labels, because they change the APIs of all', async () => {
     const plugins = { 'ip-deny': { networks: ['0.0.0.0/0'] } }
     const mine = { labels: A, spec: { plugins } }
-    expectForbidden(await as('a', 'PUT /v1/defaults/default', mine), '', 'Apis of all teams')
+    expectForbidden(await as('a', 'PUT /v1/defaults/default', mine), '', 'APIs of all teams')
     expect((await as('admin', 'PUT /v1/defaults/default', mine)).status).toBe(201)
-    expectForbidden(await as('a', 'DELETE /v1/defaults/default'), '', 'Apis of all teams')
+    expectForbidden(await as('a', 'DELETE /v1/defaults/default'), '', 'APIs of all teams')
     await as('a', 'PUT /v1/config', { definitions: [] })
     expect((await as('admin', 'GET /v1/defaults/default')).status).toBe(200)
   })
@@ -281,7 +281,7 @@ describe('a token for some labels writes', () => {
     expect((await purge('a', { api: 'payroll' })).body.code).toBe('DEFINITION_NOT_FOUND')
     for (const json of [{}, { tag: 'x' }, { prefix: '/' }]) {
       const { body } = await purge('a', json)
-      expect(body).toMatchObject({ status: 403, detail: expect.stringContaining('name an Api') })
+      expect(body).toMatchObject({ status: 403, detail: expect.stringContaining('specify an API') })
     }
     expect((await purge('viewer', { api: 'shop' })).status).toBe(403)
   })

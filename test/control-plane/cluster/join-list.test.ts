@@ -54,8 +54,8 @@ test('a name that cannot be resolved is reported with the reason, and the other 
   const { peers, failed } = await expand('10.0.0.1:7401', 'nowhere.test:7401', 'srv+none.test')
   expect(peers).toEqual(['10.0.0.1:7401'])
   expect(failed).toEqual({
-    'nowhere.test:7401': expect.stringMatching(/cannot be looked up: .*nowhere\.test/),
-    'srv+none.test': expect.stringMatching(/cannot be looked up: .*none\.test/),
+    'nowhere.test:7401': expect.stringMatching(/cannot be resolved: .*nowhere\.test/),
+    'srv+none.test': expect.stringMatching(/cannot be resolved: .*none\.test/),
   })
 })
 

@@ -226,7 +226,7 @@ test('an entry of a later version stops the node, and stays in the log for that 
   expect(stopped.fatal).toMatchObject({
     code: 'VERSION_TOO_OLD',
     message: expect.stringMatching(
-      new RegExp(`^log entry ${index}: .*format 2.*upgrade this node.*Nothing of it was lost`),
+      new RegExp(`^log entry ${index}: .*format 2.*upgrade this node.*No data was lost`),
     ),
   })
   expect(stopped.node.state.revision).toBe(1)

@@ -48,7 +48,7 @@ test('a node with a certificate from the future is not ready, and renews it with
     ).on('error', reject)
   })
   expect(status).toBe(503)
-  await until('an alarm', () => node.log.has('the certificate of this node is not renewed'))
+  await until('an alarm', () => node.log.has('the certificate of this node could not be renewed'))
   await rm(tls)
   await rename(`${tls}.away`, tls)
   await until('the alarm is cleared', () => node.log.has('alarm cleared'))

@@ -191,7 +191,7 @@ test('a snapshot with another index than the leader announced is refused', async
   const store = await openStore(await temporaryDirectory())
   await expect(stage(store, { ...meta, index: 4 }, chunks)).rejects.toMatchObject({
     code: 'STORAGE_CORRUPT',
-    message: expect.stringMatching(/is of index 3/),
+    message: expect.stringMatching(/has index 3/),
   })
 })
 

@@ -139,7 +139,7 @@ describe('with files of its own', () => {
     await writeFile(apiKey, (await aPair(other)).key)
     await node.server.reload()
     expect(await shown(node.server.apiUrl)).toBe(second)
-    expect(node.log.has('the certificate of the API stays as it was')).toBe(true)
+    expect(node.log.has('the API keeps its previous certificate')).toBe(true)
     await put('three')
     await until('it looks by itself', async () => (await shown(node.server.apiUrl)) !== second)
   })

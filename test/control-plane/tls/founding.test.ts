@@ -148,7 +148,7 @@ describe('joining with a token', () => {
 
   const refusals = [
     { what: 'no such token', spec: null, text: 'unknown' },
-    { what: 'a token of another role', spec: { role: 'viewer' }, text: 'enrols no node' },
+    { what: 'a token of another role', spec: { role: 'viewer' }, text: 'cannot enrol a node' },
     {
       what: 'an expired token',
       spec: { role: 'node', expiresAt: '2020-01-01T00:00:00Z' },
@@ -208,7 +208,7 @@ describe('a node that cannot join', () => {
       api: { host: '0.0.0.0', port: 0 },
       advertiseApi: 'http://127.0.0.1:7400',
     })
-    await expect(start).rejects.toThrow(/Three ways out: --tls on.*127\.0\.0\.1.*--insecure/)
+    await expect(start).rejects.toThrow(/Use one of: --tls on.*127\.0\.0\.1.*--insecure/)
   })
 
   test('a damaged founding token is reported at once', async () => {

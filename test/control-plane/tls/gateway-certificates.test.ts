@@ -107,7 +107,9 @@ describe('a certificate ends with its token', () => {
         const refused = await enrol(name, { pair })
         expect(refused.status).toBe(401)
         expect(refused.body['detail']).toContain(
-          what === 'made for others' ? 'for other names' : `token ${token.name} was ${what}`,
+          what === 'made for others'
+            ? 'now restricted to other names'
+            : `token ${token.name} was ${what}`,
         )
       }
     },

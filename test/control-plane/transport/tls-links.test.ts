@@ -94,7 +94,7 @@ describe('is refused, and both sides log the reason', () => {
       {
         what: 'a certificate from the future',
         wanted: { validFromMs: Date.now() + 600_000, validToMs: Date.now() + 700_000 },
-        why: /its certificate is valid from/,
+        why: /its certificate is not valid before/,
       },
       {
         what: 'the certificate of another node',
@@ -127,7 +127,7 @@ describe('is refused, and both sides log the reason', () => {
     const a = await open(authority, 1)
     const b = await open(authority, 2, { clusterId: 'two' })
     b.identity = { ...b.identity, clusterId: 'one' }
-    expect(await refusalOf(ask(b, a))).toMatch(/^PEER_REFUSED: .*shows the certificate/)
+    expect(await refusalOf(ask(b, a))).toMatch(/^PEER_REFUSED: .*presented the certificate/)
   })
 
   test('a forged certificate, made by an authority of the same name', async () => {
@@ -184,9 +184,9 @@ describe('is refused, and both sides log the reason', () => {
     const a = await nodes.open(1, { links: TCP_LINKS, logger: log })
     const b = await open(await anAuthority(), 2)
     expect(await refusalOf(ask(b, a))).toMatch(
-      /^PEER_REFUSED: .*does not speak TLS on this port, and this node does/,
+      /^PEER_REFUSED: .*does not use TLS on this port, but this node does/,
     )
-    await until('a says so', () => log.has('it speaks TLS, and this node does not'))
+    await until('a says so', () => log.has('it uses TLS, but this node does not'))
   })
 
   test('another protocol over TLS', async () => {
@@ -293,7 +293,7 @@ describe('a node without a certificate that knows the fingerprint of the authori
     const refusal = await refusalOf(
       calls.call(a.transport.address, { type: 'enrol', body: {} }, 5_000),
     )
-    expect(refusal).toMatch(/^PEER_REFUSED: .*it is of another cluster/)
+    expect(refusal).toMatch(/^PEER_REFUSED: .*it belongs to another cluster/)
     calls.close(closing)
   })
 

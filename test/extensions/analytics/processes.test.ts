@@ -77,7 +77,9 @@ test(
       expect(await send(frozen)).toBe(503)
       await expect
         .poll(alarms, { interval: 200 })
-        .toMatchObject([{ name: 'analytics', reason: expect.stringContaining('does not respond') }])
+        .toMatchObject([
+          { name: 'analytics', reason: expect.stringContaining('is not responding') },
+        ])
       resume()
       await expect.poll(alarms, { interval: 200 }).toEqual([])
       expect(await totals(frozen)).toMatchObject({ rows: [{ requests: 2 }], missing: [] })

@@ -120,7 +120,7 @@ test('definitions that do not compile together are refused together', async () =
 
 test.for([
   ['a path that is not there', 'later', /cannot read .*later: no such file/],
-  ['a folder without a file of definitions', '.', /holds no \*\.yaml/],
+  ['a folder without a file of definitions', '.', /contains no \*\.yaml/],
   ['a file that is no definition', 'notes.txt', /notes\.txt:1:1: must be an object/],
 ] as const)('%s fails startup', async ([, path, reason]) => {
   await write('notes.txt', 'no definition')

@@ -92,7 +92,7 @@ test('suggests that the node may use TLS if it closes a plain connection', async
   const { port } = server.address() as AddressInfo
   const { follower } = follow([`http://127.0.0.1:${port}`])
   await until('a reason', () => follower.status.reason !== null)
-  expect(follower.status.reason).toContain('give its address with https://')
+  expect(follower.status.reason).toContain('specify its address with https://')
 })
 
 test('an empty config is a valid config', async () => {
@@ -384,8 +384,10 @@ test('reports why no config arrives', async () => {
   }
   for (const { url } of [node, mute]) follow([url], new ConfigReplica(), logger)
   await until('both reasons', () => warnings.length === 2)
-  expect(warnings.join('\n')).toMatch(/503 .*OVERLOADED.* no config has come yet/)
-  expect(warnings.join('\n')).toMatch(/the watch is open, but .* a proxy .* no config has come yet/)
+  expect(warnings.join('\n')).toMatch(/503 .*OVERLOADED.* no config has been received yet/)
+  expect(warnings.join('\n')).toMatch(
+    /the watch is open, but .* a proxy .* no config has been received yet/,
+  )
 })
 
 test('warns only if no node returns for a long time', async () => {

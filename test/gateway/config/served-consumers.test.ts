@@ -184,7 +184,7 @@ test('a Consumer with a secret that cannot be decrypted is reported while it is 
   const shown = (text: string): string =>
     text.replaceAll(/"hash":"[^"]+"/g, `"hash":{"redacted":"${'0'.repeat(32)}"}`)
   served.move([shown(consumerText('d', { keys: ['k'] }))])
-  expect(served.config.quarantined).toEqual([closed('d', 'the hash of key key-0 is shown, not')])
+  expect(served.config.quarantined).toEqual([closed('d', 'the hash of key key-0 is redacted:')])
   served.move([shown(consumerText('e', { usernames: ['e'] }))])
-  expect(served.config.quarantined).toEqual([closed('e', 'the hash of password e is shown, not')])
+  expect(served.config.quarantined).toEqual([closed('e', 'the hash of password e is redacted:')])
 })

@@ -175,7 +175,7 @@ describe('a gateway whose token was revoked', () => {
     await until('it watches', () => isWatching(gateway))
     expect((await revoke(cluster, token)).status).toBe(201)
     await until('its watch has ended', () => gateway.ended > 0)
-    const refusals = () => gateway.log.lines.filter((line) => line.includes('does not let this'))
+    const refusals = () => gateway.log.lines.filter((line) => line.includes('rejects this'))
     // First for its certificate, then for the token.
     await until('both are refused', () => refusals().length === 2)
     expect(refusals().join()).toContain('was revoked: lost')
@@ -278,7 +278,7 @@ test('a renamed gateway gets a certificate for its new name', async () => {
   const given = { token: await aGatewayToken(cluster, 'j'), name: 'gw2', dataDir: first.dataDir }
   const renamed = await aGateway(cluster, given)
   await until('it watches', () => isWatching(renamed))
-  expect(renamed.log.has('does not let this')).toBe(false)
+  expect(renamed.log.has('rejects this')).toBe(false)
 })
 
 describe('without a certificate', () => {
@@ -294,7 +294,7 @@ describe('without a certificate', () => {
     const { text } = aToken('t', {}, '0'.repeat(40))
     const gateway = await aGateway(cluster, { token: text })
     await until('it says why', () =>
-      gateway.log.has('nothing was sent to it. If the cluster has got another authority since'),
+      gateway.log.has('nothing was sent to it. If the cluster has changed its authority since'),
     )
     expect(gateway.opened).toBe(0)
     expect(cluster.node.log.lines.join('\n')).not.toContain(parseToken(text)?.secret)

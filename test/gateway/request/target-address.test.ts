@@ -170,7 +170,7 @@ describe('values from the client', () => {
   test.each([
     ['..', 'a dot segment'],
     ['.', 'a dot segment'],
-    ['', 'a value that the address for the target needs'],
+    ['', 'a value that the target URL needs'],
   ])('%j in a path is refused', async (value, reason) => {
     const { response, head } = await ask(route, 'GET /', `X-Tenant: ${value}`)
     expect(response).toMatch(/^HTTP\/1.1 400 /)

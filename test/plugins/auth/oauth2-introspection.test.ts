@@ -137,7 +137,7 @@ test('the Secret is not sent to a host that it does not allow', async () => {
   const bench = await benchFor(server)
   const spec = { value: CLIENT_SECRET, hosts: ['id.example.com'] }
   expect(() => bench.worker.adopt({ kind: 'Secret', name: 'client', spec })).toThrow(
-    `whose \`hosts\` do not have ${server.url}: requests are refused`,
+    `whose \`hosts\` do not include ${server.url}: requests are refused`,
   )
   expect(await codeOf(bench)).toBe('PLUGIN_UNUSABLE')
   expect(server.asked).toEqual([])

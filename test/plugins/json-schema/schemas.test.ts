@@ -185,8 +185,8 @@ describe('a schema is refused', () => {
     ['that never ends', { $ref: '#' }, '', 'refers to itself in an endless loop'],
     ['that doubles its work', { $ref: '#/$defs/s0', $defs: doubling }, '', 'in more than 10000'],
     ['with a misspelt keyword', { requird: ['a'] }, 'requird', 'did you mean "required"?'],
-    ['whose reference leads nowhere', { $ref: '#/$defs/a' }, '$ref', 'which is not there'],
-    ['that needs another document', { $ref: 'common.json' }, '$ref', 'names another document'],
+    ['whose reference leads nowhere', { $ref: '#/$defs/a' }, '$ref', 'which does not exist'],
+    ['that needs another document', { $ref: 'common.json' }, '$ref', 'references another document'],
     [
       'with a type that does not exist',
       { items: { type: 'text' } },

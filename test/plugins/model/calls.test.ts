@@ -213,7 +213,7 @@ test('embeddings count their input; counting tokens and listing models is free',
 test('calls whose tokens cannot be counted never reach the provider', async () => {
   const bench = await modelBench({ model: { key: { secret: 'first' }, bodyBytesMax: 200 } })
   const refused: readonly (readonly [string, string | object, number, string])[] = [
-    ['/v1/batches', { model: 'small' }, 404, 'calls that are served'],
+    ['/v1/batches', { model: 'small' }, 404, 'supported endpoints'],
     ['/v1/responses', { model: 'small', background: true }, 400, 'background'],
     [CHAT, '', 400, 'one JSON object'],
     [CHAT, '[]', 400, 'one JSON object'],

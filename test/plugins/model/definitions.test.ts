@@ -44,7 +44,7 @@ test.each<readonly [readonly DefinitionInput[], string]>([
   ],
   [
     [{ kind: 'Defaults', name: 'default', spec: { plugins: { model: {} } } }],
-    'spec.plugins.model: is for Apis and routes',
+    'spec.plugins.model: is for APIs and routes',
   ],
 ])('definitions that could not work are refused: %#', (definitions, expected) => {
   const result = compileTable(definitions.map(stored))

@@ -112,7 +112,7 @@ test('a rate limit counts by model', async () => {
 
 test.each(ALL_CALLS)('%s: a client does not repeat a call beyond its quota', async (_name, ask) => {
   const bench = await modelBench({ quota: { quotas: [{ ...MONTH, limit: 0 }] } })
-  await expect(ask({ ...bench.worker, maxRetries: 2 })).rejects.toThrow('the quota is used up')
+  await expect(ask({ ...bench.worker, maxRetries: 2 })).rejects.toThrow('the quota is exhausted')
   expect(await bench.records(1)).toHaveLength(1)
 })
 

@@ -57,7 +57,7 @@ describe.each(['chat', 'responses', 'messages', ...STREAMS])('%s', (call) => {
     await bench.records(1)
     expect(await ask(call, bench, { retries: 2 })).toEqual({
       error: 'RateLimitError',
-      message: expect.stringContaining('the quota is used up'),
+      message: expect.stringContaining('the quota is exhausted'),
     })
     expect(await ask(call, bench, { key: 'wrong' })).toMatchObject({ error: 'AuthenticationError' })
     expect(await bench.records(3)).toMatchObject([

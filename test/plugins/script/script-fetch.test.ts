@@ -79,7 +79,7 @@ test('a failed fetch is an error that the script can catch', async () => {
   const urls = {
     'http://elsewhere/': 'there is no Upstream "elsewhere"',
     'http://127.0.0.1:80/': 'there is no Upstream "127.0.0.1:80"',
-    'login/token': 'is no url',
+    'login/token': 'is not a URL',
     'http://login/': 'larger than',
   }
   const source = `

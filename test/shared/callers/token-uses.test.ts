@@ -32,7 +32,7 @@ describe('a token admits', () => {
 })
 
 test('a token describes whom it admits', () => {
-  expect(namesOfToken(gateway())).toBe('the next gateway that comes')
+  expect(namesOfToken(gateway())).toBe('the next gateway that joins')
   expect(namesOfToken(gateway({ enrolled: gw1 }))).toBe('gw1')
   expect(namesOfToken(gateway({ enrolled: gw1, maxUses: 3 }))).toBe(
     'gw1, the next 2 gateways that come',

@@ -114,7 +114,11 @@ test.each<[string, unknown, string[]]>([
     route({ rewrite: { prefix: 'x' } }),
     ['spec.routes.0.rewrite.prefix: must begin with "/"'],
   ],
-  ['an empty rewrite', route({ rewrite: {} }), ['spec.routes.0.rewrite: must say what changes']],
+  [
+    'an empty rewrite',
+    route({ rewrite: {} }),
+    ['spec.routes.0.rewrite: must specify at least one change'],
+  ],
   [
     'a rewrite by prefix and as a whole',
     route({ rewrite: { prefix: '/', to: '/' } }),
@@ -284,8 +288,11 @@ test.for([
   ],
   [{ targets: undefined }, 'spec.targets: is required, unless there is `discover`'],
   [{ hashOn: { header: 'x' } }, 'spec.hashOn: applies only to `balance: hash`'],
-  [{ balance: 'hash', hashOn: {} }, 'spec.hashOn: must name exactly one'],
-  [{ balance: 'hash', hashOn: { path: true, cookie: 'a' } }, 'spec.hashOn: must name exactly one'],
+  [{ balance: 'hash', hashOn: {} }, 'spec.hashOn: must specify exactly one'],
+  [
+    { balance: 'hash', hashOn: { path: true, cookie: 'a' } },
+    'spec.hashOn: must specify exactly one',
+  ],
   [{ sticky: {} }, 'spec.sticky: must have either `cookie` or `header`'],
   [{ sticky: { cookie: { name: 'a;b' } } }, 'spec.sticky.cookie.name: must be a cookie name'],
 ] as const)('%j is refused with its path', ([spec, issue]) => {
@@ -300,7 +307,7 @@ test.for([
   ],
   [
     { split: { branches: [{ upstream: 'a', when: {} }, { upstream: 'b' }] } },
-    'spec.routes.0.split.branches.0.when: must name 1 to 16 headers and cookies (PREDICATES_PER_ROUTE_MAX)',
+    'spec.routes.0.split.branches.0.when: must specify 1 to 16 headers and cookies (PREDICATES_PER_ROUTE_MAX)',
   ],
   [
     { upstream: 'a', split: { branches: [{ upstream: 'b' }] } },

@@ -48,7 +48,7 @@ test('makes an open directory private with all its files, but not the targets of
   expect(await modeOf(join(path, 'db/000001.ldb'))).toBe(0o600)
   expect(await modeOf(outside)).toBe(0o644)
   expect(warnings).toMatchObject([
-    { fields: { path }, message: expect.stringContaining('private now') as unknown },
+    { fields: { path }, message: expect.stringContaining('now private') as unknown },
   ])
 })
 

@@ -34,20 +34,20 @@ test.each<[RouteSpec, string]>([
     '0.path: must not contain "?" or "#": a path ends before them; see `query`',
   ],
   [{ path: '/{id', match: 'template' }, '0.path: has a "{" at 1 that is never closed'],
-  [{ path: '/id}', match: 'template' }, '0.path: has a "}" at 3 that closes nothing'],
+  [{ path: '/id}', match: 'template' }, '0.path: has an unmatched "}" at 3'],
   [{ path: '/{}', match: 'template' }, '0.path: has a parameter {} that is not {name} or {name*}'],
   [
     { path: '/{a b}', match: 'template' },
     '0.path: has a parameter {a b} that is not {name} or {name*}',
   ],
-  [{ path: '/{a}/{a}', match: 'template' }, '0.path: names the parameter {a} twice'],
+  [{ path: '/{a}/{a}', match: 'template' }, '0.path: uses the parameter {a} twice'],
   [
     { path: '/{a*}/b', match: 'template' },
     '0.path: has {a*} before the end, but a rest parameter must come last',
   ],
   [
     { path: '/{a}{b}', match: 'template' },
-    '0.path: has {b} right behind {a}, with no separator between them',
+    '0.path: has {b} directly after {a}, with no separator between them',
   ],
   [
     { path: '(', match: 'regex' },
@@ -141,7 +141,7 @@ test('all issues of all definitions are reported', () => {
     issuesOf(bareApi('a', bad), api('b', { upstream: 'two', routes: [{ path: 'b' }] })),
   ).toEqual([
     'Api/a spec.plugins.rate-limt: unknown plugin "rate-limt", did you mean "rate-limit"?',
-    'Api/a spec.hosts.2: names the host x.com a second time',
+    'Api/a spec.hosts.2: lists the host x.com twice',
     'Api/a spec.routes.0.path: must begin with "/"',
     expect.stringMatching(/^Api\/a spec\.routes\.0\.headers\.h\.regex: /),
     'Api/a spec.routes.1.upstream: is required: neither the route nor its API has an upstream',
@@ -177,7 +177,7 @@ describe('the callback path of a login', () => {
     expect(routeIssues(post)).toEqual(['0.plugins.oidc.callbackPath: matches no route of this API'])
     const out = { ...oidc, logoutPath: '/out' }
     expect(routeIssues({ path: '/shop', plugins: { oidc: out } }, { path: '/' })).toEqual([
-      '0.plugins.oidc.logoutPath: is taken by route 1, which has no oidc',
+      '0.plugins.oidc.logoutPath: matches route 1, which has no oidc',
     ])
     const cookie = { ...oidc, cookie: 'other' }
     const routes = [
@@ -185,7 +185,7 @@ describe('the callback path of a login', () => {
       { path: '/admin', plugins: { oidc: cookie } },
     ]
     expect(routeIssues(...routes)).toEqual([
-      '1.plugins.oidc.callbackPath: is taken by route 0, which has a different oidc',
+      '1.plugins.oidc.callbackPath: matches route 0, which has a different oidc',
     ])
   })
 })

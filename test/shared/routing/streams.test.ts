@@ -42,21 +42,21 @@ describe('Streams on one port', () => {
 
   test('that conflict are refused, each with its path', () => {
     expect(issuesOf(stream('a', 1), stream('b', 1))).toEqual([
-      'Stream/a spec.port: Stream "b" takes port 1 without sni: one of them must list hosts',
-      'Stream/b spec.port: Stream "a" takes port 1 without sni: one of them must list hosts',
+      'Stream/a spec.port: Stream "b" also uses port 1 without sni: one of them must list hosts',
+      'Stream/b spec.port: Stream "a" also uses port 1 without sni: one of them must list hosts',
     ])
     const [a, b] = [stream('a', 1, { sni: ['x', '*.y'] }), stream('b', 1, { sni: ['z', '*.Y'] })]
     expect(issuesOf(a, b)).toEqual([
-      'Stream/a spec.sni.1: is taken on port 1 by Stream "b"',
-      'Stream/b spec.sni.1: is taken on port 1 by Stream "a"',
+      'Stream/a spec.sni.1: is already used on port 1 by Stream "b"',
+      'Stream/b spec.sni.1: is already used on port 1 by Stream "a"',
     ])
   })
 
   test('must agree on PROXY headers, because those come before names', () => {
     const [a, b] = [stream('a', 1, { sni: ['x'] }), stream('b', 1, { acceptProxyProtocol: true })]
     expect(issuesOf(a, b)).toEqual([
-      'Stream/a spec.acceptProxyProtocol: must be as Stream "b", which uses the same port',
-      'Stream/b spec.acceptProxyProtocol: must be as Stream "a", which uses the same port',
+      'Stream/a spec.acceptProxyProtocol: must be the same as in Stream "b", which uses the same port',
+      'Stream/b spec.acceptProxyProtocol: must be the same as in Stream "a", which uses the same port',
     ])
   })
 
@@ -86,7 +86,7 @@ describe('Streams on one port', () => {
 
 test('a Stream with a duplicate host or a missing Upstream is refused', () => {
   expect(issuesOf(stream('a', 1, { sni: ['x', 'X'] }))).toEqual([
-    'Stream/a spec.sni.1: names the host x a second time',
+    'Stream/a spec.sni.1: lists the host x twice',
   ])
   expect(issuesOf(stream('a', 1, { upstream: 'car' }), upstream('cart'))).toEqual([
     'Stream/a spec.upstream: no Upstream "car", did you mean "cart"?',

@@ -60,7 +60,7 @@ test.each([
   ['html', '<p>{{code}}<br>', null],
   ['xml', '<e>{{code}}</e>', null],
   ['xml', '<e a="{{code}}"/>', null],
-  ['xml', '<e>{{code}}', 'is no XML: <e> is never closed'],
+  ['xml', '<e>{{code}}', 'is not well-formed XML: <e> is never closed'],
 ] as const)('%s: the fault of %s', (escaping, text, wanted) => {
   expect(errorTemplateFault(text, escaping, new Set(['code']), xmlFault)).toBe(wanted)
 })

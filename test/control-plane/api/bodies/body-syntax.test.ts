@@ -53,9 +53,9 @@ test.each([
   ['[01]', 2, '"," or "]" expected, but found "1"'],
   ['nul', 3, 'null expected, but the text ends'],
   ['"a', 2, 'a closing double quote expected, but the text ends'],
-  ['"\\x"', 1, 'not an escape of JSON'],
+  ['"\\x"', 1, 'invalid JSON escape'],
   ['"a\tb"', 2, 'control character inside a string'],
-  ['-', 0, 'not a number of JSON'],
+  ['-', 0, 'invalid JSON number'],
   ['{"a":{"b":1,"\\u0062":2}}', 12, 'member "b" comes twice'],
 ])('the error in %j is reported with its position', (text, at, message) => {
   expect(findJsonFault(text)).toEqual({ at, message })

@@ -61,7 +61,7 @@ test('a missing, repeated or misplaced record is found at the end', async () => 
     [header, b, a, c, end],
     [header, end],
   ]) {
-    expect(() => decode(wrong)).toThrow(/is not whole/)
+    expect(() => decode(wrong)).toThrow(/is incomplete/)
   }
 })
 

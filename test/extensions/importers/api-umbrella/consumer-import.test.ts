@@ -101,7 +101,7 @@ test('lists ignored fields of API Umbrella users', async () => {
   expect(said.split('\n').slice(0, 3)).toEqual([
     '<stdin>: 7 users (lines 2, 3, 4, 5, 6 and 2 more): api_key: the user has no key, so none is imported: create one with "raftway key create NAME"',
     '<stdin>: 1 user (line 9): throttle_by_ip: left out: limits of APIs count all addresses of the user together',
-    expect.stringContaining('<stdin>: 1 user (line 10): use_description: cut after '),
+    expect.stringContaining('<stdin>: 1 user (line 10): use_description: truncated to '),
   ])
   const { out } = await importing(text, `${flags} -o json`)
   const { leftOut } = JSON.parse(out) as { readonly leftOut: readonly object[] }

@@ -83,7 +83,7 @@ test('a Secret is returned only for its hosts, and APIs that send it elsewhere a
   expect(secrets.adopt([needy, bound(['id.example.com'])], [])).toEqual([])
   expect(secrets.getFor('a', options.url)).toBe('x')
   expect(secrets.getFor('a', 'https://evil.test/')).toBeNull()
-  const reason = expect.stringContaining('do not have id.example.com') as string
+  const reason = expect.stringContaining('do not include id.example.com') as string
   expect(secrets.adopt([bound([])], [])).toEqual([{ kind: 'Api', name: 'needy', reason }])
   expect(secrets.getFor('a', options.url)).toBeNull()
   expect(secrets.get('a')).toBe('x')
@@ -103,7 +103,7 @@ test('an API whose headers need a Secret is quarantined if there is none, or its
   const secretFor = (...hosts: string[]): string =>
     JSON.stringify({ kind: 'Secret', name: 'a', spec: { value, hosts } })
   expect(reasons(secretFor('10.0.0.7'))).toEqual([
-    expect.stringContaining('do not have http://10.0.0.7:9000'),
+    expect.stringContaining('do not include http://10.0.0.7:9000'),
   ])
   expect(reasons(secretFor('http://10.0.0.7:9000'))).toEqual([])
   const elsewhere = { ...needy.spec, routes: [{ path: '/', upstream: 'other' }] }

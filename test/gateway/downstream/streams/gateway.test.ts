@@ -124,7 +124,7 @@ test('a gateway without the option opens no Stream ports, and never its own', as
   const own = await freePort()
   const gateway = await start({ http: `127.0.0.1:${own}` })
   const report = await node.apply(stream('own', own, [await echo()]))
-  expect(report.quarantined[0]?.reason).toContain('has for itself')
+  expect(report.quarantined[0]?.reason).toContain('is used by the gateway itself')
   await node.apply(stream('own', await freePort(), [await echo()]))
   const shown = JSON.stringify((await status(gateway))['quarantined'])
   expect(shown).toContain('started without --stream-ports')

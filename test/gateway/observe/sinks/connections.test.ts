@@ -100,7 +100,7 @@ test.each(TYPES)('%s: nothing is sent to a denied address', async (type) => {
   for (const host of ['127.0.0.1', 'localhost']) {
     bytes = 0
     const failure = await failureOf(sinksWith(`${host}:${port}`, undefined)[type], DENIED)
-    expect(failure).toContain('definitions may not name')
+    expect(failure).toContain('definitions may not use')
     expect(bytes).toBe(0)
   }
 })
@@ -130,7 +130,7 @@ test('postgres: a password in the environment of the gateway is sent to no serve
   const url = `postgres://u@${database.authority}/d`
   const failure = await failureOf({ postgres: { url, table: 't', tls: false } }, OPEN_GUARD)
   expect(received).not.toContain('of-the-operator')
-  expect(failure).toContain('name a Secret in `password`')
+  expect(failure).toContain('specify a Secret in `password`')
 })
 
 test('syslog: the connection is closed immediately after an error of TLS', async () => {

@@ -20,19 +20,19 @@ describe('without templates of the API', () => {
     [
       '/a',
       'application/json',
-      '{"error":{"code":"API_KEY_MISSING","message":"no API key was given"}}\n',
+      '{"error":{"code":"API_KEY_MISSING","message":"no API key was provided"}}\n',
     ],
     [
       '/a.xml',
       'application/xml',
       '<?xml version="1.0" encoding="UTF-8"?><response><error><code>API_KEY_MISSING</code>' +
-        '<message>no API key was given</message></error></response>',
+        '<message>no API key was provided</message></error></response>',
     ],
-    ['/a.csv', 'text/csv', 'Error Code,Error Message\n"API_KEY_MISSING","no API key was given"'],
+    ['/a.csv', 'text/csv', 'Error Code,Error Message\n"API_KEY_MISSING","no API key was provided"'],
     [
       '/a.html',
       'text/html',
-      '<html><body><h1>API_KEY_MISSING</h1><p>no API key was given</p></body></html>',
+      '<html><body><h1>API_KEY_MISSING</h1><p>no API key was provided</p></body></html>',
     ],
   ])('%s is answered as %s', async (path, type, body) => {
     const bench = await benchWith()
@@ -200,7 +200,7 @@ test('gRPC clients get a gRPC status, whatever the path and the API say', async 
     ':status': 200,
     'content-type': 'application/grpc',
     'grpc-status': '16',
-    'grpc-message': 'API_KEY_MISSING: no API key was given',
+    'grpc-message': 'API_KEY_MISSING: no API key was provided',
   })
 })
 

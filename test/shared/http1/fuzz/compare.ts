@@ -20,7 +20,7 @@ const STRICTER: Readonly<Record<string, string>> = {
   'the request target has a fragment': 'RFC 9112 3.2.1, RFC 3986 3.5',
   'the host is malformed': 'RFC 9112 3.2',
   'CONNECT is not supported': 'RFC 9110 9.3.6',
-  'there is no Host': 'RFC 9112 3.2',
+  'the Host header is missing': 'RFC 9112 3.2',
   'the request target and Host specify different hosts': 'RFC 9112 3.2',
   'the scheme of the request target differs from that of the connection': 'RFC 9110 7.4',
   'there is more than one Host': 'RFC 9112 3.2',

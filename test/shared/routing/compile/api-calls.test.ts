@@ -45,7 +45,7 @@ test('APIs never call each other in a cycle or an unbounded chain', () => {
   const chain = (length: number) =>
     Array.from({ length: length + 1 }, (_, at) => link(at, at === 0 ? '' : `a${at - 1}`))
   const whole = tableOf(upstream('u'), ...chain(API_CALLS_MAX))
-  expect(issuesOf(whole, put(link(0, 'a3')))[0]).toContain('leads back to this Api')
+  expect(issuesOf(whole, put(link(0, 'a3')))[0]).toContain('leads back to this API')
   expect(issuesOf(whole, put(link(99, `a${API_CALLS_MAX}`)))[0]).toContain('API_CALLS_MAX')
   // The chain grows in its middle.
   expect(issuesOf(whole, put(link(50, '')), put(link(0, 'a50')))[0]).toContain('API_CALLS_MAX')

@@ -53,7 +53,7 @@ test('the total size of all expressions in an API is bounded', () => {
     if (!parsed.ok) throw new Error(JSON.stringify(parsed.issues))
     const table = compileTable([withRevision(parsed.value, { revision: 1, createdRevision: 1 })])
     expect(table.ok ? [] : table.issues.map(({ message }) => message)).toEqual([
-      expect.stringMatching(/regular expressions of the Api larger than/),
+      expect.stringMatching(/regular expressions of the API larger than/),
     ])
   }
 })

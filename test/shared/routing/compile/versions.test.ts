@@ -36,7 +36,7 @@ test('a second default version is refused by name', () => {
         kind: 'Api',
         name: 'two',
         path: 'spec.version.default',
-        message: expect.stringContaining('Api "one" is the default'),
+        message: expect.stringContaining('Api "one" is already the default'),
       },
     ],
   })

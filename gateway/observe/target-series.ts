@@ -48,7 +48,7 @@ function upstreamSeries(upstreams: readonly UpstreamReport[], lines: Lines): voi
   lines.family(
     'mirrors_dropped_total',
     'counter',
-    'Copies of requests that were given up or never made.',
+    'Mirrored requests that were abandoned or never sent.',
   )
   for (const { upstream, mirrorsDropped } of upstreams) {
     if (mirrorsDropped > 0) lines.value('mirrors_dropped_total', { upstream }, mirrorsDropped)
@@ -57,7 +57,7 @@ function upstreamSeries(upstreams: readonly UpstreamReport[], lines: Lines): voi
   lines.family(
     age,
     'gauge',
-    'Since the last response of a target that was malformed; reason names the line.',
+    'Time since the last malformed response from a target; reason identifies the line.',
   )
   for (const { upstream, targets } of upstreams) {
     for (const { url: target, lastBadAnswer: bad } of targets.slice(0, TARGET_SERIES_MAX)) {

@@ -459,7 +459,7 @@ describe('diff, history and rollback', () => {
     const plain = await raftway(`rollback ${at}`)
     expect(plain.out).toBe('')
     expect(plain.said).toContain(
-      'not restored: Consumer/alice, key phone of Consumer/alice; --access does that',
+      'not restored: Consumer/alice, key phone of Consumer/alice; use --access to restore them',
     )
     const names = 'Consumer/alice works again\nkey phone of Consumer/alice works again\n'
     const dry = await raftway(`rollback ${at} --access --dry-run`)

@@ -99,7 +99,7 @@ describe('source locations', () => {
 
   test('a duplicate member is refused in YAML too', async () => {
     const path = await put('x.yaml', 'kind: Api\nkind: Upstream\n')
-    expect(await issuesOf([path])).toEqual([expect.stringMatching(/^x\.yaml:2:1 .*twice/)])
+    expect(await issuesOf([path])).toEqual([expect.stringMatching(/^x\.yaml:2:1 .*duplicate key/)])
   })
 
   test('aliases that expand too far are refused without expanding them', async () => {

@@ -150,7 +150,7 @@ describe('definitions', () => {
     [
       'no space behind a colon',
       flat('kind: Consumer', 'name: a', 'spec:', '  enabled:true'),
-      '3:1: spec: must be an object such as { enabled: … }: a space is missing behind a colon',
+      '3:1: spec: must be an object such as { enabled: … }: a space is missing after a colon',
     ],
     [
       'tabs',

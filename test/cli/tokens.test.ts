@@ -73,7 +73,7 @@ test('a revocation also names an absent gateway if only that token admits it', a
   watch.close()
   const { out, said } = await node.run('token revoke away')
   expect(out).toBe('token away revoked\ncut off: gw-away\n')
-  expect(said).toContain('serve on')
+  expect(said).toContain('keep serving')
   expect((await node.run('token revoke never-made')).exit).toBe(5)
   expect((await node.run('token revoke bootstrap --dry-run')).out).not.toContain('cut off')
 })

@@ -96,7 +96,7 @@ test('templates cannot access inherited properties', () => {
 })
 
 test.each([
-  ['{{', 'no value'],
+  ['{{', 'not a value'],
   ['{{.a', 'does not end'],
   ['{{if .a}}x', 'without {{end}}'],
   ['{{end}}', 'without a block'],
@@ -105,9 +105,9 @@ test.each([
   ['{{range $x := .a}}{{end}}{{$x}}', 'unknown variable $x'],
   ['\n{{name}}', 'dot: .name. Functions: and, or'],
   ['\n{{name}}', '(line 2)'],
-  ['{{secret.a}}', 'only headers'],
-  ['{{eq .a}}', 'gives 1 values to eq, which takes 2 to 16'],
-  ['{{.a | .b}}', 'no function'],
+  ['{{secret.a}}', 'only in headers'],
+  ['{{eq .a}}', 'passes 1 values to eq, which takes 2 to 16'],
+  ['{{.a | .b}}', 'not a function'],
   ['{{if .a}}"{{end}}', 'quotation'],
   ['{{define "x"}}{{end}}', 'unknown word "define"'],
   ['{{if 1}}'.repeat(100), 'deeper than'],

@@ -112,5 +112,5 @@ function summary({ rows: [total], to }: Totals): string {
   const { requests, errors, p95Ms } = total
   const rate = (requests / SPAN_SECONDS).toFixed(1)
   const share = ((100 * errors) / requests).toFixed(1)
-  return `${time}  ${rate} requests per second, ${share} % errors, p95 ${Math.round(p95Ms)} ms, over the last minute`
+  return `${time}  ${rate} requests/s, ${share} % errors, p95 ${Math.round(p95Ms)} ms, over the last minute`
 }

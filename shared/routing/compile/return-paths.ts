@@ -40,9 +40,9 @@ function issuesOfPlugin(
     const taker = takerOf(path, routes)
     if (taker === undefined) return 'matches no route of this API'
     const other = optionsAt(taker)
-    if (other === undefined) return `is taken by route ${taker.at}, which has no ${plugin}`
+    if (other === undefined) return `matches route ${taker.at}, which has no ${plugin}`
     const isKnown = other[option] === path && areCompatible(options as never, other as never)
-    return isKnown ? null : `is taken by route ${taker.at}, whose ${plugin} is another one`
+    return isKnown ? null : `matches route ${taker.at}, which has a different ${plugin}`
   }
   const issues: CompileIssue[] = []
   const seen = new Set<object>()

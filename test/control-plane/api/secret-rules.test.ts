@@ -222,7 +222,7 @@ test('Defaults cannot send a Secret to the targets of all APIs', async () => {
   })
   const reply = await put(running.adminToken, 'defaults/default', naming('payroll-db'))
   const place = 'spec.plugins.headers.request.set.Authorization'
-  expectForbidden(reply, place, 'every Api', 'hosts')
+  expectForbidden(reply, place, 'every API', 'hosts')
   expect((await put(running.adminToken, 'defaults/default', naming('bound'))).status).toBe(201)
   await callAs(running.adminToken, running.url(1), 'DELETE /v1/defaults/default')
 })

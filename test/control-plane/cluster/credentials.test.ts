@@ -156,7 +156,7 @@ describe('a certificate', () => {
     const credentials = await open()
     const before = credentials.identity
     clock.aheadMs = 0
-    expect(credentials.fault()).toMatch(/is valid from .* on/)
+    expect(credentials.fault()).toMatch(/is not valid before /)
     const done = renewed(credentials)
     clock.pass(1_000)
     await done

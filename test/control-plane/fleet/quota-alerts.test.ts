@@ -157,7 +157,7 @@ test('no alert is sent to ports of the node itself or to denied addresses', asyn
     expect.arrayContaining([
       {
         target: new URL(api).host,
-        reason: expect.stringMatching(/^localhost leads to .* is the API of this node$/),
+        reason: expect.stringMatching(/^localhost resolves to .* is the API of this node$/),
       },
       { target: peer, reason: `${peer} is the peer port of this node` },
       { target: '10.9.9.9:443', reason: expect.stringContaining('--deny-targets') },

@@ -132,11 +132,15 @@ test('a key named __proto__ survives encoding', () => {
 
 test.each([
   ['no bytes', new Uint8Array(0), /no bytes/],
-  ['format 0', Uint8Array.of(0, 0x7b, 0x7d), /is none/],
+  ['format 0', Uint8Array.of(0, 0x7b, 0x7d), /is not a command/],
   ['broken JSON', encodeCommand(COMMAND).slice(0, -1), /cannot be read/],
   ['broken UTF-8', Uint8Array.of(1, 0x22, 0xff, 0x22), /cannot be read/],
-  ['no object', Uint8Array.of(1, 0x31), /is none/],
-  ['a write without operations', Uint8Array.from(Buffer.from('\u0001{"type":"write"}')), /is none/],
+  ['no object', Uint8Array.of(1, 0x31), /is not a command/],
+  [
+    'a write without operations',
+    Uint8Array.from(Buffer.from('\u0001{"type":"write"}')),
+    /is not a command/,
+  ],
 ])('%s is never skipped', (_, data, message) => {
   expect(() => decodeCommand(data)).toThrow(
     expect.objectContaining({ code: 'STORAGE_CORRUPT', message: expect.stringMatching(message) }),

@@ -87,7 +87,7 @@ test('top fits a terminal of 80 columns, and q ends it', async () => {
   expect(pages).toHaveLength(2)
   expect(pages[0]).toContain('petstore')
   for (const line of pages[0]?.split('\n') ?? []) expect(stringWidth(line)).toBeLessThanOrEqual(80)
-  expect((await run('top')).out).toContain('requests per second')
+  expect((await run('top')).out).toContain('requests/s')
 })
 
 test('stats has a column for each total of a plugin that the rows contain', async () => {

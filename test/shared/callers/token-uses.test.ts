@@ -35,7 +35,7 @@ test('a token describes whom it admits', () => {
   expect(namesOfToken(gateway())).toBe('the next gateway that joins')
   expect(namesOfToken(gateway({ enrolled: gw1 }))).toBe('gw1')
   expect(namesOfToken(gateway({ enrolled: gw1, maxUses: 3 }))).toBe(
-    'gw1, the next 2 gateways that come',
+    'gw1, the next 2 gateways that join',
   )
   expect(namesOfToken(gateway({ names: ['gw1', 'edge-*'] }))).toBe('gw1, edge-*')
 })

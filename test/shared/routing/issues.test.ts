@@ -67,7 +67,7 @@ test.each<[RouteSpec, string]>([
   ],
   [
     { path: '/', rewrite: { regex: 'a{301}', to: '/' } },
-    '0.rewrite.regex: is too large: 301 characters, at most 300 (REWRITE_REGEX_SIZE_MAX)',
+    '0.rewrite.regex: is too large: 301 characters with repetitions expanded, at most 300 (REWRITE_REGEX_SIZE_MAX)',
   ],
   [
     { path: '/', rewrite: { regex: '^/(a)', to: '/$2' } },

@@ -99,7 +99,7 @@ test.each([
   '<a/ >',
   `${'<a>'.repeat(33)}${'</a>'.repeat(33)}`,
 ])('%s is not XML', (text) => {
-  expect(xmlFault(text)).toMatch(/^is (no XML|nested)/)
+  expect(xmlFault(text)).toMatch(/^is (not well-formed XML|nested)/)
 })
 
 test('error templates of an API are checked with its variables, and each issue has a path', () => {

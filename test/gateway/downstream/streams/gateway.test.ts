@@ -109,7 +109,7 @@ test('a port that cannot be opened is in the report and in /status, until it can
   const { quarantined } = await node.reported(revision)
   expect(quarantined.map(({ name }) => name)).toEqual(['db', 'other'])
   expect(quarantined[0]?.reason).toContain('EADDRINUSE')
-  expect(quarantined[1]?.reason).toContain(`--stream-ports of this gateway says ${port}`)
+  expect(quarantined[1]?.reason).toContain(`--stream-ports of this gateway is ${port}`)
   expect((await status(gateway))['quarantined']).toEqual(quarantined)
   await new Promise((resolve) => squatter.close(resolve))
   const healed = await until('a report without it', () => {

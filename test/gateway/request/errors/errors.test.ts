@@ -62,7 +62,7 @@ describe('without templates of the API', () => {
     const bench = await benchWith()
     const answer = await bench.ask('HEAD /a.csv HTTP/1.1\r\n')
     expect([answer.status, answer.body]).toEqual([401, ''])
-    expect(answer.head).toContain('Content-Length: 65')
+    expect(answer.head).toContain('Content-Length: 68')
   })
 
   test('an error of the target keeps its own body', async () => {

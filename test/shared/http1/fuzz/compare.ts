@@ -23,7 +23,7 @@ const STRICTER: Readonly<Record<string, string>> = {
   'the Host header is missing': 'RFC 9112 3.2',
   'the request target and Host specify different hosts': 'RFC 9112 3.2',
   'the scheme of the request target differs from that of the connection': 'RFC 9110 7.4',
-  'there is more than one Host': 'RFC 9112 3.2',
+  'there is more than one Host header': 'RFC 9112 3.2',
   '100-continue is the only supported expectation': 'RFC 9110 10.1.1',
   'Content-Length is not a number of bytes': 'RFC 9110 8.6',
   'there is more than one Content-Length': 'RFC 9112 6.3',

@@ -172,7 +172,7 @@ describe('integers and strings', () => {
   test.each(['00', '01', '0102 61', '0001 61', '0182 1f', '017fffffff7f'])(
     '5.2: a truncated string is an error: %s',
     (block) => {
-      expect(decode(block)).toEqual(broken('cut off'))
+      expect(decode(block)).toEqual(broken('truncated'))
     },
   )
 

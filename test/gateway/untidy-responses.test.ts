@@ -225,7 +225,7 @@ test.each([
     status: 200,
     headers: {
       'grpc-status': String(grpc),
-      'grpc-message': `UPSTREAM_BAD_RESPONSE: the target answered ${status}, which is not a gRPC response`,
+      'grpc-message': `UPSTREAM_BAD_RESPONSE: the target responded with ${status}, which is not a gRPC response`,
     },
     body: '',
   })

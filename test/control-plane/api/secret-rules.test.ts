@@ -111,7 +111,7 @@ test.each([
   async (_, place, spec, path) => {
     const refused = await put(limited, place, spec)
     expectForbidden(refused, path, 'a token that may write Secrets', '`usableBy`')
-    expect(refused.body.detail).toMatch(/^(Api|Webhook) "thief" names the Secret "/)
+    expect(refused.body.detail).toMatch(/^(Api|Webhook) "thief" references the Secret "/)
     const dry = await callAs(limited, running.url(1), `PUT /v1/${place}?dryRun=true`, {
       json: { spec },
     })

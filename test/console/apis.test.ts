@@ -183,7 +183,7 @@ describe('the editor', needs('chromium'), () => {
     await page.getByRole('textbox', { name: 'hosts' }).fill('mine.example.com')
     const theirs = { ...spec, hosts: ['theirs.example.com'], https: 'redirect' }
     await put('shared', theirs)
-    await page.getByText('Someone else changed this meanwhile').waitFor()
+    await page.getByText('Someone else has changed this in the meantime').waitFor()
     await page.getByRole('button', { name: 'Review and save' }).click()
     await page.getByRole('region', { name: 'Their changes' }).getByText('https: redirect').waitFor()
     await page.getByRole('region', { name: 'Your changes' }).getByText('path: /mine/').waitFor()
